@@ -29,6 +29,7 @@ pub fn spawn_own(
             call: Access::Owner,
             transfer: Transfer::ByOwner,
             on_owner_left: OnOwnerLeft::Despawn,
+            has_own_shard: false,
         },
         owner,
         properties,

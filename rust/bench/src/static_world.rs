@@ -96,6 +96,7 @@ impl StaticWorld {
                 call: Access::Anyone,
                 transfer: Transfer::WhenFree,
                 on_owner_left: OnOwnerLeft::Release,
+                has_own_shard: false,
             },
             ..spawn_own(
                 node,

@@ -236,7 +236,7 @@ fn propose(instance: &SceneInstance, origin: Origin, initial: Vec<PropertySpec>)
     with_state(|state| {
         let top = instance.nodes.first()?.0;
         let mut spawns = Vec::with_capacity(properties.len());
-        for ((id, synced), properties) in instance.nodes.iter().zip(properties) {
+        for ((id, _), properties) in instance.nodes.iter().zip(properties) {
             let node = state.scene.alive(*id)?;
             let (origin, parent, name) = if *id == top {
                 (
@@ -249,7 +249,7 @@ fn propose(instance: &SceneInstance, origin: Origin, initial: Vec<PropertySpec>)
                 (
                     Origin::Part,
                     ParentRef { anchor: top, path },
-                    synced.get_name().to_string(),
+                    node.root.get_name().to_string(),
                 )
             };
             spawns.push(Spawn {

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use crate::{
     bounded,
@@ -146,8 +146,9 @@ pub struct ParentRef {
     pub path: String,
 }
 
-/// The permissions of a node.
+/// The permissions of a node, and how servers treat it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct Policy {
     /// Who may set its properties, reparent and despawn it.
     pub write: Access,
@@ -157,6 +158,47 @@ pub struct Policy {
     pub transfer: Transfer,
     /// What happens when its owner leaves.
     pub on_owner_left: OnOwnerLeft,
+    /// Whether a cluster splits its subtree off from the session's log, however little happens there.
+    pub has_own_shard: bool,
+}
+
+impl Policy {
+    /// Bit 0: it is despawned when its owner leaves. Bit 1: it has its own shard.
+    #[must_use]
+    pub const fn flags(self) -> u8 {
+        self.on_owner_left as u8 | (self.has_own_shard as u8) << 1
+    }
+}
+
+/// In text each field has its name. On the wire the last two are one byte, the [flags](Policy::flags).
+impl Serialize for Policy {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if serializer.is_human_readable() {
+            return Self::serialize(self, serializer);
+        }
+        (self.write, self.call, self.transfer, self.flags()).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Policy {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        if deserializer.is_human_readable() {
+            return Self::deserialize(deserializer);
+        }
+        let (write, call, transfer, flags): (_, _, _, u8) = Deserialize::deserialize(deserializer)?;
+        let on_owner_left = match flags {
+            0 | 2 => OnOwnerLeft::Release,
+            1 | 3 => OnOwnerLeft::Despawn,
+            _ => return Err(de::Error::custom("a policy has unknown flags")),
+        };
+        Ok(Self {
+            write,
+            call,
+            transfer,
+            on_owner_left,
+            has_own_shard: flags & 2 != 0,
+        })
+    }
 }
 
 /// Those of a `SyncedNode` whose inspector nobody has touched.
@@ -167,6 +209,7 @@ impl Default for Policy {
             call: Access::Anyone,
             transfer: Transfer::WhenFree,
             on_owner_left: OnOwnerLeft::Release,
+            has_own_shard: false,
         }
     }
 }
@@ -247,6 +290,24 @@ pub struct Transaction {
     /// The mutations, in order. Each sees the effects of those before.
     #[serde(deserialize_with = "bounded::list")]
     pub steps: Vec<Mutation>,
+}
+
+impl Transaction {
+    /// The node that the first step changes.
+    #[must_use]
+    pub fn first_node(&self) -> Option<NodeId> {
+        match self.steps.first()? {
+            Mutation::Spawn(Spawn { node, .. })
+            | Mutation::Despawn { node }
+            | Mutation::Reparent { node, .. }
+            | Mutation::SetProperties { node, .. }
+            | Mutation::TransferOwnership { node, .. }
+            | Mutation::Call { node, .. } => Some(*node),
+            Mutation::Simulate { nodes, .. } | Mutation::EndScene { nodes } => {
+                nodes.first().copied()
+            }
+        }
+    }
 }
 
 impl From<Mutation> for Transaction {

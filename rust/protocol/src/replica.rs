@@ -11,7 +11,7 @@ use crate::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, Term},
     message::{Admission, JoinKeyHash, LiveEntry, LivePose, LogEntry, NetworkHash, SnapshotPart},
     mutation::{Rejection, Transaction},
-    shard::{LogReport, ShardRecord},
+    shard::{LogReport, ShardRecord, Subtree, WriterState},
     short_text::Role,
     time::Micros,
 };
@@ -54,6 +54,12 @@ pub enum ReplicaPart {
         /// Ordered by server.
         #[serde(deserialize_with = "bounded::list")]
         shards: Vec<ShardRecord>,
+    },
+    /// The subtrees that are split off. It follows [`Self::Shards`].
+    Subtrees {
+        /// Ordered by path.
+        #[serde(deserialize_with = "bounded::list")]
+        subtrees: Vec<Subtree>,
     },
 }
 
@@ -111,17 +117,7 @@ pub enum LeaderRequest {
         network: NetworkHash,
     },
     /// Append a transaction to the log.
-    Propose {
-        /// The player.
-        player: PlayerId,
-        /// The proposal's sequence number.
-        seq: ClientSeq,
-        /// The player's last proposal that this server has sent before; 0 for the first one of a connection. If the leader has not
-        /// received that, it ignores this one: both will be repeated.
-        after: ClientSeq,
-        /// The transaction.
-        transaction: Transaction,
-    },
+    Propose(ForwardedProposal),
     /// Remove a player from the session.
     Leave {
         /// The player.
@@ -148,6 +144,33 @@ pub enum LeaderRequest {
         /// Whether that has to pay for all.
         if_it_pays: bool,
     },
+}
+
+/// A player's proposal, on its way from the player's server to the one that writes a log.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ForwardedProposal {
+    /// The player.
+    pub player: PlayerId,
+    /// The proposal's sequence number.
+    pub seq: ClientSeq,
+    /// The player's last proposal that was sent to this log before; 0 if all before it are decided. If the writer has not received that, it
+    /// ignores this one: both will be repeated.
+    pub after: ClientSeq,
+    /// Whether another log may have it. It may be confirmed there, so it must not be refused for lack of room here.
+    pub is_copy: bool,
+    /// The transaction.
+    pub transaction: Transaction,
+}
+
+/// What servers tell each other about their shards.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum ShardMessage {
+    /// Whether the sender writes its shard. It says so on each new connection, and after each change.
+    State(WriterState),
+    /// The sender wants to lead its shard, which the receiver leads.
+    TransferLeader,
+    /// Append this to the receiver's shard, or refuse it for this reason, which the sender has found in the rules of the scenes.
+    Propose(ForwardedProposal, Option<Rejection>),
 }
 
 /// What the leader tells a server about its players. Everything else is in the log.
@@ -192,6 +215,7 @@ impl control::Message for ReplicaPart {}
 impl control::Message for LiveSnapshot {}
 impl control::Message for LogEntry {}
 impl control::Message for LogReport {}
+impl control::Message for ShardMessage {}
 
 /// Why a message cannot be decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -28,6 +28,52 @@ pub enum ShardChange {
     Close,
     /// Nothing, but each log gets a later timestamp with each leader: closed timestamps are forgotten when all servers restart.
     Begin,
+    /// In the session's log: a subtree is split off, or moves to another shard.
+    Assign(Subtree),
+    /// In the session's log: a subtree belongs to the one above it again, or to the session's log.
+    Unassign {
+        /// As [`Subtree::path`].
+        #[serde(deserialize_with = "bounded::text")]
+        path: String,
+    },
+}
+
+/// A part of the scene tree whose changes go into the shard of one server.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Subtree {
+    /// The path of its topmost node below the tree's root, such as `Main/Kitchen`. That node need not be synced.
+    #[serde(deserialize_with = "bounded::text")]
+    pub path: String,
+    /// The server.
+    pub server: ServerId,
+    /// Why it is split off.
+    pub reason: SplitReason,
+}
+
+/// Why a subtree is split off.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum SplitReason {
+    /// Much changes in it. It is merged once it is idle.
+    Load,
+    /// Its topmost node [asks for it](crate::mutation::Policy::has_own_shard). It is merged once that node is gone.
+    Scene,
+    /// The operator wants it, on whichever server.
+    Operator,
+    /// The operator wants it on this server.
+    Pinned,
+}
+
+/// Whether a server writes its shard.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum WriterState {
+    /// It cannot, or must not.
+    #[default]
+    Unavailable,
+    /// It would if it were given a subtree.
+    Available,
+    /// It does, and takes proposals of other servers.
+    Writing,
 }
 
 /// What a server knows of the logs. It tells the others, who have to know which entries can still come.

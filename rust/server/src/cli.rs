@@ -15,7 +15,7 @@ use synced_protocol::limits::{
 };
 
 pub(crate) use operator::{
-    Backup, Despawn, Kick, Pardon, Place, Respawn, Restore, Shards, Status, Whom,
+    Backup, Despawn, Kick, Pardon, Place, Respawn, Restore, Shards, ShardsCommand, Status, Whom,
 };
 
 use crate::{
@@ -70,11 +70,10 @@ pub(crate) enum Command {
     /// Make a cluster of servers, run it on this machine, or change who is in it.
     #[command(subcommand, after_help = exit::HELP)]
     Cluster(ClusterCommand),
-    /// Show which servers of a cluster write a log of their own, and choose it.
+    /// Show which server of a cluster writes the changes of which part of the world; split, move and merge these parts.
     ///
-    /// One server leads the session and writes its log. Where all are far from each other, each writes a log for its own players
-    /// instead, and all servers merge them into one order. What is chosen here holds until the server is started again; its setting
-    /// own_log has it for good.
+    /// One server leads the session and writes its log. Each other one can write a shard, a log of its own, and all servers merge these
+    /// into one order. The cluster sees to that by itself; what you choose here happens while people play.
     #[command(after_help = exit::HELP)]
     Shards(Shards),
     /// Show how each server stands: who leads, who lags, whose clock is off, where the players are, and who is kept out.
@@ -309,7 +308,12 @@ pub(crate) enum ClusterCommand {
 #[derive(Debug, Args)]
 pub(crate) struct Directory {
     /// The folder of the cluster
-    #[arg(long, value_name = "FOLDER", default_value = "synced-cluster")]
+    #[arg(
+        long,
+        value_name = "FOLDER",
+        default_value = "synced-cluster",
+        global = true
+    )]
     pub(crate) directory: PathBuf,
 }
 

@@ -38,6 +38,7 @@ pub(crate) struct ClusterConfig {
     pub(crate) clock_offset_max: Micros,
     pub(crate) region: RegionName,
     pub(crate) own_log: OwnLog,
+    pub(crate) split_above: u32,
 }
 
 impl ClusterConfig {
@@ -74,6 +75,7 @@ impl ClusterConfig {
             clock_offset_max: s.clock_offset_ms_max.0,
             region: region(&s.region.0),
             own_log: s.own_log,
+            split_above: s.split_above_changes_per_second.0,
         }))
     }
 

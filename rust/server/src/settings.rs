@@ -84,6 +84,7 @@ pub(crate) struct ClusterSettings {
     pub(crate) clock_offset_ms_max: Millis<1, HOUR_MS>,
     pub(crate) region: Text<{ size_of::<RegionName>() }>,
     pub(crate) own_log: OwnLog,
+    pub(crate) split_above_changes_per_second: BoundedInt<1, 1_000_000_000>,
 }
 
 impl Settings {

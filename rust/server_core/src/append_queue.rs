@@ -3,6 +3,7 @@
 use synced_protocol::{
     hlc::HlcTimestamp,
     message::{Change, LogEntry},
+    replica::ForwardedProposal,
     time::Micros,
 };
 
@@ -27,9 +28,11 @@ impl Server {
         }
     }
 
-    /// How many changes wait for the log, or after it for their place in the order.
-    pub(crate) fn queued_changes(&self) -> usize {
-        if self.log.is_congested() {
+    /// How many changes wait before a proposal: for the log, or after it for their place in the order. For a copy there is always room.
+    pub(crate) fn queued_before(&self, proposal: &ForwardedProposal) -> usize {
+        if proposal.is_copy {
+            0
+        } else if self.log.is_congested() {
             APPEND_QUEUE_MAX
         } else {
             self.append_queue.len()

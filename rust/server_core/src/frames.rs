@@ -54,6 +54,7 @@ impl Server {
             Some(ConnectionState::AwaitingJoin(mark)) => self.sessions.abandon_join(mark, id, true),
             Some(ConnectionState::Joining(player) | ConnectionState::Joined(player)) => {
                 if self.sessions.leave(player) {
+                    self.hand_over_proposals(now, player);
                     self.hand_over_live_values(now, player);
                     self.ask_leader(now, LeaderRequest::Leave { player });
                 }
@@ -143,7 +144,7 @@ impl Server {
         Ok(())
     }
 
-    /// Passes a proposal on to the leader, unless a limit forbids it.
+    /// Passes a proposal on to a log, unless a limit forbids it.
     pub(crate) fn take_proposal(
         &mut self,
         now: Micros,
@@ -170,15 +171,7 @@ impl Server {
             let reason = Rejection::TooLarge(Limit::MutationBytes);
             self.reject_early(now, player, seq, reason);
         } else {
-            let after = session.undecided.submit(seq, frame);
-            self.log.count_change();
-            let request = LeaderRequest::Propose {
-                player,
-                seq,
-                after,
-                transaction,
-            };
-            self.ask_leader(now, request);
+            self.route_proposal(now, (player, seq), transaction, frame);
         }
         if let Some(token_used) = confirmed_token {
             self.ask_leader(now, LeaderRequest::Attached { player, token_used });

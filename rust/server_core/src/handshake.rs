@@ -292,6 +292,11 @@ impl Server {
             session.undecided.restart(decided.unwrap_or_default());
         }
         self.attached(now, player);
+        if cursor == NO_WORLD
+            && let Some(hlc) = self.read_barrier(now)
+        {
+            self.join_snapshots.wait_for(hlc);
+        }
         self.welcome(now, id, player, cursor);
         Ok(())
     }

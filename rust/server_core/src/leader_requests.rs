@@ -2,13 +2,12 @@
 //! leader for it.
 
 use synced_protocol::{
-    control,
     id::{ClientSeq, PlayerId, ServerId},
     link::CloseCode,
-    message::{AccountHash, Change, ClientMessage, NetworkHash, PlayerEntry, Refusal},
-    mutation::{Rejection, Transaction},
+    message::{AccountHash, Change, NetworkHash, PlayerEntry, Refusal},
+    mutation::Rejection,
     network::is_fair_share,
-    replica::{LeaderReply, LeaderRequest},
+    replica::{ForwardedProposal, LeaderReply, LeaderRequest},
     time::Micros,
 };
 
@@ -23,56 +22,24 @@ use crate::{
 const REPORT_TIME_MAX: Micros = Micros::from_secs(1);
 
 impl Server {
-    /// Asks the leader, which may be this server. Without a leader the request is lost: [`Self::repeat_requests`] asks again. Players'
-    /// changes go into this server's own log, if it has one.
+    /// Asks the leader, which may be this server. Without a leader the request is lost: [`Self::repeat_requests`] asks again.
     pub(crate) fn ask_leader(&mut self, now: Micros, request: LeaderRequest) {
-        match request {
-            request if self.is_leader => {
-                self.on_leader_request(now, self.log.server_id(), request);
-            }
-            LeaderRequest::Propose {
-                player,
-                seq,
-                transaction,
-                ..
-            } if self.log.has_shard() => {
-                self.write_to_shard(now, (player, seq), transaction);
-            }
-            request => {
-                let hlc = self.stamp(now);
-                self.log.request(hlc, &request);
-            }
-        }
-    }
-
-    fn write_to_shard(
-        &mut self,
-        now: Micros,
-        (player, seq): (PlayerId, ClientSeq),
-        mut transaction: Transaction,
-    ) {
-        let queued = self.queued_changes();
-        let rules = &mut self.rules;
-        match rules.admit(now, &self.world, queued, player, &mut transaction) {
-            Ok(()) => {
-                let change = Change::Transaction {
-                    player,
-                    seq,
-                    transaction,
-                };
-                self.append(now, change);
-            }
-            Err(reason) => self.reject_early(now, player, seq, reason),
+        if self.is_leader {
+            self.on_leader_request(now, self.log.server_id(), request);
+        } else {
+            let hlc = self.stamp(now);
+            self.log.request(hlc, &request);
         }
     }
 
     /// Asks a leader, which may have missed something, for everything that is not decided yet.
     pub(crate) fn repeat_requests(&mut self, now: Micros) {
+        self.repeat_proposals(now);
         let mut requests = Vec::new();
         for (key_hash, joining) in self.sessions.joining() {
             requests.push(joining.for_leader(key_hash));
         }
-        for (player, session) in self.sessions.iter_mut() {
+        for (player, session) in self.sessions.iter() {
             if session.connection.is_some() {
                 let token_used = session.token_used();
                 requests.push(LeaderRequest::Attached { player, token_used });
@@ -80,18 +47,6 @@ impl Server {
                 // The leader ignores it if the player is connected elsewhere.
                 let ago = now.since(lost_at);
                 requests.push(LeaderRequest::Detached { player, ago });
-            }
-            for again in session.undecided.resubmit() {
-                if let Ok(ClientMessage::Propose { seq, transaction }) =
-                    control::decode(&again.frame)
-                {
-                    requests.push(LeaderRequest::Propose {
-                        player,
-                        seq,
-                        after: again.after,
-                        transaction,
-                    });
-                }
             }
             if session.is_leaving() {
                 requests.push(LeaderRequest::Leave { player });
@@ -159,41 +114,19 @@ impl Server {
                 };
                 self.append(now, joined);
             }
-            LeaderRequest::Propose {
-                player,
-                seq,
-                after,
-                mut transaction,
-            } => {
+            LeaderRequest::Propose(mut proposal) => {
                 let mut refusal = None;
-                let queued = self.queued_changes();
+                let queued = self.queued_before(&proposal);
+                let (player, numbers) = (proposal.player, (proposal.seq, proposal.after));
                 let is_refused = || {
-                    let rules = &mut self.rules;
-                    let admitted = rules.admit(now, &self.world, queued, player, &mut transaction);
-                    refusal = admitted.err();
+                    let (rules, transaction) = (&mut self.rules, &mut proposal.transaction);
+                    refusal = rules
+                        .admit(now, &self.world, queued, player, transaction)
+                        .err();
                     refusal.is_some()
                 };
-                match self.registry.receive(player, (seq, after), is_refused) {
-                    Receipt::Taken => {
-                        let change = Change::Transaction {
-                            player,
-                            seq,
-                            transaction,
-                        };
-                        self.append(now, change);
-                    }
-                    Receipt::Refused => {
-                        let reason = refusal.unwrap_or(Rejection::TooMany);
-                        let reply = LeaderReply::Refused {
-                            player,
-                            seq,
-                            reason,
-                        };
-                        self.answer(now, from, reply);
-                    }
-                    Receipt::Duplicate => self.metrics.counters.duplicates += 1,
-                    Receipt::Gap => {}
-                }
+                let receipt = self.registry.receive(player, numbers, is_refused);
+                self.write_proposal(now, from, proposal, (receipt, refusal));
             }
             LeaderRequest::Leave { player } => self.remove_player(now, player),
             LeaderRequest::Shard {
@@ -222,8 +155,41 @@ impl Server {
         }
     }
 
-    /// Handles what the leader says about a player of this server.
-    pub(crate) fn on_leader_reply(&mut self, now: Micros, reply: LeaderReply) {
+    /// Appends a proposal to the log that this server writes, or tells its server why not.
+    pub(crate) fn write_proposal(
+        &mut self,
+        now: Micros,
+        from: ServerId,
+        proposal: ForwardedProposal,
+        (receipt, refusal): (Receipt, Option<Rejection>),
+    ) {
+        let (player, seq, transaction) = (proposal.player, proposal.seq, proposal.transaction);
+        match receipt {
+            Receipt::Taken => {
+                self.log.count_written();
+                let change = Change::Transaction {
+                    player,
+                    seq,
+                    transaction,
+                };
+                self.append(now, change);
+            }
+            Receipt::Refused => {
+                let reason = refusal.unwrap_or(Rejection::TooMany);
+                let reply = LeaderReply::Refused {
+                    player,
+                    seq,
+                    reason,
+                };
+                self.answer(now, from, reply);
+            }
+            Receipt::Duplicate => self.metrics.counters.duplicates += 1,
+            Receipt::Gap => {}
+        }
+    }
+
+    /// Handles what the leader, or the writer of a shard, says about a player of this server.
+    pub(crate) fn on_leader_reply(&mut self, now: Micros, from: ServerId, reply: LeaderReply) {
         match reply {
             // The log handles it, which knows the terms.
             LeaderReply::Ready { .. } => {}
@@ -249,6 +215,9 @@ impl Server {
                 seq,
                 reason,
             } => {
+                if !self.is_refusal_final(from, (player, seq), reason) {
+                    return;
+                }
                 if reason == Rejection::TooMany {
                     self.metrics.counters.proposals_throttled += 1;
                 }
@@ -315,7 +284,7 @@ impl Server {
 
     fn answer(&mut self, now: Micros, to: ServerId, reply: LeaderReply) {
         if to == self.log.server_id() {
-            self.on_leader_reply(now, reply);
+            self.on_leader_reply(now, to, reply);
         } else {
             let hlc = self.stamp(now);
             self.log.reply(hlc, to, reply);

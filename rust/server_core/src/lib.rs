@@ -41,6 +41,7 @@ mod log_snapshot;
 mod log_throttle;
 mod mod_rules;
 mod network_limits;
+mod node_path;
 mod outbox;
 mod pacing;
 mod packet_loss;

@@ -79,6 +79,8 @@ impl Server {
         self.open_registry(now);
         self.drop_stale_live_values();
         self.update_role(now);
+        self.log.placement.restart(now);
+        self.update_shards(now);
     }
 
     /// Another server leads, or none. What is not in the log is discarded: servers ask the next leader for it again.

@@ -27,7 +27,7 @@ use crate::{
 pub(crate) struct ReplicaParts {
     world: SnapshotWriter,
     /// How the logs were merged, if there are several.
-    shards: Option<ReplicaPart>,
+    shards: vec::IntoIter<ReplicaPart>,
     /// The last node in the parts that say who has spawned which.
     last_created: NodeId,
     /// The parts after those.
@@ -50,7 +50,7 @@ impl Server {
         self.log.begin_snapshot();
         let hlc = self.stamp(now);
         let mut parts = ReplicaParts::new(self.world.clone(), hlc);
-        parts.shards = self.log.shards_part();
+        parts.shards = self.log.shard_parts().into_iter();
         self.log_snapshot = Some(LogSnapshotWriter {
             parts,
             encoded: Vec::new(),
@@ -101,7 +101,7 @@ impl ReplicaParts {
     pub(crate) fn new(world: World, hlc: HlcTimestamp) -> Self {
         Self {
             world: SnapshotWriter::new(world, hlc, LOG_SNAPSHOT_PART_BYTES),
-            shards: None,
+            shards: vec::IntoIter::default(),
             last_created: NodeId(0),
             ledger_and_end: None,
         }
@@ -115,7 +115,7 @@ impl Iterator for ReplicaParts {
         if let Some(part) = self.world.next() {
             return Some(ReplicaPart::World(part));
         }
-        if let Some(shards) = self.shards.take() {
+        if let Some(shards) = self.shards.next() {
             return Some(shards);
         }
         let world = self.world.world();

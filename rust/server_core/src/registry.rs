@@ -30,13 +30,19 @@ struct RegisteredPlayer {
     server: Option<ServerId>,
     /// When it leaves for good, unless it reconnects before.
     leaves_at: Option<Micros>,
-    /// The last proposal that was taken into the log.
+    proposals: ReceivedProposals,
+}
+
+/// How far the writer of a log has come with the proposals of one player.
+#[derive(Debug, Default)]
+pub(crate) struct ReceivedProposals {
+    /// The last one that was taken into the log.
     taken: ClientSeq,
     /// The last one that was received, taken or not.
     received: ClientSeq,
 }
 
-/// What the leader does with a proposal.
+/// What the writer of a log does with a proposal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Receipt {
     /// The log takes it.
@@ -47,6 +53,29 @@ pub(crate) enum Receipt {
     Duplicate,
     /// The one before it is missing.
     Gap,
+}
+
+impl ReceivedProposals {
+    /// Receives a proposal, which the log takes unless it `is_refused`, which is asked about new ones alone; `after` is the one that its
+    /// server has sent before.
+    pub(crate) fn receive(
+        &mut self,
+        (seq, after): (ClientSeq, ClientSeq),
+        is_refused: impl FnOnce() -> bool,
+    ) -> Receipt {
+        if seq <= self.taken {
+            return Receipt::Duplicate;
+        }
+        if after > self.received {
+            return Receipt::Gap;
+        }
+        self.received = seq.max(self.received);
+        if is_refused() {
+            return Receipt::Refused;
+        }
+        self.taken = seq;
+        Receipt::Taken
+    }
 }
 
 impl PlayerRegistry {
@@ -60,8 +89,10 @@ impl PlayerRegistry {
                 token_used: player.token_used(),
                 server: None,
                 leaves_at: Some(leaves_at),
-                taken: player.last_seq(),
-                received: player.last_seq(),
+                proposals: ReceivedProposals {
+                    taken: player.last_seq(),
+                    received: player.last_seq(),
+                },
             };
             (id, registered)
         });
@@ -123,8 +154,7 @@ impl PlayerRegistry {
             token_used: 0,
             server: Some(server),
             leaves_at: None,
-            taken: ClientSeq::default(),
-            received: ClientSeq::default(),
+            proposals: ReceivedProposals::default(),
         };
         self.players.insert(self.last_id, registered);
         self.by_mark.insert(mark, self.last_id);
@@ -134,27 +164,17 @@ impl PlayerRegistry {
         Some(self.last_id)
     }
 
-    /// Receives a proposal, which the log takes unless it `is_refused`, which is asked about new ones alone; `after` is the one that its
-    /// server has sent before.
+    /// As [`ReceivedProposals::receive`], for the session's log.
     pub(crate) fn receive(
         &mut self,
         player: PlayerId,
-        (seq, after): (ClientSeq, ClientSeq),
+        numbers: (ClientSeq, ClientSeq),
         is_refused: impl FnOnce() -> bool,
     ) -> Receipt {
-        match self.players.get_mut(&player) {
-            Some(known) if seq <= known.taken => Receipt::Duplicate,
-            Some(known) if after > known.received => Receipt::Gap,
-            Some(known) => {
-                known.received = seq.max(known.received);
-                if is_refused() {
-                    return Receipt::Refused;
-                }
-                known.taken = seq;
-                Receipt::Taken
-            }
-            None => Receipt::Duplicate,
-        }
+        let known = self.players.get_mut(&player);
+        known.map_or(Receipt::Duplicate, |known| {
+            known.proposals.receive(numbers, is_refused)
+        })
     }
 
     /// The player has connected to a server; returns the other one that it was connected to.

@@ -11,7 +11,7 @@ use synced_protocol::{
 };
 use synced_world::Player;
 
-use crate::{removal::Who, server::Server};
+use crate::{node_path, removal::Who, server::Server};
 
 /// So many nodes are ended by one log entry, which stays below the limit of its size.
 const NODES_PER_ENTRY: usize = 2_048;
@@ -101,8 +101,7 @@ impl Server {
     }
 
     fn despawned_below(&self, path: &str) -> Vec<NodeId> {
-        let path = path.strip_prefix("/root/").unwrap_or(path);
-        let path = path.trim_matches('/');
+        let path = node_path::below_root(path);
         // A server without the scenes' rules only knows the ids.
         let exact = [path.to_owned(), format!("{path}/SyncedNode")];
         let exact = exact.map(|path| NodeId::derived(NodeId::ROOT, &path));

@@ -164,7 +164,18 @@ impl SnapshotContent {
                 merged,
                 from_shards,
                 shards,
-            } => self.shards = Some((merged, from_shards, shards)),
+            } => {
+                self.shards = Some(MergePosition {
+                    merged,
+                    from_shards,
+                    shards,
+                    subtrees: Vec::new(),
+                })
+            }
+            ReplicaPart::Subtrees { subtrees } => {
+                let position = self.shards.as_mut().ok_or(RestoreError::Incomplete)?;
+                position.subtrees = subtrees;
+            }
             ReplicaPart::PlayerRecords { players } => {
                 let world = self.world.as_mut().ok_or(RestoreError::Incomplete)?;
                 for entry in players {
@@ -293,6 +304,7 @@ mod tests {
                 call: Access::Anyone,
                 transfer: Transfer::Always,
                 on_owner_left: OnOwnerLeft::Release,
+                has_own_shard: false,
             },
             owner: PlayerId::SERVER,
             properties: Vec::new(),

@@ -144,6 +144,11 @@ impl Sessions {
         self.by_player.get_mut(&player)
     }
 
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (PlayerId, &Session)> {
+        let sessions = self.by_player.iter();
+        sessions.map(|(player, session)| (*player, session))
+    }
+
     pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = (PlayerId, &mut Session)> {
         let sessions = self.by_player.iter_mut();
         sessions.map(|(player, session)| (*player, session))

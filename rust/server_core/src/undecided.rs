@@ -1,12 +1,16 @@
 //! A player's proposals until they are decided: by the log, or before it by a limit.
 //!
-//! A server that does not lead sends them to the leader, and again to the next one. A rejection by a limit has to wait until all
+//! Their server sends them to one log at a time, and again to the next log or leader. A rejection by a limit has to wait until all
 //! proposals before it are decided, so that the last decided number acknowledges all up to it.
 
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use synced_protocol::{id::ClientSeq, mutation::Rejection};
+use synced_protocol::{
+    id::{ClientSeq, GroupId},
+    mutation::Rejection,
+    time::Micros,
+};
 
 /// The proposals of one connection, ordered by their numbers.
 #[derive(Debug, Default)]
@@ -16,6 +20,14 @@ pub(crate) struct UndecidedProposals {
     received: ClientSeq,
     /// The last one submitted to this leader, over this connection.
     submitted: ClientSeq,
+    /// The log that they are sent to.
+    log: GroupId,
+    /// The last one that belongs into that log.
+    belongs: ClientSeq,
+    /// The last one that may be in several logs.
+    copied: ClientSeq,
+    /// The first one in the queue, and since when that is known.
+    oldest: (ClientSeq, Micros),
 }
 
 #[derive(Debug)]
@@ -37,6 +49,8 @@ enum UndecidedState {
 pub(crate) struct Resubmission {
     /// The one before it; 0 for the first.
     pub(crate) after: ClientSeq,
+    /// Whether another log may have it.
+    pub(crate) is_copy: bool,
     /// The client's frame.
     pub(crate) frame: Bytes,
 }
@@ -54,6 +68,43 @@ impl UndecidedProposals {
         let is_new = seq > self.received;
         self.received = self.received.max(seq);
         is_new
+    }
+
+    /// The log that proposals are sent to.
+    pub(crate) const fn log(&self) -> GroupId {
+        self.log
+    }
+
+    /// A new proposal belongs into `home`. Returns whether to switch to that log: not while one is undecided that belongs into the present
+    /// one. So a player who writes to several subtrees in turn stays with one log.
+    pub(crate) fn should_switch(&mut self, seq: ClientSeq, home: GroupId) -> bool {
+        let is_free = self.queue.front().is_none_or(|it| it.seq > self.belongs);
+        if is_free || home == self.log {
+            self.belongs = seq;
+        }
+        is_free && home != self.log
+    }
+
+    /// Proposals are sent to this log from now on. Those that are undecided have to be [resubmitted](Self::resubmit).
+    pub(crate) fn switch_to(&mut self, log: GroupId) {
+        if std::mem::replace(&mut self.log, log) != log {
+            self.copied = self.copied.max(self.submitted);
+            self.oldest = Default::default();
+        }
+    }
+
+    /// Whether a proposal may be in several logs.
+    pub(crate) fn is_copied(&self, seq: ClientSeq) -> bool {
+        seq <= self.copied
+    }
+
+    /// For how long the present log has decided nothing, as far as calls of this method have seen.
+    pub(crate) fn waited(&mut self, now: Micros) -> Micros {
+        let first = self.queue.front().map(|it| it.seq);
+        if first != Some(self.oldest.0) {
+            self.oldest = (first.unwrap_or_default(), now);
+        }
+        now.since(self.oldest.1)
     }
 
     /// Keeps a received proposal until it is decided; returns the one that was submitted before it.
@@ -95,7 +146,7 @@ impl UndecidedProposals {
         }
     }
 
-    /// For another leader, all that were submitted, in order.
+    /// For another leader or log, all that were submitted, in order.
     pub(crate) fn resubmit(&mut self) -> impl Iterator<Item = Resubmission> + '_ {
         self.submitted = ClientSeq::default();
         self.queue.iter().filter_map(|entry| {
@@ -104,7 +155,11 @@ impl UndecidedProposals {
             };
             let after = std::mem::replace(&mut self.submitted, entry.seq);
             let frame = frame.clone();
-            Some(Resubmission { after, frame })
+            Some(Resubmission {
+                after,
+                is_copy: entry.seq <= self.copied,
+                frame,
+            })
         })
     }
 }

@@ -186,7 +186,7 @@ impl Hasher {
             Transfer::Role(role) => (3, Some(role)),
         };
         self.choice(transfer, role);
-        self.number(policy.on_owner_left as u64);
+        self.number(policy.flags().into());
     }
 }
 

@@ -44,9 +44,6 @@ const FREEZE: Duration = Duration::from_millis(300);
 /// More than a search normally needs.
 const STEPS_MAX: usize = 5_000_000;
 const SPAWN_TIME_MAX: Duration = Duration::from_secs(30);
-/// How long restarted servers may take until all five answer.
-const START_TIME_MAX: Duration = Duration::from_secs(30);
-const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 #[test]
 fn writes_are_linearizable_while_servers_are_killed_and_frozen() -> Outcome {
@@ -57,18 +54,10 @@ fn writes_are_linearizable_while_servers_are_killed_and_frozen() -> Outcome {
 fn so_are_they_while_each_server_writes_a_log_of_its_own() -> Outcome {
     write_under_faults(start_five("own-logs")?, |cluster| {
         // A server that was started again has to be told anew, and may not answer yet.
-        let deadline = Instant::now() + START_TIME_MAX;
-        loop {
-            let told = cluster.run_command(&["shards", "--split", "1,2,3,4,5"]);
-            let rows = told.as_deref().unwrap_or_default();
-            let own_logs = rows.matches("its own").count();
-            if own_logs == 4 || Instant::now() > deadline {
-                println!("{}", told?);
-                assert_eq!(own_logs, 4);
-                return Ok(());
-            }
-            thread::sleep(RETRY_INTERVAL);
-        }
+        let all_write = |rows: &str| rows.matches("its own").count() == 4;
+        cluster
+            .shards_until(&["own-log", "always", "1,2,3,4,5"], all_write)
+            .map(drop)
     })
 }
 
@@ -145,7 +134,7 @@ fn write_under_faults(
     assert_same_worlds(cluster)
 }
 
-fn join(cluster: &SyncedCluster, name: &str) -> Outcome<HeadlessPlayer> {
+pub(crate) fn join(cluster: &SyncedCluster, name: &str) -> Outcome<HeadlessPlayer> {
     HeadlessPlayer::join(cluster.url(), HeadlessPlayer::config(GAME.0, GAME.1, name))
 }
 
@@ -173,12 +162,13 @@ fn spawn(node: NodeId, owner: &HeadlessPlayer) -> Spawn {
             call: Access::Anyone,
             transfer: Transfer::Always,
             on_owner_left: OnOwnerLeft::Release,
+            has_own_shard: false,
         },
         ..counter_workload::spawn(node, owner)
     }
 }
 
-fn rounds() -> usize {
+pub(crate) fn rounds() -> usize {
     let set = env::var(ROUNDS_VARIABLE).ok();
     set.map_or(FAULTS.len(), |rounds| rounds.parse().unwrap())
 }

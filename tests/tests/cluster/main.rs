@@ -15,6 +15,7 @@ mod partition;
 mod recover;
 mod refusals;
 mod restarts;
+mod shards;
 mod spawn_workload;
 
 use std::{collections::BTreeSet, time::Duration};

@@ -95,6 +95,7 @@ fn spawn(node: NodeId, parent: NodeId, owner: &HeadlessPlayer) -> Spawn {
             call: Access::Anyone,
             transfer: Transfer::Always,
             on_owner_left: OnOwnerLeft::Release,
+            has_own_shard: false,
         },
         properties: Vec::new(),
         ..counter_workload::spawn(node, owner)

@@ -122,6 +122,7 @@ impl ScriptedPlayer {
                 call: Access::Anyone,
                 transfer: Transfer::WhenFree,
                 on_owner_left: OnOwnerLeft::Release,
+                has_own_shard: false,
             },
             owner,
             properties: properties.into_iter().enumerate().map(spec).collect(),

@@ -168,6 +168,7 @@ fn cup() -> Spawn {
             call: Access::Owner,
             transfer: Transfer::ByOwner,
             on_owner_left: OnOwnerLeft::Release,
+            has_own_shard: false,
         },
         owner: ANN,
         properties: vec![

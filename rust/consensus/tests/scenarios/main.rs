@@ -21,5 +21,4 @@ mod resting;
 mod server;
 mod slow_followers;
 mod snapshots;
-mod two_phase_commit;
 mod versions;

@@ -42,6 +42,7 @@ pub(crate) fn world() -> World {
             call: Access::Anyone,
             transfer: Transfer::WhenFree,
             on_owner_left: OnOwnerLeft::Release,
+            has_own_shard: false,
         },
         owner: PlayerId::SERVER,
         properties: vec![PropertySpec {

@@ -35,6 +35,7 @@ pub(crate) fn cup() -> Spawn {
             call: Access::Anyone,
             transfer: Transfer::Always,
             on_owner_left: OnOwnerLeft::Release,
+            has_own_shard: false,
         },
         owner: PlayerId(1),
         properties: Vec::new(),
@@ -46,7 +47,7 @@ pub(crate) const CUP: &str = "
     01 08 09 fb e803        # origin: scene, within, spawner, index
     00 04 4d61696e          # parent: anchor, path
     03 437570               # name
-    00 01 01 00             # policy: write, call, transfer, on owner left
+    00 01 01 00             # policy: write, call, transfer, flags
     01                      # owner
     00 # properties
 ";
@@ -162,8 +163,9 @@ fn each_choice_of_a_policy() {
             call: accesses[2 - index],
             transfer: transfers[index],
             on_owner_left: partings[index % 2],
+            has_own_shard: index == 2,
         };
-        let bytes = format!("0{index} 0{} 0{index} 0{}", 2 - index, index % 2);
+        let bytes = format!("0{index} 0{} 0{index} 0{index}", 2 - index);
         let spawn = Spawn { policy, ..cup() };
         let golden = ["00", &cup_with("policy", &bytes)].concat();
         assert_mutation(Mutation::Spawn(spawn), &golden);
@@ -174,12 +176,13 @@ fn each_choice_of_a_policy() {
         call: Access::Role(role),
         transfer: Transfer::Role(role),
         on_owner_left: OnOwnerLeft::Release,
+        has_own_shard: false,
     };
     let spawn = Spawn { policy, ..cup() };
     let bytes = "03 03 766970  03 03 766970  03 03 766970  00";
     let golden = ["00", &cup_with("policy", bytes)].concat();
     assert_mutation(Mutation::Spawn(spawn), &golden);
-    for bytes in ["04", "00 04", "00 00 04", "00 00 00 02"] {
+    for bytes in ["04", "00 04", "00 00 04", "00 00 00 04"] {
         assert_no_tag::<ClientMessage>(&cup_until("policy", bytes));
     }
 }

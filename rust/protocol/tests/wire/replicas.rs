@@ -6,12 +6,13 @@ use synced_protocol::{
     control::Message,
     error::DecodeError,
     hlc::HlcTimestamp,
-    id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
+    id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId},
     message::{
         AccountHash, Admission, Change, JoinKeyHash, LiveEntry, LivePose, LogEntry, NetworkHash,
         SnapshotPart,
     },
     replica::{self, LiveSnapshot, PlayerRecord, ReplicaError, ReplicaPart},
+    shard::{ShardChange, SplitReason, Subtree},
     time::Micros,
     value::Value,
 };
@@ -114,5 +115,32 @@ fn a_live_snapshot() {
         "01
          01  02  00  fb e803  02 0101 # live: node, property, stamp, a value of two bytes
          01  03  fb e803  02 abcd     # poses: node, sent at, a batch of two bytes",
+    );
+}
+
+#[test]
+fn the_shard_map_in_the_log_and_in_a_snapshot() {
+    let path = "a/b".to_owned();
+    let subtree = Subtree {
+        path: path.clone(),
+        server: ServerId(2),
+        reason: SplitReason::Pinned,
+    };
+    let entry = |change| LogEntry {
+        hlc: HlcTimestamp(6),
+        change: Change::Shard(change),
+    };
+    assert_replica(
+        &entry(ShardChange::Assign(subtree.clone())),
+        "01 06 05 04  03 612f62 02 03",
+    );
+    assert_replica(
+        &entry(ShardChange::Unassign { path }),
+        "01 06 05 05  03 612f62",
+    );
+    let subtrees = vec![subtree];
+    assert_replica(
+        &ReplicaPart::Subtrees { subtrees },
+        "01 05 01  03 612f62 02 03",
     );
 }

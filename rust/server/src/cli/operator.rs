@@ -2,7 +2,7 @@
 
 use std::{net::IpAddr, path::PathBuf};
 
-use clap::Args;
+use clap::{Args, Subcommand};
 use synced_protocol::limits::MAX_REASON_BYTES;
 
 use super::Directory;
@@ -29,17 +29,42 @@ pub(crate) struct Status {
 
 #[derive(Debug, Args)]
 pub(crate) struct Shards {
-    /// Let these servers always write logs of their own
-    #[arg(long, value_name = "SERVERS", value_delimiter = ',')]
-    pub(crate) split: Vec<BoundedInt<1, 65_535>>,
-    /// Let these servers never do so
-    #[arg(long, value_name = "SERVERS", value_delimiter = ',')]
-    pub(crate) merge: Vec<BoundedInt<1, 65_535>>,
-    /// Let these servers do so by themselves, where all are far from each other
-    #[arg(long, value_name = "SERVERS", value_delimiter = ',')]
-    pub(crate) automatic: Vec<BoundedInt<1, 65_535>>,
+    #[command(subcommand)]
+    pub(crate) command: Option<ShardsCommand>,
     #[command(flatten)]
     pub(crate) directory: Directory,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ShardsCommand {
+    /// Give a subtree to the shard of a server that the cluster chooses
+    Split(SubtreePath),
+    /// Give a subtree to the shard of this server, where it stays
+    Move {
+        #[command(flatten)]
+        subtree: SubtreePath,
+        /// The server
+        #[arg(long, value_name = "SERVER")]
+        to: BoundedInt<1, 65_535>,
+    },
+    /// Undo split and move
+    Merge(SubtreePath),
+    /// Choose the setting own_log of servers, until they are started again
+    OwnLog {
+        /// always: also for what their players change outside of subtrees; automatic: that only where servers are far apart; never: no shard
+        #[arg(value_name = "WHEN", value_parser = ["always", "automatic", "never"])]
+        wish: String,
+        /// The servers, like 2,3
+        #[arg(value_name = "SERVERS", value_delimiter = ',', required = true)]
+        servers: Vec<BoundedInt<1, 65_535>>,
+    },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct SubtreePath {
+    /// The path of its topmost node, like /root/Main/Kitchen
+    #[arg(value_name = "PATH")]
+    pub(crate) path: String,
 }
 
 /// The players whom a command is about.

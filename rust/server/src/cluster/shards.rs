@@ -1,19 +1,19 @@
-//! `synced shards`: which servers write a log of their own.
+//! `synced shards`: lists which server writes which subtrees, and splits, moves and merges them.
 
 use std::{
     thread,
     time::{Duration, Instant},
 };
 
-use serde_json::json;
-use synced_protocol::id::ServerId;
-use synced_server_core::cluster::OwnLog;
+use serde_json::{Value, json};
+use synced_protocol::{id::ServerId, shard::SplitReason};
+use synced_server_core::cluster::{OwnLog, SubtreeStats};
 
 use super::{
     change::member, folder::ClusterFolder, operator::Operator, server_status::ServerStatus, status,
 };
 use crate::{
-    cli::Shards,
+    cli::{Shards, ShardsCommand},
     exit::{Exit, Failure},
     output,
     server_list::server_id,
@@ -31,47 +31,80 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 pub(crate) fn shards(options: &Shards) -> Result<(), Failure> {
     let folder = ClusterFolder::open(&options.directory.directory)?;
     let operator = Operator::of(&folder)?;
-    let wishes = [
-        (OwnLog::Always, &options.split),
-        (OwnLog::Never, &options.merge),
-        (OwnLog::Automatic, &options.automatic),
-    ];
-    let deadline = Instant::now() + CHANGE_TIME_MAX;
-    let mut declined = Vec::new();
-    for (wish, servers) in wishes {
-        for server in servers.iter().copied().map(server_id) {
-            let address = &member(&folder, server)?.peer.address;
-            let request = json!({"do": "shard", "use": wish});
-            if let Err(error) = operator.ask(address, &request) {
-                declined.push(format!("{server}: {error}"));
-            }
+    let ask = |request| operator.ask_leader(folder.servers(), &request);
+    let wanted = match &options.command {
+        None => Value::Null,
+        Some(ShardsCommand::Split(it)) => ask(json!({"do": "split", "path": it.path}))?,
+        Some(ShardsCommand::Merge(it)) => ask(json!({"do": "merge", "path": it.path}))?,
+        Some(ShardsCommand::Move { subtree, to }) => {
+            ask(json!({"do": "move", "path": subtree.path, "to": to.0}))?
         }
-    }
-    if !declined.is_empty() {
-        return Err(Failure::new(Exit::Declined, declined.join("; ")));
-    }
-    let has_wishes = wishes.iter().any(|(_, servers)| !servers.is_empty());
+        Some(ShardsCommand::OwnLog { wish, servers }) => {
+            let servers = servers.iter().copied().map(server_id);
+            choose_own_log(&folder, &operator, wish, servers)?;
+            Value::Null
+        }
+    };
+    let deadline = Instant::now() + CHANGE_TIME_MAX;
     loop {
         let standings = standings(&folder, &operator)?;
-        let unsettled = standings.iter().filter(|(_, status)| !is_settled(status));
-        let unsettled = unsettled.filter(|_| has_wishes);
-        let unsettled: Vec<_> = unsettled.map(|(server, _)| server.to_string()).collect();
-        if !unsettled.is_empty() && Instant::now() <= deadline {
+        let subtrees = subtrees(&folder, &operator, &standings)?;
+        let has_players = standings.iter().any(|(_, it)| it.server.served > 0);
+        let is_done = match options.command {
+            None => true,
+            Some(ShardsCommand::OwnLog { .. }) => standings.iter().all(|(_, it)| is_settled(it)),
+            Some(_) => {
+                let found = subtrees.iter().find(|it| wanted["path"] == it.path);
+                wanted["to"] == json!(found.map(|it| (it.server, it.reason)))
+                    && found.is_none_or(|it| it.is_written || !has_players)
+            }
+        };
+        if !is_done && Instant::now() <= deadline {
             thread::sleep(CHECK_INTERVAL);
             continue;
         }
-        output::print(&table(&standings).to_string())?;
-        if unsettled.is_empty() {
-            return Ok(());
-        }
-        return Err(Failure::new(
-            Exit::Unanswered,
-            format_args!(
-                "{} could not change its log yet, and goes on trying: `synced status` shows whether a server is missing",
-                unsettled.join(", ")
-            ),
-        ));
+        output::print(&format!(
+            "{}\n{}",
+            server_table(&folder, &standings),
+            subtree_table(&subtrees, has_players)
+        ))?;
+        let what = "that has not come about yet: `synced status` shows whether a server is missing; else try again";
+        return is_done
+            .then_some(())
+            .ok_or_else(|| Failure::new(Exit::Unanswered, what));
     }
+}
+
+fn choose_own_log(
+    folder: &ClusterFolder,
+    operator: &Operator,
+    wish: &str,
+    servers: impl Iterator<Item = ServerId>,
+) -> Result<(), Failure> {
+    let mut declined = Vec::new();
+    for server in servers {
+        let address = &member(folder, server)?.peer.address;
+        if let Err(error) = operator.ask(address, &json!({"do": "shard", "use": wish})) {
+            declined.push(format!("{server}: {error}"));
+        }
+    }
+    if declined.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::new(Exit::Declined, declined.join("; ")))
+}
+
+/// The subtrees that are split off. Who led just now is asked first, since a server that is down takes seconds.
+fn subtrees(
+    folder: &ClusterFolder,
+    operator: &Operator,
+    standings: &[(ServerId, ServerStatus)],
+) -> Result<Vec<SubtreeStats>, Failure> {
+    let leader = standings.iter().find(|(_, status)| status.leads());
+    let mut servers = folder.servers().to_vec();
+    servers.sort_by_key(|it| leader.is_none_or(|(leader, _)| *leader != it.peer.server));
+    let answer = operator.ask_leader(&servers, &json!({"do": "subtrees"}))?;
+    serde_json::from_value(answer).map_err(Failure::unforeseen)
 }
 
 /// The status of each server that answers.
@@ -103,9 +136,9 @@ fn is_settled(status: &ServerStatus) -> bool {
     }
 }
 
-fn table(standings: &[(ServerId, ServerStatus)]) -> Table {
+fn server_table(folder: &ClusterFolder, standings: &[(ServerId, ServerStatus)]) -> Table {
     let mut table = Table::with_left(&[1, 2]);
-    table.row(["server", "log", "own log", "players", "changes/s"]);
+    table.row(["server", "log", "own log", "players", "changes written"]);
     for (server, status) in standings {
         let shard = status.cluster().map(|cluster| &cluster.shard);
         let log = match shard {
@@ -114,16 +147,51 @@ fn table(standings: &[(ServerId, ServerStatus)]) -> Table {
             _ if status.cluster().is_some_and(|cluster| cluster.is_drained) => {
                 "none: it is drained"
             }
-            _ => "none: it asks the leader",
+            _ => "none",
         };
-        let (wish, rate) = shard.map_or((OwnLog::Never, 0), |it| (it.wish, it.changes_per_second));
+        let (wish, written) = shard.map_or((OwnLog::Never, 0), |it| (it.wish, it.written));
         table.row([
             server.0.to_string(),
             log.to_owned(),
             format!("{wish:?}").to_lowercase(),
             status.server.served.to_string(),
-            rate.to_string(),
+            written.to_string(),
         ]);
     }
+    for server in folder.servers().iter().map(|it| it.peer.server) {
+        if standings.iter().all(|(answered, _)| *answered != server) {
+            table.row([&server.0.to_string(), "it does not answer", "", "", ""]);
+        }
+    }
     table
+}
+
+fn subtree_table(subtrees: &[SubtreeStats], has_players: bool) -> String {
+    if subtrees.is_empty() {
+        return "No subtree is split off.\n".to_owned();
+    }
+    let mut table = Table::with_left(&[0, 2, 4]);
+    table.row(["subtree", "server", "split by", "changes/s", "state"]);
+    for stats in subtrees {
+        let reason = match stats.reason {
+            SplitReason::Load => "load",
+            SplitReason::Scene => "scene",
+            SplitReason::Operator => "operator",
+            SplitReason::Pinned => "operator, pinned",
+        };
+        let state = match (has_players, stats.is_written) {
+            (false, _) => "nobody plays",
+            (true, true) => "active",
+            (true, false) => "another log stands in",
+        };
+        table.row([
+            // Players choose the names of nodes.
+            format!("/root/{}", stats.path.escape_debug()),
+            stats.server.0.to_string(),
+            reason.to_owned(),
+            stats.changes_per_second.to_string(),
+            state.to_owned(),
+        ]);
+    }
+    table.to_string()
 }

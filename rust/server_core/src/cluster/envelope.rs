@@ -27,6 +27,8 @@ pub(crate) enum EnvelopeKind {
     Load = 6,
     /// A [`LogReport`](synced_protocol::shard::LogReport).
     LogReport = 7,
+    /// A [`ShardMessage`](synced_protocol::replica::ShardMessage).
+    Shard = 8,
 }
 
 /// A received message.
@@ -76,6 +78,7 @@ impl EnvelopeKind {
             5 => Ok(Self::Reply),
             6 => Ok(Self::Load),
             7 => Ok(Self::LogReport),
+            8 => Ok(Self::Shard),
             _ => Err(DecodeError::BadTag {
                 what: "peer envelope",
                 tag,
@@ -99,6 +102,7 @@ mod tests {
             EnvelopeKind::Reply,
             EnvelopeKind::Load,
             EnvelopeKind::LogReport,
+            EnvelopeKind::Shard,
         ] {
             let hlc = HlcTimestamp(0x0807_0605_0403_0201);
             let bytes = encode(kind, hlc, b"word");
@@ -116,7 +120,7 @@ mod tests {
             let cut = decode(&whole.slice(..length));
             assert_eq!(cut, Err(DecodeError::Truncated));
         }
-        for (offset, byte) in [(0, 0), (0, 2), (1, 8), (1, 255)] {
+        for (offset, byte) in [(0, 0), (0, 2), (1, 9), (1, 255)] {
             let mut other = whole.to_vec();
             other[offset] = byte;
             let opened = decode(&other.into());

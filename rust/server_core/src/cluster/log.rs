@@ -23,9 +23,11 @@ use synced_protocol::{
 use super::{
     clock::ClusterClock,
     closed_timestamps::OrderProgress,
-    config::{GROUP, MAX_OFFSET, RegionName},
+    config::{GROUP, MAX_OFFSET, RegionName, SPLIT_ABOVE},
     merged_log::{MergePosition, Merged, MergedLog},
     peers::Peers,
+    placement::Placement,
+    routing::Router,
     shards::ShardUse,
     upstream::Upstream,
 };
@@ -84,6 +86,8 @@ pub(crate) struct ReplicatedLog {
     pub(super) led: BTreeMap<GroupId, LedLog>,
     pub(super) order: OrderProgress,
     pub(super) shards: ShardUse,
+    pub(super) router: Router,
+    pub(crate) placement: Placement,
     /// The term that this server leads, once everything up to this index of the session's log is in the world.
     leading: Option<(LogIndex, Term)>,
     /// The logs that need a snapshot, and the last entry in the one that is being made.
@@ -109,6 +113,8 @@ impl ReplicatedLog {
             led: BTreeMap::new(),
             order: OrderProgress::default(),
             shards: ShardUse::default(),
+            router: Router::default(),
+            placement: Placement::new(SPLIT_ABOVE),
             leading: None,
             snapshots: BTreeMap::new(),
             consensus,
@@ -288,6 +294,11 @@ impl ReplicatedLog {
         self.merged.latest()
     }
 
+    /// Whether all entries up to this timestamp have been returned as events.
+    pub(crate) fn has_merged(&self, hlc: HlcTimestamp) -> bool {
+        hlc <= self.merged.last()
+    }
+
     /// The next event, each once and in order. Nothing is published before it is returned here as committed.
     pub(crate) fn poll(&mut self, now: Micros) -> Option<LogEvent> {
         loop {
@@ -357,7 +368,7 @@ impl ReplicatedLog {
 
     /// Whether this server can serve players though another one leads: it reaches the leader, or did until just now.
     pub(crate) fn serves_as_follower(&self, now: Micros) -> bool {
-        self.upstream.is_near(now)
+        self.upstream.is_near(now) && !self.shards.is_cut_off()
     }
 
     /// A server of the same region that has clearly fewer players than this one, which has so many.
@@ -386,8 +397,8 @@ impl ReplicatedLog {
     }
 
     /// What a snapshot of the world has to tell of the logs, if there are several.
-    pub(crate) fn shards_part(&self) -> Option<ReplicaPart> {
-        self.merged.to_part()
+    pub(crate) fn shard_parts(&self) -> Vec<ReplicaPart> {
+        self.merged.to_parts()
     }
 
     /// Goes on after a snapshot of the world. Returns false if it has nothing new: the logs are restored one after the other.
@@ -397,7 +408,7 @@ impl ReplicatedLog {
         hlc: HlcTimestamp,
         position: Option<MergePosition>,
     ) -> bool {
-        let shards = position.iter().flat_map(|(_, _, shards)| shards.iter());
+        let shards = position.iter().flat_map(|position| &position.shards);
         for shard in shards.cloned().collect::<Vec<_>>() {
             self.found(shard_of(shard.server), shard.voters);
         }

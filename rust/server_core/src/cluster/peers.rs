@@ -7,7 +7,7 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::ServerId,
     peer::{PeerOutput, RequestId},
-    shard::LogReport,
+    shard::{LogReport, WriterState},
     time::Micros,
 };
 
@@ -44,6 +44,12 @@ pub(super) struct Peer {
     pub(super) load_until: Micros,
     /// What it has last told of the logs, and the timestamp of that.
     pub(super) log_report: (HlcTimestamp, LogReport),
+    /// What it has last told of its shard.
+    pub(super) writer: WriterState,
+    /// What it was last told of this server's.
+    pub(super) writer_told: WriterState,
+    /// Until when it gets no proposals, since it has left one undecided.
+    pub(super) avoided_until: Micros,
 }
 
 impl Peer {

@@ -35,6 +35,14 @@ enum OperatorRequest {
         #[serde(rename = "use")]
         wish: OwnLog,
     },
+    /// Returns the subtrees that are split off.
+    Subtrees,
+    /// Gives a subtree to the shard of some server.
+    Split { path: String },
+    /// Gives a subtree to the shard of this server, where it stays.
+    Move { path: String, to: ServerId },
+    /// Undoes both.
+    Merge { path: String },
     /// Returns the players who are connected to this server.
     Players,
     /// Ends the stay of players who are connected to this server.
@@ -113,7 +121,7 @@ impl Server {
         let answer = match serde_json::from_slice(bytes) {
             Ok(request) => self.handle_request(now, request),
             Err(error) => Err(RequestError::new(format!(
-                "ask for status, players, kick, pardon, respawn, despawn, backup, transfer, drain, shard, add or remove: {error}"
+                "ask for status, players, kick, pardon, respawn, despawn, backup, transfer, drain, shard, subtrees, split, move, merge, add or remove: {error}"
             ))),
         };
         let answer = match answer {
@@ -161,12 +169,26 @@ impl Server {
             }
             OperatorRequest::Pardon { who } => self.pardon(&who).map_err(RequestError::new),
             OperatorRequest::Backup { .. }
+            | OperatorRequest::Subtrees
+            | OperatorRequest::Split { .. }
+            | OperatorRequest::Move { .. }
+            | OperatorRequest::Merge { .. }
             | OperatorRequest::Respawn { .. }
             | OperatorRequest::Despawn { .. }
                 if !self.leads(now) =>
             {
                 let leader = self.log.leader;
                 Err(self.log.request_error(&ChangeError::NotLeader { leader }))
+            }
+            OperatorRequest::Subtrees => Ok(json!(self.subtree_stats(now))),
+            OperatorRequest::Split { path } => self
+                .split_subtree(now, &path, None)
+                .map_err(RequestError::new),
+            OperatorRequest::Move { path, to } => self
+                .split_subtree(now, &path, Some(to))
+                .map_err(RequestError::new),
+            OperatorRequest::Merge { path } => {
+                self.merge_subtree(now, &path).map_err(RequestError::new)
             }
             OperatorRequest::Respawn { below } => self
                 .respawn(now, below.as_deref())

@@ -17,6 +17,7 @@ use super::{
     config::{ClusterConfig, GROUP},
     envelope::{self, EnvelopeKind, PEER_ENVELOPE_VERSION},
     log::ReplicatedLog,
+    placement::Placement,
     shards::ShardUse,
 };
 use crate::{config::ServerConfig, server::Server, session_clock::SessionClock};
@@ -72,6 +73,7 @@ impl Server {
         let mut log = ReplicatedLog::new(consensus, cluster.cluster, clock);
         log.region = cluster.region;
         log.shards = ShardUse::new(cluster.own_log);
+        log.placement = Placement::new(cluster.split_above);
         let mut server = Self::with_log(config, log, secret);
         server.clock = SessionClock::new(cluster.max_offset, wall_offset_us);
         server.clock.adopt(latest);
@@ -85,6 +87,7 @@ impl Server {
         self.send_time_requests(now);
         self.replicate_live_values(now);
         self.tend_shards(now);
+        self.balance_subtrees(now);
     }
 
     /// This server has become leader or follower, or the members have changed.
@@ -147,7 +150,7 @@ impl Server {
             EnvelopeKind::Reply => {
                 match replica::decode(&envelope.body)? {
                     LeaderReply::Ready { term } => self.on_leader_ready(now, from, term),
-                    reply => self.on_leader_reply(now, reply),
+                    reply => self.on_leader_reply(now, from, reply),
                 }
                 Ok(())
             }
@@ -155,6 +158,10 @@ impl Server {
             EnvelopeKind::LogReport => {
                 let report = replica::decode(&envelope.body)?;
                 self.log.on_report(from, envelope.hlc, report);
+                Ok(())
+            }
+            EnvelopeKind::Shard => {
+                self.on_shard_message(now, from, replica::decode(&envelope.body)?);
                 Ok(())
             }
             EnvelopeKind::Roster => self.log.consensus.receive_roster(now, &envelope.body),
@@ -195,6 +202,7 @@ impl PeerLogic for Server {
                 self.log.consensus.peer_up(now, server);
                 self.send_roster(server);
                 self.announce_leadership(now, Some(server));
+                self.update_shards(now);
             }
             PeerEvent::Down { server } => {
                 self.log.peers.down(server);
@@ -202,6 +210,7 @@ impl PeerLogic for Server {
                 self.log.consensus.peer_down(now, server);
                 self.lose_upstream(now, server);
                 self.lose_server(now, server);
+                self.update_shards(now);
             }
             PeerEvent::Frame { server, bytes }
             | PeerEvent::Bulk { server, bytes }

@@ -1,26 +1,29 @@
-//! Shards: a server can write a log of its own for what its players change, so that this need not go through the session's leader.
+//! Shards: each server can write a log of its own, for [subtrees](super::placement) of the world or for what its players change.
 //!
-//! A server asks the leader for a shard, and the leader has all servers found its Raft group. Whoever leads that hands it to the server, which
-//! asks again: now the leader opens the shard, so that its entries count ([`MergedLog`](super::merged_log)). The server closes it by its last
-//! entry when that pays no more; if the server is lost, the next leader of the shard does. Proposals that are not decided then are sent to
-//! the other log again. They count once, since the world knows each player's last one.
+//! A server asks the leader for a shard, and the leader has all servers found its Raft group. The server asks whoever leads that to hand it
+//! over, and then the leader again: now the leader opens the shard, so that its entries count ([`MergedLog`](super::merged_log)). The server
+//! closes it by its last entry when it is needed no more; if the server is lost, the next leader of the shard does. Proposals that are not
+//! decided then are [sent](super::routing) to another log.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, mem};
 
 use serde_json::{Value, json};
 use synced_consensus::TargetMembers;
 use synced_protocol::{
+    hlc::HlcTimestamp,
     id::{GroupId, LogIndex, ReplicaId, ServerId},
-    replica::LeaderRequest,
-    shard::{ShardChange, owner_of, shard_of},
+    limits::MAX_SERVERS,
+    replica::{self, LeaderRequest, ShardMessage},
+    shard::{ShardChange, WriterState, owner_of, shard_of},
     time::Micros,
 };
 
 use super::{
     config::{
         GROUP, LEADER_FAR_MIN, OwnLog, REPORT_INTERVAL_MIN, REPORTS_PER_ROUND_TRIP, SHARD_INTERVAL,
-        SHARD_QUIET_MIN, UNMERGED_ENTRIES_MAX,
+        SHARD_QUIET_MIN, SHARD_RETRY_INTERVAL, SHARD_SILENCE_MAX, UNMERGED_ENTRIES_MAX,
     },
+    envelope::EnvelopeKind,
     log::{LedLog, ReplicatedLog},
     stats::ShardStats,
 };
@@ -34,12 +37,16 @@ pub(super) struct ShardUse {
     wish: OwnLog,
     /// Until when that pays, if nothing more happens.
     pays_until: Micros,
-    /// How many changes this server's players had made when they were counted last.
-    measured_changes: u64,
-    /// How many changes a second this server's players made lately.
-    own_per_second: u64,
-    /// How many changes this server's players have made.
-    own_changes: u64,
+    /// Whether this server's players have changed something since the last check.
+    has_changes: bool,
+    /// How many proposals this server has written.
+    proposals_written: u64,
+    /// The last check at which each open log had a leader or the order had grown, and the last timestamp in the order then.
+    progress: (Micros, HlcTimestamp),
+    /// Whether this server has not reached the leader of an open shard for too long, so that its world stands still.
+    is_cut_off: bool,
+    /// When it may write its shard again, which it had to give up.
+    retry_at: Micros,
     /// How long a message to half of the other servers and back takes at most.
     round_trip: Micros,
     next_check: Micros,
@@ -58,6 +65,20 @@ impl ShardUse {
         self.written.unwrap_or(GROUP)
     }
 
+    /// Whether the shard is for what this server's players change outside of subtrees, too.
+    pub(super) fn is_for_players(&self, now: Micros) -> bool {
+        self.wish == OwnLog::Always || now < self.pays_until
+    }
+
+    pub(super) const fn is_cut_off(&self) -> bool {
+        self.is_cut_off
+    }
+
+    /// How long this server waits for a shard.
+    pub(super) fn silence_max(&self) -> Micros {
+        SHARD_SILENCE_MAX + Micros(4 * self.round_trip.0)
+    }
+
     /// The least time between two reports about the logs.
     pub(super) fn report_interval(&self) -> Micros {
         Micros(self.round_trip.0 / REPORTS_PER_ROUND_TRIP).max(REPORT_INTERVAL_MIN)
@@ -69,18 +90,23 @@ impl ReplicatedLog {
         ShardStats {
             is_written: self.has_shard(),
             wish: self.shards.wish,
-            changes_per_second: self.shards.own_per_second,
+            written: self.shards.proposals_written,
         }
     }
 
-    /// Whether this server writes a shard for its players.
+    /// Whether this server writes its shard.
     pub(crate) const fn has_shard(&self) -> bool {
         self.shards.written.is_some()
     }
 
     /// A player of this server changes something.
-    pub(crate) const fn count_change(&mut self) {
-        self.shards.own_changes += 1;
+    pub(super) const fn note_change(&mut self) {
+        self.shards.has_changes = true;
+    }
+
+    /// This server writes a proposal to a log.
+    pub(crate) const fn count_written(&mut self) {
+        self.shards.proposals_written += 1;
     }
 
     /// Writes the session's log from now on, if this server leads that.
@@ -113,7 +139,7 @@ impl ReplicatedLog {
     }
 
     /// How long a message to another server and back takes.
-    fn delay(&self, server: ServerId) -> Option<Micros> {
+    pub(super) fn delay(&self, server: ServerId) -> Option<Micros> {
         let sample = self.peers.get(server)?.clock.best();
         sample.map(|sample| sample.delay)
     }
@@ -134,6 +160,10 @@ impl ReplicatedLog {
     pub(crate) fn is_spread(&self) -> bool {
         let delays = self.delays();
         delays.is_some_and(|(half, farthest)| 2 * half.0 >= farthest.0)
+    }
+
+    fn leader_of(&self, group: GroupId) -> Option<ServerId> {
+        self.consensus.status(group)?.leader
     }
 
     /// Whether the replicas of a shard are those of the session's log.
@@ -160,15 +190,37 @@ impl ReplicatedLog {
 }
 
 impl Server {
-    /// Whether this server should have a shard. The game's rules have to see all changes in one log.
-    fn wants_shard(&self, now: Micros) -> bool {
+    /// Whether this server could have a shard. The game's rules have to see all changes in one log.
+    fn may_have_shard(&self, now: Micros) -> bool {
+        let shards = &self.log.shards;
         let is_able = !self.rules.are_there() && !self.is_draining && self.stop_deadline.is_none();
         is_able
-            && match self.log.shards.wish {
-                OwnLog::Automatic => now < self.log.shards.pays_until,
-                OwnLog::Always => true,
-                OwnLog::Never => false,
-            }
+            && !self.is_leader
+            && shards.wish != OwnLog::Never
+            && !shards.is_cut_off
+            && shards.retry_at <= now
+    }
+
+    /// Whether this server was given subtrees, and somebody is there who could change them.
+    fn has_subtrees(&self) -> bool {
+        let mut subtrees = self.log.merged.map().iter();
+        self.world.players().len() > 0 && subtrees.any(|it| it.server == self.log.server)
+    }
+
+    fn wants_shard(&self, now: Micros) -> bool {
+        self.may_have_shard(now) && (self.log.shards.is_for_players(now) || self.has_subtrees())
+    }
+
+    /// # Errors
+    /// Why this session has one log, and what to do for more.
+    pub(super) fn check_shards_possible(&self) -> Result<(), String> {
+        if !self.log.is_of_cluster() {
+            return Err("a server alone has one log: make a cluster to have more".to_owned());
+        }
+        if self.rules.are_there() {
+            return Err("this server runs mods, which have to see all changes in one log: start the servers without --mod to have more".to_owned());
+        }
+        Ok(())
     }
 
     /// Follows the operator's wish.
@@ -177,12 +229,7 @@ impl Server {
     /// When this server cannot have a shard.
     pub(super) fn choose_shard(&mut self, now: Micros, wish: OwnLog) -> Result<Value, String> {
         if wish == OwnLog::Always {
-            if !self.log.is_of_cluster() {
-                return Err("a server alone has one log: make a cluster to have more".to_owned());
-            }
-            if self.rules.are_there() {
-                return Err("this server runs mods, which have to see all changes in one log: start the servers without --mod to have more".to_owned());
-            }
+            self.check_shards_possible()?;
         }
         self.log.shards.wish = wish;
         self.update_shards(now);
@@ -192,7 +239,7 @@ impl Server {
     /// Writes this server's shard if that is wanted and possible, and closes all others that it leads.
     pub(crate) fn update_shards(&mut self, now: Micros) {
         let own = shard_of(self.log.server);
-        let is_wanted = !self.is_leader && self.wants_shard(now);
+        let is_wanted = self.wants_shard(now);
         let can_write = self.log.can_write(own);
         let written = (is_wanted && can_write).then_some(own);
         for shard in self.log.led_shards() {
@@ -204,8 +251,65 @@ impl Server {
             tracing::info!(has_shard = written.is_some(), "writes another log");
             self.log.shards.written = written;
             self.forget_appended();
-            self.repeat_requests(now);
+            self.log.router.forget_received();
         }
+        self.announce_writer_state(now);
+        self.reroute_proposals(now);
+    }
+
+    fn announce_writer_state(&mut self, now: Micros) {
+        let state = if self.log.has_shard() {
+            WriterState::Writing
+        } else if self.may_have_shard(now) {
+            WriterState::Available
+        } else {
+            WriterState::Unavailable
+        };
+        let mut untold = Vec::new();
+        for (server, peer) in self.log.peers.iter_mut() {
+            if mem::replace(&mut peer.writer_told, state) != state {
+                untold.push(server);
+            }
+        }
+        for server in untold {
+            self.send_shard_message(now, server, &ShardMessage::State(state));
+        }
+    }
+
+    pub(super) fn send_shard_message(&mut self, now: Micros, to: ServerId, message: &ShardMessage) {
+        let hlc = self.stamp(now);
+        match replica::encode(message) {
+            Ok(body) => self.log.peers.frame(to, EnvelopeKind::Shard, hlc, &body),
+            Err(error) => tracing::error!("a message for {to} cannot be sent: {error}"),
+        }
+    }
+
+    pub(super) fn on_shard_message(&mut self, now: Micros, from: ServerId, message: ShardMessage) {
+        match message {
+            ShardMessage::State(state) => {
+                if let Some(peer) = self.log.peers.get_mut(from) {
+                    peer.writer = state;
+                }
+                self.reroute_proposals(now);
+            }
+            // Where that fails, the server asks again.
+            ShardMessage::TransferLeader => {
+                let _ = self.log.consensus.transfer(shard_of(from), Some(from));
+            }
+            ShardMessage::Propose(proposal, refusal) => {
+                self.write_to_shard(now, from, proposal, refusal);
+            }
+        }
+    }
+
+    /// As leader, the timestamp of a new entry if there are several logs. Other servers may have merged more of them than this one, but
+    /// nothing after that entry.
+    pub(crate) fn read_barrier(&mut self, now: Micros) -> Option<HlcTimestamp> {
+        if !self.is_leader || !self.log.has_shards() {
+            return None;
+        }
+        self.append_order(now, GROUP, ShardChange::Begin);
+        self.log.led.get(&GROUP).map(|led| led.last.1)
     }
 
     /// Does from time to time what shards need.
@@ -215,14 +319,19 @@ impl Server {
         }
         self.log.shards.next_check = now + SHARD_INTERVAL;
         self.measure_changes(now);
+        self.check_leaders(now);
+        self.check_routes(now);
         let own = shard_of(self.log.server);
-        if self.wants_shard(now) && !self.is_leader && !self.log.merged.is_open(own) {
+        if self.wants_shard(now) && !self.log.merged.is_open(own) {
             let is_ready = self.log.led.contains_key(&own);
             let request = LeaderRequest::Shard {
                 is_ready,
-                if_it_pays: self.log.shards.wish == OwnLog::Automatic,
+                if_it_pays: self.log.shards.wish == OwnLog::Automatic && !self.has_subtrees(),
             };
             self.ask_leader(now, request);
+            if let Some(leader) = self.log.leader_of(own).filter(|it| *it != self.log.server) {
+                self.send_shard_message(now, leader, &ShardMessage::TransferLeader);
+            }
         }
         let shards = self.log.merged.groups().filter(|group| *group != GROUP);
         for shard in shards.collect::<Vec<_>>() {
@@ -234,6 +343,41 @@ impl Server {
             }
         }
         self.update_shards(now);
+    }
+
+    /// Handles a partial partition, in which this server reaches a majority, but not the leader of some log. Neither can close the other's
+    /// log then, which holds everybody up: so it hands its shards over. And its players go to a server that has all logs.
+    fn check_leaders(&mut self, now: Micros) {
+        let log = &mut self.log;
+        let lacks_shard = log
+            .merged
+            .open_shards()
+            .any(|it| log.leader_of(it).is_none());
+        let last = log.merged.last();
+        if !lacks_shard && log.leader_of(GROUP).is_some() || last != log.shards.progress.1 {
+            log.shards.progress = (now, last);
+        }
+        let is_stuck = now.since(log.shards.progress.0) > log.shards.silence_max();
+        if is_stuck {
+            if log.has_shard() {
+                // Two servers that do not reach each other should not try again at the same time.
+                let stagger = Micros::from_secs(u64::from(log.server.0) % MAX_SERVERS as u64);
+                log.shards.retry_at = now + SHARD_RETRY_INTERVAL + stagger;
+            }
+            for shard in log.led_shards() {
+                let _ = log.consensus.transfer(shard, None);
+            }
+        }
+        let is_cut_off = is_stuck && lacks_shard;
+        if mem::replace(&mut log.shards.is_cut_off, is_cut_off) != is_cut_off {
+            if is_cut_off {
+                tracing::warn!(
+                    "this server does not reach the leader of a shard, and serves nobody until it does: check the network between the servers"
+                );
+            }
+            self.leader_update_pending = true;
+            self.dismiss_unless_serving(now);
+        }
     }
 
     /// Whether a shard has to have a leader: all wait for it while it is open, its server wants to write it, or its members have to change.
@@ -267,10 +411,8 @@ impl Server {
         self.log.append_order(group, hlc, change);
     }
 
-    /// Hands a shard that this server leads to the server that it is for, and gives it the session's members. If nobody writes it, it rests
-    /// then.
+    /// Gives a shard that this server leads the session's members. If nobody writes it, it rests then.
     fn place_shard(&mut self, now: Micros, shard: GroupId) {
-        let owner = owner_of(shard);
         let Some(status) = self.log.consensus.status(shard) else {
             return;
         };
@@ -287,8 +429,6 @@ impl Server {
             };
             // Where that fails, it is tried again.
             let _ = self.log.consensus.change_members(shard, target);
-        } else if owner != self.log.server && self.log.peers.is_up(owner) {
-            let _ = self.log.consensus.transfer(shard, Some(owner));
         } else if !self.needs_shard(now, shard) {
             self.log.consensus.quiesce(shard, now);
         }
@@ -296,15 +436,12 @@ impl Server {
 
     /// Finds out whether a shard pays: it saves this server's players the way to the leader and back.
     fn measure_changes(&mut self, now: Micros) {
-        let (round_trip, _) = self.log.delays().unwrap_or_default();
+        let round_trip = self.log.delays().map(|(half, _)| half);
         let leader = self.log.leader;
         let is_far = leader.and_then(|it| self.log.delay(it)) >= Some(LEADER_FAR_MIN);
         let shards = &mut self.log.shards;
-        shards.round_trip = round_trip;
-        let made = shards.own_changes - shards.measured_changes;
-        shards.measured_changes = shards.own_changes;
-        shards.own_per_second = made * 1_000_000 / SHARD_INTERVAL.0;
-        if is_far && made > 0 {
+        shards.round_trip = round_trip.unwrap_or(shards.round_trip);
+        if mem::take(&mut shards.has_changes) && is_far {
             shards.pays_until = now + SHARD_QUIET_MIN;
         }
     }

@@ -2,7 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 use synced_consensus::{GroupStatus, RaftRole, ReplicaStatus};
-use synced_protocol::id::{ReplicaId, ServerId};
+use synced_protocol::{
+    id::{ReplicaId, ServerId},
+    shard::SplitReason,
+};
 
 use super::config::{GROUP, OwnLog};
 use crate::server::Server;
@@ -73,11 +76,26 @@ pub struct ClusterStats {
 #[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ShardStats {
-    /// Whether it writes what its players change into that log.
+    /// Whether it writes that log.
     pub is_written: bool,
     /// When it does.
     pub wish: OwnLog,
-    /// How many changes a second its players made lately.
+    /// How many proposals it has written since it started, to that log or as leader to the session's.
+    pub written: u64,
+}
+
+/// A subtree that is split off, as the leader sees it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SubtreeStats {
+    /// Its path below the tree's root.
+    pub path: String,
+    /// The server whose shard it belongs to.
+    pub server: ServerId,
+    /// Why it is split off.
+    pub reason: SplitReason,
+    /// Whether its server writes its changes at the moment.
+    pub is_written: bool,
+    /// How many there were lately.
     pub changes_per_second: u64,
 }
 

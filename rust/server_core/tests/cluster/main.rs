@@ -30,10 +30,14 @@ mod player_events;
 mod rejections;
 mod requests;
 mod restart;
+mod rooms;
 mod server;
 mod shards;
+mod subtree_faults;
+mod subtrees;
 mod time;
 mod tokens;
+mod two_phase_commit;
 mod wall_clock;
 
 use synced_protocol::message::Game;

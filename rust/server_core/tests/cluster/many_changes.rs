@@ -2,20 +2,21 @@
 
 use std::time::Duration;
 
+use serde_json::json;
 use synced_protocol::{
     id::NodeId,
     mutation::{Access, Mutation, Policy, Spawn, Transaction},
     time::Micros,
     value::Value,
 };
-use synced_server_core::{Limits, RateLimit};
+use synced_server_core::{Limits, RateLimit, cluster::OwnLog};
 
 use crate::{
     failover::assert_same_world,
     messages::{self, CONFIRMED, set},
-    net::{Net, server},
+    net::{DELAY, Net, server},
     player::Player,
-    shards::choose_shard,
+    shards::{choose_shard, writes_shard},
 };
 
 const SERVERS: u16 = 5;
@@ -37,6 +38,7 @@ fn with_players() -> (Net, Vec<usize>) {
         ..Limits::DEFAULT
     };
     net.are_players_local = true;
+    net.cluster.split_above = u32::MAX;
     net.start_all();
     net.wait_for_leader();
     net.run(Micros::from_millis(100));
@@ -48,12 +50,45 @@ fn with_players() -> (Net, Vec<usize>) {
             write: Access::Anyone,
             ..spawn.policy
         };
-        Player::propose(&mut net, player, Mutation::Spawn(Spawn { policy, ..spawn }));
+        let name = format!("Cup{number}");
+        Player::propose(
+            &mut net,
+            player,
+            Mutation::Spawn(Spawn {
+                name,
+                policy,
+                ..spawn
+            }),
+        );
         net.run(Micros::from_millis(10));
         player
     };
     let players = (0..PLAYERS).map(join).collect();
     (net, players)
+}
+
+/// Gives the cup of each player to a shard: that of the server so many places after the player's own.
+fn spread_cups(net: &mut Net, offset: usize) {
+    net.cluster.own_log = OwnLog::Automatic;
+    for id in net.alive() {
+        choose_shard(net, id, "automatic");
+    }
+    net.run(Micros::from_millis(100));
+    let leader = net.wait_for_leader();
+    for number in 0..PLAYERS {
+        let to = 1 + (number + offset) % usize::from(SERVERS);
+        let request = json!({"do": "move", "path": format!("Cup{number}"), "to": to});
+        let answer = net.request(leader, &request.to_string());
+        assert!(answer.get("ok").is_some(), "{answer}");
+    }
+    net.run(Micros::from_secs(1));
+    assert_eq!(
+        net.alive()
+            .iter()
+            .filter(|it| writes_shard(net, **it))
+            .count(),
+        4
+    );
 }
 
 /// Each player changes three cups at once, again and again, one after the other.
@@ -89,17 +124,14 @@ fn costs(net: &mut Net, players: &[usize]) -> Vec<Duration> {
     costs
 }
 
-#[test]
-#[ignore = "measures, so it wants an idle machine"]
-fn five_logs_let_five_servers_do_nearly_as_much_as_they_could() {
+/// Which part of the possible gain five logs reach, where a message between servers takes so long. `offset` is that of [`spread_cups`].
+fn part_of_possible(delay: Micros, offset: usize) -> f64 {
+    println!("{} us between servers, offset {offset}", delay.0);
     let (mut net, players) = with_players();
-    net.network.conditions.delay = FAR;
+    net.network.conditions.delay = delay;
     net.run(Micros::from_secs(2));
     let one_log = costs(&mut net, &players);
-    for id in (1..=SERVERS).map(server) {
-        choose_shard(&mut net, id, "always");
-    }
-    net.run(Micros::from_secs(1));
+    spread_cups(&mut net, offset);
     let five_logs = costs(&mut net, &players);
     net.run(Micros::from_secs(1));
     for player in &players {
@@ -113,7 +145,16 @@ fn five_logs_let_five_servers_do_nearly_as_much_as_they_could() {
         "a change costs its leader {leads:?}, a follower {follows:?}; with five logs {five_logs:?}"
     );
     println!("{reached:.2} times as many changes, of {possible:.2} that are possible");
-    assert!(reached >= 0.8 * possible);
+    reached / possible
+}
+
+#[test]
+#[ignore = "measures, so it wants an idle machine"]
+fn five_logs_let_five_servers_do_nearly_as_much_as_they_could() {
+    let cases = [(FAR, 0), (FAR, 1), (DELAY, 0), (DELAY, 1)];
+    let parts = cases.map(|(delay, offset)| part_of_possible(delay, offset));
+    println!("{parts:.2?}");
+    assert!(parts[0] >= 0.8);
 }
 
 #[test]
@@ -121,10 +162,7 @@ fn five_logs_let_five_servers_do_nearly_as_much_as_they_could() {
 fn of_a_million_transactions_none_is_lost_while_leaders_die() {
     const TRANSACTIONS: usize = 1_000_000;
     let (mut net, players) = with_players();
-    for id in (1..=SERVERS).map(server) {
-        choose_shard(&mut net, id, "always");
-    }
-    net.run(Micros::from_secs(1));
+    spread_cups(&mut net, 1);
     // A minute at a time.
     let rounds = 60_000_000 / INTERVAL.0 as usize;
     let mut made = 0;
@@ -136,7 +174,6 @@ fn of_a_million_transactions_none_is_lost_while_leaders_die() {
         play(&mut net, &players, INTERVAL, 100);
         net.start(leader);
         net.run(Micros::from_secs(2));
-        choose_shard(&mut net, leader, "always");
         println!("{made} made");
         for player in &players {
             net.players[*player].commits.clear();

@@ -65,6 +65,8 @@ pub struct Player {
     pub is_away: bool,
     /// The server that it says hello to, whoever leads.
     pub wants: Option<ServerId>,
+    /// Whether it goes to the leader once it has lost that server.
+    pub falls_back: bool,
 }
 
 #[derive(Debug)]
@@ -239,6 +241,9 @@ impl Player {
 
     /// Sends a hello to the leader, unless one was sent lately.
     pub fn say_hello(&mut self, net: &mut Net) {
+        if self.falls_back && self.home.is_none() {
+            self.wants = None;
+        }
         let wanted = self.wants.or(self.leader.map(|(_, leader)| leader));
         let Some(leader) = wanted.filter(|wanted| self.home != Some(*wanted)) else {
             return;

@@ -20,7 +20,7 @@ pub fn choose_shard(net: &mut Net, id: ServerId, wish: &str) {
     assert_eq!(answer, json!({"ok": {}}), "{id}");
 }
 
-fn writes_shard(net: &Net, id: ServerId) -> bool {
+pub fn writes_shard(net: &Net, id: ServerId) -> bool {
     net.is_alive(id) && net.stats(id).shard.is_written
 }
 
@@ -256,7 +256,7 @@ fn a_server_that_was_away_for_long_gets_all_logs_back() {
 }
 
 /// Ends all servers at once, and starts them again.
-fn restart_all(net: &mut Net) {
+pub fn restart_all(net: &mut Net) {
     for id in net.alive() {
         net.kill(id);
     }

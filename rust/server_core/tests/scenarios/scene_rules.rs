@@ -21,6 +21,7 @@ const OPEN_TO_ALL: Policy = Policy {
     call: Access::Anyone,
     transfer: Transfer::Always,
     on_owner_left: synced_protocol::mutation::OnOwnerLeft::Release,
+    has_own_shard: false,
 };
 
 /// A session whose main scene has a locked door in a room, a bell, and three spawners of coins with a face: for everybody, for guests and for the
@@ -30,7 +31,7 @@ pub(crate) fn session() -> TestSession {
         json!({
             "path": path,
             "root": root,
-            "policy": {"write": write, "call": "Anyone", "transfer": "WhenFree", "on_owner_left": "Release"},
+            "policy": {"write": write, "call": "Anyone", "transfer": "WhenFree", "on_owner_left": "Release", "has_own_shard": false},
             "properties": [{"path": "state", "lane": "Confirmed", "value": value}],
         })
     };

@@ -97,6 +97,7 @@ pub fn cup(node: NodeId, owner: PlayerId) -> Spawn {
             call: Access::Anyone,
             transfer: Transfer::WhenFree,
             on_owner_left: OnOwnerLeft::Release,
+            has_own_shard: false,
         },
         owner,
         properties: vec![

@@ -107,6 +107,14 @@ pub(crate) struct SyncedNode {
     #[init(val = 1)]
     tracker_precision: i64,
 
+    /// Which server of a cluster writes the changes of the root and of all nodes below it. Automatic: the same as for the nodes above,
+    /// until so much changes here that the cluster splits it off. Own: another server than the leader, from the start; meant for the topmost
+    /// node of a busy room. The game behaves alike with both, transactions across rooms too. It has no effect without a cluster, or once
+    /// the node is in the session.
+    #[export_group(name = "Cluster")]
+    #[export(enum = (Automatic, Own))]
+    shard: i64,
+
     /// Set before the node enters the tree if it is part of a spawned scene.
     spawned: Option<SpawnedPart>,
     /// Whether the session has despawned it, and it only waits to be freed.
@@ -215,6 +223,13 @@ impl SyncedNode {
     #[constant]
     pub const PRECISION_COARSE: i64 = 2;
 
+    /// The cluster decides which server writes the changes of this subtree.
+    #[constant]
+    pub const SHARD_AUTOMATIC: i64 = 0;
+    /// This subtree is split off from the leader's log.
+    #[constant]
+    pub const SHARD_OWN: i64 = 1;
+
     /// Returns the node whose properties are synchronized.
     #[func]
     pub(crate) fn get_root(&self) -> Option<Gd<Node>> {
@@ -298,6 +313,7 @@ impl SyncedNode {
             } else {
                 OnOwnerLeft::Release
             },
+            has_own_shard: self.shard == Self::SHARD_OWN,
         }
     }
 

@@ -162,7 +162,7 @@ impl SyncedNode {
                 .map(|fault| fault.to_string()),
         );
         warnings.extend(self.role_fault());
-        if properties.is_empty() && self.tracker.is_empty() {
+        if properties.is_empty() && self.tracker.is_empty() && self.shard != Self::SHARD_OWN {
             warnings.push("Nothing is synced yet: add properties, or set a tracker.".to_owned());
         }
         let (name, trace_file) = (self.tracker.to_string(), self.trace_file.to_string());

@@ -15,16 +15,17 @@ use synced_protocol::{
     id::{GroupId, LogIndex, ReplicaId},
     message::{Change, Commit, LogEntry},
     replica::ReplicaPart,
-    shard::{ClosedTimestamp, ShardChange, ShardRecord, owner_of, shard_of},
+    shard::{ClosedTimestamp, ShardChange, ShardRecord, Subtree, owner_of, shard_of},
 };
 
-use super::config::GROUP;
+use super::{config::GROUP, shard_map::ShardMap};
 
 /// The logs of a cluster: the session's, and those of single servers.
 #[derive(Debug, Default)]
 pub(crate) struct MergedLog {
     session: CommittedLog,
     shards: BTreeMap<GroupId, Shard>,
+    map: ShardMap,
     /// How many changes of shards have a place in the order.
     from_shards: u64,
     /// The timestamp of the last entry that has one.
@@ -35,8 +36,14 @@ pub(crate) struct MergedLog {
     has_ended: bool,
 }
 
-/// The last merged entry of the session's log, the number of changes from shards, and all shards: what a snapshot of the world tells.
-pub(crate) type MergePosition = (LogIndex, u64, Vec<ShardRecord>);
+/// What a snapshot of the world tells of the logs: [`ReplicaPart::Shards`] and [`ReplicaPart::Subtrees`].
+#[derive(Debug, Default)]
+pub(crate) struct MergePosition {
+    pub(crate) merged: LogIndex,
+    pub(crate) from_shards: u64,
+    pub(crate) shards: Vec<ShardRecord>,
+    pub(crate) subtrees: Vec<Subtree>,
+}
 
 /// What is committed in one log.
 #[derive(Debug, Default)]
@@ -63,7 +70,7 @@ pub(crate) enum Merged {
     Change(Commit),
     /// There is another shard, with these voters at first.
     Created(GroupId, Vec<ReplicaId>),
-    /// A shard was opened or closed.
+    /// A shard was opened or closed, or has other subtrees.
     Switched,
 }
 
@@ -129,6 +136,11 @@ impl MergedLog {
     /// The latest timestamp of any committed entry: new ones must be later.
     pub(super) const fn latest(&self) -> HlcTimestamp {
         self.latest
+    }
+
+    /// Which subtree belongs to which shard, after the last entry that has a place.
+    pub(super) const fn map(&self) -> &ShardMap {
+        &self.map
     }
 
     /// How many entries wait for a place.
@@ -198,7 +210,7 @@ impl MergedLog {
     }
 
     /// What a snapshot of the world needs beside it, if there are shards.
-    pub(super) fn to_part(&self) -> Option<ReplicaPart> {
+    pub(super) fn to_parts(&self) -> Vec<ReplicaPart> {
         let shards = self.shards.iter();
         let record = |(group, shard): (&GroupId, &Shard)| ShardRecord {
             server: owner_of(*group),
@@ -208,11 +220,16 @@ impl MergedLog {
         };
         let created = shards.filter(|(_, shard)| !shard.voters.is_empty());
         let shards: Vec<_> = created.map(record).collect();
-        (!shards.is_empty()).then_some(ReplicaPart::Shards {
+        let subtrees: Vec<_> = self.map.iter().cloned().collect();
+        if shards.is_empty() && subtrees.is_empty() {
+            return Vec::new();
+        }
+        let shards = ReplicaPart::Shards {
             merged: self.session.merged,
             from_shards: self.from_shards,
             shards,
-        })
+        };
+        vec![shards, ReplicaPart::Subtrees { subtrees }]
     }
 
     /// Goes on after a snapshot of the world at this index. Returns false if that has nothing new.
@@ -222,12 +239,21 @@ impl MergedLog {
         last: HlcTimestamp,
         position: Option<MergePosition>,
     ) -> bool {
-        let (merged, from_shards, shards) = position.unwrap_or((log_index, 0, Vec::new()));
+        let MergePosition {
+            merged,
+            from_shards,
+            shards,
+            subtrees,
+        } = position.unwrap_or(MergePosition {
+            merged: log_index,
+            ..MergePosition::default()
+        });
         let is_known = |record: &ShardRecord| record.merged <= self.merged(shard_of(record.server));
         if merged <= self.session.merged && shards.iter().all(is_known) {
             return false;
         }
         self.from_shards = from_shards;
+        self.map = subtrees.into_iter().collect();
         self.last = self.last.max(last);
         self.latest = self.latest.max(last);
         self.session.skip_to(merged);
@@ -263,6 +289,14 @@ impl MergedLog {
             ShardChange::Open { server } if log == GROUP => {
                 let shard = self.shards.get_mut(&shard_of(server))?;
                 shard.is_open = true;
+                Some(Merged::Switched)
+            }
+            ShardChange::Assign(subtree) if log == GROUP => {
+                self.map.assign(subtree);
+                Some(Merged::Switched)
+            }
+            ShardChange::Unassign { path } if log == GROUP => {
+                self.map.unassign(&path);
                 Some(Merged::Switched)
             }
             ShardChange::Close => {

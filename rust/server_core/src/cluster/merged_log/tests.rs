@@ -124,8 +124,8 @@ proptest! {
         while before.len() < cut && let Some(next) = first.next() {
             before.push(next);
         }
-        if let Some(ReplicaPart::Shards { merged, from_shards, shards }) = first.to_part() {
-            let position = Some((merged, from_shards, shards));
+        if let Some(ReplicaPart::Shards { merged, from_shards, shards }) = first.to_parts().into_iter().next() {
+            let position = Some(MergePosition { merged, from_shards, shards, subtrees: Vec::new() });
             second.restart_at(LogIndex::ZERO, first.last(), position);
             for (group, log) in &logs {
                 for (index, entry) in (1..).map(LogIndex).zip(log) {

@@ -58,6 +58,7 @@ pub fn instance(player: PlayerId, counter: u32) -> Spawn {
             call: Access::Anyone,
             transfer: Transfer::WhenFree,
             on_owner_left: OnOwnerLeft::Release,
+            has_own_shard: false,
         },
         owner: player,
         properties: vec![

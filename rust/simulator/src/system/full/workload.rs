@@ -116,6 +116,7 @@ fn policy(random: &mut Random) -> Policy {
         } else {
             OnOwnerLeft::Despawn
         },
+        has_own_shard: false,
     }
 }
 

@@ -269,12 +269,15 @@ fn policy() -> impl Strategy<Value = Policy> {
         Just(Transfer::ByOwner)
     ];
     let left = prop_oneof![Just(OnOwnerLeft::Release), Just(OnOwnerLeft::Despawn)];
-    (access(), access(), transfer, left).prop_map(|(write, call, transfer, on_owner_left)| Policy {
-        write,
-        call,
-        transfer,
-        on_owner_left,
-    })
+    (access(), access(), transfer, left, any::<bool>()).prop_map(
+        |(write, call, transfer, on_owner_left, has_own_shard)| Policy {
+            write,
+            call,
+            transfer,
+            on_owner_left,
+            has_own_shard,
+        },
+    )
 }
 
 fn access() -> impl Strategy<Value = Access> {

@@ -31,12 +31,14 @@ pub const OPEN: Policy = Policy {
     call: Access::Anyone,
     transfer: Transfer::Always,
     on_owner_left: OnOwnerLeft::Release,
+    has_own_shard: false,
 };
 pub const OWNED: Policy = Policy {
     write: Access::Owner,
     call: Access::Owner,
     transfer: Transfer::WhenFree,
     on_owner_left: OnOwnerLeft::Release,
+    has_own_shard: false,
 };
 
 /// A world and its log.

@@ -1,0 +1,69 @@
+//! Servers that write subtrees die, or are cut off from some of the others.
+
+use synced_protocol::{id::ServerId, time::Micros};
+
+use crate::rooms::{Rooms, SETTLED, player_at};
+
+/// Everybody plays in the room of another server.
+fn play(world: &mut Rooms, time: Micros) -> [Micros; 5] {
+    let rooms = world.rooms.len();
+    world.play(time, |player, _| (player + 1) % rooms)
+}
+
+#[test]
+fn the_rooms_of_a_lost_server_go_to_others_and_come_back() {
+    let mut world = Rooms::own(8);
+    let lost = world.followers[1];
+    let rooms_at = |world: &mut Rooms| world.map().iter().filter(|it| it.1 == lost).count();
+    play(&mut world, Micros::from_millis(50));
+    world.net.kill(lost);
+    let mut waits = play(&mut world, SETTLED);
+    // Its own player has to find another server first.
+    waits[player_at(lost)] = Micros::ZERO;
+    println!("{waits:?}");
+    assert!(waits.iter().all(|it| *it < Micros::from_millis(50)));
+    assert_eq!((rooms_at(&mut world), world.map().len()), (0, 8));
+    world.net.start(lost);
+    play(&mut world, Micros::from_secs(3));
+    assert_eq!(rooms_at(&mut world), 2);
+    world.assert_all_confirmed();
+}
+
+#[test]
+fn a_server_that_becomes_leader_gives_its_rooms_away() {
+    let mut world = Rooms::own(4);
+    play(&mut world, Micros::from_millis(50));
+    world.net.kill(world.leader);
+    play(&mut world, SETTLED);
+    let leader = world.net.leader().unwrap();
+    assert!((0..4).all(|room| world.writer_of(room) != leader));
+    world.assert_all_confirmed();
+}
+
+/// Two servers do not reach each other for long, while both reach all others. Of three rooms the last follower has none.
+fn play_through_partition(between: impl Fn(&Rooms) -> [ServerId; 2]) {
+    let mut world = Rooms::own(3);
+    let [one, other] = between(&world);
+    play(&mut world, Micros::from_millis(50));
+    world.net.network.isolate(one, [other]);
+    let waits = play(&mut world, SETTLED);
+    println!("{waits:?}");
+    assert!(waits.iter().all(|it| *it < Micros::from_secs(1)));
+    world.net.heal();
+    world.assert_all_confirmed();
+}
+
+#[test]
+fn play_goes_on_if_a_shards_leader_does_not_reach_the_sessions() {
+    play_through_partition(|it| [it.leader, it.followers[0]]);
+}
+
+#[test]
+fn play_goes_on_if_the_leaders_of_two_shards_do_not_reach_each_other() {
+    play_through_partition(|it| [it.followers[0], it.followers[1]]);
+}
+
+#[test]
+fn play_goes_on_if_a_follower_does_not_reach_a_shards_leader() {
+    play_through_partition(|it| [it.followers[0], it.followers[3]]);
+}
