@@ -28,8 +28,8 @@ impl Server {
     }
 
     pub(crate) fn stop_if_replaced(&mut self) {
-        let is_replaced = !self.is_leader && self.log.leader().leader.is_some();
-        if self.stop_deadline.is_some() && is_replaced && !self.log.is_shard_open() {
+        let is_replaced = || !self.is_leader && self.log.leader().leader.is_some();
+        if self.stop_deadline.is_some() && is_replaced() && !self.log.is_shard_open() {
             self.stop();
         }
     }

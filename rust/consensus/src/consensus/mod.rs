@@ -44,6 +44,7 @@ pub struct Consensus {
     events: VecDeque<(GroupId, RaftEvent)>,
     last_write: WriteId,
     written_bytes: u64,
+    holds_proposals: bool,
     /// Addresses of the initial members and from rosters, used while this server is not a member.
     known_servers: Vec<MemberAddress>,
     requested_connections: Option<Vec<PeerAddress>>,
@@ -85,6 +86,7 @@ impl Consensus {
             events: VecDeque::new(),
             last_write: WriteId(0),
             written_bytes: 0,
+            holds_proposals: false,
             known_servers: Vec::new(),
             requested_connections: None,
             next_hello: now + HELLO_INTERVAL,
@@ -145,6 +147,7 @@ impl Consensus {
             events: &mut self.events,
             last_write: &mut self.last_write,
             written_bytes: &mut self.written_bytes,
+            holds_proposals: self.holds_proposals,
             snapshot_span_bytes: (2 * self.config.log_bytes_kept_max * self.groups.len().max(1))
                 as u64,
         };
@@ -262,6 +265,11 @@ impl Consensus {
             Some(group) => group.propose(&self.config, data),
             None => Err(ProposeError::NotLeader { leader: None }),
         }
+    }
+
+    /// Chooses whether proposals wait for [`Self::send_proposals`] until there are 64 KiB of them, even if nothing is in flight.
+    pub const fn hold_proposals(&mut self, holds: bool) {
+        self.holds_proposals = holds;
     }
 
     /// Sends what was proposed even if an earlier batch is not committed yet.

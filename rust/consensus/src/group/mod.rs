@@ -52,6 +52,8 @@ pub(crate) struct GroupIo<'a> {
     pub(crate) written_bytes: &'a mut u64,
     /// How many of them there may be between two snapshots of a group that has written any.
     pub(crate) snapshot_span_bytes: u64,
+    /// Whether a small batch waits until the driver has it sent.
+    pub(crate) holds_proposals: bool,
 }
 
 /// One Raft group of this server.

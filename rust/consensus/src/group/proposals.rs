@@ -81,15 +81,15 @@ impl Group {
 
     /// Proposes the queued batch if nothing is in flight or the batch is large.
     pub(crate) fn propose_due(&mut self, io: &mut GroupIo<'_>) {
-        if self.has_batch_due() || self.proposals.queued_bytes >= BATCH_BYTES {
+        if self.has_batch_due(io) || self.proposals.queued_bytes >= BATCH_BYTES {
             self.propose_queued(io);
         }
     }
 
     /// Whether there is a batch, and nothing in flight that it has to wait for.
-    pub(super) fn has_batch_due(&self) -> bool {
+    pub(super) fn has_batch_due(&self, io: &GroupIo<'_>) -> bool {
         let is_idle = self.engine.raft.raft_log.committed >= self.proposals.last;
-        is_idle && self.is_serving() && self.proposals.queued() > 0
+        !io.holds_proposals && self.proposals.queued() > 0 && is_idle && self.is_serving()
     }
 
     /// Proposes the queued batch.

@@ -55,7 +55,7 @@ impl Group {
         }
         self.announced = committed;
         // The next batch says so, too.
-        if self.has_batch_due() {
+        if self.has_batch_due(io) {
             return;
         }
         for (&replica, progress) in self.engine.raft.prs().iter() {

@@ -128,11 +128,13 @@ impl ReplicatedLog {
 
     fn log_state(&self, log: GroupId) -> Option<LogState> {
         let position = self.consensus.position(log)?;
+        // Others may have the entries already for which this server still waits.
+        let ahead = self.order.ahead.iter().rfind(|(other, _)| *other == log);
         Some(LogState {
             log,
             term: position.term,
             last_led: position.last_led,
-            closed: self.merged.closed(log),
+            closed: ahead.map_or(self.merged.closed(log), |(_, closed)| *closed),
         })
     }
 
@@ -171,8 +173,10 @@ impl Server {
             self.append_order(now, group, ShardChange::Begin);
         }
         let log = &mut self.log;
-        // Another server may still have to learn what this one knew when it merged the last of several logs.
         let has_shards = log.has_shards();
+        // An entry gets no place before the next report anyway, so it is sent with that, in a larger batch.
+        log.consensus.hold_proposals(has_shards);
+        // Another server may still have to learn what this one knew when it merged the last of several logs.
         if !has_shards && log.order.owed.is_empty() {
             log.order = OrderProgress::default();
             return;

@@ -391,7 +391,7 @@ impl ReplicatedLog {
     /// Tells the logs that this server leads whether there is nothing to do, so that they may rest.
     pub(crate) fn rest(&mut self, now: Micros, is_idle: bool) {
         for group in self.led.keys() {
-            let is_idle = is_idle || !self.merged.is_open(*group);
+            let is_idle = is_idle || !self.merged.is_in_order(*group);
             self.consensus.rest(*group, now, is_idle);
         }
     }

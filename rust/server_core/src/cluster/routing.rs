@@ -55,7 +55,7 @@ impl ReplicatedLog {
         }
         let peer = self.peers.get(owner_of(log));
         peer.is_some_and(|peer| peer.writer == WriterState::Writing && peer.avoided_until <= now)
-            && self.merged.open_shards().any(|open| open == log)
+            && self.merged.is_in_order(log)
     }
 
     /// The log for what belongs to no shard that takes it.

@@ -121,8 +121,7 @@ impl ReplicatedLog {
 
     /// Whether this server's shard belongs to the order.
     pub(crate) fn is_shard_open(&self) -> bool {
-        let own = shard_of(self.server);
-        self.merged.open_shards().any(|shard| shard == own)
+        self.is_of_cluster() && self.merged.is_in_order(shard_of(self.server))
     }
 
     /// The shards that this server leads.
@@ -383,9 +382,7 @@ impl Server {
     /// Whether a shard has to have a leader: all wait for it while it is open, its server wants to write it, or its members have to change.
     fn needs_shard(&self, now: Micros, shard: GroupId) -> bool {
         let is_wanted = owner_of(shard) == self.log.server && self.wants_shard(now);
-        is_wanted
-            || self.log.merged.open_shards().any(|open| open == shard)
-            || !self.log.has_session_members(shard)
+        is_wanted || self.log.merged.is_in_order(shard) || !self.log.has_session_members(shard)
     }
 
     /// As leader of the session, creates or opens a shard for a server.

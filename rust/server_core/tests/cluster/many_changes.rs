@@ -108,36 +108,43 @@ fn play(net: &mut Net, players: &[usize], interval: Micros, rounds: usize) {
     }
 }
 
-/// How long each server works for a change, the busiest first.
-fn costs(net: &mut Net, players: &[usize]) -> Vec<Duration> {
-    const ROUNDS: usize = 1_000;
-    let busy = |net: &Net| -> Vec<_> { net.servers.values().map(|server| server.busy).collect() };
-    play(net, players, FULL_LOAD_INTERVAL, ROUNDS / 10);
-    let before = busy(net);
-    play(net, players, FULL_LOAD_INTERVAL, ROUNDS);
-    let spent = busy(net).into_iter().zip(before);
-    let changes = (ROUNDS * players.len()) as u32;
-    let mut costs: Vec<_> = spent
-        .map(|(after, before)| (after - before) / changes)
-        .collect();
-    costs.sort_unstable_by(|one, other| other.cmp(one));
-    costs
+/// How long each server of two clusters works for a change, the busiest first. They take turns, so that a noisy machine slows both alike.
+fn costs(mut clusters: [(Net, Vec<usize>); 2]) -> [Vec<Duration>; 2] {
+    const TURNS: usize = 20;
+    const ROUNDS: usize = 100;
+    for (net, players) in &mut clusters {
+        play(net, players, FULL_LOAD_INTERVAL, 4 * ROUNDS);
+        net.servers
+            .values_mut()
+            .for_each(|server| server.busy = Duration::ZERO);
+    }
+    for _ in 0..TURNS {
+        for (net, players) in &mut clusters {
+            play(net, players, FULL_LOAD_INTERVAL, ROUNDS);
+        }
+    }
+    clusters.map(|(mut net, _)| {
+        let changes = (TURNS * ROUNDS * PLAYERS) as u32;
+        let mut costs: Vec<_> = net.servers.values().map(|it| it.busy / changes).collect();
+        costs.sort_unstable_by(|one, other| other.cmp(one));
+        net.run(Micros::from_secs(1));
+        for player in &net.players {
+            assert_eq!(player.confirmed.len() as u64, player.last_seq.0);
+        }
+        costs
+    })
 }
 
 /// Which part of the possible gain five logs reach, where a message between servers takes so long. `offset` is that of [`spread_cups`].
 fn part_of_possible(delay: Micros, offset: usize) -> f64 {
     println!("{} us between servers, offset {offset}", delay.0);
-    let (mut net, players) = with_players();
-    net.network.conditions.delay = delay;
-    net.run(Micros::from_secs(2));
-    let one_log = costs(&mut net, &players);
-    spread_cups(&mut net, offset);
-    let five_logs = costs(&mut net, &players);
-    net.run(Micros::from_secs(1));
-    for player in &players {
-        let player = &net.players[*player];
-        assert_eq!(player.confirmed.len() as u64, player.last_seq.0);
+    let mut clusters = [with_players(), with_players()];
+    for (net, _) in &mut clusters {
+        net.network.conditions.delay = delay;
+        net.run(Micros::from_secs(2));
     }
+    spread_cups(&mut clusters[1].0, offset);
+    let [one_log, five_logs] = costs(clusters);
     let (leads, follows) = (one_log[0], one_log[1..].iter().sum::<Duration>() / 4);
     let possible = 5.0 * leads.as_secs_f64() / (leads + 4 * follows).as_secs_f64();
     let reached = leads.as_secs_f64() / five_logs[0].as_secs_f64();

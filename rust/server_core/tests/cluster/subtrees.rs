@@ -9,7 +9,8 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
-use synced_server_core::cluster::config::{SCENE_SUBTREES_MAX, SUBTREES_MAX};
+use synced_server_core::cluster::config::{ASK_AGAIN, SCENE_SUBTREES_MAX, SUBTREES_MAX};
+use synced_testbed::{Purpose, Random};
 
 use crate::{
     messages::{CONFIRMED, despawn, set},
@@ -244,4 +245,28 @@ fn the_operator_is_told_why_a_subtree_stays_as_it_is() {
         );
     }
     assert_eq!(world.map(), before);
+}
+
+#[test]
+fn changes_that_meet_in_several_shards_do_not_wait_for_a_timeout() {
+    let mut world = Rooms::own(4);
+    let mut random = Random::new(1, Purpose::Faults);
+    let mut longest = Micros::ZERO;
+    for _ in 0..200 {
+        for player in 0..5 {
+            world.net.run(Micros(random.below(600)));
+            Player::propose(
+                &mut world.net,
+                player,
+                paint(&[world.cups[random.index(4)]]),
+            );
+        }
+        let start = world.net.now;
+        world.net.run_until(SETTLED, |net| {
+            net.players.iter().all(|it| it.pending.is_empty())
+        });
+        longest = longest.max(world.net.now.since(start));
+    }
+    println!("{longest:?}");
+    assert!(2 * longest.0 < ASK_AGAIN.0);
 }

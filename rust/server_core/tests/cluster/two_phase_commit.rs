@@ -46,5 +46,9 @@ fn three_shards_take_as_long_as_one_and_half_as_long_as_two_phases() {
             "at {at}: {single} us in one shard, {across} across three, {two_phases} in two phases"
         );
         assert!(10 * across <= 13 * single && 10 * across <= 6 * two_phases);
+        assert!(
+            two_phases <= 4 * single,
+            "something holds the two phases up"
+        );
     }
 }

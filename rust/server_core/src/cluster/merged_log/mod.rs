@@ -154,6 +154,11 @@ impl MergedLog {
         shard.is_some_and(|shard| !shard.voters.is_empty())
     }
 
+    /// Whether a log belongs to the order.
+    pub(super) fn is_in_order(&self, group: GroupId) -> bool {
+        group == GROUP || self.shards.get(&group).is_some_and(|shard| shard.is_open)
+    }
+
     /// Whether a log belongs to the order, and is not about to be closed.
     pub(super) fn is_open(&self, group: GroupId) -> bool {
         let is_closed = |entry: &LogEntry| entry.change == Change::Shard(ShardChange::Close);
