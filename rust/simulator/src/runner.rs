@@ -44,10 +44,10 @@ pub fn run_plan(
     config: SimulationConfig,
     trace: Option<RaftTrace>,
 ) -> (RunReport, Option<RaftTrace>) {
-    let bug = config.bug;
+    let (bug, own_log) = (config.bug, config.plan.cluster.own_log);
     match config.plan.cluster.system {
         SystemKind::Raft => run(RaftSystem { bug }, config, trace),
-        SystemKind::Full => run(FullSystem { bug }, config, trace),
+        SystemKind::Full => run(FullSystem { bug, own_log }, config, trace),
     }
 }
 

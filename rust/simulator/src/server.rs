@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use synced_protocol::{
-    id::{LogIndex, ReplicaId, ServerId},
+    id::{GroupId, LogIndex, ReplicaId, ServerId},
     link::{ConnectionId, Event},
     peer::{PeerAddress, PeerEvent},
     store::MemberAddress,
     time::Micros,
 };
+use synced_server_core::cluster::MergeProgress;
 use synced_testbed::{SimulatedDisk, VirtualClock};
 
 use crate::{event::HostId, system::SystemUnderTest};
@@ -23,6 +24,39 @@ pub enum Incoming {
     Peer(PeerEvent),
     /// From a player, or a timer.
     Player(Event),
+}
+
+/// What was checked of a server's log.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+pub struct CheckedLog {
+    /// The last entry that Raft has handed over as committed.
+    pub committed: LogIndex,
+    /// How far it is merged.
+    pub progress: MergeProgress,
+}
+
+/// The steps of an entry at its coordinator, the server that writes it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum CommitStep {
+    /// It is in the coordinator's log.
+    Appended,
+    /// A quorum has it, but the other logs are not closed up to it.
+    Committed,
+    /// It has its place in the order.
+    Merged,
+}
+
+/// Where a coordinator crashes.
+#[derive(Debug, Clone, Copy)]
+pub struct CrashPoint {
+    /// The entry.
+    pub entry: (GroupId, LogIndex),
+    /// The name of crashes at this kind of entry in the report.
+    pub name: &'static str,
+    /// The step after which it crashes.
+    pub step: CommitStep,
+    /// Whether it still sends what follows from this step.
+    pub sends: bool,
 }
 
 /// A server across all of its restarts.
@@ -67,8 +101,12 @@ pub struct SimulatedServer<S: SystemUnderTest> {
     pub applied: LogIndex,
     /// Whether it also supports the next version of the peer protocol, as during a rolling upgrade.
     pub is_upgraded: bool,
-    /// Whether its log has got an entry of a new term since the last check.
-    pub began_term: bool,
+    /// What was checked of each of its logs since its start.
+    pub logs: BTreeMap<GroupId, CheckedLog>,
+    /// The logs that have got an entry of a new term since the last check.
+    pub began_term: Vec<GroupId>,
+    /// Where it is going to crash as a coordinator.
+    pub crash_point: Option<CrashPoint>,
     /// Whether a graceful stop was requested.
     pub is_stopping: bool,
     /// Whether it is to run, or to restart after a crash.
@@ -100,7 +138,9 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
             last_name: 0,
             applied: LogIndex::ZERO,
             is_upgraded: false,
-            began_term: false,
+            logs: BTreeMap::new(),
+            began_term: Vec::new(),
+            crash_point: None,
             is_stopping: false,
             is_wanted: false,
         }
@@ -137,6 +177,8 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
         self.players.clear();
         self.is_stopping = false;
         self.applied = LogIndex::ZERO;
+        self.logs.clear();
+        self.crash_point = None;
     }
 }
 

@@ -13,7 +13,7 @@ use std::{collections::BTreeSet, mem};
 
 use synced_protocol::{
     hlc::HlcTimestamp,
-    id::{GroupId, ReplicaId, ServerId},
+    id::{GroupId, LogIndex, ReplicaId, ServerId},
     message::LogEntry,
     replica,
     shard::{ClosedTimestamp, LogReport, LogState, ShardChange},
@@ -23,6 +23,15 @@ use synced_protocol::{
 
 use super::{config::ASK_AGAIN, envelope::EnvelopeKind, log::ReplicatedLog};
 use crate::server::Server;
+
+/// How far a server has merged a log.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+pub struct MergeProgress {
+    /// The last entry that has a place in the order.
+    pub merged: LogIndex,
+    /// Up to when the server expects no other entry.
+    pub closed: ClosedTimestamp,
+}
 
 /// What this server has asked the others, and knows of the logs beyond what it has of them.
 #[derive(Debug, Default)]
@@ -167,6 +176,15 @@ impl ReplicatedLog {
 }
 
 impl Server {
+    /// How far this server has merged a log.
+    #[must_use]
+    pub fn merge_progress(&self, log: GroupId) -> MergeProgress {
+        MergeProgress {
+            merged: self.log.merged.merged(log),
+            closed: self.log.merged.closed(log),
+        }
+    }
+
     /// Sees to it that nothing waits for long for its place in the order.
     pub(crate) fn keep_order(&mut self, now: Micros) {
         for group in self.log.logs_to_begin() {

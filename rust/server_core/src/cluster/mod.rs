@@ -44,6 +44,7 @@ mod time_sync;
 mod upstream;
 mod wall_clock;
 
+pub use closed_timestamps::MergeProgress;
 pub use config::{ClusterConfig, OwnLog};
 pub use envelope::PEER_ENVELOPE_VERSION;
 pub(crate) use log::{LogEvent, ReplicatedLog};

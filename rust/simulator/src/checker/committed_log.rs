@@ -1,42 +1,41 @@
-//! The reference log: every committed entry as the first server applied it, in a hash chain that all other servers are compared with.
+//! The reference log: the committed entries of all Raft groups in one order, and the state after each.
+//!
+//! It needs no closed timestamps. It merges what is committed anywhere, as far as some server has got; if that server should have waited, an
+//! entry turns up later that belongs before.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use synced_protocol::{
     hlc::HlcTimestamp,
-    id::{LogIndex, ReplicaId, Term, mix},
-    store::{EntryKind, Members, RaftEntry},
+    id::{GroupId, LogIndex},
+    shard::{ShardChange, shard_of},
+    store::{Members, RaftEntry},
 };
 
-use super::{Invariant, Violation};
+use super::{GroupLog, Invariant, Violation};
 use crate::{
-    system::{EntryEffect, Op, Oracle},
-    trace::replica_names,
+    report::EventCounts,
+    system::{EntryEffect, EntryHeader, GROUP, Op, Oracle},
 };
 
-/// The committed entries from index 1.
+/// The committed entries. An index is a place in the order of all logs.
 #[derive(Debug)]
 pub struct CommittedLog<O> {
     oracle: O,
-    entries: Vec<CommittedEntry>,
-    /// The replicas that have stored each uncommitted entry.
-    holders: BTreeMap<(LogIndex, Term), Vec<ReplicaId>>,
+    groups: BTreeMap<GroupId, GroupLog>,
+    /// The entries of each group that have no place yet.
+    waiting: BTreeMap<GroupId, VecDeque<(EntryHeader, RaftEntry)>>,
+    /// The groups that belong to the order.
+    open: BTreeSet<GroupId>,
+    /// The last entry of the session's log that has a place, and how many changes of shards have one. Their sum is the last place.
+    merged: (u64, u64),
+    /// Timestamp and group of the last entry that has a place.
+    last_merged: Option<(HlcTimestamp, GroupId)>,
+    last: LogIndex,
+    effects: BTreeMap<LogIndex, EntryEffect>,
     applied: BTreeMap<Op, LogIndex>,
-    last_timestamp: Option<HlcTimestamp>,
-    /// The current members, and those before the last change.
-    members: [Members; 2],
-}
-
-/// One committed entry.
-#[derive(Debug, Clone, Copy)]
-struct CommittedEntry {
-    term: Term,
-    /// The hash chain: of this entry and all before.
-    chain: u64,
-    /// Digest of a server's state after it.
-    digest: u64,
-    /// Digest of a player's view after it.
-    view: u64,
+    /// What has happened in the logs.
+    pub counts: EventCounts,
 }
 
 impl<O: Oracle> CommittedLog<O> {
@@ -44,24 +43,28 @@ impl<O: Oracle> CommittedLog<O> {
     pub fn new(oracle: O, members: Members) -> Self {
         Self {
             oracle,
-            entries: Vec::new(),
-            holders: BTreeMap::new(),
+            groups: [(GROUP, GroupLog::new(members))].into(),
+            waiting: BTreeMap::new(),
+            open: [GROUP].into(),
+            merged: (0, 0),
+            last_merged: None,
+            last: LogIndex::ZERO,
+            effects: BTreeMap::new(),
             applied: BTreeMap::new(),
-            last_timestamp: None,
-            members: [members.clone(), members],
+            counts: EventCounts::new(),
         }
     }
 
-    /// The last committed index.
+    /// The last index that any server has applied.
     #[must_use]
     pub const fn last(&self) -> LogIndex {
-        LogIndex(self.entries.len() as u64)
+        self.last
     }
 
-    /// The hash of the whole log.
+    /// The hash of all logs.
     #[must_use]
     pub fn chain(&self) -> u64 {
-        self.entries.last().map_or(0, |entry| entry.chain)
+        self.groups.values().fold(0, |hash, log| hash ^ log.chain())
     }
 
     /// The digest of a player's view at an index.
@@ -76,130 +79,124 @@ impl<O: Oracle> CommittedLog<O> {
         self.applied.get(&op).copied()
     }
 
-    /// A replica has stored entries as durably as configured.
-    pub fn stored(&mut self, replica: ReplicaId, entries: &[RaftEntry]) {
-        let last = self.last();
-        for entry in entries.iter().filter(|entry| entry.index > last) {
-            let holders = self.holders.entry((entry.index, entry.term)).or_default();
-            if !holders.contains(&replica) {
-                holders.push(replica);
-            }
-        }
-    }
-
-    /// Updates the members, from a server that has applied all entries.
-    pub fn set_members(&mut self, members: Members) {
-        if members != self.members[0] {
-            self.members.swap(0, 1);
-            self.members[0] = members;
-        }
-    }
-
-    /// The current members.
+    /// All groups, the session's first.
     #[must_use]
-    pub const fn members(&self) -> &Members {
-        &self.members[0]
+    pub fn groups(&self) -> Vec<GroupId> {
+        self.groups.keys().copied().collect()
     }
 
-    /// Skips the initial entries of a new cluster, which all servers have in common.
-    pub fn start_after(&mut self, index: LogIndex, term: Term) {
-        while self.last() < index && self.applied.is_empty() {
-            let (chain, digest, view) = (mix(self.last().0), 0, 0);
-            self.entries.push(CommittedEntry {
-                term,
-                chain,
-                digest,
-                view,
-            });
-        }
+    /// The groups that belong to the order, the session's first.
+    #[must_use]
+    pub fn open_groups(&self) -> Vec<GroupId> {
+        self.open.iter().copied().collect()
     }
 
-    /// Checks an entry that a server has applied.
+    /// The history of a group.
+    pub fn group(&mut self, group: GroupId) -> &mut GroupLog {
+        self.groups.entry(group).or_default()
+    }
+
+    /// The current members of the session's group.
+    #[must_use]
+    pub fn members(&self) -> &Members {
+        self.groups[&GROUP].members()
+    }
+
+    /// Checks an entry that a server takes for committed. Returns its header if it is new, and not one of Raft's own.
     ///
     /// # Errors
     /// The violated invariant.
-    pub fn apply(&mut self, entry: &RaftEntry) -> Result<(), Violation> {
-        if entry.index > self.last().next() {
-            let (index, last) = (entry.index, self.last());
-            return Err(Violation::new(
-                Invariant::OneHistory,
-                format!("{index} was applied, but nothing after {last} yet"),
-            ));
-        }
-        match self.get(entry.index).copied() {
-            Some(committed) => self.compare(entry, committed),
-            None => self.append(entry),
-        }
-    }
-
-    fn compare(&self, entry: &RaftEntry, committed: CommittedEntry) -> Result<(), Violation> {
-        let before = LogIndex(entry.index.0 - 1);
-        let chain = chain(self.get(before).map_or(0, |before| before.chain), entry);
-        if chain == committed.chain {
-            return Ok(());
-        }
-        let (index, term, other) = (entry.index, entry.term, committed.term);
-        Err(Violation::new(
-            Invariant::OneHistory,
-            format!("{index} was applied with an entry of {term}, elsewhere with one of {other}"),
-        ))
-    }
-
-    fn append(&mut self, entry: &RaftEntry) -> Result<(), Violation> {
-        self.check_quorum(entry)?;
-        let effect = match entry.kind {
-            EntryKind::Normal if !entry.data.is_empty() => {
-                let effect = self.oracle.apply(entry);
-                self.check_effect(entry.index, effect)?;
-                effect
-            }
-            _ => EntryEffect {
-                digest: self.entries.last().map_or(0, |entry| entry.digest),
-                view: self.entries.last().map_or(0, |entry| entry.view),
-                ..EntryEffect::default()
-            },
+    pub fn commit(
+        &mut self,
+        group: GroupId,
+        entry: &RaftEntry,
+    ) -> Result<Option<EntryHeader>, Violation> {
+        let log = self.group(group);
+        let header = (entry.index > log.last())
+            .then(|| EntryHeader::of::<O>(entry))
+            .flatten();
+        log.apply(entry, header.as_ref().and_then(|header| header.timestamp))?;
+        let Some(header) = header else {
+            return Ok(None);
         };
-        self.entries.push(CommittedEntry {
-            term: entry.term,
-            chain: chain(self.chain(), entry),
-            digest: effect.digest,
-            view: effect.view,
-        });
-        self.holders = self.holders.split_off(&(self.last().next(), Term(0)));
+        if let Some(ShardChange::Create { server, voters }) = &header.shard_change {
+            let shard = self.group(shard_of(*server));
+            if shard.members().voters.is_empty() {
+                *shard = GroupLog::new(Members {
+                    voters: voters.clone(),
+                    ..Members::default()
+                });
+            }
+        }
+        let waiting = self.waiting.entry(group).or_default();
+        waiting.push_back((header.clone(), entry.clone()));
+        Ok(Some(header))
+    }
+
+    fn merge_until(&mut self, index: LogIndex) -> Result<(), Violation> {
+        while self.merged.0 + self.merged.1 < index.0
+            && let Some((group, (header, entry))) = self.pop_earliest()
+        {
+            self.merge(group, header, entry)?;
+        }
+        if index.0 > self.groups[&GROUP].last().0 + self.merged.1 {
+            let what = format!("{index} was applied, but less is committed");
+            return Err(Violation::new(Invariant::NothingEarly, what));
+        }
+        self.last = self.last.max(index);
         Ok(())
     }
 
-    fn check_quorum(&self, entry: &RaftEntry) -> Result<(), Violation> {
-        let holders = self.holders.get(&(entry.index, entry.term));
-        let holders = holders.map_or(&[][..], Vec::as_slice);
-        let has_quorum = |members: &Members| {
-            is_quorum(&members.voters, holders) && is_quorum(&members.outgoing, holders)
-        };
-        // Entries right after a membership change may still have been committed by the members before it.
-        if self.members.iter().any(has_quorum) {
-            return Ok(());
-        }
-        let (index, term) = (entry.index, entry.term);
-        let [now, before] = &self.members;
-        let [holders, now, before] = [holders, &now.voters, &before.voters].map(replica_names);
-        Err(Violation::new(
-            Invariant::NothingEarly,
-            format!(
-                "{index} of {term} was applied when {holders:?} held it, of {now:?}, before {before:?}"
-            ),
-        ))
+    fn pop_earliest(&mut self) -> Option<(GroupId, (EntryHeader, RaftEntry))> {
+        let first = |group| Some((self.waiting.get(group)?.front()?.0.timestamp, *group));
+        let (_, group) = self.open.iter().filter_map(first).min()?;
+        Some((group, self.waiting.get_mut(&group)?.pop_front()?))
     }
 
-    fn check_effect(&mut self, index: LogIndex, effect: EntryEffect) -> Result<(), Violation> {
-        if let Some(timestamp) = effect.timestamp {
-            if let Some(before) = self.last_timestamp.filter(|before| *before >= timestamp) {
-                return Err(Violation::new(
-                    Invariant::CauseFirst,
-                    format!("{index} is stamped {timestamp}, an entry before it {before}"),
-                ));
-            }
-            self.last_timestamp = Some(timestamp);
+    fn merge(
+        &mut self,
+        group: GroupId,
+        header: EntryHeader,
+        entry: RaftEntry,
+    ) -> Result<(), Violation> {
+        if let Some(timestamp) = header.timestamp
+            && let Some((before, other)) = self.last_merged.replace((timestamp, group))
+            && (before, other) >= (timestamp, group)
+        {
+            let index = entry.index;
+            return Err(Violation::new(
+                Invariant::CauseFirst,
+                format!(
+                    "{index} of {group} is stamped {timestamp}, an entry of {other} before it {before}"
+                ),
+            ));
         }
+        if group == GROUP {
+            self.merged.0 = entry.index.0;
+        }
+        match header.shard_change {
+            Some(ShardChange::Open { server }) if self.open.insert(shard_of(server)) => {
+                self.count("shards opened")
+            }
+            Some(ShardChange::Close) if self.open.remove(&group) => self.count("shards closed"),
+            Some(_) => {}
+            None => return self.apply(group, entry),
+        }
+        Ok(())
+    }
+
+    fn count(&mut self, what: &'static str) {
+        *self.counts.entry(what).or_default() += 1;
+    }
+
+    fn apply(&mut self, group: GroupId, entry: RaftEntry) -> Result<(), Violation> {
+        if group != GROUP {
+            self.merged.1 += 1;
+            self.count("changes in shards");
+        }
+        let index = LogIndex(self.merged.0 + self.merged.1);
+        let effect = self.oracle.apply(&RaftEntry { index, ..entry });
+        self.effects.insert(index, effect);
         let Some(op) = effect.op.filter(|_| effect.applied) else {
             return Ok(());
         };
@@ -216,7 +213,8 @@ impl<O: Oracle> CommittedLog<O> {
     ///
     /// # Errors
     /// The violated invariant.
-    pub fn check_state(&self, index: LogIndex, digest: u64) -> Result<(), Violation> {
+    pub fn check_state(&mut self, index: LogIndex, digest: u64) -> Result<(), Violation> {
+        self.merge_until(index)?;
         compare_digest(index, digest, self.get(index).map(|entry| entry.digest))
     }
 
@@ -237,9 +235,9 @@ impl<O: Oracle> CommittedLog<O> {
         compare_digest(index, digest, self.view(index))
     }
 
-    fn get(&self, index: LogIndex) -> Option<&CommittedEntry> {
-        let position = index.0.checked_sub(1)?;
-        self.entries.get(usize::try_from(position).ok()?)
+    fn get(&self, index: LogIndex) -> Option<EntryEffect> {
+        let last = self.effects.range(..=index).next_back();
+        (index <= self.last).then(|| last.map(|(_, effect)| *effect).unwrap_or_default())
     }
 }
 
@@ -253,27 +251,13 @@ fn compare_digest(index: LogIndex, digest: u64, expected: Option<u64>) -> Result
     ))
 }
 
-fn chain(before: u64, entry: &RaftEntry) -> u64 {
-    let start = mix(before ^ entry.term.0) ^ entry.index.0 ^ (entry.kind as u64) << 63;
-    let mut hash = mix(start);
-    for chunk in entry.data.chunks(8) {
-        let mut word = [0; 8];
-        word[..chunk.len()].copy_from_slice(chunk);
-        hash = mix(hash ^ u64::from_le_bytes(word));
-    }
-    hash ^ entry.data.len() as u64
-}
-
-fn is_quorum(voters: &[ReplicaId], holders: &[ReplicaId]) -> bool {
-    let voters: BTreeSet<_> = voters.iter().collect();
-    let stored = holders.iter().filter(|holder| voters.contains(holder));
-    voters.is_empty() || stored.count() > voters.len() / 2
-}
-
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
-    use synced_protocol::id::ServerId;
+    use synced_protocol::{
+        id::{ReplicaId, ServerId, Term},
+        store::EntryKind,
+    };
 
     use super::*;
     use crate::system::raft::{Append, ListState};
@@ -292,7 +276,7 @@ mod tests {
 
     fn entry(index: u64, seq: u64, op: u64) -> RaftEntry {
         RaftEntry {
-            index: LogIndex(index),
+            index: LogIndex(index + 1),
             term: Term(1),
             kind: EntryKind::Normal,
             data: Append {
@@ -306,11 +290,12 @@ mod tests {
 
     fn store_on(log: &mut CommittedLog<ListState>, count: usize, entry: &RaftEntry) {
         for replica in &replicas()[..count] {
-            log.stored(*replica, std::slice::from_ref(entry));
+            log.group(GROUP)
+                .stored(*replica, std::slice::from_ref(entry));
         }
     }
 
-    fn violated(result: Result<(), Violation>) -> Option<Invariant> {
+    fn violated<T>(result: Result<T, Violation>) -> Option<Invariant> {
         result.err().map(|violation| violation.invariant)
     }
 
@@ -320,9 +305,12 @@ mod tests {
         let first = entry(1, 1, 1);
         store_on(&mut log, 2, &first);
         store_on(&mut log, 2, &first);
-        assert_eq!(violated(log.apply(&first)), Some(Invariant::NothingEarly));
+        assert_eq!(
+            violated(log.commit(GROUP, &first)),
+            Some(Invariant::NothingEarly)
+        );
         store_on(&mut log, 3, &first);
-        assert_eq!(violated(log.apply(&first)), None);
+        assert_eq!(violated(log.commit(GROUP, &first)), None);
     }
 
     #[test]
@@ -332,15 +320,18 @@ mod tests {
         for entry in &entries {
             store_on(&mut log, 3, entry);
         }
-        assert_eq!(violated(log.apply(&entries[0])), None);
-        assert_eq!(violated(log.apply(&entries[0])), None);
+        assert_eq!(violated(log.commit(GROUP, &entries[0])), None);
+        assert_eq!(violated(log.commit(GROUP, &entries[0])), None);
         let other = RaftEntry {
             data: Bytes::from_static(b"else"),
             ..entry(1, 1, 1)
         };
-        assert_eq!(violated(log.apply(&other)), Some(Invariant::OneHistory));
         assert_eq!(
-            violated(log.apply(&entries[2])),
+            violated(log.commit(GROUP, &other)),
+            Some(Invariant::OneHistory)
+        );
+        assert_eq!(
+            violated(log.commit(GROUP, &entries[2])),
             Some(Invariant::OneHistory)
         );
     }
@@ -352,12 +343,11 @@ mod tests {
         for entry in &entries {
             store_on(&mut log, 3, entry);
         }
-        assert_eq!(violated(log.apply(&entries[0])), None);
-        assert_eq!(
-            violated(log.apply(&entries[1])),
-            Some(Invariant::ExactlyOnce)
-        );
-        assert_eq!(log.index_of(Op(1)), Some(LogIndex(2)));
+        for entry in &entries {
+            log.commit(GROUP, entry).unwrap();
+        }
+        let merged = log.merge_until(LogIndex(3));
+        assert_eq!(violated(merged), Some(Invariant::ExactlyOnce));
     }
 
     #[test]
@@ -365,12 +355,13 @@ mod tests {
         let mut log = log();
         let first = entry(1, 1, 1);
         store_on(&mut log, 3, &first);
-        log.apply(&first).unwrap();
-        let digest = log.view(LogIndex(1)).unwrap();
-        assert_eq!(violated(log.check_state(LogIndex(1), digest)), None);
-        let other = log.check_state(LogIndex(1), digest ^ 1);
+        log.commit(GROUP, &first).unwrap();
+        log.merge_until(first.index).unwrap();
+        let digest = log.view(first.index).unwrap();
+        assert_eq!(violated(log.check_state(first.index, digest)), None);
+        let other = log.check_state(first.index, digest ^ 1);
         assert_eq!(violated(other), Some(Invariant::SameState));
-        let beyond = log.check_state(LogIndex(2), digest);
-        assert_eq!(violated(beyond), Some(Invariant::SameState));
+        let beyond = log.check_state(first.index.next(), digest);
+        assert_eq!(violated(beyond), Some(Invariant::NothingEarly));
     }
 }

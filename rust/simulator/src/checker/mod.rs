@@ -1,6 +1,7 @@
 //! The checker: the invariants that must hold whatever fails.
 
 mod committed_log;
+mod group_log;
 mod leaders;
 mod observations;
 
@@ -9,6 +10,7 @@ use std::fmt;
 use synced_protocol::time::Micros;
 
 pub use committed_log::CommittedLog;
+pub use group_log::GroupLog;
 pub use leaders::Leaders;
 pub use observations::Observations;
 
@@ -23,7 +25,7 @@ pub enum Invariant {
     NothingLost,
     /// No proposal takes effect twice, and each is resolved once.
     ExactlyOnce,
-    /// Causality: timestamps increase along the log, and are later than everything that the proposer had seen.
+    /// Causality: timestamps increase along each log and their order, and are later than what was closed and everything that the proposer had seen.
     CauseFirst,
     /// Nobody reads a state older than what was reported before to this player, or to anybody before its join.
     NoStaleRead,
@@ -78,10 +80,10 @@ impl Violation {
         }
     }
 
-    /// Adds the server to the description.
+    /// Adds where it was found to the description.
     #[must_use]
-    pub fn at_server(mut self, server: u16) -> Self {
-        self.what = format!("server {server}: {}", self.what);
+    pub fn found_at(mut self, place: impl fmt::Display) -> Self {
+        self.what = format!("{place}: {}", self.what);
         self
     }
 }

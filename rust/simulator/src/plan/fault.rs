@@ -55,6 +55,8 @@ pub enum FaultKind {
     DiskSlow(Micros),
     /// An operator requests a leadership transfer.
     Transfer,
+    /// An operator chooses anew when a server writes a shard.
+    Shard,
     /// An operator adds servers up to this number, and removes them after the duration.
     Grow(u16),
     /// All servers are stopped and restarted, one after another.
@@ -81,6 +83,7 @@ impl FaultKind {
             Self::DiskFull => "full disks",
             Self::DiskSlow(_) => "slow disks",
             Self::Transfer => "handovers",
+            Self::Shard => "choices of shards",
             Self::Grow(_) => "growths",
             Self::RollingRestart => "rolling restarts",
             Self::PlayerDisconnect => "connections of players broken",
@@ -117,6 +120,8 @@ pub enum PartitionShape {
     Flapping,
     /// All servers isolated: none can be leader.
     Alone,
+    /// No path between one server and the leader of another log; both reach all others.
+    Pair,
 }
 
 /// The server that a fault affects.
@@ -128,6 +133,8 @@ pub enum FaultTarget {
     Any,
     /// The leader if there is one, else any server.
     Leader,
+    /// The leader of an open shard if there is one, else any server.
+    ShardLeader,
 }
 
 /// A fault in the TOML file.
@@ -162,6 +169,7 @@ enum FaultName {
     DiskFull,
     DiskSlow,
     Transfer,
+    Shard,
     Grow,
     RollingRestart,
     PlayerDisconnect,
@@ -174,6 +182,7 @@ impl FaultName {
             self,
             Self::ClockJump
                 | Self::Transfer
+                | Self::Shard
                 | Self::RollingRestart
                 | Self::PlayerDisconnect
                 | Self::PlayerCrash
@@ -191,6 +200,7 @@ impl FaultName {
                 | Self::ClockDrift
                 | Self::DiskFull
                 | Self::DiskSlow
+                | Self::Shard
         )
     }
 }
@@ -235,6 +245,7 @@ impl FaultEntry {
             FaultName::DiskFull => FaultKind::DiskFull,
             FaultName::DiskSlow => FaultKind::DiskSlow(self.by()?),
             FaultName::Transfer => FaultKind::Transfer,
+            FaultName::Shard => FaultKind::Shard,
             FaultName::Grow => FaultKind::Grow(self.target_servers()?),
             FaultName::RollingRestart => FaultKind::RollingRestart,
             FaultName::PlayerDisconnect => FaultKind::PlayerDisconnect,

@@ -104,7 +104,9 @@ impl CheckerState {
     /// # Errors
     /// The error of the disk.
     pub fn write(&mut self, host: u16, write: StoreWrite) -> Result<(), String> {
-        self.committed_log.stored(replica(host), &write.entries);
+        self.committed_log
+            .group(GROUP)
+            .stored(replica(host), &write.entries);
         let disk = self.disks.get_mut(&host).ok_or("no disk")?;
         disk.write(write).map_err(|error| {
             if let WriteError::Invalid(what) = &error {
@@ -130,7 +132,7 @@ impl CheckerState {
         if let Some(status) = &server.status
             && status.role == RaftRole::Leader
         {
-            self.leaders.check(status.term, replica(host))?;
+            self.leaders.check(GROUP, status.term, replica(host))?;
         }
         if server.serves {
             self.serving = Some(host);
@@ -143,7 +145,7 @@ impl CheckerState {
         self.committed_log.check_state(applied, digest())
     }
 
-    /// Compares the newly applied entries of a server with the committed log, which starts after the initial entries of the cluster.
+    /// Compares the newly applied entries of a server with the committed log.
     fn check_entries(
         &mut self,
         host: u16,
@@ -153,15 +155,13 @@ impl CheckerState {
         let Some(image) = self.disks.get(&host).and_then(|disk| disk.group(GROUP)) else {
             return Ok(());
         };
-        let initial = &image.snapshot;
-        self.committed_log.start_after(initial.index, initial.term);
         let from = image.first_known().max(before.next());
         for index in (from.0..=applied.0).map(LogIndex) {
             let Some(entry) = image.entry(index) else {
                 let what = format!("server {host} applied {index}, which it never stored");
                 return Err(Violation::new(Invariant::SaneStore, what));
             };
-            self.committed_log.apply(entry)?;
+            self.committed_log.commit(GROUP, entry)?;
         }
         Ok(())
     }

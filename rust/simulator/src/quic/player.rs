@@ -40,12 +40,16 @@ impl QuicPlayer {
     #[must_use]
     pub fn new(seed: u64, number: u64, bug: Option<InjectedBug>, checker: SharedChecker) -> Self {
         let mut random = Random::new(seed.wrapping_add(number << 32), Purpose::Players);
+        let system = FullSystem {
+            bug,
+            ..FullSystem::default()
+        };
         let boot = PlayerBoot {
             number,
             seed: random.next_u64(),
         };
         Self {
-            player: FullSystem { bug }.player(boot),
+            player: system.player(boot),
             number,
             random,
             acts_at: Micros::ZERO,

@@ -1,12 +1,17 @@
 //! Convergence: ends all faults, and checks that all servers and players reach the same state in bounded time.
 
-use synced_protocol::{id::LogIndex, link::Logic, time::Micros};
+use synced_protocol::{
+    id::{GroupId, LogIndex},
+    link::Logic,
+    time::Micros,
+};
 
 use super::Simulation;
 use crate::{
     checker::{Invariant, Violation},
-    event::Recovery,
-    system::{Player, SystemUnderTest},
+    event::{HostId, Recovery},
+    system::{GROUP, Player, SystemUnderTest},
+    trace::replica_name,
 };
 
 /// The time limit after the last fault.
@@ -29,7 +34,7 @@ impl<S: SystemUnderTest> Simulation<S> {
         self.run_until(until)?;
         while let Some(what) = self.not_converged() {
             if self.now > self.end + CONVERGENCE_TIMEOUT {
-                let what = format!("{what}; {}", self.server_summary());
+                let what = format!("{what}{}", self.server_summary());
                 return Err(Violation::new(Invariant::Progress, what));
             }
             until = until + CHECK_INTERVAL;
@@ -42,8 +47,10 @@ impl<S: SystemUnderTest> Simulation<S> {
 
     /// A server may fail only if its disk is full.
     fn check_failures(&mut self) -> Result<(), Violation> {
-        for host in self.hosts() {
-            let failure = self.status(host).and_then(|status| status.failure);
+        for (group, host) in self.replicas() {
+            let failure = self
+                .status_in(host, group)
+                .and_then(|status| status.failure);
             let is_full = self
                 .server(host)
                 .is_some_and(|server| server.disk.is_full());
@@ -83,6 +90,13 @@ impl<S: SystemUnderTest> Simulation<S> {
             let members = self.leader().and_then(|leader| self.status(leader));
             return Some(format!("the members are {:?}", members.map(|s| s.members)));
         }
+        for group in self.committed_log.groups() {
+            let members = self.committed_log.group(group).members().clone();
+            if members.voters != self.committed_log.members().voters || !members.outgoing.is_empty()
+            {
+                return Some(format!("the members of {group} are {members:?}"));
+            }
+        }
         for slot in &self.slots {
             let Some(logic) = &slot.logic else {
                 return Some(format!("player {} is not back", slot.number));
@@ -105,20 +119,29 @@ impl<S: SystemUnderTest> Simulation<S> {
         self.outdated_player(last)
     }
 
+    /// Each group with each server.
+    fn replicas(&self) -> Vec<(GroupId, HostId)> {
+        let of_group = |group| self.servers.iter().map(move |server| (group, server.host));
+        self.committed_log
+            .groups()
+            .into_iter()
+            .flat_map(of_group)
+            .collect()
+    }
+
     /// The state of all servers, for the report.
     fn server_summary(&mut self) -> String {
-        let hosts = self.hosts().into_iter();
-        let summaries = hosts.filter_map(|host| {
-            let status = self.status(host)?;
-            let serves = if self.holds_lease(host) { ", serves" } else { "" };
-            let applied = self.server(host)?.applied.0;
-            let (id, term, committed) = (host.0, status.term.0, status.committed.0);
-            let (role, last) = (status.role, status.last.0);
+        let summaries = self.replicas().into_iter().filter_map(|(group, host)| {
+            let status = self.status_in(host, group)?;
+            let serves = if group == GROUP && self.holds_lease(host) { ", serves" } else { "" };
+            let merged = self.server(host)?.logs.get(&group)?.progress.merged.0;
+            let (name, term) = (replica_name(status.replica), status.term.0);
+            let (role, last, committed) = (status.role, status.last.0, status.committed.0);
             Some(format!(
-                "server {id}: {role:?} of term {term}{serves}, log {last}, committed {committed}, applied {applied}"
+                "\n  {group} at {name}: {role:?} of term {term}{serves}, log {last}, committed {committed}, merged {merged}"
             ))
         });
-        summaries.collect::<Vec<_>>().join("; ")
+        summaries.collect()
     }
 
     /// A player who does not see the final state yet.

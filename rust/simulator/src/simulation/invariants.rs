@@ -1,12 +1,13 @@
 //! Checks the invariants of a server after each of its inputs.
 
 use synced_consensus::{GroupStatus, RaftRole};
-use synced_protocol::{id::LogIndex, store::EntryKind};
+use synced_protocol::id::{GroupId, LogIndex};
 
 use super::Simulation;
 use crate::{
     checker::{Invariant, Violation},
     event::HostId,
+    server::CheckedLog,
     system::{GROUP, SystemUnderTest},
     trace::TraceAction,
 };
@@ -19,10 +20,15 @@ impl<S: SystemUnderTest> Simulation<S> {
         if self.trace.is_some() {
             self.record(host, TraceAction::Step);
         }
+        self.crash_coordinator(host);
         Ok(())
     }
 
-    fn check_applied(&mut self, host: HostId) -> Result<(), Violation> {
+    pub(super) fn check_applied(&mut self, host: HostId) -> Result<(), Violation> {
+        for group in self.committed_log.groups() {
+            self.check_log(host, group)
+                .map_err(|violation| violation.found_at(format!("server {}, {group}", host.0)))?;
+        }
         let server = &mut self.servers[host.index() - 1];
         let Some(logic) = &mut server.logic else {
             return Ok(());
@@ -37,93 +43,77 @@ impl<S: SystemUnderTest> Simulation<S> {
         }
         let digest = S::digest(logic);
         server.applied = applied;
-        let image = self.servers[host.index() - 1].disk.group(GROUP);
-        let unknown = image.map_or(0, |image| image.first_known().0 - 1);
-        if unknown > before.0 && before > LogIndex::ZERO {
-            self.report.count("servers restored from a snapshot");
-        }
-        self.check_entries_of_others(LogIndex(unknown))?;
-        self.check_entries(host, before, applied)?;
-        self.check_entries_of_others(applied)?;
         self.committed_log
             .check_state(applied, digest)
-            .map_err(|violation| violation.at_server(host.0))
+            .map_err(|violation| violation.found_at(server.id()))
     }
 
-    /// Compares the newly applied entries of a server with the committed log.
-    fn check_entries(
-        &mut self,
-        host: HostId,
-        before: LogIndex,
-        applied: LogIndex,
-    ) -> Result<(), Violation> {
-        self.check_members_changed(host, applied);
-        let disk = &self.servers[host.index() - 1].disk;
-        let Some(image) = disk.group(GROUP) else {
+    fn check_log(&mut self, host: HostId, group: GroupId) -> Result<(), Violation> {
+        let server = &mut self.servers[host.index() - 1];
+        let Some(logic) = &mut server.logic else {
             return Ok(());
         };
-        let unknown = LogIndex(image.first_known().0 - 1);
-        let from = before.max(unknown);
-        for index in (from.0 + 1..=applied.0).map(LogIndex) {
-            let Some(entry) = image.entry(index) else {
-                // The server has failed: its last snapshot could not be stored, but is in its state.
-                if disk.is_full() {
-                    return Ok(());
-                }
-                let what = format!("server {} applied {index}, which it never stored", host.0);
-                return Err(Violation::new(Invariant::SaneStore, what));
-            };
-            self.committed_log
-                .apply(entry)
-                .map_err(|violation| violation.at_server(host.0))?;
+        let position = S::consensus(logic).position(group);
+        let log = CheckedLog {
+            committed: position.map_or(LogIndex::ZERO, |position| position.applied),
+            progress: S::merge_progress(logic, group),
+        };
+        let before = server.logs.insert(group, log).unwrap_or_default();
+        if log.committed != before.committed {
+            self.check_entries(host, group, before.committed)?;
+        }
+        if log.progress.closed != before.progress.closed {
+            self.committed_log.group(group).close(log.progress.closed)?;
         }
         Ok(())
     }
 
-    /// If there is a membership change among the new entries, the committed log must know the members first.
-    fn check_members_changed(&mut self, host: HostId, applied: LogIndex) {
-        let Some(image) = self.servers[host.index() - 1].disk.group(GROUP) else {
-            return;
+    /// Compares the newly committed entries of a server with the history of their group.
+    fn check_entries(
+        &mut self,
+        host: HostId,
+        group: GroupId,
+        before: LogIndex,
+    ) -> Result<(), Violation> {
+        let status = self.status_in(host, group);
+        let disk = &self.servers[host.index() - 1].disk;
+        let (Some(status), Some(image)) = (status, disk.group(group)) else {
+            return Ok(());
         };
-        let new = (self.committed_log.last().0 + 1..=applied.0).map(LogIndex);
-        let mut entries = new.filter_map(|index| image.entry(index));
-        if entries.any(|entry| entry.kind == EntryKind::Membership)
-            && let Some(status) = self.status(host)
-        {
-            self.report.count("changes of members");
-            self.committed_log.set_members(status.members);
+        // The server has failed: its last snapshot could not be stored, but is in its state.
+        let is_unstored = disk.is_full() && status.snapshot > image.snapshot.index;
+        let history = self.committed_log.group(group);
+        let first = if is_unstored {
+            status.snapshot.min(history.last()).next()
+        } else {
+            image.first_known()
+        };
+        if first > before.next() && before > LogIndex::ZERO {
+            self.report.count("servers restored from a snapshot");
         }
-    }
-
-    /// A server that has installed a snapshot may be ahead of the committed log. The entries between are taken from the logs of other
-    /// servers.
-    fn check_entries_of_others(&mut self, applied: LogIndex) -> Result<(), Violation> {
-        for host in self.hosts() {
-            if self.committed_log.last() >= applied {
-                break;
-            }
-            let committed = self.status(host).map(|status| status.committed);
-            if committed.is_some_and(|committed| committed >= applied) {
-                let before = self.committed_log.last();
-                self.check_entries(host, before, applied)?;
-            }
+        if status.applied > history.last() && status.members != *history.members() {
+            self.report.count("changes of members");
+            history.set_members(status.members);
+        }
+        for index in (first.max(before.next()).0..=status.applied.0).map(LogIndex) {
+            let Some(entry) = image.entry(index) else {
+                let what = format!("{index} was applied, but never stored");
+                return Err(Violation::new(Invariant::SaneStore, what));
+            };
+            self.committed_log.commit(group, entry)?;
         }
         Ok(())
     }
 
     /// Checks Election Safety when a server has started a term.
     fn check_term(&mut self, host: HostId) -> Result<(), Violation> {
-        let server = &mut self.servers[host.index() - 1];
-        if !std::mem::take(&mut server.began_term) {
-            return Ok(());
+        while let Some(group) = self.servers[host.index() - 1].began_term.pop() {
+            let status = self.status_in(host, group);
+            if let Some(status) = status.filter(|status| status.role == RaftRole::Leader) {
+                self.leaders.check(group, status.term, status.replica)?;
+                self.report.count("elections won");
+            }
         }
-        let replica = server.replica;
-        let status = self.status(host).filter(|s| s.role == RaftRole::Leader);
-        let Some(term) = status.map(|status| status.term) else {
-            return Ok(());
-        };
-        self.leaders.check(term, replica)?;
-        self.report.count("elections won");
         Ok(())
     }
 
@@ -154,17 +144,33 @@ impl<S: SystemUnderTest> Simulation<S> {
         logic.is_some_and(|logic| S::consensus(logic).holds_lease(GROUP, local))
     }
 
-    /// The Raft status of a server.
+    /// The Raft status of a server in the session's group.
     pub(super) fn status(&mut self, host: HostId) -> Option<GroupStatus> {
-        let logic = self.server_mut(host)?.logic.as_mut()?;
-        S::consensus(logic).status(GROUP)
+        self.status_in(host, GROUP)
     }
 
-    /// The leader of the latest term, if there is one.
+    pub(super) fn status_in(&mut self, host: HostId, group: GroupId) -> Option<GroupStatus> {
+        let logic = self.server_mut(host)?.logic.as_mut()?;
+        S::consensus(logic).status(group)
+    }
+
+    /// The session's leader of the latest term, if there is one.
     pub(super) fn leader(&mut self) -> Option<HostId> {
+        self.leader_of(GROUP)
+    }
+
+    /// The leaders of these groups, as far as they have one.
+    pub(super) fn leaders_of(&mut self, groups: &[GroupId]) -> Vec<HostId> {
+        groups
+            .iter()
+            .filter_map(|group| self.leader_of(*group))
+            .collect()
+    }
+
+    fn leader_of(&mut self, group: GroupId) -> Option<HostId> {
         let hosts = self.hosts().into_iter();
         let leads = hosts.filter_map(|host| {
-            let status = self.status(host)?;
+            let status = self.status_in(host, group)?;
             (status.role == RaftRole::Leader).then_some((status.term, host))
         });
         leads.max().map(|(_, host)| host)

@@ -2,6 +2,7 @@
 
 mod connections;
 mod convergence;
+mod coordinators;
 mod crashes;
 mod failover;
 mod invariants;
@@ -107,6 +108,8 @@ pub fn run<S: SystemUnderTest>(
         )),
     };
     let at = simulation.now;
+    let counts = &mut simulation.committed_log.counts;
+    simulation.report.counts.append(counts);
     let report = RunReport {
         seed,
         time: at,

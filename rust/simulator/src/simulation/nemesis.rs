@@ -1,6 +1,7 @@
 //! The nemesis: injects the faults of the plan, and ends them.
 
 use synced_protocol::time::Micros;
+use synced_server_core::cluster::OwnLog;
 
 use super::Simulation;
 use crate::{
@@ -9,7 +10,7 @@ use crate::{
     event::{HostId, PLAYERS_FROM, Recovery, SimulatorEvent},
     network::ppm,
     plan::{FaultKind, FaultTarget, FaultTiming},
-    system::SystemUnderTest,
+    system::{AdminRequest, SystemUnderTest},
 };
 
 impl<S: SystemUnderTest> Simulation<S> {
@@ -90,7 +91,15 @@ impl<S: SystemUnderTest> Simulation<S> {
     }
 
     fn pick_target(&mut self, target: FaultTarget) -> Option<HostId> {
-        let leader = self.leader().filter(|_| target == FaultTarget::Leader);
+        let leader = match target {
+            FaultTarget::Any => None,
+            FaultTarget::Leader => self.leader(),
+            FaultTarget::ShardLeader => {
+                let leaders = self.leaders_of(&self.committed_log.open_groups()[1..]);
+                let leader = self.random.faults.choose(&leaders).copied();
+                leader.inspect(|_| self.report.count("faults at leaders of shards"))
+            }
+        };
         if leader.is_some() {
             return leader;
         }
@@ -135,6 +144,11 @@ impl<S: SystemUnderTest> Simulation<S> {
                 let drift = self.random.faults.between([0, 2 * max]) as i64 - max as i64;
                 self.set_drift(host, drift);
                 self.schedule_recovery(until, Recovery::Drift(host));
+            }
+            FaultKind::Shard => {
+                let wishes = [OwnLog::Never, OwnLog::Automatic, OwnLog::Always];
+                let wish = wishes[self.random.faults.index(wishes.len())];
+                return self.send_request(host, &AdminRequest::Shard { wish });
             }
             FaultKind::DiskFull => {
                 self.servers[host.index() - 1].disk.fill();

@@ -122,6 +122,7 @@ impl<S: SystemUnderTest> Simulation<S> {
             let what = format!("server {} has stopped by itself", host.0);
             return Err(Violation::new(Invariant::Sanity, what));
         }
+        self.check_applied(host)?;
         self.kill(host);
         self.servers[host.index() - 1].is_stopping = true;
         Ok(())
@@ -163,7 +164,9 @@ impl<S: SystemUnderTest> Simulation<S> {
             }
             Output::Connect { .. } => return,
         };
-        if let Some(end) = self.server_end(host, name) {
+        if let Some(end) = self.server_end(host, name)
+            && !self.is_silenced(host)
+        {
             let (scheduler, now) = (&mut self.scheduler, self.now);
             self.network.send(scheduler, now, end, lane, bytes);
         }
@@ -186,7 +189,9 @@ impl<S: SystemUnderTest> Simulation<S> {
             PeerOutput::Respond { .. } => return Ok(()),
             PeerOutput::Store(write) => return self.store(host, write),
         };
-        if let Some(end) = self.peer_end(host, to) {
+        if let Some(end) = self.peer_end(host, to)
+            && !self.is_silenced(host)
+        {
             let (scheduler, now) = (&mut self.scheduler, self.now);
             self.network.send(scheduler, now, end, lane, bytes);
         }
@@ -228,6 +233,7 @@ impl<S: SystemUnderTest> Simulation<S> {
     fn store(&mut self, host: HostId, write: StoreWrite) -> Result<(), Violation> {
         let now = self.now;
         let bug = self.bug;
+        self.choose_crash_point(host, &write);
         let Some(server) = self.servers.get_mut(host.index() - 1) else {
             return Ok(());
         };
@@ -235,10 +241,14 @@ impl<S: SystemUnderTest> Simulation<S> {
         let (id, is_memory) = (write.id, write.durability == Durability::Memory);
         let replica = server.replica;
         if is_memory {
-            self.committed_log.stored(replica, &write.entries);
+            self.committed_log
+                .group(write.group)
+                .stored(replica, &write.entries);
         }
         let voted = votes_for_another(&server.disk, &write, replica);
-        server.began_term |= begins_term(&server.disk, &write);
+        if begins_term(&server.disk, &write) {
+            server.began_term.push(write.group);
+        }
         let written = server.disk.write(write);
         if voted && self.random.faults.chance(self.plan.crashes.after_vote) {
             let crash = SimulatorEvent::Recover(Recovery::CrashVoter(host));
@@ -302,7 +312,7 @@ impl<S: SystemUnderTest> Simulation<S> {
         let (replica, log) = (server.replica, &mut self.committed_log);
         server.disk.sync_with(write, |write| {
             if is_disk {
-                log.stored(replica, &write.entries);
+                log.group(write.group).stored(replica, &write.entries);
             }
         });
         let acknowledges = is_disk && self.bug != Some(InjectedBug::EarlyPublish);

@@ -2,7 +2,7 @@
 
 use synced_consensus::{PeerVersions, RaftConfig};
 use synced_protocol::{
-    id::{LogIndex, ReplicaId, ServerId},
+    id::{ReplicaId, ServerId},
     store::Members,
     time::Micros,
 };
@@ -16,7 +16,7 @@ use crate::{
     player_slot::PlayerSlot,
     report::RunReport,
     server::{SERVERS_MAX, SimulatedServer, address},
-    system::{GROUP, ServerBoot, SystemUnderTest, initial_group},
+    system::{ServerBoot, SystemUnderTest, initial_group},
     trace::{RaftTrace, TraceAction},
 };
 
@@ -137,7 +137,9 @@ impl<S: SystemUnderTest> Simulation<S> {
         let groups = server.disk.open();
         // The disk may have stored more than it had acknowledged before the crash.
         for group in &groups {
-            self.committed_log.stored(server.replica, &group.entries);
+            self.committed_log
+                .group(group.group)
+                .stored(server.replica, &group.entries);
         }
         let boot = ServerBoot {
             consensus,
@@ -158,18 +160,7 @@ impl<S: SystemUnderTest> Simulation<S> {
         network.reset_stale_connections(scheduler, now, host);
         self.record(host, TraceAction::Start);
         self.drain_server(host)?;
-        self.skip_initial_entries(host);
         self.check_server(host)
-    }
-
-    /// The first server that starts tells which initial entries all servers have in common.
-    fn skip_initial_entries(&mut self, host: HostId) {
-        if self.committed_log.last() == LogIndex::ZERO
-            && let Some(image) = self.servers[host.index() - 1].disk.group(GROUP)
-        {
-            let initial = &image.snapshot;
-            self.committed_log.start_after(initial.index, initial.term);
-        }
     }
 
     /// Replaces a server that lost acknowledged entries by a new replica with an empty disk.

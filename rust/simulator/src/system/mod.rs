@@ -10,12 +10,14 @@ use synced_protocol::{
     id::{GroupId, LogIndex, ServerId},
     link::Logic,
     peer::PeerLogic,
-    store::{MemberAddress, Members, RaftEntry, StoredGroup},
+    shard::ShardChange,
+    store::{EntryKind, MemberAddress, Members, RaftEntry, StoredGroup},
     time::Micros,
 };
+use synced_server_core::cluster::{MergeProgress, OwnLog};
 use synced_testbed::Random;
 
-/// The Raft group that is checked.
+/// The Raft group of the session's log.
 pub const GROUP: GroupId = GroupId(0);
 
 /// The id of an operation that a player proposed, unique in a run.
@@ -52,6 +54,10 @@ pub trait SystemUnderTest {
     fn digest(server: &mut Self::Server) -> u64;
     /// A server's Raft state.
     fn consensus(server: &mut Self::Server) -> &Consensus;
+    /// How far a server has merged a log, if the system can have several.
+    fn merge_progress(_server: &Self::Server, _group: GroupId) -> MergeProgress {
+        MergeProgress::default()
+    }
     /// A server's session time, if the system has one.
     fn session_time(server: &Self::Server, now: Micros) -> Option<Micros>;
     /// Requests a graceful stop.
@@ -66,6 +72,12 @@ pub trait SystemUnderTest {
 pub enum AdminRequest {
     /// Transfers the leadership.
     Transfer,
+    /// Chooses when a server writes a shard.
+    Shard {
+        /// The choice.
+        #[serde(rename = "use")]
+        wish: OwnLog,
+    },
     /// Adds servers as voters.
     Add {
         /// The servers.
@@ -164,8 +176,30 @@ pub enum Observation {
 
 /// The test oracle: a reference model that predicts the effect of each committed entry.
 pub trait Oracle {
-    /// Applies an entry.
+    /// Reads the header of an entry's data, if the system has one.
+    #[must_use]
+    fn header(_data: &[u8]) -> EntryHeader {
+        EntryHeader::default()
+    }
+    /// Applies an entry, whose index is its place in the order of all logs.
     fn apply(&mut self, entry: &RaftEntry) -> EntryEffect;
+}
+
+/// What decides an entry's place in the order of all logs.
+#[derive(Debug, Clone, Default)]
+pub struct EntryHeader {
+    /// Its timestamp.
+    pub timestamp: Option<HlcTimestamp>,
+    /// What it changes about the logs, unless it changes the state.
+    pub shard_change: Option<ShardChange>,
+}
+
+impl EntryHeader {
+    /// The header of an entry; `None` for Raft's own entries.
+    #[must_use]
+    pub fn of<O: Oracle>(entry: &RaftEntry) -> Option<Self> {
+        (entry.kind == EntryKind::Normal && !entry.data.is_empty()).then(|| O::header(&entry.data))
+    }
 }
 
 /// The effect of an entry.
@@ -175,8 +209,6 @@ pub struct EntryEffect {
     pub op: Option<Op>,
     /// Whether it took effect.
     pub applied: bool,
-    /// Its timestamp, if the system has them.
-    pub timestamp: Option<HlcTimestamp>,
     /// The digest of a server's state after it.
     pub digest: u64,
     /// The digest of a player's view after it.

@@ -7,11 +7,14 @@ mod workload;
 use synced_client::{RetryPolicy, Session, SessionConfig};
 use synced_consensus::Consensus;
 use synced_protocol::{
-    id::LogIndex,
+    id::{GroupId, LogIndex},
     message::{Game, JoinKey},
     time::Micros,
 };
-use synced_server_core::{ClusterConfig, ServerConfig};
+use synced_server_core::{
+    ClusterConfig, ServerConfig,
+    cluster::{MergeProgress, OwnLog},
+};
 
 use crate::bug::InjectedBug;
 
@@ -28,6 +31,8 @@ const RESUME_GRACE: Micros = Micros::from_secs(4);
 pub struct FullSystem {
     /// A bug to inject.
     pub bug: Option<InjectedBug>,
+    /// When servers write a shard, until an operator chooses otherwise.
+    pub own_log: OwnLog,
 }
 
 impl SystemUnderTest for FullSystem {
@@ -41,7 +46,10 @@ impl SystemUnderTest for FullSystem {
             resume_grace: RESUME_GRACE,
             ..ServerConfig::new(game())
         };
-        let cluster = ClusterConfig::new("simulated", boot.consensus);
+        let cluster = ClusterConfig {
+            own_log: self.own_log,
+            ..ClusterConfig::new("simulated", boot.consensus)
+        };
         Self::Server::clustered(config, cluster, boot.groups, [7; 32], boot.now)
             .map_err(|error| error.to_string())
     }
@@ -75,6 +83,10 @@ impl SystemUnderTest for FullSystem {
 
     fn consensus(server: &mut Self::Server) -> &Consensus {
         server.consensus()
+    }
+
+    fn merge_progress(server: &Self::Server, group: GroupId) -> MergeProgress {
+        server.merge_progress(group)
     }
 
     fn session_time(server: &Self::Server, now: Micros) -> Option<Micros> {

@@ -9,7 +9,7 @@ use synced_protocol::{
 };
 use synced_world::{ApplyOutcome, Effect, World};
 
-use crate::system::{EntryEffect, Op, Oracle};
+use crate::system::{EntryEffect, EntryHeader, Op, Oracle};
 
 /// A world that only applies the committed log.
 #[derive(Debug, Default)]
@@ -19,6 +19,17 @@ pub struct WorldOracle {
 }
 
 impl Oracle for WorldOracle {
+    fn header(data: &[u8]) -> EntryHeader {
+        let entry = replica::decode::<LogEntry>(data).ok();
+        EntryHeader {
+            timestamp: entry.as_ref().map(|entry| entry.hlc),
+            shard_change: match entry.map(|entry| entry.change) {
+                Some(Change::Shard(change)) => Some(change),
+                _ => None,
+            },
+        }
+    }
+
     fn apply(&mut self, entry: &RaftEntry) -> EntryEffect {
         let Ok(LogEntry { hlc, change }) = replica::decode::<LogEntry>(&entry.data) else {
             return self.state();
@@ -35,7 +46,6 @@ impl Oracle for WorldOracle {
         EntryEffect {
             op,
             applied: outcome == Ok(ApplyOutcome::Applied),
-            timestamp: Some(hlc),
             ..self.state()
         }
     }

@@ -73,7 +73,6 @@ impl Oracle for ListState {
         EntryEffect {
             op: append.map(|append| append.op),
             applied,
-            timestamp: None,
             digest: self.digest(),
             view: self.digest(),
         }

@@ -151,7 +151,7 @@ impl RaftServer {
             Ok(AdminRequest::Remove { servers }) => self.change_members(|members| {
                 members.retain(|address| !servers.contains(&address.peer.server));
             }),
-            Err(_) => return,
+            _ => return,
         };
         let answer = result.map_or_else(|error| error.to_string(), |()| String::new());
         let bytes = Bytes::from(answer);

@@ -1,0 +1,187 @@
+//! The history of one Raft group: every committed entry as the first server applied it, in a hash chain that all others are compared with.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use synced_protocol::{
+    hlc::HlcTimestamp,
+    id::{LogIndex, ReplicaId, Term, mix},
+    shard::ClosedTimestamp,
+    store::{Members, RaftEntry},
+};
+
+use super::{Invariant, Violation};
+use crate::trace::replica_names;
+
+/// The committed entries of a group.
+#[derive(Debug, Default)]
+pub struct GroupLog {
+    /// From index 2: the first entry is the creation of the group.
+    entries: Vec<CommittedEntry>,
+    /// The replicas that have stored each uncommitted entry.
+    holders: BTreeMap<(LogIndex, Term), Vec<ReplicaId>>,
+    /// The current members, and those before the last change.
+    members: [Members; 2],
+    /// The latest timestamp of an entry, or up to which a server has closed the log.
+    closed: Option<HlcTimestamp>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct CommittedEntry {
+    term: Term,
+    /// The hash chain: of this entry and all before.
+    chain: u64,
+    timestamp: Option<HlcTimestamp>,
+}
+
+impl GroupLog {
+    pub(super) fn new(members: Members) -> Self {
+        Self {
+            members: [members.clone(), members],
+            ..Self::default()
+        }
+    }
+
+    /// The last committed index.
+    #[must_use]
+    pub const fn last(&self) -> LogIndex {
+        LogIndex(self.entries.len() as u64 + 1)
+    }
+
+    pub(super) fn chain(&self) -> u64 {
+        self.entries.last().map_or(0, |entry| entry.chain)
+    }
+
+    /// A replica has stored entries as durably as configured.
+    pub fn stored(&mut self, replica: ReplicaId, entries: &[RaftEntry]) {
+        let last = self.last();
+        for entry in entries.iter().filter(|entry| entry.index > last) {
+            let holders = self.holders.entry((entry.index, entry.term)).or_default();
+            if !holders.contains(&replica) {
+                holders.push(replica);
+            }
+        }
+    }
+
+    /// Updates the members, from a server that has applied all entries.
+    pub fn set_members(&mut self, members: Members) {
+        self.members.swap(0, 1);
+        self.members[0] = members;
+    }
+
+    /// The current members.
+    #[must_use]
+    pub const fn members(&self) -> &Members {
+        &self.members[0]
+    }
+
+    /// Checks an entry that a server has applied.
+    pub(super) fn apply(
+        &mut self,
+        entry: &RaftEntry,
+        timestamp: Option<HlcTimestamp>,
+    ) -> Result<(), Violation> {
+        if entry.index > self.last().next() {
+            let (index, last) = (entry.index, self.last());
+            return Err(Violation::new(
+                Invariant::OneHistory,
+                format!("{index} was applied, but nothing after {last} yet"),
+            ));
+        }
+        if let Some(committed) = self.get(entry.index) {
+            return self.compare(entry, *committed);
+        }
+        self.check_quorum(entry)?;
+        check_later(entry.index, timestamp, self.closed)?;
+        self.closed = self.closed.max(timestamp);
+        self.entries.push(CommittedEntry {
+            term: entry.term,
+            chain: chain(self.chain(), entry),
+            timestamp,
+        });
+        self.holders = self.holders.split_off(&(self.last().next(), Term(0)));
+        Ok(())
+    }
+
+    /// A server relies on a closed timestamp.
+    ///
+    /// # Errors
+    /// When the log has an entry that contradicts it.
+    pub fn close(&mut self, closed: ClosedTimestamp) -> Result<(), Violation> {
+        self.closed = self.closed.max(Some(closed.hlc));
+        let mut later = (closed.index.0 + 1..=self.last().0).map(LogIndex);
+        later.try_for_each(|index| {
+            let timestamp = self.get(index).and_then(|entry| entry.timestamp);
+            check_later(index, timestamp, Some(closed.hlc))
+        })
+    }
+
+    fn compare(&self, entry: &RaftEntry, committed: CommittedEntry) -> Result<(), Violation> {
+        let before = LogIndex(entry.index.0 - 1);
+        let chain = chain(self.get(before).map_or(0, |before| before.chain), entry);
+        if chain == committed.chain {
+            return Ok(());
+        }
+        let (index, term, other) = (entry.index, entry.term, committed.term);
+        Err(Violation::new(
+            Invariant::OneHistory,
+            format!("{index} was applied with an entry of {term}, elsewhere with one of {other}"),
+        ))
+    }
+
+    fn check_quorum(&self, entry: &RaftEntry) -> Result<(), Violation> {
+        let holders = self.holders.get(&(entry.index, entry.term));
+        let holders = holders.map_or(&[][..], Vec::as_slice);
+        let has_quorum = |members: &Members| {
+            is_quorum(&members.voters, holders) && is_quorum(&members.outgoing, holders)
+        };
+        // Entries right after a membership change may still have been committed by the members before it.
+        if self.members.iter().any(has_quorum) {
+            return Ok(());
+        }
+        let (index, term) = (entry.index, entry.term);
+        let [now, before] = &self.members;
+        let [holders, now, before] = [holders, &now.voters, &before.voters].map(replica_names);
+        Err(Violation::new(
+            Invariant::NothingEarly,
+            format!(
+                "{index} of {term} was applied when {holders:?} held it, of {now:?}, before {before:?}"
+            ),
+        ))
+    }
+
+    fn get(&self, index: LogIndex) -> Option<&CommittedEntry> {
+        let position = index.0.checked_sub(2)?;
+        self.entries.get(usize::try_from(position).ok()?)
+    }
+}
+
+fn check_later(
+    index: LogIndex,
+    timestamp: Option<HlcTimestamp>,
+    closed: Option<HlcTimestamp>,
+) -> Result<(), Violation> {
+    match timestamp.zip(closed) {
+        Some((timestamp, closed)) if timestamp <= closed => Err(Violation::new(
+            Invariant::CauseFirst,
+            format!("{index} is stamped {timestamp}, in a log that was closed up to {closed}"),
+        )),
+        _ => Ok(()),
+    }
+}
+
+fn chain(before: u64, entry: &RaftEntry) -> u64 {
+    let start = mix(before ^ entry.term.0) ^ entry.index.0 ^ (entry.kind as u64) << 63;
+    let mut hash = mix(start);
+    for chunk in entry.data.chunks(8) {
+        let mut word = [0; 8];
+        word[..chunk.len()].copy_from_slice(chunk);
+        hash = mix(hash ^ u64::from_le_bytes(word));
+    }
+    hash ^ entry.data.len() as u64
+}
+
+fn is_quorum(voters: &[ReplicaId], holders: &[ReplicaId]) -> bool {
+    let voters: BTreeSet<_> = voters.iter().collect();
+    let stored = holders.iter().filter(|holder| voters.contains(holder));
+    voters.is_empty() || stored.count() > voters.len() / 2
+}
