@@ -10,11 +10,15 @@ use std::{
 use serde::Serialize;
 use synced_protocol::id::ReplicaId;
 
+use crate::merge_trace::MergeTrace;
+
 /// Writes a trace to a file.
 #[derive(Debug)]
 pub struct RaftTrace {
     file: BufWriter<File>,
     last: BTreeMap<ReplicaId, TraceLine>,
+    /// Set if the trace shows how logs are merged, instead of Raft.
+    pub(crate) merges: Option<MergeTrace>,
     /// The first error while writing.
     error: Option<io::Error>,
 }
@@ -67,10 +71,11 @@ impl RaftTrace {
     ///
     /// # Errors
     /// The error of the file system.
-    pub fn create(path: &Path) -> io::Result<Self> {
+    pub fn create(path: &Path, of_merges: bool) -> io::Result<Self> {
         Ok(Self {
             file: BufWriter::new(File::create(path)?),
             last: BTreeMap::new(),
+            merges: of_merges.then(MergeTrace::default),
             error: None,
         })
     }
@@ -92,7 +97,7 @@ impl RaftTrace {
                     ..line.clone()
                 } == *last
         });
-        if is_unchanged {
+        if is_unchanged || self.merges.is_some() {
             return;
         }
         if let Err(error) = self.write(&line) {
@@ -101,7 +106,7 @@ impl RaftTrace {
         self.last.insert(replica, line);
     }
 
-    fn write(&mut self, line: &TraceLine) -> io::Result<()> {
+    fn write(&mut self, line: &impl Serialize) -> io::Result<()> {
         serde_json::to_writer(&mut self.file, line)?;
         self.file.write_all(b"\n")
     }
@@ -111,6 +116,9 @@ impl RaftTrace {
     /// # Errors
     /// The error of the file system.
     pub fn finish(mut self) -> io::Result<()> {
+        for line in self.merges.take().unwrap_or_default().finish() {
+            self.write(&line)?;
+        }
         match self.error.take() {
             Some(error) => Err(error),
             None => self.file.flush(),

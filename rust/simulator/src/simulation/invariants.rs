@@ -30,6 +30,11 @@ impl<S: SystemUnderTest> Simulation<S> {
                 .map_err(|violation| violation.found_at(format!("server {}, {group}", host.0)))?;
         }
         let server = &mut self.servers[host.index() - 1];
+        if let Some(merges) = self.trace.as_mut().and_then(|trace| trace.merges.as_mut())
+            && server.logic.is_some()
+        {
+            merges.step(self.now, server);
+        }
         let Some(logic) = &mut server.logic else {
             return Ok(());
         };
@@ -76,7 +81,8 @@ impl<S: SystemUnderTest> Simulation<S> {
         before: LogIndex,
     ) -> Result<(), Violation> {
         let status = self.status_in(host, group);
-        let disk = &self.servers[host.index() - 1].disk;
+        let server = &self.servers[host.index() - 1];
+        let disk = &server.disk;
         let (Some(status), Some(image)) = (status, disk.group(group)) else {
             return Ok(());
         };
@@ -100,7 +106,11 @@ impl<S: SystemUnderTest> Simulation<S> {
                 let what = format!("{index} was applied, but never stored");
                 return Err(Violation::new(Invariant::SaneStore, what));
             };
-            self.committed_log.commit(group, entry)?;
+            if let Some(header) = self.committed_log.commit(group, entry)?
+                && let Some(merges) = self.trace.as_mut().and_then(|trace| trace.merges.as_mut())
+            {
+                merges.commit(self.now, server, (group, index), &header);
+            }
         }
         Ok(())
     }
