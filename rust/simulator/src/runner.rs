@@ -44,10 +44,15 @@ pub fn run_plan(
     config: SimulationConfig,
     trace: Option<RaftTrace>,
 ) -> (RunReport, Option<RaftTrace>) {
-    let (bug, own_log) = (config.bug, config.plan.cluster.own_log);
+    let bug = config.bug;
+    let full = FullSystem {
+        bug,
+        own_log: config.plan.cluster.own_log,
+        rooms: config.plan.players.rooms,
+    };
     match config.plan.cluster.system {
         SystemKind::Raft => run(RaftSystem { bug }, config, trace),
-        SystemKind::Full => run(FullSystem { bug, own_log }, config, trace),
+        SystemKind::Full => run(full, config, trace),
     }
 }
 

@@ -12,6 +12,7 @@ Lines == {Trace[n] : n \in DOMAIN Trace}
 TraceServers == {it.process : it \in Lines}
 TraceLogs == {it.log : it \in Lines} \cup {it.shard : it \in Lines}
 TraceStampMax == Cardinality({it.stamp : it \in Lines})
+NoSymmetry == {}  \* TLC would list the permutations of all processes, used or not
 TraceOpenLogs(s) == open[s]
 TraceMayWrite(s, l) == l \in open[s] /\ \A k \in place[s][l] + 1..Len(log[l]) : log[l][k].kind # "close"
 

@@ -179,7 +179,7 @@ impl<O: Oracle> CommittedLog<O> {
                 self.count("shards opened")
             }
             Some(ShardChange::Close) if self.open.remove(&group) => self.count("shards closed"),
-            Some(_) => {}
+            Some(change) => self.oracle.change_shards(change),
             None => return self.apply(group, entry),
         }
         Ok(())
@@ -197,6 +197,9 @@ impl<O: Oracle> CommittedLog<O> {
         let index = LogIndex(self.merged.0 + self.merged.1);
         let effect = self.oracle.apply(&RaftEntry { index, ..entry });
         self.effects.insert(index, effect);
+        if let Some(what) = effect.counted_as {
+            self.count(what);
+        }
         let Some(op) = effect.op.filter(|_| effect.applied) else {
             return Ok(());
         };

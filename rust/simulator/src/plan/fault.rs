@@ -57,6 +57,8 @@ pub enum FaultKind {
     Transfer,
     /// An operator chooses anew when a server writes a shard.
     Shard,
+    /// An operator splits a room off, moves it to a server, or merges it.
+    Move,
     /// An operator adds servers up to this number, and removes them after the duration.
     Grow(u16),
     /// All servers are stopped and restarted, one after another.
@@ -84,6 +86,7 @@ impl FaultKind {
             Self::DiskSlow(_) => "slow disks",
             Self::Transfer => "handovers",
             Self::Shard => "choices of shards",
+            Self::Move => "splits, moves and merges tried",
             Self::Grow(_) => "growths",
             Self::RollingRestart => "rolling restarts",
             Self::PlayerDisconnect => "connections of players broken",
@@ -170,6 +173,7 @@ enum FaultName {
     DiskSlow,
     Transfer,
     Shard,
+    Move,
     Grow,
     RollingRestart,
     PlayerDisconnect,
@@ -182,6 +186,7 @@ impl FaultName {
             self,
             Self::ClockJump
                 | Self::Transfer
+                | Self::Move
                 | Self::Shard
                 | Self::RollingRestart
                 | Self::PlayerDisconnect
@@ -200,6 +205,7 @@ impl FaultName {
                 | Self::ClockDrift
                 | Self::DiskFull
                 | Self::DiskSlow
+                | Self::Move
                 | Self::Shard
         )
     }
@@ -246,6 +252,7 @@ impl FaultEntry {
             FaultName::DiskSlow => FaultKind::DiskSlow(self.by()?),
             FaultName::Transfer => FaultKind::Transfer,
             FaultName::Shard => FaultKind::Shard,
+            FaultName::Move => FaultKind::Move,
             FaultName::Grow => FaultKind::Grow(self.target_servers()?),
             FaultName::RollingRestart => FaultKind::RollingRestart,
             FaultName::PlayerDisconnect => FaultKind::PlayerDisconnect,

@@ -84,6 +84,8 @@ pub struct PlayersPlan {
     pub think_ms: u64,
     /// Mean time until a player leaves, in milliseconds.
     pub stay_ms: u64,
+    /// Number of subtrees that they play in, with transactions over several.
+    pub rooms: u8,
 }
 
 /// The network between servers, and between servers and players.
@@ -153,6 +155,7 @@ impl Default for PlayersPlan {
             count: 5,
             think_ms: 40,
             stay_ms: 30_000,
+            rooms: 0,
         }
     }
 }

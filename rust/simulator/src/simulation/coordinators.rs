@@ -36,6 +36,9 @@ impl<S: SystemUnderTest> Simulation<S> {
             Some(ShardChange::Open { .. }) => "coordinators crashed opening a shard",
             Some(ShardChange::Close) => "coordinators crashed closing a shard",
             Some(ShardChange::Begin) => "coordinators crashed beginning a term",
+            Some(ShardChange::Assign(_) | ShardChange::Unassign { .. }) => {
+                "coordinators crashed moving a subtree"
+            }
         };
         let random = &mut self.random.faults;
         if probability > 0.0 && random.chance(probability) {

@@ -1,14 +1,17 @@
 //! Checks the invariants of a server after each of its inputs.
 
 use synced_consensus::{GroupStatus, RaftRole};
-use synced_protocol::id::{GroupId, LogIndex};
+use synced_protocol::{
+    id::{GroupId, LogIndex},
+    shard::ShardChange,
+};
 
 use super::Simulation;
 use crate::{
     checker::{Invariant, Violation},
     event::HostId,
     server::CheckedLog,
-    system::{GROUP, SystemUnderTest},
+    system::{GROUP, Player, SystemUnderTest},
     trace::TraceAction,
 };
 
@@ -106,9 +109,16 @@ impl<S: SystemUnderTest> Simulation<S> {
                 let what = format!("{index} was applied, but never stored");
                 return Err(Violation::new(Invariant::SaneStore, what));
             };
-            if let Some(header) = self.committed_log.commit(group, entry)?
-                && let Some(merges) = self.trace.as_mut().and_then(|trace| trace.merges.as_mut())
+            let Some(header) = self.committed_log.commit(group, entry)? else {
+                continue;
+            };
+            let mut players = self.slots.iter().filter_map(|slot| slot.logic.as_ref());
+            if matches!(header.shard_change, Some(ShardChange::Assign(_)))
+                && players.any(|player| player.pending() > 0)
             {
+                self.report.count("subtrees moved during transactions");
+            }
+            if let Some(merges) = self.trace.as_mut().and_then(|trace| trace.merges.as_mut()) {
                 merges.commit(self.now, server, (group, index), &header);
             }
         }

@@ -150,6 +150,7 @@ impl<S: SystemUnderTest> Simulation<S> {
                 let wish = wishes[self.random.faults.index(wishes.len())];
                 return self.send_request(host, &AdminRequest::Shard { wish });
             }
+            FaultKind::Move => return self.move_room(host),
             FaultKind::DiskFull => {
                 self.servers[host.index() - 1].disk.fill();
                 self.schedule_recovery(until, Recovery::Restart(host));

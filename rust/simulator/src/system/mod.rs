@@ -78,6 +78,23 @@ pub enum AdminRequest {
         #[serde(rename = "use")]
         wish: OwnLog,
     },
+    /// Gives a subtree to the shard of some server.
+    Split {
+        /// Its path.
+        path: String,
+    },
+    /// Gives a subtree to the shard of a server.
+    Move {
+        /// Its path.
+        path: String,
+        /// The server.
+        to: ServerId,
+    },
+    /// Undoes both.
+    Merge {
+        /// Its path.
+        path: String,
+    },
     /// Adds servers as voters.
     Add {
         /// The servers.
@@ -181,6 +198,8 @@ pub trait Oracle {
     fn header(_data: &[u8]) -> EntryHeader {
         EntryHeader::default()
     }
+    /// Applies an entry about shards.
+    fn change_shards(&mut self, _change: ShardChange) {}
     /// Applies an entry, whose index is its place in the order of all logs.
     fn apply(&mut self, entry: &RaftEntry) -> EntryEffect;
 }
@@ -209,6 +228,8 @@ pub struct EntryEffect {
     pub op: Option<Op>,
     /// Whether it took effect.
     pub applied: bool,
+    /// The name under which the report counts it, if it does.
+    pub counted_as: Option<&'static str>,
     /// The digest of a server's state after it.
     pub digest: u64,
     /// The digest of a player's view after it.

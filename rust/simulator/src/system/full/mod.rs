@@ -22,6 +22,7 @@ use super::{PlayerBoot, ServerBoot, SystemUnderTest};
 
 pub use oracle::WorldOracle;
 pub use player::FullPlayer;
+pub use workload::any_room;
 
 /// How long a disconnected player may resume: shorter than a run, so that some come too late.
 const RESUME_GRACE: Micros = Micros::from_secs(4);
@@ -33,6 +34,8 @@ pub struct FullSystem {
     pub bug: Option<InjectedBug>,
     /// When servers write a shard, until an operator chooses otherwise.
     pub own_log: OwnLog,
+    /// Number of subtrees that players play in.
+    pub rooms: u8,
 }
 
 impl SystemUnderTest for FullSystem {
@@ -66,7 +69,7 @@ impl SystemUnderTest for FullSystem {
             ..SessionConfig::new(game(), format!("player {}", boot.number))
         };
         let key = JoinKey(u128::from(boot.seed).to_le_bytes());
-        FullPlayer::new(Session::new(config, key, boot.seed), self.bug)
+        FullPlayer::new(Session::new(config, key, boot.seed), self.rooms, self.bug)
     }
 
     fn oracle(&self) -> WorldOracle {

@@ -1,9 +1,13 @@
 //! The test oracle: a world that applies the committed log.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use synced_protocol::{
+    id::{NodeId, ServerId},
     message::{Change, LogEntry},
     mutation::{Mutation, Transaction},
     replica,
+    shard::ShardChange,
     store::RaftEntry,
     value::Value,
 };
@@ -16,6 +20,8 @@ use crate::system::{EntryEffect, EntryHeader, Op, Oracle};
 pub struct WorldOracle {
     world: World,
     effects: Vec<Effect>,
+    /// The server of each subtree that is split off.
+    subtrees: BTreeMap<String, ServerId>,
 }
 
 impl Oracle for WorldOracle {
@@ -30,6 +36,14 @@ impl Oracle for WorldOracle {
         }
     }
 
+    fn change_shards(&mut self, change: ShardChange) {
+        match change {
+            ShardChange::Assign(subtree) => self.subtrees.insert(subtree.path, subtree.server),
+            ShardChange::Unassign { path } => self.subtrees.remove(&path),
+            _ => None,
+        };
+    }
+
     fn apply(&mut self, entry: &RaftEntry) -> EntryEffect {
         let Ok(LogEntry { hlc, change }) = replica::decode::<LogEntry>(&entry.data) else {
             return self.state();
@@ -39,12 +53,14 @@ impl Oracle for WorldOracle {
             Change::Transaction { transaction, .. } => op_of(transaction),
             _ => None,
         };
+        let kind = self.kind_of(&change);
         let entry_of_log = LogEntry { hlc, change };
         let outcome = self
             .world
             .apply(entry.index, &entry_of_log, &mut self.effects);
         EntryEffect {
             op,
+            counted_as: kind.filter(|_| outcome == Ok(ApplyOutcome::Applied)),
             applied: outcome == Ok(ApplyOutcome::Applied),
             ..self.state()
         }
@@ -52,6 +68,34 @@ impl Oracle for WorldOracle {
 }
 
 impl WorldOracle {
+    fn kind_of(&self, change: &Change) -> Option<&'static str> {
+        let Change::Transaction {
+            player,
+            seq,
+            transaction,
+        } = change
+        else {
+            return None;
+        };
+        if *seq > self.world.player(*player)?.last_seq().next() {
+            return Some("gaps in the proposals of a player");
+        }
+        let shards = transaction.steps.iter().filter_map(|step| match step {
+            Mutation::SetProperties { node, .. } => self.server_of(*node),
+            _ => None,
+        });
+        (shards.collect::<BTreeSet<_>>().len() > 1).then_some("transactions over several shards")
+    }
+
+    /// The server of a node's room, if that is split off.
+    fn server_of(&self, node: NodeId) -> Option<ServerId> {
+        let parent = self.world.node(node)?.parent();
+        self.subtrees
+            .get(&parent.path)
+            .copied()
+            .or_else(|| self.server_of(parent.anchor))
+    }
+
     fn state(&self) -> EntryEffect {
         EntryEffect {
             digest: self.world.replica_digest(),

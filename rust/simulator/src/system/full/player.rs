@@ -42,13 +42,14 @@ pub struct FullPlayer {
     pending: BTreeMap<ClientSeq, (Op, Box<Transaction>)>,
     observations: VecDeque<Observation>,
     is_leaving: bool,
+    rooms: u8,
     bug: Option<InjectedBug>,
 }
 
 impl FullPlayer {
     /// A player with a new session.
     #[must_use]
-    pub const fn new(session: Session, bug: Option<InjectedBug>) -> Self {
+    pub const fn new(session: Session, rooms: u8, bug: Option<InjectedBug>) -> Self {
         Self {
             session,
             now: Micros::ZERO,
@@ -59,6 +60,7 @@ impl FullPlayer {
             pending: BTreeMap::new(),
             observations: VecDeque::new(),
             is_leaving: false,
+            rooms,
             bug,
         }
     }
@@ -152,7 +154,7 @@ impl Player for FullPlayer {
             return false;
         };
         let spawned = NodeId::spawned(player, self.last_spawned + 1);
-        let transaction = Box::new(propose(world, player, spawned, op, random));
+        let transaction = Box::new(propose(world, player, spawned, op, self.rooms, random));
         if matches!(transaction.steps.first(), Some(Mutation::Spawn(_))) {
             self.last_spawned += 1;
         }

@@ -28,6 +28,7 @@ pub(super) fn propose(
     player: PlayerId,
     spawned: NodeId,
     op: Op,
+    rooms: u8,
     random: &mut Random,
 ) -> Transaction {
     let nodes = world.nodes().len();
@@ -36,17 +37,33 @@ pub(super) fn propose(
         .nth(random.index(nodes))
         .map(|node| (node.id(), node.owner()));
     let mut transaction = match (random.below(10), node) {
-        (0..=2, _) if nodes < NODES_MAX => spawn(player, spawned, node, random),
-        (_, None) => spawn(player, spawned, None, random),
+        (0..=2, _) if nodes < NODES_MAX => spawn(player, spawned, node, rooms, random),
+        (_, None) => spawn(player, spawned, None, rooms, random),
         (0..=4, Some((node, _))) => set(node, value(op, random)).into(),
         (5, Some((node, owner))) => transfer(node, owner, player).into(),
         (6, Some((node, _))) => Mutation::Despawn { node }.into(),
         (7, Some((node, _))) => guarded(world, node, op),
-        (8, Some((node, _))) => reparent(node, world, random).into(),
+        (8, Some((node, _))) => reparent(node, world, rooms, random).into(),
         (_, Some(_)) => Transaction::default(),
     };
+    if rooms > 0 && random.chance(0.5) {
+        write_others(&mut transaction, world, op, random);
+    }
     append_call(&mut transaction.steps, node, spawned, op);
     transaction
+}
+
+/// Adds guarded writes of two more nodes, wherever they are.
+fn write_others(transaction: &mut Transaction, world: &World, op: Op, random: &mut Random) {
+    let open: Vec<_> = world
+        .nodes()
+        .filter(|node| node.policy().write == Access::Anyone)
+        .collect();
+    for node in (0..2).filter_map(|_| random.choose(&open)) {
+        let write = guarded(world, node.id(), op);
+        transaction.guards.extend(write.guards);
+        transaction.steps.extend(write.steps);
+    }
 }
 
 /// Adds a call as the last step, which tells all players the operation. If its node does not exist or was despawned by this transaction,
@@ -71,6 +88,7 @@ fn spawn(
     player: PlayerId,
     node: NodeId,
     below: Option<(NodeId, PlayerId)>,
+    rooms: u8,
     random: &mut Random,
 ) -> Transaction {
     let anchor = below.map(|(node, _)| node).filter(|_| random.chance(0.3));
@@ -85,7 +103,7 @@ fn spawn(
             spawner: SpawnerId::opened("Spawner"),
             scene: 0,
         },
-        parent: parent_ref(anchor.unwrap_or(NodeId::ROOT)),
+        parent: parent_ref(anchor, rooms, random),
         name: format!("Node{}", node.0 & 0xffff_ffff),
         policy: policy(random),
         owner: player,
@@ -158,19 +176,25 @@ fn guarded(world: &World, node: NodeId, op: Op) -> Transaction {
     }
 }
 
-fn reparent(node: NodeId, world: &World, random: &mut Random) -> Mutation {
+fn reparent(node: NodeId, world: &World, rooms: u8, random: &mut Random) -> Mutation {
     let nodes = world.nodes().len();
     let anchor = world.nodes().nth(random.index(nodes)).map(|node| node.id());
     let anchor = anchor.filter(|_| random.chance(0.5));
     Mutation::Reparent {
         node,
-        parent: parent_ref(anchor.unwrap_or(NodeId::ROOT)),
+        parent: parent_ref(anchor, rooms, random),
     }
 }
 
-fn parent_ref(anchor: NodeId) -> ParentRef {
+fn parent_ref(anchor: Option<NodeId>, rooms: u8, random: &mut Random) -> ParentRef {
+    let room = (anchor.is_none() && rooms > 0).then(|| any_room(rooms, random));
     ParentRef {
-        anchor,
-        path: String::new(),
+        anchor: anchor.unwrap_or(NodeId::ROOT),
+        path: room.unwrap_or_default(),
     }
+}
+
+/// The path of one of so many rooms.
+pub fn any_room(rooms: u8, random: &mut Random) -> String {
+    format!("Main/Room{}", random.index(rooms.into()))
 }

@@ -73,6 +73,7 @@ impl Oracle for ListState {
         EntryEffect {
             op: append.map(|append| append.op),
             applied,
+            counted_as: None,
             digest: self.digest(),
             view: self.digest(),
         }
