@@ -8,10 +8,13 @@ VARIABLES
   open           \* the logs that each server knows as open
 
 Now == Trace[line]
-Lines == {Trace[n] : n \in DOMAIN Trace}
-TraceServers == {it.process : it \in Lines}
-TraceLogs == {it.log : it \in Lines} \cup {it.shard : it \in Lines}
-TraceStampMax == Cardinality({it.stamp : it \in Lines})
+Lines == UNION {{all[n] : n \in DOMAIN all} : all \in {Trace}}  \* so that TLC reads the trace once
+Named == [servers |-> {it.process : it \in Lines},
+          logs |-> {it.log : it \in Lines} \cup {it.shard : it \in Lines},
+          stamps |-> Cardinality({it.stamp : it \in Lines})]
+TraceServers == Named.servers
+TraceLogs == Named.logs
+TraceStampMax == Named.stamps
 NoSymmetry == {}  \* TLC would list the permutations of all processes, used or not
 TraceOpenLogs(s) == open[s]
 TraceMayWrite(s, l) == l \in open[s] /\ \A k \in place[s][l] + 1..Len(log[l]) : log[l][k].kind # "close"
@@ -20,8 +23,8 @@ TraceInit == Init /\ line = 1 /\ open = [s \in Servers |-> {Session}]
 
 (* Whoever wrote the entry may be gone by now. The shard that it opens stands in place of a proposal.                               *)
 Committed ==
-  /\ \E s \in Servers : MayWrite(s, Now.log)
-  /\ Write(CHOOSE s \in Servers : MayWrite(s, Now.log), Now.log, Now.kind, Now.shard)
+  /\ \E writers \in {{s \in Servers : MayWrite(s, Now.log)}} \ {{}} :
+       \E s \in {CHOOSE any \in writers : TRUE} : Write(s, Now.log, Now.kind, Now.shard)
   /\ log'[Now.log][Len(log'[Now.log])].stamp = Now.stamp
   /\ UNCHANGED run
 
