@@ -226,6 +226,7 @@ impl Group {
     /// A single voter wins at once, and raft-rs does not expect unstored entries then.
     fn may_campaign(&self, io: &GroupIo<'_>) -> bool {
         !self.sticks_to_leader(io)
+            && !self.has_unstored_snapshot()
             && (self.unstored.is_empty() || members::all_voters(&self.members).len() > 1)
     }
 

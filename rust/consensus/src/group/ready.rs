@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use raft::{
     Ready,
-    eraftpb::{Message as EngineMessage, MessageType},
+    eraftpb::{EntryType, Message as EngineMessage, MessageType},
 };
 use synced_protocol::{
     id::{LogIndex, ReplicaId, Term},
@@ -98,7 +98,10 @@ impl Group {
     ) -> Option<WriteId> {
         let entries = ready.take_entries();
         *io.written_bytes += self.engine.mut_store().append(&entries) as u64;
-        if snapshot.is_none() && entries.is_empty() && !ready.must_sync() {
+        // A replica that restarts with an earlier commit index has the earlier members, who may be gone by then.
+        let mut committed = ready.committed_entries().iter();
+        let changes_members = committed.any(|it| it.get_entry_type() != EntryType::EntryNormal);
+        if snapshot.is_none() && entries.is_empty() && !changes_members && !ready.must_sync() {
             return None;
         }
         let snapshot = snapshot.map(|_| Arc::clone(self.engine.store().snapshot()));
@@ -136,6 +139,11 @@ impl Group {
     /// Whether a vote is not stored yet.
     pub(super) fn has_unstored_vote(&self) -> bool {
         self.unstored.iter().any(|unstored| unstored.is_vote)
+    }
+
+    /// Whether a snapshot from the leader is not stored yet. To campaign, raft-rs would look for the entries that it has replaced, and panic.
+    pub(super) fn has_unstored_snapshot(&self) -> bool {
+        self.unstored.iter().any(|it| it.snapshot.is_some())
     }
 
     fn hold_until_stored(&mut self, io: &mut GroupIo<'_>, unstored: UnstoredReady) {

@@ -122,7 +122,10 @@ impl Group {
     /// TimeoutNow is accepted only from the leader of the current term, and not by a single voter, which would win at once.
     fn accepts_timeout_now(&self, from: ReplicaId, term: u64) -> bool {
         let raft = &self.engine.raft;
-        term == raft.term && raft.leader_id == from.0 && self.members.voters.len() > 1
+        term == raft.term
+            && raft.leader_id == from.0
+            && self.members.voters.len() > 1
+            && !self.has_unstored_snapshot()
     }
 
     pub(super) fn step(&mut self, message: EngineMessage) {

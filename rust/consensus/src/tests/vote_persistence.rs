@@ -4,7 +4,7 @@ use synced_protocol::time::Micros;
 
 use crate::{
     RaftOutput,
-    codec::{GroupMessage, Message, VoteRequest, VoteResponse},
+    codec::{GroupMessage, Message, SnapshotOffer, SnapshotPosition, VoteRequest, VoteResponse},
     tests::{
         TestReplica, decode_messages, frame,
         leader_stickiness::{VOTE, group_message},
@@ -61,4 +61,24 @@ fn a_vote_is_sent_only_after_it_is_stored() {
     }
     consensus.stored(NOW, written.unwrap());
     assert_eq!(vote_responses(replica.run_outputs(NOW)).len(), 1);
+}
+
+#[test]
+fn a_replica_campaigns_only_after_its_snapshot_is_stored() {
+    let mut replica = TestReplica::start(Micros::ZERO);
+    let offer = GroupMessage::SnapshotOffer(SnapshotOffer {
+        term: 2,
+        position: SnapshotPosition { index: 9, term: 2 },
+        chunks: 0,
+        bytes: 0,
+        members: replica.status().members,
+    });
+    for message in [offer, GroupMessage::TimeoutNow { term: 2 }] {
+        let bytes = frame(&group_message(message));
+        replica.consensus.receive(NOW, server(2), bytes).unwrap();
+    }
+    (100..200).for_each(|ms| replica.consensus.advance(Micros::from_millis(ms)));
+    assert_eq!(replica.status().counters.elections_started, 0);
+    (200..300).for_each(|ms| drop(replica.advance(Micros::from_millis(ms))));
+    assert!(replica.status().counters.elections_started > 0);
 }

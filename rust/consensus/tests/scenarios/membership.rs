@@ -256,3 +256,16 @@ fn a_new_incarnation_that_cannot_catch_up_stays_a_learner() {
             .any(|voter| voter.incarnation() == 99)
     });
 }
+
+#[test]
+fn voters_that_restart_right_after_a_change_do_not_need_the_removed_ones() {
+    let mut cluster = TestCluster::new(7, 59);
+    let leader = cluster.elect();
+    cluster
+        .act(leader, |c, _| c.change_members(GROUP, target(1..=3)))
+        .unwrap();
+    cluster.run_ms(100);
+    (1..=7).for_each(|id| cluster.kill(server(id)));
+    (1..=3).for_each(|id| cluster.start(server(id)));
+    cluster.elect();
+}
