@@ -121,7 +121,13 @@ impl Consensus {
             let (_, mut io) = self.split();
             Group::store_empty(&mut io, group);
         }
+        // They have to stay connected for this group, even when they have left the others.
+        let address = |voter: &ReplicaId| {
+            let mut known = self.groups.values().flat_map(|it| &it.members().addresses);
+            known.find(|it| it.peer.server == voter.server()).cloned()
+        };
         let members = Members {
+            addresses: voters.iter().filter_map(address).collect(),
             voters,
             ..Members::default()
         };
@@ -374,6 +380,13 @@ impl Consensus {
     #[must_use]
     pub fn members(&self, group: GroupId) -> Option<&Members> {
         self.groups.get(&group).map(Group::members)
+    }
+
+    /// Whether this server leads a group, and was asked for other members than it has.
+    #[must_use]
+    pub fn has_target_members(&self, group: GroupId) -> bool {
+        let group = self.groups.get(&group);
+        group.is_some_and(|group| !group.target_members().is_empty())
     }
 
     /// Whether this server leads a group, and knows that a replica has stored an entry.

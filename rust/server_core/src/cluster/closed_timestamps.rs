@@ -187,7 +187,7 @@ impl Server {
 
     /// Sees to it that nothing waits for long for its place in the order.
     pub(crate) fn keep_order(&mut self, now: Micros) {
-        for group in self.log.logs_to_begin() {
+        for group in self.log.logs_to_begin(now) {
             self.append_order(now, group, ShardChange::Begin);
         }
         let log = &mut self.log;

@@ -62,6 +62,8 @@ pub const REPORT_INTERVAL_MIN: Micros = Micros::from_millis(1);
 pub const REPORTS_PER_ROUND_TRIP: u64 = 4;
 /// After so long a server asks the others once more how their logs stand, if something waits for its place in the order.
 pub const ASK_AGAIN: Micros = Micros::from_millis(20);
+/// While members change, each open log gets an entry so often, in place of closed timestamps.
+pub const EMPTY_ENTRY_INTERVAL: Micros = Micros::from_millis(10);
 /// How many committed entries may wait for their place in the order before servers take no more.
 pub const UNMERGED_ENTRIES_MAX: usize = 16_384;
 /// How long a leader that shuts down waits for another to take over.

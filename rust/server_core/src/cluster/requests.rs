@@ -210,6 +210,17 @@ impl Server {
                 let servers = others.chain(&new_servers).cloned().collect();
                 self.change_members(servers)
             }
+            OperatorRequest::Remove { .. }
+                if self.log.is_raft_leader()
+                    && (!self.is_leader || self.log.is_founding_shard()) =>
+            {
+                Err(RequestError {
+                    leader: Some(None),
+                    ..RequestError::new(
+                        "not all logs are ready for that: try again in a moment".to_owned(),
+                    )
+                })
+            }
             OperatorRequest::Remove { servers } => {
                 let members = self.log.members.addresses.iter();
                 let stays = |member: &&MemberAddress| !servers.contains(&member.peer.server.0);

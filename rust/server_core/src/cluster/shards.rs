@@ -20,8 +20,9 @@ use synced_protocol::{
 
 use super::{
     config::{
-        GROUP, LEADER_FAR_MIN, OwnLog, REPORT_INTERVAL_MIN, REPORTS_PER_ROUND_TRIP, SHARD_INTERVAL,
-        SHARD_QUIET_MIN, SHARD_RETRY_INTERVAL, SHARD_SILENCE_MAX, UNMERGED_ENTRIES_MAX,
+        EMPTY_ENTRY_INTERVAL, GROUP, LEADER_FAR_MIN, OwnLog, REPORT_INTERVAL_MIN,
+        REPORTS_PER_ROUND_TRIP, SHARD_INTERVAL, SHARD_QUIET_MIN, SHARD_RETRY_INTERVAL,
+        SHARD_SILENCE_MAX, UNMERGED_ENTRIES_MAX,
     },
     envelope::EnvelopeKind,
     log::{LedLog, ReplicatedLog},
@@ -49,6 +50,10 @@ pub(super) struct ShardUse {
     retry_at: Micros,
     /// How long a message to half of the other servers and back takes at most.
     round_trip: Micros,
+    /// The last entry by which this server has created a shard.
+    created: HlcTimestamp,
+    /// When the logs get another empty entry, if members change.
+    next_entry: Micros,
     next_check: Micros,
 }
 
@@ -171,19 +176,45 @@ impl ReplicatedLog {
         members.is_none_or(|members| members.are_settled() && members.voters == self.members.voters)
     }
 
-    /// The logs that this server leads and has not written to yet, if there ever were several.
-    pub(super) fn logs_to_begin(&self) -> Vec<GroupId> {
+    /// Whether some shard has yet to follow a change of the session's members.
+    pub(super) fn are_shards_changing(&self) -> bool {
+        self.merged
+            .groups()
+            .any(|log| log != GROUP && !self.has_session_members(log))
+    }
+
+    /// Whether a shard is created, and has committed nothing yet. Its voters must not be removed before they have learned of it.
+    pub(super) fn is_founding_shard(&self) -> bool {
+        let mut positions = self
+            .merged
+            .groups()
+            .filter_map(|log| self.consensus.position(log));
+        !self.has_merged(self.shards.created) || positions.any(|it| it.applied <= LogIndex(1))
+    }
+
+    /// The logs that this server leads and has not written to yet, if there ever were several; and from time to time all while members change.
+    /// No timestamps can be closed then, and a new member needs a snapshot of what is merged after it was added.
+    pub(super) fn logs_to_begin(&mut self, now: Micros) -> Vec<GroupId> {
         if self.merged.groups().nth(1).is_none() {
             return Vec::new();
         }
-        let is_new = |group: &GroupId| self.led[group].last.0 == LogIndex::ZERO;
+        let mut is_due = false;
+        if self.shards.next_entry <= now && self.has_shards() {
+            self.shards.next_entry = now + EMPTY_ENTRY_INTERVAL;
+            is_due = !self.members.are_settled() || self.are_shards_changing();
+        }
+        let needs_entry = |group: &GroupId| {
+            let (last, _) = self.led[group].last;
+            last == LogIndex::ZERO
+                || is_due && (!self.is_congested() || last <= self.merged.merged(*group))
+        };
         let led = self.led.keys().copied();
-        led.filter(|group| is_new(group) && self.can_write(*group))
+        led.filter(|group| needs_entry(group) && self.can_write(*group))
             .collect()
     }
 
     /// Whether there are several logs to merge.
-    pub(super) fn has_shards(&self) -> bool {
+    pub(crate) fn has_shards(&self) -> bool {
         self.merged.open_shards().next().is_some()
     }
 }
@@ -389,18 +420,24 @@ impl Server {
     pub(crate) fn grant_shard(&mut self, now: Micros, server: ServerId, is_ready: bool) {
         let shard = shard_of(server);
         let members = &self.log.members;
-        let is_able = !self.rules.are_there() && members.are_settled();
-        let change = if !is_able || server == self.log.server {
+        let is_able = !self.rules.are_there()
+            && members.are_settled()
+            && !self.log.consensus.has_target_members(GROUP);
+        if !is_able || server == self.log.server {
             return;
-        } else if !self.log.merged.is_created(shard) {
+        }
+        if !self.log.merged.is_created(shard) {
             let voters = members.voters.clone();
-            ShardChange::Create { server, voters }
+            self.append_order(now, GROUP, ShardChange::Create { server, voters });
+            self.log.shards.created = self
+                .log
+                .led
+                .get(&GROUP)
+                .map(|led| led.last.1)
+                .unwrap_or_default();
         } else if is_ready && self.log.merged.open_shards().all(|open| open != shard) {
-            ShardChange::Open { server }
-        } else {
-            return;
-        };
-        self.append_order(now, GROUP, change);
+            self.append_order(now, GROUP, ShardChange::Open { server });
+        }
     }
 
     pub(super) fn append_order(&mut self, now: Micros, group: GroupId, change: ShardChange) {
@@ -418,7 +455,7 @@ impl Server {
             voters.iter().map(|voter| voter.server()).collect()
         };
         let wanted = servers(&members.voters);
-        if members.are_settled() && servers(&status.members.voters) != wanted {
+        if members.outgoing.is_empty() && servers(&status.members.voters) != wanted {
             let servers = members.addresses.iter();
             let servers = servers.filter(|member| wanted.contains(&member.peer.server));
             let target = TargetMembers {

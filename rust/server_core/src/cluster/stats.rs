@@ -46,7 +46,7 @@ pub struct ClusterStats {
     pub voters: Vec<u16>,
     /// The learners: servers without a vote.
     pub learners: Vec<u16>,
-    /// Whether a membership change is in progress.
+    /// Whether a membership change is in progress, in any log. Removed servers are needed until it is complete.
     pub changing: bool,
     /// Elections that it started.
     pub elections_started: u64,
@@ -174,7 +174,7 @@ impl Server {
             log_bytes: status.log_bytes as u64,
             voters: servers(&members.voters),
             learners: servers(&members.learners),
-            changing: !members.outgoing.is_empty(),
+            changing: !members.outgoing.is_empty() || self.log.are_shards_changing(),
             elections_started: counters.elections_started,
             elections_won: counters.elections_won,
             leaderships_lost: counters.leaderships_lost,
