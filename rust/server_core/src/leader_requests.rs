@@ -12,7 +12,7 @@ use synced_protocol::{
 };
 
 use crate::{
-    config::NETWORK_PLAYERS_MIN,
+    config::{APPEND_QUEUE_MAX, NETWORK_PLAYERS_MIN},
     registry::{PlayerRegistry, Receipt},
     server::Server,
     timers::Timer,
@@ -67,6 +67,33 @@ impl Server {
         if !self.is_leader {
             return;
         }
+        match request {
+            LeaderRequest::Propose(ForwardedProposal { player, .. })
+            | LeaderRequest::Leave { player }
+                if player > self.world.last_player() && self.log.has_shards() =>
+            {
+                self.registry
+                    .early
+                    .entry(player)
+                    .or_default()
+                    .push((from, request));
+            }
+            request => self.decide_request(now, from, request),
+        }
+    }
+
+    /// Handles the requests that have waited for their player's join, or are too many to wait.
+    pub(crate) fn decide_early_requests(&mut self, now: Micros) {
+        let is_due = |player: &PlayerId, requests: &mut Vec<_>| {
+            *player <= self.world.last_player() || requests.len() >= APPEND_QUEUE_MAX
+        };
+        let due = self.registry.early.extract_if(.., is_due);
+        for (from, request) in due.flat_map(|(_, requests)| requests).collect::<Vec<_>>() {
+            self.decide_request(now, from, request);
+        }
+    }
+
+    fn decide_request(&mut self, now: Micros, from: ServerId, request: LeaderRequest) {
         match request {
             LeaderRequest::Join {
                 name,

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use synced_protocol::{
     id::{ClientSeq, PlayerId, ServerId},
     message::{AccountHash, Admission, JoinKeyHash, NetworkHash},
+    replica::LeaderRequest,
     time::Micros,
 };
 use synced_world::World;
@@ -17,6 +18,8 @@ pub(crate) struct PlayerRegistry {
     by_account: BTreeMap<AccountHash, PlayerId>,
     /// The last player id that was assigned.
     last_id: PlayerId,
+    /// Requests for players whose join another server has merged before this one. They wait, since the rules have to know the player.
+    pub(crate) early: BTreeMap<PlayerId, Vec<(ServerId, LeaderRequest)>>,
 }
 
 #[derive(Debug)]
@@ -105,6 +108,7 @@ impl PlayerRegistry {
             by_account: accounts.collect(),
             players,
             last_id: world.last_player(),
+            early: BTreeMap::new(),
         }
     }
 

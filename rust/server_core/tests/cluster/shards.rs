@@ -5,6 +5,7 @@ use synced_protocol::{id::ServerId, mutation::Rejection, time::Micros, value::Va
 use synced_server_core::cluster::OwnLog;
 
 use crate::{
+    disk,
     failover::assert_same_world,
     messages::{CONFIRMED, give, set},
     net::{Net, server},
@@ -373,4 +374,59 @@ fn who_was_cut_off_while_another_wrote_a_log_for_a_while_learns_of_it() {
     net.heal();
     net.run(Micros::from_secs(1));
     assert_same_world(&net);
+}
+
+#[test]
+fn removed_servers_are_not_needed_once_the_change_is_complete() {
+    let (mut net, players) = with_shards(7);
+    net.request(
+        net.leader().unwrap(),
+        r#"{"do":"remove","servers":[4,5,6,7]}"#,
+    );
+    net.run_until(Micros::from_secs(3), |net| {
+        let stats = net.leader().map(|leader| net.stats(leader));
+        stats.is_some_and(|it| it.voters == [1, 2, 3] && !it.changing)
+    });
+    (4..=7).for_each(|id| net.kill(server(id)));
+    paint_all(&mut net, &players[..3], 10);
+    net.run(Micros::from_secs(1));
+    assert_decided(&net, players[0], 11);
+}
+
+#[test]
+fn a_server_that_lost_its_disk_gets_all_logs_back_while_only_a_shard_is_written() {
+    let (mut net, players) = with_shards(3);
+    assert_eq!(net.leader(), Some(server(1)));
+    net.kill(server(3));
+    net.run(SOON);
+    net.wipe_disk(server(3), disk::initial_members(3));
+    net.start(server(3));
+    let cup = net.own(players[1], 1);
+    for _ in 0..500 {
+        Player::propose(&mut net, players[1], set(cup, CONFIRMED, Value::Int(1)));
+        net.run(Micros(200));
+    }
+    net.run(Micros::from_secs(1));
+    assert_decided(&net, players[1], 501);
+    assert!(!net.stats(server(1)).changing);
+}
+
+#[test]
+fn a_newcomer_may_spawn_before_the_leader_has_merged_its_join() {
+    let (mut net, players) = with_shards(3);
+    assert_eq!(net.leader(), Some(server(1)));
+    choose_shard(&mut net, server(3), "never");
+    net.run(SOON);
+    net.network.block((server(2), server(1)));
+    let newcomer = Player::begin(&mut net, "newcomer");
+    net.players[newcomer].wants = Some(server(3));
+    paint_all(&mut net, &players[1..2], 100);
+    assert!(net.players[newcomer].is_served());
+    let id = net.players[newcomer].id;
+    assert!(net.core(server(1)).world().player(id).is_none());
+    Player::spawn(&mut net, newcomer, 1);
+    net.run(Micros::from_millis(5));
+    net.heal();
+    net.run(Micros::from_secs(1));
+    assert_decided(&net, newcomer, 1);
 }
