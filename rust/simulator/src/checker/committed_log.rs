@@ -197,8 +197,14 @@ impl<O: Oracle> CommittedLog<O> {
         let index = LogIndex(self.merged.0 + self.merged.1);
         let effect = self.oracle.apply(&RaftEntry { index, ..entry });
         self.effects.insert(index, effect);
-        if let Some(what) = effect.counted_as {
-            self.count(what);
+        if effect.skips {
+            let what = format!(
+                "the proposal before that at {index} was skipped, though no limit was reached"
+            );
+            return Err(Violation::new(Invariant::NothingLost, what));
+        }
+        if effect.spans_shards && effect.applied {
+            self.count("transactions over several shards");
         }
         let Some(op) = effect.op.filter(|_| effect.applied) else {
             return Ok(());
@@ -259,11 +265,17 @@ mod tests {
     use bytes::Bytes;
     use synced_protocol::{
         id::{ReplicaId, ServerId, Term},
+        message::{Change, LogEntry},
+        replica,
+        shard::ClosedTimestamp,
         store::EntryKind,
     };
 
     use super::*;
-    use crate::system::raft::{Append, ListState};
+    use crate::system::{
+        full::WorldOracle,
+        raft::{Append, ListState},
+    };
 
     fn replicas() -> Vec<ReplicaId> {
         (1..=5).map(|id| ReplicaId::new(ServerId(id), 0)).collect()
@@ -351,6 +363,31 @@ mod tests {
         }
         let merged = log.merge_until(LogIndex(3));
         assert_eq!(violated(merged), Some(Invariant::ExactlyOnce));
+    }
+
+    #[test]
+    fn an_entry_before_what_was_merged_or_closed_is_a_violation() {
+        let (server, shard) = (ServerId(1), GroupId(1));
+        let mut log = CommittedLog::new(WorldOracle::default(), Members::default());
+        let commit = |log: &mut CommittedLog<_>, group, stamp, change| {
+            let (hlc, change) = (HlcTimestamp(stamp), Change::Shard(change));
+            let data = replica::encode(&LogEntry { hlc, change }).unwrap();
+            let next = entry(log.group(group).last().0, 0, 0);
+            violated(log.commit(group, &RaftEntry { data, ..next }))
+        };
+        commit(&mut log, GROUP, 1, ShardChange::Open { server });
+        commit(&mut log, GROUP, 3, ShardChange::Begin);
+        assert_eq!(violated(log.merge_until(LogIndex(3))), None);
+        commit(&mut log, shard, 2, ShardChange::Begin);
+        let late = Some(Invariant::CauseFirst);
+        assert_eq!(violated(log.merge_until(LogIndex(4))), late);
+        let closed = |index| ClosedTimestamp {
+            index: LogIndex(index),
+            hlc: HlcTimestamp(5),
+        };
+        assert_eq!(violated(log.group(shard).close(closed(1))), late);
+        assert_eq!(violated(log.group(GROUP).close(closed(3))), None);
+        assert_eq!(commit(&mut log, GROUP, 5, ShardChange::Begin), late);
     }
 
     #[test]

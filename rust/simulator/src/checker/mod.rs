@@ -21,7 +21,7 @@ pub enum Invariant {
     OneHistory,
     /// An entry is applied or reported to a player only after a quorum has stored it.
     NothingEarly,
-    /// Durability: every confirmed proposal stays in the committed log, at the reported index.
+    /// Durability: every confirmed proposal stays in the committed log, at the reported index. And the log skips no proposal.
     NothingLost,
     /// No proposal takes effect twice, and each is resolved once.
     ExactlyOnce,

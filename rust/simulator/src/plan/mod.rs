@@ -269,7 +269,8 @@ impl FaultPlan {
         within("cluster.tick_us", self.cluster.tick_us, 100, 100_000)?;
         let players = u64::from(self.players.count);
         within("players.count", players, 1, u64::from(PLAYERS_MAX))?;
-        within("players.think_ms", self.players.think_ms, 1, 60_000)?;
+        // Faster players would reach the rate limit, and the checker takes a skipped proposal for lost.
+        within("players.think_ms", self.players.think_ms, 2, 60_000)?;
         within("players.stay_ms", self.players.stay_ms, 100, 3_600_000)?;
         let drift = u64::from(self.clocks.drift_ppm_max);
         within("clocks.drift_ppm_max", drift, 0, u64::from(DRIFT_PPM_MAX))?;

@@ -85,7 +85,8 @@ impl<S: SystemUnderTest> Simulation<S> {
 
     /// Whether every known membership keeps a quorum of replicas that have lost nothing.
     fn keeps_quorum_without(&mut self, host: HostId) -> bool {
-        let mut current: Vec<_> = self.servers.iter().map(|server| server.replica).collect();
+        let kept = self.servers.iter().filter(|server| server.is_wanted);
+        let mut current: Vec<_> = kept.map(|server| server.replica).collect();
         current.retain(|replica| replica.server().0 != host.0);
         let mut views = Vec::new();
         for group in self.committed_log.groups() {

@@ -85,9 +85,19 @@ impl<S: SystemUnderTest> Simulation<S> {
         (!servers.is_empty()).then_some((leader, AdminRequest::Remove { servers }))
     }
 
-    /// Stops servers that have been removed from the members.
+    /// Stops servers that have been removed from the members, once the leader says that this is complete.
     fn stop_removed_servers(&mut self) -> Result<(), Violation> {
         let members = self.committed_log.members().clone();
+        let is_complete = self.leader().is_some_and(|leader| {
+            self.status(leader).is_some_and(|it| it.members == members)
+                && !self.servers[leader.index() - 1]
+                    .logic
+                    .as_ref()
+                    .is_some_and(S::is_changing_members)
+        });
+        if !is_complete {
+            return Ok(());
+        }
         for host in self.hosts() {
             let is_wanted = self.wanted.contains(&host.0);
             let is_member = members

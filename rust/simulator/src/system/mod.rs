@@ -58,6 +58,10 @@ pub trait SystemUnderTest {
     fn merge_progress(_server: &Self::Server, _group: GroupId) -> MergeProgress {
         MergeProgress::default()
     }
+    /// Whether a server tells its operator that a change of members is not complete.
+    fn is_changing_members(_server: &Self::Server) -> bool {
+        false
+    }
     /// A server's session time, if the system has one.
     fn session_time(server: &Self::Server, now: Micros) -> Option<Micros>;
     /// Requests a graceful stop.
@@ -228,8 +232,10 @@ pub struct EntryEffect {
     pub op: Option<Op>,
     /// Whether it took effect.
     pub applied: bool,
-    /// The name under which the report counts it, if it does.
-    pub counted_as: Option<&'static str>,
+    /// Whether the proposal before it, of the same player, was left out.
+    pub skips: bool,
+    /// Whether it writes subtrees of several shards.
+    pub spans_shards: bool,
     /// The digest of a server's state after it.
     pub digest: u64,
     /// The digest of a player's view after it.

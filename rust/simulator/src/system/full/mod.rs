@@ -92,6 +92,13 @@ impl SystemUnderTest for FullSystem {
         server.merge_progress(group)
     }
 
+    fn is_changing_members(server: &Self::Server) -> bool {
+        server
+            .stats()
+            .cluster
+            .is_some_and(|cluster| cluster.changing)
+    }
+
     fn session_time(server: &Self::Server, now: Micros) -> Option<Micros> {
         Some(server.session_time(now))
     }

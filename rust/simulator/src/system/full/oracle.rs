@@ -49,18 +49,26 @@ impl Oracle for WorldOracle {
             return self.state();
         };
         self.effects.clear();
-        let op = match &change {
-            Change::Transaction { transaction, .. } => op_of(transaction),
-            _ => None,
+        let (op, skips, spans_shards) = match &change {
+            Change::Transaction {
+                player,
+                seq,
+                transaction,
+            } => {
+                let last = self.world.player(*player).map(|player| player.last_seq());
+                let skips = last.is_some_and(|last| *seq > last.next());
+                (op_of(transaction), skips, self.spans_shards(transaction))
+            }
+            _ => (None, false, false),
         };
-        let kind = self.kind_of(&change);
         let entry_of_log = LogEntry { hlc, change };
         let outcome = self
             .world
             .apply(entry.index, &entry_of_log, &mut self.effects);
         EntryEffect {
             op,
-            counted_as: kind.filter(|_| outcome == Ok(ApplyOutcome::Applied)),
+            skips,
+            spans_shards,
             applied: outcome == Ok(ApplyOutcome::Applied),
             ..self.state()
         }
@@ -68,23 +76,12 @@ impl Oracle for WorldOracle {
 }
 
 impl WorldOracle {
-    fn kind_of(&self, change: &Change) -> Option<&'static str> {
-        let Change::Transaction {
-            player,
-            seq,
-            transaction,
-        } = change
-        else {
-            return None;
-        };
-        if *seq > self.world.player(*player)?.last_seq().next() {
-            return Some("gaps in the proposals of a player");
-        }
+    fn spans_shards(&self, transaction: &Transaction) -> bool {
         let shards = transaction.steps.iter().filter_map(|step| match step {
             Mutation::SetProperties { node, .. } => self.server_of(*node),
             _ => None,
         });
-        (shards.collect::<BTreeSet<_>>().len() > 1).then_some("transactions over several shards")
+        shards.collect::<BTreeSet<_>>().len() > 1
     }
 
     /// The server of a node's room, if that is split off.

@@ -73,9 +73,9 @@ impl Oracle for ListState {
         EntryEffect {
             op: append.map(|append| append.op),
             applied,
-            counted_as: None,
             digest: self.digest(),
             view: self.digest(),
+            ..EntryEffect::default()
         }
     }
 }
