@@ -423,7 +423,7 @@ limits! {
     /// [`MAX_NAME_BYTES`](crate::limits::MAX_NAME_BYTES).
     NameBytes = "the bytes of a name or path",
     /// [`MAX_TRANSACTION_STEPS`](crate::limits::MAX_TRANSACTION_STEPS), or no mutation at all.
-    Steps = "the steps of a transaction",
+    Steps = "the steps (1 to 128) or guards (up to 128) of a transaction",
     /// [`MAX_CALL_ARGUMENTS`](crate::limits::MAX_CALL_ARGUMENTS).
     Arguments = "the arguments of a call",
     /// [`MAX_NODE_BYTES`](crate::limits::MAX_NODE_BYTES).

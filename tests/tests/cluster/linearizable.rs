@@ -54,7 +54,7 @@ fn writes_are_linearizable_while_servers_are_killed_and_frozen() -> Outcome {
 fn so_are_they_while_each_server_writes_a_log_of_its_own() -> Outcome {
     write_under_faults(start_five("own-logs")?, |cluster| {
         // A server that was started again has to be told anew, and may not answer yet.
-        let all_write = |rows: &str| rows.matches("its own").count() == 4;
+        let all_write = |rows: &str| rows.matches("its shard").count() == 4;
         cluster
             .shards_until(&["own-log", "always", "1,2,3,4,5"], all_write)
             .map(drop)

@@ -135,7 +135,7 @@ pub(super) fn member(folder: &ClusterFolder, server: ServerId) -> Result<&Member
     let member = members.find(|member| member.peer.server == server);
     member.ok_or_else(|| {
         Failure::configuration(format_args!(
-            "--server: {server} is not in cluster {}: see synced status",
+            "{server} is not in cluster {}: see synced status",
             folder.file.id.0
         ))
     })

@@ -184,19 +184,19 @@ impl Drop for ServerChild {
 
 /// The variables that are not passed on, since each server has its own values.
 fn own_variables() -> impl Iterator<Item = String> {
-    const OWN_SETTINGS: [&str; 6] = [
+    const OWN_SETTINGS: [&str; 8] = [
         "listen",
         "public_host",
         "data_dir",
         "stats_file",
+        "certificate_file",
+        "key_file",
         "game",
         "game_version",
     ];
     let own = OWN_SETTINGS.map(variable_of);
     layers::variables().into_iter().filter(move |variable| {
-        own.contains(variable)
-            || variable.ends_with("_FILE")
-            || variable.starts_with(&variable_of("cluster."))
+        own.contains(variable) || variable.starts_with(&variable_of("cluster."))
     })
 }
 
@@ -205,4 +205,24 @@ fn cannot_start(error: io::Error) -> Failure {
         Exit::Unforeseen,
         format_args!("a server cannot be started: {error}"),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_that_all_servers_share_are_passed_on() {
+        let files = own_variables().filter(|it| it.ends_with("_FILE"));
+        let mut files: Vec<_> = files.collect();
+        files.sort_unstable();
+        assert_eq!(
+            files,
+            [
+                "SYNCED_CERTIFICATE_FILE",
+                "SYNCED_KEY_FILE",
+                "SYNCED_STATS_FILE"
+            ]
+        );
+    }
 }

@@ -138,16 +138,16 @@ fn is_settled(status: &ServerStatus) -> bool {
 
 fn server_table(folder: &ClusterFolder, standings: &[(ServerId, ServerStatus)]) -> Table {
     let mut table = Table::with_left(&[1, 2]);
-    table.row(["server", "log", "own log", "players", "changes written"]);
+    table.row(["server", "writes", "own_log", "players", "changes written"]);
     for (server, status) in standings {
         let shard = status.cluster().map(|cluster| &cluster.shard);
         let log = match shard {
-            _ if status.leads() => "the session's",
-            Some(shard) if shard.is_written => "its own",
+            _ if status.leads() => "the session's log",
+            Some(shard) if shard.is_written => "its shard",
             _ if status.cluster().is_some_and(|cluster| cluster.is_drained) => {
-                "none: it is drained"
+                "nothing: it is drained"
             }
-            _ => "none",
+            _ => "nothing",
         };
         let (wish, written) = shard.map_or((OwnLog::Never, 0), |it| (it.wish, it.written));
         table.row([

@@ -34,6 +34,8 @@ pub(super) struct Peers {
 #[derive(Debug, Default)]
 pub(super) struct Peer {
     pub(super) clock: PeerClock,
+    /// Whether any round trip of this connection was short. Longer ones tell of a busy machine then, not of distance.
+    pub(super) is_near: bool,
     pub(super) probe_due: Micros,
     pub(super) probes_sent: u32,
     pub(super) live_catch_up: LiveCatchUp,

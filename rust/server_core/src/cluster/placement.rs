@@ -15,14 +15,14 @@ use synced_world::{Effect, Node, World};
 use super::{
     balancer::{Balancer, Candidates},
     change_rates::ChangeSampler,
-    config::{BALANCE_INTERVAL, GROUP, LEADER_FAR_MIN, SCENE_SUBTREES_MAX, SUBTREES_MAX},
+    config::{BALANCE_INTERVAL, GROUP, SCENE_SUBTREES_MAX, SUBTREES_MAX},
     log::ReplicatedLog,
     stats::SubtreeStats,
 };
 use crate::{node_path, server::Server};
 
 /// Why no server is given a subtree, and what to do.
-const NO_CANDIDATE: &str = "no server near the leader can write a shard: `synced shards` shows how they stand, and `synced shards move` can name one that is far away";
+const NO_CANDIDATE: &str = "no other server can write a shard: each is down, drained, 10 ms or more from the leader and back, or has own_log \"never\". `synced shards move` can name one that is far away";
 
 /// What the leader observes in order to place subtrees.
 #[derive(Debug)]
@@ -118,7 +118,7 @@ impl ReplicatedLog {
     /// Every change waits for an answer of each server that writes a log, so those that are far away are no candidates.
     fn candidates(&self) -> Candidates {
         let members: BTreeSet<_> = self.members.voters.iter().map(|it| it.server()).collect();
-        let is_near = |server| self.delay(server).is_some_and(|it| it < LEADER_FAR_MIN);
+        let is_near = |server| self.peers.get(server).is_some_and(|it| it.is_near);
         let available = members
             .iter()
             .copied()
@@ -204,14 +204,14 @@ impl Server {
     pub(super) fn split_subtree(
         &mut self,
         now: Micros,
-        path: &str,
+        given: &str,
         to: Option<ServerId>,
     ) -> Result<Value, String> {
         self.check_shards_possible()?;
-        let (path, map) = (node_path::below_root(path), self.log.merged.map());
+        let (path, map) = (node_path::below_root(given), self.log.merged.map());
         let present = map.get(path).map(|it| it.server);
         if present.is_none() {
-            self.check_path(path)?;
+            self.check_path(given)?;
         }
         if !map.has_room_for(path) {
             return Err(format!(
@@ -232,6 +232,7 @@ impl Server {
             }
             Some(to) => (to, SplitReason::Pinned),
             None => {
+                let present = present.filter(|it| servers.available.contains(it));
                 let any =
                     present.or_else(|| self.log.placement.balancer.choose_server(map, &servers));
                 (any.ok_or(NO_CANDIDATE)?, SplitReason::Operator)
@@ -261,7 +262,8 @@ impl Server {
         Ok(self.change_map(now, path, to))
     }
 
-    fn check_path(&self, wanted: &str) -> Result<(), String> {
+    fn check_path(&self, given: &str) -> Result<(), String> {
+        let wanted = node_path::below_root(given);
         let mut path = String::new();
         for node in self.world.nodes() {
             node_path::write(&self.world, node.id(), &mut path);
@@ -273,7 +275,8 @@ impl Server {
             "the world has no synced node yet: a player has to open the scene first".to_owned()
         } else {
             format!(
-                "no synced node is at or below {wanted:?}: write the path as Godot's remote scene tree has it, like {path:?}"
+                "{given:?} is no subtree: name a node below /root that has a SyncedNode as its child or further down, like \"/root/{}\"",
+                path.escape_debug()
             )
         })
     }

@@ -20,9 +20,9 @@ use synced_protocol::{
 
 use super::{
     config::{
-        EMPTY_ENTRY_INTERVAL, GROUP, LEADER_FAR_MIN, OwnLog, REPORT_INTERVAL_MIN,
-        REPORTS_PER_ROUND_TRIP, SHARD_INTERVAL, SHARD_QUIET_MIN, SHARD_RETRY_INTERVAL,
-        SHARD_SILENCE_MAX, UNMERGED_ENTRIES_MAX,
+        EMPTY_ENTRY_INTERVAL, GROUP, OwnLog, REPORT_INTERVAL_MIN, REPORTS_PER_ROUND_TRIP,
+        SHARD_INTERVAL, SHARD_QUIET_MIN, SHARD_RETRY_INTERVAL, SHARD_SILENCE_MAX,
+        UNMERGED_ENTRIES_MAX,
     },
     envelope::EnvelopeKind,
     log::{LedLog, ReplicatedLog},
@@ -143,7 +143,7 @@ impl ReplicatedLog {
     }
 
     /// How long a message to another server and back takes.
-    pub(super) fn delay(&self, server: ServerId) -> Option<Micros> {
+    fn delay(&self, server: ServerId) -> Option<Micros> {
         let sample = self.peers.get(server)?.clock.best();
         sample.map(|sample| sample.delay)
     }
@@ -471,8 +471,8 @@ impl Server {
     /// Finds out whether a shard pays: it saves this server's players the way to the leader and back.
     fn measure_changes(&mut self, now: Micros) {
         let round_trip = self.log.delays().map(|(half, _)| half);
-        let leader = self.log.leader;
-        let is_far = leader.and_then(|it| self.log.delay(it)) >= Some(LEADER_FAR_MIN);
+        let leader = self.log.leader.and_then(|it| self.log.peers.get(it));
+        let is_far = leader.is_some_and(|it| !it.is_near && it.clock.best().is_some());
         let shards = &mut self.log.shards;
         shards.round_trip = round_trip.unwrap_or(shards.round_trip);
         if mem::take(&mut shards.has_changes) && is_far {

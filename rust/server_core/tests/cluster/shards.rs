@@ -150,6 +150,8 @@ fn servers_that_are_all_far_apart_write_logs_while_somebody_plays() {
         "the leader is near"
     );
     net.network.conditions.delay = Micros::from_millis(6);
+    // Distance is judged for each connection.
+    restart_all(&mut net);
     waits(&mut net, &players.repeat(60));
     assert_eq!(with_logs(&net), 2);
     let waits = waits(&mut net, &players);

@@ -221,9 +221,9 @@ fn the_operator_is_told_why_a_subtree_stays_as_it_is() {
     for (request, reason) in [
         (
             json!({"do": "split", "path": "Main/Room"}),
-            "like \"Main/Room0/Shelf/Cup\"",
+            "like \"/root/Main/Room0/Shelf/Cup\"",
         ),
-        (json!({"do": "split", "path": "/"}), "no synced node"),
+        (json!({"do": "split", "path": "/"}), "is no subtree"),
         (
             json!({"do": "move", "path": "Main", "to": 9}),
             "is no voter",
@@ -269,4 +269,19 @@ fn changes_that_meet_in_several_shards_do_not_wait_for_a_timeout() {
     }
     println!("{longest:?}");
     assert!(2 * longest.0 < ASK_AGAIN.0);
+}
+
+#[test]
+fn servers_that_answer_late_for_a_while_do_not_count_as_far_away() {
+    let mut world = Rooms::with(2, false, |_| {});
+    world.net.network.conditions.delay = Micros::from_millis(6);
+    world.play(Micros::from_secs(3), |_, _| 0);
+    assert!(
+        !world
+            .net
+            .alive()
+            .iter()
+            .any(|it| writes_shard(&world.net, *it))
+    );
+    world.order(&json!({"do": "split", "path": "Main/Room0"}));
 }
