@@ -176,6 +176,29 @@ impl ReplicatedLog {
         members.is_none_or(|members| members.are_settled() && members.voters == self.members.voters)
     }
 
+    /// Whether this server votes in the session's log, as far as it knows.
+    fn is_voter(&self) -> bool {
+        self.members
+            .voters
+            .contains(&self.consensus.config().replica)
+    }
+
+    /// Hands a shard to the next voter in turn that this server reaches, so that it does not go back and forth between two who cannot use it.
+    fn pass_on(&mut self, shard: GroupId) {
+        let voters = self
+            .consensus
+            .members(shard)
+            .into_iter()
+            .flat_map(|it| &it.voters);
+        let mut servers: Vec<_> = voters.map(|voter| voter.server()).collect();
+        servers.sort_by_key(|server| (*server <= self.server, *server));
+        for server in servers {
+            if self.consensus.transfer(shard, Some(server)).is_ok() {
+                break;
+            }
+        }
+    }
+
     /// Whether some shard has yet to follow a change of the session's members.
     pub(super) fn are_shards_changing(&self) -> bool {
         self.merged
@@ -226,6 +249,7 @@ impl Server {
         let is_able = !self.rules.are_there() && !self.is_draining && self.stop_deadline.is_none();
         is_able
             && !self.is_leader
+            && self.log.is_voter()
             && shards.wish != OwnLog::Never
             && !shards.is_cut_off
             && shards.retry_at <= now
@@ -359,7 +383,9 @@ impl Server {
                 if_it_pays: self.log.shards.wish == OwnLog::Automatic && !self.has_subtrees(),
             };
             self.ask_leader(now, request);
-            if let Some(leader) = self.log.leader_of(own).filter(|it| *it != self.log.server) {
+            if let Some(leader) = self.log.leader_of(own).filter(|it| *it != self.log.server)
+                && self.log.leader.is_some()
+            {
                 self.send_shard_message(now, leader, &ShardMessage::TransferLeader);
             }
         }
@@ -395,7 +421,7 @@ impl Server {
                 log.shards.retry_at = now + SHARD_RETRY_INTERVAL + stagger;
             }
             for shard in log.led_shards() {
-                let _ = log.consensus.transfer(shard, None);
+                log.pass_on(shard);
             }
         }
         let is_cut_off = is_stuck && lacks_shard;
@@ -455,7 +481,10 @@ impl Server {
             voters.iter().map(|voter| voter.server()).collect()
         };
         let wanted = servers(&members.voters);
-        if members.outgoing.is_empty() && servers(&status.members.voters) != wanted {
+        if !self.log.is_voter() {
+            // It may have been removed without learning of it.
+            self.log.pass_on(shard);
+        } else if members.outgoing.is_empty() && servers(&status.members.voters) != wanted {
             let servers = members.addresses.iter();
             let servers = servers.filter(|member| wanted.contains(&member.peer.server));
             let target = TargetMembers {
