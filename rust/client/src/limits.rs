@@ -9,7 +9,7 @@ use synced_protocol::{
 };
 
 /// The maximum number of proposals in flight; later ones are queued here.
-pub const PROPOSALS_IN_FLIGHT_MAX: usize = 256;
+pub const PROPOSALS_IN_FLIGHT_MAX: usize = synced_protocol::limits::MAX_PROPOSALS_IN_FLIGHT;
 /// The maximum number of undecided proposals, sent or not. Further ones are rejected here.
 pub const PROPOSALS_PENDING_MAX: usize = 4_096;
 /// The maximum bytes of undecided proposals.

@@ -35,6 +35,8 @@ pub const MAX_ROLES: usize = 16;
 pub const MAX_ROLE_BYTES: usize = 31;
 /// The most guards, and the most mutations, of one transaction.
 pub const MAX_TRANSACTION_STEPS: usize = 128;
+/// The most proposals that a client has sent without knowing their outcome, and so repeats after a resume.
+pub const MAX_PROPOSALS_IN_FLIGHT: usize = 256;
 /// The most arguments of a call.
 pub const MAX_CALL_ARGUMENTS: usize = 16;
 /// The largest node with all its names and values, encoded, in bytes. It must fit one frame of a snapshot.

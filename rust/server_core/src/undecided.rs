@@ -24,8 +24,8 @@ pub(crate) struct UndecidedProposals {
     log: GroupId,
     /// The last one that belongs into that log.
     belongs: ClientSeq,
-    /// The last one that may be in several logs.
-    copied: ClientSeq,
+    /// How many of the next ones may be repeated from an earlier connection, and so be in any log.
+    repeats_left: usize,
     /// The first one in the queue, and since when that is known.
     oldest: (ClientSeq, Micros),
 }
@@ -34,6 +34,8 @@ pub(crate) struct UndecidedProposals {
 struct Undecided {
     seq: ClientSeq,
     state: UndecidedState,
+    /// Whether it may be in several logs.
+    is_copy: bool,
 }
 
 #[derive(Debug)]
@@ -57,10 +59,13 @@ pub(crate) struct Resubmission {
 
 impl UndecidedProposals {
     /// For a new connection, on which the client repeats whatever was not decided at `decided`.
-    pub(crate) fn restart(&mut self, decided: ClientSeq) {
-        self.queue.clear();
-        self.received = decided;
-        self.submitted = ClientSeq::default();
+    /// So many `repeats` at most may be in another log than they will be sent to.
+    pub(crate) fn restart(&mut self, decided: ClientSeq, repeats: usize) {
+        *self = Self {
+            received: decided,
+            repeats_left: repeats,
+            ..Self::default()
+        };
     }
 
     /// Records a proposal; returns false for a duplicate.
@@ -88,14 +93,15 @@ impl UndecidedProposals {
     /// Proposals are sent to this log from now on. Those that are undecided have to be [resubmitted](Self::resubmit).
     pub(crate) fn switch_to(&mut self, log: GroupId) {
         if std::mem::replace(&mut self.log, log) != log {
-            self.copied = self.copied.max(self.submitted);
+            self.queue.iter_mut().for_each(|it| it.is_copy = true);
             self.oldest = Default::default();
         }
     }
 
-    /// Whether a proposal may be in several logs.
-    pub(crate) fn is_copied(&self, seq: ClientSeq) -> bool {
-        seq <= self.copied
+    /// Whether a proposal is undecided, and no other log than the present one can have it.
+    pub(crate) fn is_in_one_log(&self, seq: ClientSeq) -> bool {
+        let index = self.queue.binary_search_by_key(&seq, |entry| entry.seq);
+        index.is_ok_and(|index| !self.queue[index].is_copy)
     }
 
     /// For how long the present log has decided nothing, as far as calls of this method have seen.
@@ -110,16 +116,29 @@ impl UndecidedProposals {
     /// Keeps a received proposal until it is decided; returns the one that was submitted before it.
     pub(crate) fn submit(&mut self, seq: ClientSeq, frame: Bytes) -> ClientSeq {
         let state = UndecidedState::Submitted(frame);
-        self.queue.push_back(Undecided { seq, state });
+        let is_copy = self.repeats_left > 0;
+        self.repeats_left -= usize::from(is_copy);
+        self.queue.push_back(Undecided {
+            seq,
+            state,
+            is_copy,
+        });
         std::mem::replace(&mut self.submitted, seq)
     }
 
     /// Rejects a proposal without the log: one that was received just now, or submitted before.
     pub(crate) fn reject(&mut self, seq: ClientSeq, reason: Rejection) {
-        let state = UndecidedState::Rejected(reason);
+        let (state, is_copy) = (UndecidedState::Rejected(reason), false);
         match self.queue.binary_search_by_key(&seq, |entry| entry.seq) {
             Ok(index) => self.queue[index].state = state,
-            Err(index) => self.queue.insert(index, Undecided { seq, state }),
+            Err(index) => self.queue.insert(
+                index,
+                Undecided {
+                    seq,
+                    state,
+                    is_copy,
+                },
+            ),
         }
     }
 
@@ -157,7 +176,7 @@ impl UndecidedProposals {
             let frame = frame.clone();
             Some(Resubmission {
                 after,
-                is_copy: entry.seq <= self.copied,
+                is_copy: entry.is_copy,
                 frame,
             })
         })
@@ -250,9 +269,24 @@ mod tests {
     }
 
     #[test]
+    fn copies_are_what_has_switched_logs_or_comes_first_after_a_resume() {
+        let mut undecided = five();
+        undecided.submit(ClientSeq(u64::MAX), Bytes::new());
+        assert!(undecided.is_in_one_log(ClientSeq(1)));
+        undecided.switch_to(GroupId(2));
+        assert!(undecided.resubmit().all(|it| it.is_copy));
+        undecided.restart(ClientSeq(0), 2);
+        let in_one_log = [1, 2, 3].map(ClientSeq).map(|seq| {
+            undecided.submit(seq, Bytes::new());
+            undecided.is_in_one_log(seq)
+        });
+        assert_eq!(in_one_log, [false, false, true]);
+    }
+
+    #[test]
     fn a_new_connection_repeats_what_is_not_decided() {
         let mut undecided = five();
-        undecided.restart(ClientSeq(2));
+        undecided.restart(ClientSeq(2), 0);
         assert_eq!(resubmitted(&mut undecided), []);
         assert!(!undecided.receive(ClientSeq(2)) && undecided.receive(ClientSeq(3)));
         assert_eq!(undecided.submit(ClientSeq(3), Bytes::new()), ClientSeq(0));

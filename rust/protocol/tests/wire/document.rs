@@ -30,6 +30,7 @@ fn every_limit_in_the_specification_has_the_codes_value() {
         limits::MAX_ROLES,
         limits::MAX_ROLE_BYTES,
         limits::MAX_TRANSACTION_STEPS,
+        limits::MAX_PROPOSALS_IN_FLIGHT,
         limits::MAX_CALL_ARGUMENTS,
         limits::MAX_NODE_BYTES,
         limits::MAX_WORLD_BYTES,

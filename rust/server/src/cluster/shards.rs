@@ -22,13 +22,19 @@ use crate::{
 
 /// How long a server may take to begin or end its log.
 const CHANGE_TIME_MAX: Duration = Duration::from_secs(10);
-const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+const CHECK_INTERVAL: Duration = Duration::from_millis(400);
 
 /// Tells the servers what is wanted, and shows how they stand then.
 ///
 /// # Errors
 /// When a server does not answer, declines, or takes too long.
 pub(crate) fn shards(options: &Shards) -> Result<(), Failure> {
+    if !ClusterFolder::is_at(&options.directory.directory) {
+        return Err(Failure::configuration(format_args!(
+            "{} is no folder of a cluster: name one with --directory. A server alone has no shards",
+            options.directory.directory.display()
+        )));
+    }
     let folder = ClusterFolder::open(&options.directory.directory)?;
     let operator = Operator::of(&folder)?;
     let ask = |request| operator.ask_leader(folder.servers(), &request);
@@ -68,7 +74,7 @@ pub(crate) fn shards(options: &Shards) -> Result<(), Failure> {
             server_table(&folder, &standings),
             subtree_table(&subtrees, has_players)
         ))?;
-        let what = "that has not come about yet: `synced status` shows whether a server is missing; else try again";
+        let what = "that has not come about: the leader has changed meanwhile, another command has undone it, or a server is missing. Try again";
         return is_done
             .then_some(())
             .ok_or_else(|| Failure::new(Exit::Unanswered, what));
@@ -186,7 +192,7 @@ fn subtree_table(subtrees: &[SubtreeStats], has_players: bool) -> String {
         };
         table.row([
             // Players choose the names of nodes.
-            format!("/root/{}", stats.path.escape_debug()),
+            format!("/root/{}", stats.path.replace(char::is_control, "?")),
             stats.server.0.to_string(),
             reason.to_owned(),
             stats.changes_per_second.to_string(),

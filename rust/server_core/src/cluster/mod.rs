@@ -33,6 +33,7 @@ mod placement;
 mod probe;
 mod relayed;
 mod requests;
+mod rooms;
 mod routing;
 mod server;
 mod session_time;

@@ -10,13 +10,15 @@ use synced_protocol::{
     shard::{ShardChange, SplitReason, Subtree, WriterState},
     time::Micros,
 };
-use synced_world::{Effect, Node, World};
+use synced_world::{Effect, World};
 
 use super::{
     balancer::{Balancer, Candidates},
     change_rates::ChangeSampler,
     config::{BALANCE_INTERVAL, GROUP, SCENE_SUBTREES_MAX, SUBTREES_MAX},
     log::ReplicatedLog,
+    rooms::RoomSet,
+    shard_map::ShardMap,
     stats::SubtreeStats,
 };
 use crate::{node_path, server::Server};
@@ -31,7 +33,7 @@ pub(crate) struct Placement {
     /// Changed nodes, and whether the session's log had the change.
     changes: ChangeSampler<(NodeId, bool)>,
     /// The nodes that ask for a shard, once they were looked for.
-    rooms: Option<BTreeSet<NodeId>>,
+    rooms: Option<RoomSet>,
     /// Whether the operator was told that some of them have none.
     has_warned: bool,
     /// The last change of the map that this leader has appended.
@@ -69,44 +71,14 @@ impl Placement {
         if let Some(changed) = changed {
             self.changes.record(changed);
         }
-        let Some(rooms) = &mut self.rooms else {
-            return;
-        };
-        for effect in effects {
-            match *effect {
-                Effect::Spawned { node } if world.node(node).is_some_and(is_room) => {
-                    rooms.insert(node)
-                }
-                Effect::Despawned { node } => rooms.remove(&node),
-                _ => false,
-            };
+        if let Some(rooms) = &mut self.rooms {
+            effects.iter().for_each(|it| rooms.observe(world, it));
         }
     }
 
-    /// The paths of the nodes that ask for a shard. Those of the scenes come first: they have greater ids than what players spawn.
-    fn room_paths<'a>(&'a mut self, world: &'a World) -> impl Iterator<Item = String> + 'a {
-        let find = || {
-            world
-                .nodes()
-                .filter(|it| is_room(it))
-                .map(Node::id)
-                .collect()
-        };
-        let rooms = self.rooms.get_or_insert_with(find).iter().rev();
-        rooms.map(|node| node_path::of(world, *node))
+    fn rooms(&mut self, world: &World, map: &ShardMap) -> &mut RoomSet {
+        self.rooms.get_or_insert_with(|| RoomSet::find(world, map))
     }
-
-    /// The paths of those that can have one.
-    fn rooms(&mut self, world: &World) -> BTreeSet<String> {
-        let paths = self.room_paths(world).take(SCENE_SUBTREES_MAX);
-        paths
-            .filter(|it| (1..=MAX_NAME_BYTES).contains(&it.len()))
-            .collect()
-    }
-}
-
-const fn is_room(node: &Node) -> bool {
-    node.policy().has_own_shard
 }
 
 impl ReplicatedLog {
@@ -152,17 +124,16 @@ impl Server {
             (is_of_session || before.containing(&path).is_some()).then_some((path, rate))
         });
         placement.balancer.set_rates(rates.collect());
-        let rooms = placement.rooms(&self.world);
+        let rooms = placement.rooms(&self.world, before).admit(&self.world);
         let after = placement.balancer.plan(now, before, &rooms, &servers);
         let merged = before.iter().filter(|it| after.get(&it.path).is_none());
         let merged = merged.map(|it| (it.path.clone(), None));
         let moved = after.iter().filter(|it| before.get(&it.path) != Some(it));
         let moved = moved.map(|it| (it.path.clone(), Some((it.server, it.reason))));
         let changes: Vec<_> = merged.chain(moved).collect();
-        let asking = placement.room_paths(&self.world);
-        let unplaced = asking
-            .take(SCENE_SUBTREES_MAX + 1)
-            .find(|it| after.get(it).is_none());
+        let unplaced = placement
+            .rooms(&self.world, before)
+            .unplaced(&self.world, &after);
         self.warn_of_unplaced(unplaced, &servers);
         for (path, to) in changes {
             self.change_map(now, &path, to);
@@ -252,7 +223,8 @@ impl Server {
                 "{path:?} is not split off: `synced shards` lists what is"
             ));
         };
-        let is_room = self.log.placement.rooms(&self.world).contains(path);
+        let rooms = self.log.placement.rooms(&self.world, self.log.merged.map());
+        let is_room = rooms.admit(&self.world).contains(path);
         if is_room && subtree.reason == SplitReason::Scene {
             return Err(format!(
                 "the SyncedNode of {path:?} has Shard set to Own, so it stays split off; `synced shards move` can give it to the leader"

@@ -11,6 +11,7 @@ use bytes::Bytes;
 use synced_protocol::{
     control,
     id::{ClientSeq, GroupId, PlayerId, ServerId},
+    limits::MAX_PROPOSALS_IN_FLIGHT,
     message::ClientMessage,
     mutation::{Mutation, Rejection, Transaction},
     replica::{ForwardedProposal, LeaderRequest, ShardMessage},
@@ -90,11 +91,21 @@ impl Server {
                 player,
                 seq,
                 after: undecided.submit(seq, frame),
-                is_copy: undecided.is_copied(seq),
+                is_copy: !undecided.is_in_one_log(seq),
                 transaction,
             };
             let log = undecided.log();
             self.forward(now, log, proposal);
+        }
+    }
+
+    /// How many proposals of a player who resumes may be in another log than this server will send them to.
+    pub(crate) fn repeats_elsewhere_max(&self) -> usize {
+        let has_several_logs = self.log.merged.groups().nth(1).is_some() && !self.rules.are_there();
+        if has_several_logs {
+            MAX_PROPOSALS_IN_FLIGHT
+        } else {
+            0
         }
     }
 
@@ -171,7 +182,7 @@ impl Server {
                 GROUP => self.log.leader,
                 shard => Some(owner_of(shard)),
             };
-            writer == Some(from) && !(reason == Rejection::TooMany && undecided.is_copied(seq))
+            writer == Some(from) && (reason != Rejection::TooMany || undecided.is_in_one_log(seq))
         })
     }
 

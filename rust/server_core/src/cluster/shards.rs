@@ -42,8 +42,10 @@ pub(super) struct ShardUse {
     has_changes: bool,
     /// How many proposals this server has written.
     proposals_written: u64,
-    /// The last check at which each open log had a leader or the order had grown, and the last timestamp in the order then.
-    progress: (Micros, HlcTimestamp),
+    /// At how many checks in a row some open log had no leader and the order had not grown. Time in which this server did not run does not count.
+    stuck_checks: u64,
+    /// The last timestamp in the order at the last check.
+    checked: HlcTimestamp,
     /// Whether this server has not reached the leader of an open shard for too long, so that its world stands still.
     is_cut_off: bool,
     /// When it may write its shard again, which it had to give up.
@@ -410,10 +412,15 @@ impl Server {
             .open_shards()
             .any(|it| log.leader_of(it).is_none());
         let last = log.merged.last();
-        if !lacks_shard && log.leader_of(GROUP).is_some() || last != log.shards.progress.1 {
-            log.shards.progress = (now, last);
-        }
-        let is_stuck = now.since(log.shards.progress.0) > log.shards.silence_max();
+        let has_grown = mem::replace(&mut log.shards.checked, last) != last;
+        let is_well = has_grown || !lacks_shard && log.leader_of(GROUP).is_some();
+        log.shards.stuck_checks = if is_well {
+            0
+        } else {
+            log.shards.stuck_checks + 1
+        };
+        let is_stuck =
+            Micros(log.shards.stuck_checks * SHARD_INTERVAL.0) > log.shards.silence_max();
         if is_stuck {
             if log.has_shard() {
                 // Two servers that do not reach each other should not try again at the same time.

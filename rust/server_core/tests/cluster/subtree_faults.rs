@@ -2,7 +2,11 @@
 
 use synced_protocol::{id::ServerId, time::Micros};
 
-use crate::rooms::{Rooms, SETTLED, player_at};
+use crate::{
+    net::DELAY,
+    player::Player,
+    rooms::{Rooms, SETTLED, paint, player_at},
+};
 
 /// Everybody plays in the room of another server.
 fn play(world: &mut Rooms, time: Micros) -> [Micros; 5] {
@@ -37,6 +41,25 @@ fn a_server_that_becomes_leader_gives_its_rooms_away() {
     play(&mut world, SETTLED);
     let leader = world.net.leader().unwrap();
     assert!((0..4).all(|room| world.writer_of(room) != leader));
+    world.assert_all_confirmed();
+}
+
+#[test]
+fn a_proposal_that_a_shard_never_answers_goes_to_another_log() {
+    let mut world = Rooms::own(1);
+    let (writer, at) = (world.followers[0], world.followers[3]);
+    let change = paint(&world.cups);
+    // It is lost on the way, and neither server notices.
+    let link = (writer.min(at), writer.max(at));
+    world.net.connected.remove(&link);
+    Player::propose(&mut world.net, player_at(at), change.clone());
+    world.net.run(DELAY + DELAY);
+    world.net.connected.insert(link);
+    assert!(world.confirm(&[(0, change.clone())]) < Micros::from_millis(50));
+    let written = world.written(|it| {
+        assert!(it.confirm(&[(player_at(at), change)]) < Micros::from_secs(1));
+    });
+    assert_eq!(written, [(world.leader, 2)]);
     world.assert_all_confirmed();
 }
 

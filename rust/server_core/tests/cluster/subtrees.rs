@@ -13,7 +13,7 @@ use synced_server_core::cluster::config::{ASK_AGAIN, SCENE_SUBTREES_MAX, SUBTREE
 use synced_testbed::{Purpose, Random};
 
 use crate::{
-    messages::{CONFIRMED, despawn, set},
+    messages::{CONFIRMED, despawn, instance, set},
     player::Player,
     rooms::{Rooms, SETTLED, paint, player_at},
     shards::{restart_all, writes_shard},
@@ -284,4 +284,20 @@ fn servers_that_answer_late_for_a_while_do_not_count_as_far_away() {
             .any(|it| writes_shard(&world.net, *it))
     );
     world.order(&json!({"do": "split", "path": "Main/Room0"}));
+}
+
+#[test]
+fn a_player_who_spawns_many_rooms_takes_no_shard_from_an_older_one() {
+    let mut world = Rooms::own(1);
+    for counter in 1..=2 * SCENE_SUBTREES_MAX as u32 {
+        let mut room = instance(world.net.players[4].id, counter);
+        (room.name, room.policy.has_own_shard) = (format!("Other{counter}"), true);
+        Player::propose(&mut world.net, 4, Mutation::Spawn(room));
+    }
+    for _leader in 0..2 {
+        world.net.run(SETTLED);
+        let map = world.map();
+        assert_eq!((map.len(), &*map[0].0), (SCENE_SUBTREES_MAX, "Main/Room0"));
+        world.order(&json!({"do": "transfer"}));
+    }
 }

@@ -43,9 +43,12 @@ impl RecoveredLog {
         let latest = groups
             .values()
             .map(|group| last(group).0.0.max(group.hard_state.term.0));
+        // The world's index counts the entries of all logs.
+        let shards = survey.best_shards();
+        let in_shards: u64 = shards.iter().map(|shard| last(shard).1.0).sum();
         let recreated = RecreatedLog {
             members: members(servers, incarnation),
-            index: LogIndex(furthest.max().unwrap_or_default() + INDEX_GAP),
+            index: LogIndex(furthest.max().unwrap_or_default() + in_shards + INDEX_GAP),
             term: Term(latest.max().unwrap_or_default() + TERM_GAP),
         };
         let mut former = (*former).clone();
@@ -54,7 +57,6 @@ impl RecoveredLog {
             .map(|group| group.hard_state.committed)
             .max();
         former.hard_state.committed = committed.unwrap_or_default().min(last(&former).1);
-        let shards = survey.best_shards();
         let parts = if shards.is_empty() {
             synced_server_core::rebase_snapshot(&former.snapshot.parts, recreated.index)
         } else {
