@@ -56,6 +56,8 @@ pub(super) struct ShardUse {
     created: HlcTimestamp,
     /// When the logs get another empty entry, if members change.
     next_entry: Micros,
+    /// Since when entries wait while the order does not grow, and its last timestamp.
+    stalled: (Micros, HlcTimestamp),
     next_check: Micros,
 }
 
@@ -223,15 +225,23 @@ impl ReplicatedLog {
         if self.merged.groups().nth(1).is_none() {
             return Vec::new();
         }
-        let mut is_due = false;
+        let (mut is_due, mut is_stalled) = (false, false);
         if self.shards.next_entry <= now && self.has_shards() {
             self.shards.next_entry = now + EMPTY_ENTRY_INTERVAL;
             is_due = !self.members.are_settled() || self.are_shards_changing();
+            if self.merged.waiting() == 0 || self.merged.last() != self.shards.stalled.1 {
+                self.shards.stalled = (now, self.merged.last());
+            }
+            // A writer that has merged its entries closes nothing for them again, though the others may never have heard of it.
+            is_stalled =
+                now.since(self.shards.stalled.0) > self.shards.silence_max() + SHARD_SILENCE_MAX;
         }
         let needs_entry = |group: &GroupId| {
             let (last, _) = self.led[group].last;
+            let is_merged = last <= self.merged.merged(*group);
             last == LogIndex::ZERO
-                || is_due && (!self.is_congested() || last <= self.merged.merged(*group))
+                || is_due && !self.is_congested()
+                || (is_due || is_stalled) && is_merged
         };
         let led = self.led.keys().copied();
         led.filter(|group| needs_entry(group) && self.can_write(*group))
