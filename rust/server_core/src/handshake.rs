@@ -295,11 +295,6 @@ impl Server {
                 .restart(decided.unwrap_or_default(), repeats);
         }
         self.attached(now, player);
-        if cursor == NO_WORLD
-            && let Some(hlc) = self.read_barrier(now)
-        {
-            self.join_snapshots.wait_for(hlc);
-        }
         self.welcome(now, id, player, cursor);
         Ok(())
     }

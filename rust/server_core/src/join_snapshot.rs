@@ -5,7 +5,6 @@
 use bytes::Bytes;
 use synced_protocol::{
     control,
-    hlc::HlcTimestamp,
     link::{CloseCode, ConnectionId},
     message::{ServerMessage, SnapshotPart},
     time::Micros,
@@ -26,8 +25,6 @@ use crate::{
 pub(crate) struct JoinSnapshots {
     waiting: Vec<ConnectionId>,
     current: Option<JoinSnapshot>,
-    /// The next one has all entries up to this timestamp.
-    not_before: HlcTimestamp,
 }
 
 /// A snapshot that is being made.
@@ -50,11 +47,6 @@ impl JoinSnapshots {
         *self = Self::default();
     }
 
-    /// Lets the next snapshot wait for all entries up to this timestamp.
-    pub(crate) const fn wait_for(&mut self, hlc: HlcTimestamp) {
-        self.not_before = hlc;
-    }
-
     pub(crate) fn add(&mut self, id: ConnectionId) {
         self.waiting.push(id);
     }
@@ -63,10 +55,7 @@ impl JoinSnapshots {
 impl Server {
     /// Starts a snapshot for all who wait. Clients that come meanwhile wait for the next one.
     pub(crate) fn start_join_snapshot(&mut self, now: Micros) {
-        if self.join_snapshots.current.is_some()
-            || self.join_snapshots.waiting.is_empty()
-            || !self.log.has_merged(self.join_snapshots.not_before)
-        {
+        if self.join_snapshots.current.is_some() || self.join_snapshots.waiting.is_empty() {
             return;
         }
         let waiting = std::mem::take(&mut self.join_snapshots.waiting);

@@ -294,8 +294,16 @@ impl ReplicatedLog {
         self.merged.latest()
     }
 
+    /// The timestamp of the last entry that this server, as leader, has appended to the session's log.
+    pub(super) fn last_appended(&self) -> HlcTimestamp {
+        self.led
+            .get(&GROUP)
+            .map(|led| led.last.1)
+            .unwrap_or_default()
+    }
+
     /// Whether all entries up to this timestamp have been returned as events.
-    pub(crate) fn has_merged(&self, hlc: HlcTimestamp) -> bool {
+    pub(super) fn has_merged(&self, hlc: HlcTimestamp) -> bool {
         hlc <= self.merged.last()
     }
 

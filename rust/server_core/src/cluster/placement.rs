@@ -271,8 +271,7 @@ impl Server {
             None => ShardChange::Unassign { path },
         };
         self.append_order(now, GROUP, change);
-        let led = self.log.led.get(&GROUP);
-        self.log.placement.appended = led.map(|led| led.last.1).unwrap_or_default();
+        self.log.placement.appended = self.log.last_appended();
         answer
     }
 }

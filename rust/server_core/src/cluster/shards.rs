@@ -368,16 +368,6 @@ impl Server {
         }
     }
 
-    /// As leader, the timestamp of a new entry if there are several logs. Other servers may have merged more of them than this one, but
-    /// nothing after that entry.
-    pub(crate) fn read_barrier(&mut self, now: Micros) -> Option<HlcTimestamp> {
-        if !self.is_leader || !self.log.has_shards() {
-            return None;
-        }
-        self.append_order(now, GROUP, ShardChange::Begin);
-        self.log.led.get(&GROUP).map(|led| led.last.1)
-    }
-
     /// Does from time to time what shards need.
     pub(super) fn tend_shards(&mut self, now: Micros) {
         if now < self.log.shards.next_check || !self.log.is_of_cluster() {
@@ -472,13 +462,8 @@ impl Server {
         if !self.log.merged.is_created(shard) {
             let voters = members.voters.clone();
             self.append_order(now, GROUP, ShardChange::Create { server, voters });
-            self.log.shards.created = self
-                .log
-                .led
-                .get(&GROUP)
-                .map(|led| led.last.1)
-                .unwrap_or_default();
-        } else if is_ready && self.log.merged.open_shards().all(|open| open != shard) {
+            self.log.shards.created = self.log.last_appended();
+        } else if is_ready && !self.log.merged.is_in_order(shard) {
             self.append_order(now, GROUP, ShardChange::Open { server });
         }
     }

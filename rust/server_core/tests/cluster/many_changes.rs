@@ -161,7 +161,8 @@ fn five_logs_let_five_servers_do_nearly_as_much_as_they_could() {
     let cases = [(FAR, 0), (FAR, 1), (DELAY, 0), (DELAY, 1)];
     let parts = cases.map(|(delay, offset)| part_of_possible(delay, offset));
     println!("{parts:.2?}");
-    assert!(parts[0] >= 0.8);
+    // With an offset every change is forwarded, which costs more than the bound allows for.
+    assert!(parts[0] >= 0.8 && parts[2] >= 0.8);
 }
 
 #[test]

@@ -26,7 +26,7 @@ struct PlayerHistory {
     timestamp: Option<HlcTimestamp>,
     /// For each join request in flight, by connection: the latest index that any player had seen when it was sent.
     joining: BTreeMap<u32, VecDeque<LogIndex>>,
-    /// That index for the first request that reached a server which could accept it. The player must not join at an older state.
+    /// That index for the earliest request that reached a server which could accept it. The player must not join at an older state.
     min_index: Option<LogIndex>,
     pending: BTreeMap<Op, Option<HlcTimestamp>>,
     calls: BTreeMap<Op, LogIndex>,
@@ -58,8 +58,8 @@ impl Observations {
         };
         let joining = player.joining.get_mut(&connection);
         let min_index = joining.and_then(VecDeque::pop_front);
-        if can_accept && player.min_index.is_none() {
-            player.min_index = min_index;
+        if can_accept {
+            player.min_index = player.min_index.into_iter().chain(min_index).min();
         }
     }
 

@@ -219,7 +219,11 @@ impl<S: SystemUnderTest> Simulation<S> {
         }
         if to == 1 && lane == ConnectionLane::Frame && S::is_join_request(&bytes) {
             let player = self.slots[Self::slot_index(connection.ends[0].host)].number;
-            let can_accept = self.holds_lease(host);
+            let server = &mut self.servers[host.index() - 1];
+            let local = server.clock.read(self.now);
+            // A stalled server decides later.
+            let can_accept =
+                server.stalls > 0 || server.logic.as_mut().is_some_and(|it| S::serves(it, local));
             self.observations.join_received(player, number, can_accept);
         }
         let connection = name;

@@ -64,6 +64,10 @@ pub trait SystemUnderTest {
     }
     /// A server's session time, if the system has one.
     fn session_time(server: &Self::Server, now: Micros) -> Option<Micros>;
+    /// Whether a server lets players join, at its local time.
+    fn serves(server: &mut Self::Server, now: Micros) -> bool {
+        Self::consensus(server).holds_lease(GROUP, now)
+    }
     /// Requests a graceful stop.
     fn begin_stop(server: &mut Self::Server, now: Micros);
     /// Whether a player's frame is a join request.

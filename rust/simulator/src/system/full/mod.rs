@@ -103,6 +103,10 @@ impl SystemUnderTest for FullSystem {
         Some(server.session_time(now))
     }
 
+    fn serves(server: &mut Self::Server, now: Micros) -> bool {
+        server.serves(now)
+    }
+
     fn begin_stop(server: &mut Self::Server, now: Micros) {
         server.begin_stop(now);
     }
