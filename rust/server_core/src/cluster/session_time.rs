@@ -75,15 +75,20 @@ impl Server {
     }
 
     /// Starts session time when no server knows it: at the median of the wall clocks, or at the earlier of two, which both
-    /// servers accept. If all servers were suspended together, their clocks were right to jump ahead. It never starts before
-    /// the last timestamp in the log.
+    /// servers accept. If all servers were suspended together, their clocks were right to jump ahead; a clock that
+    /// differs from the others' has jumped alone, and nobody would accept its time. It never starts before the last timestamp
+    /// in the log.
     fn start_session_time(&mut self, now: Micros, samples: &[ClockSample]) {
         let pause_us = self.log.clock.uncertainty().0.cast_signed();
         let least = self.clock.latest().physical().offset_from(now);
+        let (clock, before_us) = (&self.log.clock, self.clock.offset_us());
+        let wall_us = self.median_wall_offset(samples);
         let offset_us = if pause_us == 0 {
-            self.median_wall_offset(samples)
+            wall_us
+        } else if clock.are_close(wall_us, clock.wall_offset_us) {
+            before_us + pause_us
         } else {
-            self.clock.offset_us() + pause_us
+            wall_us.clamp(before_us, before_us + pause_us)
         };
         self.sync_clock(offset_us.max(least));
     }

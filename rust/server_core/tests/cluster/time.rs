@@ -184,3 +184,23 @@ fn session_time_includes_a_pause_of_all_servers() {
         assert!(net.stats(id).time_is_sure);
     }
 }
+
+#[test]
+fn a_jump_of_one_clock_is_not_taken_for_a_pause_when_the_others_restart() {
+    let mut net = Net::new(3);
+    let leader = net.wait_for_leader();
+    let ann = Player::join_at(&mut net, "Ann", leader);
+    net.run(Micros::from_secs(1));
+    let others: Vec<_> = net.alive().into_iter().filter(|id| *id != leader).collect();
+    others.iter().for_each(|id| net.kill(*id));
+    // With the longest log, only it can be elected.
+    Player::spawn(&mut net, ann, 1);
+    net.run(Micros::from_millis(200));
+    let server = net.servers.get_mut(&leader).unwrap();
+    server.clock.jump(net.now, Micros::from_secs(3));
+    net.start(others[0]);
+    net.run(Micros::from_secs(5));
+    assert_eq!(net.leader(), Some(leader));
+    let off = net.session_time(leader).offset_from(net.truth());
+    assert!(off.unsigned_abs() < 5_000, "{off}");
+}
