@@ -86,6 +86,8 @@ struct Search<'a, M: Model> {
     order: Vec<(usize, M::State)>,
     seen: HashSet<(Vec<u64>, M::State)>,
     longest: Vec<usize>,
+    /// So many operations at the start of `longest` are those of `order`.
+    shared: usize,
 }
 
 impl<'a, M: Model> Search<'a, M> {
@@ -101,6 +103,7 @@ impl<'a, M: Model> Search<'a, M> {
             order: Vec::new(),
             seen: HashSet::new(),
             longest: Vec::new(),
+            shared: 0,
         }
     }
 
@@ -137,7 +140,10 @@ impl<'a, M: Model> Search<'a, M> {
         self.order.push((operation, before));
         self.events.lift(operation);
         if self.order.len() > self.longest.len() {
-            self.longest = self.order.iter().map(|(operation, _)| *operation).collect();
+            let rest = self.order[self.shared..].iter();
+            self.longest.truncate(self.shared);
+            self.longest.extend(rest.map(|(operation, _)| *operation));
+            self.shared = self.order.len();
         }
         true
     }
@@ -149,6 +155,7 @@ impl<'a, M: Model> Search<'a, M> {
             return Some(Verdict::NotLinearizable { longest });
         };
         self.state = before;
+        self.shared = self.shared.min(self.order.len());
         flip(&mut self.placed, operation);
         self.events.unlift(operation);
         self.at = self.events.next[self.events.of_invocation[operation]];
