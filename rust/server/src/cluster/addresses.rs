@@ -3,17 +3,21 @@
 use std::{
     collections::BTreeMap,
     net::{Ipv6Addr, SocketAddr, UdpSocket},
+    ops::Range,
 };
 
 use synced_protocol::{id::ServerId, peer::PeerAddress, store::MemberAddress};
 
 use crate::{
     exit::Failure,
+    random_secret::random_secret,
     server_list::{HostPort, ServerList},
 };
 
 /// How far the ports for servers are above those for players; also the most servers on one machine.
 pub(crate) const PEER_PORT_OFFSET: u16 = 100;
+/// Where free ports are looked for: below the ephemeral ports (RFC 6056), which the system may give to any program while a server is down.
+const FREE_PORTS: Range<u16> = 10_000..32_768;
 
 /// Assigns addresses to `count` servers: one on each of `hosts`, and from the first host again where there are more servers. The first
 /// server of a host gets `base_port` for players, each further one the next; 0 takes free ports of this machine.
@@ -22,7 +26,7 @@ pub(crate) const PEER_PORT_OFFSET: u16 = 100;
 /// When a host is invalid, or there are no ports left.
 pub(crate) fn assign(hosts: &[String], count: u16, base_port: u16) -> Result<ServerList, Failure> {
     let mut ports = match base_port {
-        0 => Ports::Free(Vec::new()),
+        0 => Ports::Free(Box::new(free_ports()?)),
         base => Ports::From {
             base,
             on_host: BTreeMap::new(),
@@ -48,8 +52,8 @@ enum Ports {
         base: u16,
         on_host: BTreeMap<String, u16>,
     },
-    /// Free ports of this machine. The sockets keep them until all are chosen.
-    Free(Vec<UdpSocket>),
+    /// Free ports of this machine.
+    Free(Box<dyn Iterator<Item = u16>>),
 }
 
 impl Ports {
@@ -62,7 +66,9 @@ impl Ports {
                 *place += 1;
                 Ok(ports)
             }
-            Self::Free(taken) => Ok((free(taken)?, free(taken)?)),
+            Self::Free(ports) => ports.next().zip(ports.next()).ok_or_else(|| {
+                Failure::configuration("the system gives no free port: name one with --base-port")
+            }),
         }
     }
 }
@@ -78,15 +84,12 @@ fn beginning_at(base: u16, place: u16) -> Result<(u16, u16), Failure> {
     })
 }
 
-fn free(taken: &mut Vec<UdpSocket>) -> Result<u16, Failure> {
-    let bound = UdpSocket::bind("127.0.0.1:0").and_then(|socket| {
-        let port = socket.local_addr()?.port();
-        taken.push(socket);
-        Ok(port)
-    });
-    bound.map_err(|error| {
-        Failure::configuration(format_args!("the system gives no free port: {error}"))
-    })
+/// The search begins anywhere, since the ports of a cluster that does not run seem free.
+fn free_ports() -> Result<impl Iterator<Item = u16>, Failure> {
+    let [low, high, ..] = random_secret()?;
+    let first = usize::from(u16::from_le_bytes([low, high]));
+    let ports = FREE_PORTS.cycle().skip(first).take(FREE_PORTS.len());
+    Ok(ports.filter(|port| UdpSocket::bind(("127.0.0.1", *port)).is_ok()))
 }
 
 fn reached(host: &str, port: u16) -> Result<String, Failure> {
@@ -138,9 +141,12 @@ mod tests {
     }
 
     #[test]
-    fn free_ports_are_all_different() {
+    fn free_ports_are_all_different_and_not_ephemeral() {
         let list = assign(&["127.0.0.1".to_owned()], 5, 0).unwrap();
         assert_eq!(crate::checks::servers(&list.0), Ok(()));
+        for address in list.0.iter().flat_map(|it| [&it.players, &it.peer.address]) {
+            assert!(address.parse::<SocketAddr>().unwrap().port() < 32_768);
+        }
     }
 
     #[test]
