@@ -31,7 +31,8 @@ impl Server {
             });
         }
         let backup = self.backup.as_mut().filter(|backup| backup.given == from);
-        let backup = backup.ok_or("another backup was begun meanwhile: begin again")?;
+        let backup = backup
+            .ok_or("the leader has changed, or another backup was begun meanwhile: begin again")?;
         let parts = backup.parts.by_ref().take(PARTS_PER_ANSWER);
         let parts: Result<Vec<_>, _> = parts
             .map(|part| replica::encode(&part).map(|part| hexadecimal::encode(&part)))

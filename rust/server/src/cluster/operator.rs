@@ -1,7 +1,6 @@
 //! Sends the operator's requests to the servers of a cluster.
 
 use std::{
-    collections::VecDeque,
     thread,
     time::{Duration, Instant},
 };
@@ -72,23 +71,28 @@ impl Operator {
         order: &Value,
     ) -> Result<Value, Failure> {
         let deadline = Instant::now() + LEADER_TIME_MAX;
-        let mut addresses: VecDeque<_> = addresses_of(known).into();
+        let mut addresses = addresses_of(known).into_iter().cycle();
+        // The problem to report is that of the server which others name as leader.
+        let (mut redirect, mut problem) = (None, None);
         loop {
-            let address = addresses.pop_front().unwrap_or_default();
-            addresses.push_back(address.clone());
-            let problem = match CommandReply::of(self.raw_all(&[address], order).pop()) {
+            let is_redirected = redirect.is_some();
+            let address = redirect.take().or_else(|| addresses.next());
+            match CommandReply::of(self.raw_all(address.as_slice(), order).pop()) {
                 CommandReply::Done(answer) => return Ok(answer),
                 CommandReply::Declined(why) => return Err(Failure::new(Exit::Declined, why)),
                 CommandReply::Elsewhere(leader, why) => {
-                    addresses.push_front(leader);
-                    why
+                    redirect = Some(leader);
+                    problem.get_or_insert(why);
                 }
-                CommandReply::Nowhere(why) => why,
-            };
+                CommandReply::Nowhere(why) if is_redirected || problem.is_none() => {
+                    problem = Some(why)
+                }
+                CommandReply::Nowhere(_) => {}
+            }
             if Instant::now() > deadline {
                 return Err(Failure::new(
                     Exit::Unanswered,
-                    format_args!("no leader took it: {problem}"),
+                    format_args!("no leader took it: {}", problem.unwrap_or_default()),
                 ));
             }
             thread::sleep(RETRY_INTERVAL);

@@ -17,6 +17,8 @@ use super::{
 };
 use crate::{removal::Who, server::Server};
 
+const NO_LEASE: &str = "the leader cannot be sure that it still leads, since the others answer too late: relieve the machines, or raise election_ticks above the round trip between them";
+
 /// A request.
 #[derive(Debug, Deserialize)]
 #[serde(tag = "do", rename_all = "lowercase", deny_unknown_fields)]
@@ -175,10 +177,18 @@ impl Server {
             | OperatorRequest::Merge { .. }
             | OperatorRequest::Respawn { .. }
             | OperatorRequest::Despawn { .. }
-                if !self.leads(now) =>
+                if !self.is_leader =>
             {
                 let leader = self.log.leader;
                 Err(self.log.request_error(&ChangeError::NotLeader { leader }))
+            }
+            // These answers are final, while `synced shards` checks what has come about.
+            OperatorRequest::Backup { from: 0 }
+            | OperatorRequest::Respawn { .. }
+            | OperatorRequest::Despawn { .. }
+                if !self.leads(now) =>
+            {
+                Err(RequestError::for_now(NO_LEASE))
             }
             OperatorRequest::Subtrees => Ok(json!(self.subtree_stats(now))),
             OperatorRequest::Split { path } => self
@@ -214,12 +224,9 @@ impl Server {
                 if self.log.is_raft_leader()
                     && (!self.is_leader || self.log.is_founding_shard()) =>
             {
-                Err(RequestError {
-                    leader: Some(None),
-                    ..RequestError::new(
-                        "not all logs are ready for that: try again in a moment".to_owned(),
-                    )
-                })
+                Err(RequestError::for_now(
+                    "not all logs are ready for that: try again in a moment",
+                ))
             }
             OperatorRequest::Remove { servers } => {
                 let members = self.log.members.addresses.iter();
@@ -267,6 +274,14 @@ impl RequestError {
             error,
             leader: None,
             leader_address: None,
+        }
+    }
+
+    /// One after which the operator's command tries again, as while nobody leads.
+    fn for_now(error: &str) -> Self {
+        Self {
+            leader: Some(None),
+            ..Self::new(error.to_owned())
         }
     }
 }

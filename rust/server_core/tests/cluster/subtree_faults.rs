@@ -1,5 +1,6 @@
 //! Servers that write subtrees die, or are cut off from some of the others.
 
+use serde_json::json;
 use synced_protocol::{id::ServerId, time::Micros};
 
 use crate::{
@@ -89,4 +90,30 @@ fn play_goes_on_if_the_leaders_of_two_shards_do_not_reach_each_other() {
 #[test]
 fn play_goes_on_if_a_follower_does_not_reach_a_shards_leader() {
     play_through_partition(|it| [it.followers[0], it.followers[3]]);
+}
+
+/// As on overloaded machines, which is when an operator needs it.
+#[test]
+fn subtrees_are_listed_and_moved_while_round_trips_outlast_the_lease() {
+    let mut world = Rooms::own(1);
+    for delay in 1..=40 {
+        world.net.network.conditions.delay = Micros::from_millis(delay);
+        world.net.run(Micros::from_millis(50));
+    }
+    assert_eq!(world.net.leader(), None, "nobody has a lease");
+    world.confirm(&[(player_at(world.followers[0]), paint(&world.cups))]);
+    let (net, leader, to) = (&mut world.net, world.leader, world.followers[2].0);
+    let order = json!({"do": "move", "path": "Main/Room0", "to": to});
+    let answer = net.request(leader, &order.to_string());
+    assert!(answer.get("ok").is_some(), "{answer}");
+    net.run(SETTLED);
+    let listed = net.request(leader, r#"{"do": "subtrees"}"#);
+    assert_eq!(listed["ok"][0]["server"], to, "{listed}");
+    // A backup must lack nothing that is confirmed.
+    let refused = net.request(leader, r#"{"do": "backup", "from": 0}"#);
+    assert!(
+        refused["error"].to_string().contains("election_ticks"),
+        "{refused}"
+    );
+    assert!(refused["leader_address"].is_null(), "{refused}");
 }
