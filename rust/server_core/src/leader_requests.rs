@@ -12,7 +12,7 @@ use synced_protocol::{
 };
 
 use crate::{
-    config::{APPEND_QUEUE_MAX, NETWORK_PLAYERS_MIN},
+    config::NETWORK_PLAYERS_MIN,
     registry::{PlayerRegistry, Receipt},
     server::Server,
     timers::Timer,
@@ -70,25 +70,17 @@ impl Server {
         match request {
             LeaderRequest::Propose(ForwardedProposal { player, .. })
             | LeaderRequest::Leave { player }
-                if player > self.world.last_player() && self.log.has_shards() =>
+                if player > self.world.last_player() =>
             {
-                self.registry
-                    .early
-                    .entry(player)
-                    .or_default()
-                    .push((from, request));
+                self.registry.defer(player, from, request)
             }
             request => self.decide_request(now, from, request),
         }
     }
 
-    /// Handles the requests that have waited for their player's join, or are too many to wait.
+    /// Handles the requests that have waited for their player's join.
     pub(crate) fn decide_early_requests(&mut self, now: Micros) {
-        let is_due = |player: &PlayerId, requests: &mut Vec<_>| {
-            *player <= self.world.last_player() || requests.len() >= APPEND_QUEUE_MAX
-        };
-        let due = self.registry.early.extract_if(.., is_due);
-        for (from, request) in due.flat_map(|(_, requests)| requests).collect::<Vec<_>>() {
+        for (from, request) in self.registry.take_due(self.world.last_player()) {
             self.decide_request(now, from, request);
         }
     }

@@ -23,9 +23,7 @@ impl Server {
         {
             self.on_log_event(now, event);
         }
-        if !self.registry.early.is_empty() {
-            self.decide_early_requests(now);
-        }
+        self.decide_early_requests(now);
         self.keep_order(now);
         self.resume_waiting(now);
         self.start_join_snapshot(now);

@@ -10,6 +10,8 @@ use synced_protocol::{
 };
 use synced_world::World;
 
+use crate::config::APPEND_QUEUE_MAX;
+
 /// All players in the session, with those whose join is not committed yet, and without those who have left.
 #[derive(Debug, Default)]
 pub(crate) struct PlayerRegistry {
@@ -18,8 +20,8 @@ pub(crate) struct PlayerRegistry {
     by_account: BTreeMap<AccountHash, PlayerId>,
     /// The last player id that was assigned.
     last_id: PlayerId,
-    /// Requests for players whose join another server has merged before this one. They wait, since the rules have to know the player.
-    pub(crate) early: BTreeMap<PlayerId, Vec<(ServerId, LeaderRequest)>>,
+    /// Requests for players whose join another server has applied before this one. They wait, since the rules have to know the player.
+    early: BTreeMap<PlayerId, Vec<(ServerId, LeaderRequest)>>,
 }
 
 #[derive(Debug)]
@@ -110,6 +112,22 @@ impl PlayerRegistry {
             last_id: world.last_player(),
             early: BTreeMap::new(),
         }
+    }
+
+    /// Keeps a request until its player is in this server's world.
+    pub(crate) fn defer(&mut self, player: PlayerId, from: ServerId, request: LeaderRequest) {
+        self.early.entry(player).or_default().push((from, request));
+    }
+
+    /// The deferred requests of all players up to `joined`, and of those who have too many to wait.
+    pub(crate) fn take_due(&mut self, joined: PlayerId) -> Vec<(ServerId, LeaderRequest)> {
+        if self.early.is_empty() {
+            return Vec::new();
+        }
+        let due = self.early.extract_if(.., |player, requests| {
+            *player <= joined || requests.len() >= APPEND_QUEUE_MAX
+        });
+        due.flat_map(|(_, requests)| requests).collect()
     }
 
     pub(crate) fn count(&self) -> usize {

@@ -152,7 +152,10 @@ impl Net {
                 server.disk.sync(number);
                 let local = server.clock.read(self.now);
                 let stored = PeerEvent::Stored { write: number };
-                server.core.as_mut().unwrap().handle_peer(local, stored);
+                match server.disk_delay {
+                    Micros::ZERO => server.core.as_mut().unwrap().handle_peer(local, stored),
+                    delay => self.post(delay, Delivery::Peer(id, stored)),
+                }
             }
         }
     }

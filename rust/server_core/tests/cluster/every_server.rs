@@ -380,3 +380,18 @@ fn players_of_a_server_that_is_removed_with_the_leader_go_on_at_another() {
     assert!(net.players[ann].confirmed.contains_key(&seq));
     assert_ne!(net.players[ann].home, Some(home));
 }
+
+#[test]
+fn a_newcomer_spawns_before_a_leader_with_a_slow_disk_has_applied_the_join() {
+    let mut net = Net::new(3);
+    let leader = net.wait_for_leader();
+    net.run(Micros::from_millis(100));
+    net.servers.get_mut(&leader).unwrap().disk_delay = Micros::from_millis(50);
+    let follower = net.alive().into_iter().find(|id| *id != leader).unwrap();
+    let ann = Player::join_at(&mut net, "Ann", follower);
+    Player::spawn(&mut net, ann, 1);
+    net.run(Micros::from_millis(300));
+    assert_eq!(net.players[ann].rejected.first_key_value(), None);
+    assert_eq!(net.players[ann].confirmed.len(), 1);
+    assert_same_world(&net);
+}

@@ -22,6 +22,8 @@ pub struct Skew {
 pub struct TestServer {
     pub core: Option<Server>,
     pub disk: SimulatedDisk,
+    /// How long a write takes.
+    pub disk_delay: Micros,
     pub region: RegionName,
     /// How often its disk was wiped.
     pub incarnation: u32,
@@ -42,6 +44,7 @@ impl TestServer {
         Self {
             core: None,
             disk,
+            disk_delay: Micros::ZERO,
             region: RegionName::default(),
             incarnation: 0,
             wanted: BTreeSet::new(),
