@@ -286,9 +286,12 @@ world.add_child(wall)")?;
 fn a_script_that_freezes_and_moves_a_body_of_nobody_is_told_to_request_it() -> Outcome {
     let session = GameSession::begin("physics-unrequested")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
-    ben.until("thing(\"Ball\").sleeping")?;
+    // In the first tick after its rest is confirmed it is not in its exact place yet.
     ben.run(
-        "thing(\"Ball\").freeze = true
+        "while synced(\"Ball\").get_property_version(\"transform\") <= synced(\"Ball\").get_property_version(\"label\"):
+	await player.get_tree().process_frame
+for tick in 2: await player.get_tree().physics_frame
+thing(\"Ball\").freeze = true
 for frame in 60:
 	thing(\"Ball\").position.y += 0.02
 	await player.get_tree().process_frame",

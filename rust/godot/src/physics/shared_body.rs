@@ -246,7 +246,13 @@ impl SharedBody {
         if role != self.role {
             self.change_role(role, tick.now);
         }
+        let was_simulated = self.is_simulated;
         self.is_simulated = self.is_moved_in(tick);
+        let is_resting = role != BodyRole::Own && matches!(self.resting, Resting::Yes(_));
+        if was_simulated && !self.is_simulated && is_resting && self.is_stuck(tick) {
+            // Physics will not put it to sleep any more, which is when it gets its exact place and is kept there.
+            self.resting = Resting::Due(0);
+        }
         match role {
             BodyRole::Own => {
                 self.received.skip_until(tick.shown_at);
