@@ -181,9 +181,10 @@ fn is_elsewhere(id: NodeId) -> bool {
 fn wait_for_parent(id: NodeId) {
     let path = with_state(|state| {
         state.waiting.unbound.insert(id);
-        let node = state.replicated.get(id)?;
-        let is_first = state.reported.missing_parent(id);
-        is_first.then(|| node.spawn().parent.path.clone())
+        let parent = &state.replicated.get(id)?.spawn().parent;
+        // The game has freed the parent, and the session is about to despawn both or to keep both.
+        let is_undecided = state.proposals.has_node(parent.anchor) || state.waiting.has_changes();
+        (!is_undecided && state.reported.missing_parent(id)).then(|| parent.path.clone())
     });
     if let Some(path) = path {
         let message = format!(

@@ -9,7 +9,7 @@ use synced_protocol::id::{NodeId, PlayerId};
 use crate::{
     classes::{SyncedNode, with_state},
     propose, report, returning,
-    state::SessionState,
+    state::{OptimisticChange, SessionState},
 };
 
 /// A `SyncedNode` that left the tree in this frame.
@@ -21,6 +21,8 @@ pub(crate) struct Departure {
     /// Where it was. If that left the tree, too, a whole level has ended.
     parent: Option<Gd<Node>>,
     path: String,
+    /// The path of its root, with a slash at the end.
+    root_path: String,
     /// Where its root was in the beginning, if every player's own scene has it.
     home: Option<String>,
     /// Whether every player's own scene has it, and this player controlled it.
@@ -42,6 +44,9 @@ enum DepartureCause {
 /// A `SyncedNode` is leaving the tree.
 pub(crate) fn left_tree(id: NodeId, node: &Gd<SyncedNode>, root: Option<Gd<Node>>) {
     let path = node.get_path().to_string();
+    let in_tree = |root: &&Gd<Node>| root.is_instance_valid() && root.is_inside_tree();
+    let root_path = root.as_ref().filter(in_tree).map(|root| root.get_path());
+    let root_path = format!("{}/", root_path.unwrap_or_else(|| node.get_path()));
     with_state(|state| {
         let me = state.connection.me();
         let roles = state.roster.roles(me);
@@ -52,6 +57,7 @@ pub(crate) fn left_tree(id: NodeId, node: &Gd<SyncedNode>, root: Option<Gd<Node>
             node: node.instance_id(),
             parent: root.as_ref().and_then(|root| root.get_parent()),
             path,
+            root_path,
             home: left.and_then(|(left, _)| left.home.clone()),
             root,
             is_let_go: left
@@ -70,15 +76,21 @@ pub(crate) fn left_tree(id: NodeId, node: &Gd<SyncedNode>, root: Option<Gd<Node>
 
 /// Tells the session what became of the nodes that left the tree.
 pub(crate) fn run() {
-    let departed = with_state(|state| std::mem::take(&mut state.waiting.departed));
+    let mut departed = with_state(|state| std::mem::take(&mut state.waiting.departed));
+    // Each is followed by those that were below it.
+    departed.sort_by(|one, other| one.root_path.cmp(&other.root_path));
     let mut ended = Vec::new();
-    for departure in departed {
+    for (index, departure) in departed.iter().enumerate() {
+        let below = departed[index + 1..]
+            .iter()
+            .take_while(|other| other.root_path.starts_with(&departure.root_path));
         match departure.cause() {
             DepartureCause::Freed => {
-                if let Some(home) = departure.home.clone() {
-                    returning::remember(departure.id, home);
+                let freed = std::iter::once(departure).chain(below.clone());
+                for (id, home) in freed.filter_map(|it| Some((it.id, it.home.clone()?))) {
+                    returning::remember(id, home);
                 }
-                departure.despawn();
+                departure.despawn(below);
             }
             DepartureCause::Moved => {
                 with_state(|state| _ = state.waiting.moved.insert(departure.id))
@@ -87,7 +99,7 @@ pub(crate) fn run() {
                 ended.push(departure.id);
             }
             DepartureCause::SceneEnded if with_state(|state| departure.is_own_spawn(state)) => {
-                departure.despawn();
+                departure.despawn(below);
             }
             DepartureCause::SceneEnded | DepartureCause::Other if departure.is_let_go => {
                 with_state(|state| state.propose(propose::give(departure.id, PlayerId::SERVER)));
@@ -131,9 +143,13 @@ impl Departure {
     }
 
     /// The node is taken away for everyone, if this player may do that.
-    fn despawn(&self) {
+    fn despawn<'a>(&self, below: impl Iterator<Item = &'a Self>) {
         if self.may_write {
-            with_state(|state| state.propose(propose::despawn(self.id)));
+            let mut proposal = propose::despawn(self.id);
+            let below = below.filter(|other| matches!(other.cause(), DepartureCause::SceneEnded));
+            let below = below.map(|other| OptimisticChange::FreedBelow(other.id));
+            proposal.changes.extend(below);
+            with_state(|state| state.propose(proposal));
         } else if with_state(|state| state.replicated.contains(self.id)) {
             report::error_in(
                 &self.path,

@@ -15,6 +15,7 @@ use crate::{
     property::{PropertyTarget, PropertyWrite},
     report,
     spawnable_scene::SceneFault,
+    state::self_and_ancestors,
     variant::{self, Unsupported},
 };
 
@@ -174,12 +175,34 @@ pub(crate) fn follow_parent(id: NodeId) -> bool {
         return false;
     };
     // A part whose root is that of its scene is moved with the scene.
-    if root != parent && root.get_parent().as_ref() != Some(&parent) {
-        reparent_here(&mut root, &parent);
-        let shown = with_state(|state| state.reparented(id));
-        shown.iter().for_each(PropertyWrite::apply);
+    if root == parent || root.get_parent().as_ref() == Some(&parent) {
+        return true;
     }
+    if root.is_ancestor_of(&parent) && !move_out_of(&root, &parent) {
+        return false;
+    }
+    reparent_here(&mut root, &parent);
+    let shown = with_state(|state| state.reparented(id));
+    shown.iter().for_each(PropertyWrite::apply);
     true
+}
+
+/// Undoes the unanswered reparenting by which `below` came below `root`. Returns whether both are still there, and it is below it no more.
+fn move_out_of(root: &Gd<Node>, below: &Gd<Node>) -> bool {
+    let between = self_and_ancestors(below).take_while(|node| node != root);
+    let between: Vec<_> = with_state(|state| {
+        let ids = between.filter_map(|node| state.directory.id_of(node.instance_id()));
+        // Each is deeper in the tree than `root`, so this ends.
+        let is_deeper = |id: &NodeId| {
+            let other = state.directory.root(*id);
+            other.is_some_and(|other| root.is_ancestor_of(&other))
+        };
+        ids.filter(is_deeper).collect()
+    });
+    for id in between.into_iter().rev() {
+        follow_parent(id);
+    }
+    root.is_instance_valid() && below.is_instance_valid() && !root.is_ancestor_of(below)
 }
 
 /// Reparents `root` in this scene alone, keeping its global transform. Its `SyncedNode`s stay registered meanwhile.
@@ -202,7 +225,7 @@ pub(crate) fn tree_root() -> Option<Gd<Node>> {
 fn find_parent(id: NodeId) -> Option<(Spawn, u16, Gd<SyncedSpawner>, Gd<Node>)> {
     let root = tree_root()?;
     with_state(|state| {
-        if state.waiting.ending.contains(&id) {
+        if state.waiting.ending.contains(&id) || state.scene.contains(id) {
             return None;
         }
         let node = state.replicated.get(id)?;

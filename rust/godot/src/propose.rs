@@ -14,7 +14,7 @@ use crate::{
     instantiate,
     property::PropertyTarget,
     report,
-    state::{OptimisticChange, PropertyKey, Proposal, SessionState},
+    state::{OptimisticChange, PropertyKey, Proposal, SessionState, self_and_ancestors},
 };
 
 const NOT_YET_KNOWN: &str =
@@ -97,12 +97,17 @@ pub(crate) fn apply_authority(id: NodeId) {
 /// Reparents a node's root, here at once and for everyone once confirmed.
 pub(crate) fn reparent(node: &Gd<SyncedNode>, new_parent: &Gd<Node>) -> i64 {
     let (root, id) = (node.bind().get_root(), node.bind().id());
-    let Some(mut root) = root else { return 0 };
+    let Some(mut root) = root.filter(|_| !node.bind().is_despawned()) else {
+        return 0;
+    };
     if let Some(fault) = reparent_fault(node, &root, new_parent) {
         report::error(node, &format!("reparent_synced: {fault}"));
         return 0;
     }
-    instantiate::reparent_here(&mut root, new_parent);
+    // It would be freed with that parent, though the session may reject this.
+    if !self_and_ancestors(new_parent).any(|above| above.is_queued_for_deletion()) {
+        instantiate::reparent_here(&mut root, new_parent);
+    }
     let Some(id) = id else { return 0 };
     let values = read_all(with_state(|state| state.targets(id)));
     with_state(|state| propose_reparent(state, id, new_parent, values))

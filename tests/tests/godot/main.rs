@@ -36,4 +36,5 @@ mod tracker;
 mod tracker_settings;
 mod trajectory;
 mod transactions;
+mod tree_conflicts;
 mod values;

@@ -4,8 +4,9 @@ use std::{collections::BTreeMap, time::Duration};
 
 use synced_tests::{
     Outcome,
-    game_session::{GameSession, wait_for_same_tree},
+    game_session::{GameSession, open_players, wait_for_same_tree},
     player::{Player, all_run},
+    relay::{Network, Relay},
 };
 
 const PLAY_SEC: u32 = 30;
@@ -38,6 +39,34 @@ fn four_players_who_change_everything_at_random_see_the_same_tree() -> Outcome {
         "a late joiner changed what the others see"
     );
     session.end(all)
+}
+
+#[test]
+fn far_players_who_keep_rebuilding_the_tree_see_the_same_one() -> Outcome {
+    let session = GameSession::begin("many-builders")?;
+    let network = Network {
+        delay: Duration::from_millis(40),
+        ..Network::default()
+    };
+    let names = ["ann", "ben", "cid"];
+    let mut players = open_players(session.godot(), session.folder(), &names, "things")?;
+    let mut relays = Vec::new();
+    for player in &mut players {
+        let relay = Relay::start(session.server().address(), network, 1)?;
+        session.connect_by(relay.address(), player)?;
+        relays.push(relay);
+    }
+    all_run(
+        &mut players,
+        "Churn.begin(player, world, me, 6); act(\"Churn\").act_sec = 0.01; \
+         act(\"Churn\").weights = [1, 0.5, 1, 0.5, 3, 0.5, 8, 0, 0, 0.5]",
+    )?;
+    for player in &mut players {
+        player.until_within(PLAY_TIME_MAX, "act(\"Churn\").is_done")?;
+    }
+    players.push(session.join("late", "things")?);
+    wait_for_same_tree(&mut players)?;
+    session.end(players)
 }
 
 #[test]

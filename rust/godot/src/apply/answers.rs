@@ -8,12 +8,11 @@ use synced_protocol::{
     value::Value,
 };
 
-use super::nodes::{despawn, reset_live};
+use super::nodes::{despawn, reset_live, restore, show_parent};
 use crate::{
-    binding::{self, BindingTime},
     classes::{SyncedNode, SyncedSession, with_state},
     confirmed_write::set_confirmed,
-    instantiate, report,
+    report,
     state::{OptimisticChange, PropertyKey, SceneNode, SessionState},
 };
 
@@ -21,11 +20,17 @@ pub(super) fn confirmed(session: &Gd<SyncedSession>, end: &CommitEnd) {
     let Some(seq) = end.own else { return };
     let changes = with_state(|state| state.resolve(seq));
     for change in &changes {
-        if let OptimisticChange::Property(at) = *change
-            && let Some(write) = with_state(|state| state.own_write_decided(at, seq))
-        {
-            let read_back = set_confirmed(&write, at);
-            with_state(|state| state.read_back(read_back));
+        match *change {
+            OptimisticChange::Property(at) => {
+                if let Some(write) = with_state(|state| state.own_write_decided(at, seq)) {
+                    let read_back = set_confirmed(&write, at);
+                    with_state(|state| state.read_back(read_back));
+                }
+            }
+            // It may have been moved back meanwhile, to make way for another change.
+            OptimisticChange::Reparent(node) => show_parent(node),
+            OptimisticChange::FreedBelow(node) => restore(node),
+            _ => {}
         }
     }
     if !changes.is_empty() && changes.iter().all(OptimisticChange::is_automatic) {
@@ -56,7 +61,9 @@ pub(super) fn rejected(session: &Gd<SyncedSession>, seq: ClientSeq, reason: Reje
         changes.iter().for_each(|change| revert(change, seq));
         return;
     }
-    let mut nodes: Vec<_> = changes.iter().map(OptimisticChange::node).collect();
+    let is_meant = |change: &&OptimisticChange| !matches!(change, OptimisticChange::FreedBelow(_));
+    let meant = changes.iter().filter(is_meant);
+    let mut nodes: Vec<_> = meant.map(OptimisticChange::node).collect();
     nodes.dedup();
     let code = GString::from(reason.code());
     let described = describe(reason, &nodes);
@@ -159,16 +166,9 @@ fn revert(change: &OptimisticChange, seq: ClientSeq) {
             }
         }
         OptimisticChange::Spawn(node) | OptimisticChange::Declare(node) => despawn(node),
-        OptimisticChange::Reparent(node) => _ = instantiate::follow_parent(node),
+        OptimisticChange::Reparent(node) => show_parent(node),
         OptimisticChange::Ownership(node) => ownership_denied(node),
-        OptimisticChange::Despawn(node) => {
-            let is_missing =
-                with_state(|state| !state.scene.contains(node) && state.replicated.contains(node));
-            if is_missing {
-                instantiate::instantiate(node);
-                binding::bind_if_possible(node, BindingTime::WithinCommit);
-            }
-        }
+        OptimisticChange::Despawn(node) | OptimisticChange::FreedBelow(node) => restore(node),
         OptimisticChange::Rest(node) => with_state(|state| {
             let node = state.scene.get_mut(node);
             if let Some(body) = node.and_then(SceneNode::body_mut) {

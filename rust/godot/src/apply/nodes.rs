@@ -52,18 +52,11 @@ pub(super) fn despawn(top: NodeId) {
             node.signals().despawned().emit();
         }
     }
-    let Some(root) = with_state(|state| state.directory.root(top)) else {
-        with_state(|state| state.forget(&nodes));
-        return;
-    };
-    if let Some(spawner) = with_state(|state| state.spawner_of(top)) {
+    let spawned = with_state(|state| state.spawner_of(top).zip(state.directory.root(top)));
+    if let Some((spawner, root)) = spawned {
         spawner.signals().despawned().emit(&root);
     }
-    if root.is_instance_valid() {
-        free(root, &nodes);
-    } else {
-        with_state(|state| state.forget(&nodes));
-    }
+    free(&nodes);
 }
 
 /// Frees what was spawned in a scene that has ended. What the scene itself has is no longer in the session, and begins anew, even if it was
@@ -120,48 +113,65 @@ pub(super) fn reset_world() {
     }
 }
 
-/// Frees what is despawned. The scene may be ahead of the session: nodes that another proposal has moved below the root are moved
-/// back, and nodes that it has moved away from there are freed.
-fn free(mut root: Gd<Node>, nodes: &[NodeId]) {
-    let (moved_here, moved_away) = with_state(|state| {
-        let moved_away: Vec<_> = nodes
-            .iter()
-            .filter_map(|id| state.directory.root(*id))
-            .filter(|other| *other != root && !root.is_ancestor_of(other))
-            .collect();
-        let is_below = |id: &NodeId| {
-            let other = state.directory.root(*id);
-            other.is_some_and(|other| root.is_ancestor_of(&other))
-        };
-        let all = state.replicated.iter().map(|(id, _)| id);
-        let moved_here: Vec<_> = all
-            .filter(|id| !nodes.contains(id) && is_below(id))
-            .collect();
+/// Frees what is despawned, the topmost first. The scene may differ from the session: other nodes that are below these here are moved
+/// back, and these are freed wherever they are.
+fn free(nodes: &[NodeId]) {
+    let (roots, moved_here) = with_state(|state| {
+        let mut roots: Vec<Gd<Node>> = Vec::new();
+        let is_below =
+            |roots: &[Gd<Node>], node: &Gd<Node>| roots.iter().any(|it| it.is_ancestor_of(node));
+        for root in nodes.iter().filter_map(|id| state.directory.root(*id)) {
+            if !roots.contains(&root) && !is_below(&roots, &root) {
+                roots.push(root);
+            }
+        }
         state.forget(nodes);
-        (moved_here, moved_away)
+        let others = state.replicated.iter().map(|(id, _)| id);
+        let is_moved_here = |id: &NodeId| {
+            let other = state.directory.root(*id);
+            other.is_some_and(|other| is_below(&roots, &other))
+        };
+        let moved_here: Vec<_> = others.filter(is_moved_here).collect();
+        (roots, moved_here)
     });
     for id in moved_here {
         instantiate::follow_parent(id);
     }
-    for mut other in moved_away {
-        if other.is_instance_valid() {
-            other.queue_free();
-        }
-    }
-    if root.is_instance_valid() {
+    for mut root in roots.into_iter().filter(Gd::is_instance_valid) {
         root.queue_free();
     }
 }
 
 pub(super) fn reparent(id: NodeId, parent: ParentRef) {
-    let is_overtaken = with_state(|state| {
-        state.replicated.set_parent(id, parent);
-        // This player's own newer reparenting stays shown until its answer.
-        state.proposals.has(&OptimisticChange::Reparent(id))
+    with_state(|state| state.replicated.set_parent(id, parent));
+    show_parent(id);
+}
+
+/// Shows a node below its confirmed parent, unless a reparenting of this player has no answer yet.
+pub(super) fn show_parent(id: NodeId) {
+    let is_due = with_state(|state| {
+        state.replicated.contains(id) && !state.proposals.has(&OptimisticChange::Reparent(id))
     });
-    if !is_overtaken && !instantiate::follow_parent(id) {
+    if is_due && !instantiate::follow_parent(id) {
         // It waits for its parent as a new node does.
         with_state(|state| state.unbind(id));
+    }
+}
+
+/// Adds a node to the scene again that the game has freed, if the session has kept it.
+pub(super) fn restore(id: NodeId) {
+    let is_missing = with_state(|state| {
+        let is_missing = state.replicated.contains(id)
+            && !state.scene.contains(id)
+            && !state.proposals.has(&OptimisticChange::Despawn(id));
+        if is_missing {
+            state.waiting.bring_back(&[id]);
+        }
+        is_missing
+    });
+    if is_missing {
+        instantiate::instantiate(id);
+        binding::bind_if_possible(id, BindingTime::WithinCommit);
     }
 }
 

@@ -51,7 +51,7 @@ pub(crate) use proposals::{OptimisticChange, Proposal};
 pub(crate) use scene::SceneNodes;
 pub(crate) use scene_node::SceneNode;
 pub(crate) use synced_property::{PropertyKey, PropertyState, SyncedProperty};
-pub(crate) use tree::path_from_root;
+pub(crate) use tree::{path_from_root, self_and_ancestors};
 
 use clock::SessionClock;
 use connection::SessionConnection;

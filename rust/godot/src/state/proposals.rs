@@ -29,6 +29,8 @@ pub(crate) enum OptimisticChange {
     Rest(NodeId),
     Reparent(NodeId),
     Despawn(NodeId),
+    /// The node was below one that the game has freed. The session may have it elsewhere by then.
+    FreedBelow(NodeId),
     /// The scene of a node has ended for this player, who hosts.
     EndScene(NodeId),
     Call(NodeId),
@@ -56,6 +58,7 @@ impl OptimisticChange {
             | Self::Rest(node)
             | Self::Reparent(node)
             | Self::Despawn(node)
+            | Self::FreedBelow(node)
             | Self::EndScene(node)
             | Self::Call(node) => *node,
         }

@@ -14,6 +14,11 @@ pub(crate) fn path_from_root(node: &Node) -> String {
     path.strip_prefix("/root/").unwrap_or(&path).to_owned()
 }
 
+/// A node and all above it, from the bottom.
+pub(crate) fn self_and_ancestors(node: &Gd<Node>) -> impl Iterator<Item = Gd<Node>> + use<> {
+    std::iter::successors(Some(node.clone()), |node| node.get_parent())
+}
+
 impl SessionState {
     /// A place in the tree as every machine can find it: a path below the nearest synced node, else below the tree's root.
     pub(crate) fn parent_ref(&self, parent: &Gd<Node>) -> ParentRef {
@@ -71,8 +76,9 @@ impl SessionState {
             .collect()
     }
 
+    /// A despawned node counts until it is freed, so that the session rejects what is put below it.
     fn anchor_at(&self, node: &Gd<Node>) -> Option<NodeId> {
         let id = self.directory.id_of(node.instance_id())?;
-        self.replicated.contains(id).then_some(id)
+        (self.replicated.contains(id) || node.is_queued_for_deletion()).then_some(id)
     }
 }

@@ -42,6 +42,11 @@ pub(crate) struct ReportedErrors {
 }
 
 impl WaitingNodes {
+    /// Whether nodes have left the tree or are about to come back, which the end of the frame sees to.
+    pub(crate) fn has_changes(&self) -> bool {
+        !self.departed.is_empty() || !self.returning.is_empty()
+    }
+
     /// Has nodes of the scene come back that were despawned.
     pub(crate) fn bring_back(&mut self, nodes: &[NodeId]) {
         let places = nodes.iter().filter_map(|id| self.away.remove(id));

@@ -2,10 +2,12 @@ class_name Churn
 extends Node
 ## Grabs, releases, writes, moves, spawns, despawns, reparents and calls things at random, from a seed.
 
-const ACT_SEC := 0.05
 const SPAWNED_MAX := 8
 const THING := "res://things/thing.tscn"
 
+var act_sec := 0.05
+## How likely each action is, in the order of [method _act].
+var weights: PackedFloat32Array = [8.0, 4.0, 4.0, 4.0, 2.0, 1.5, 2.0, 2.0, 1.0, 0.0]
 var is_done := false
 ## The count of each action.
 var done: Dictionary[String, int] = {}
@@ -37,13 +39,13 @@ func _process(delta: float) -> void:
 	_move(delta)
 	_until_next -= delta
 	if _until_next < 0.0:
-		_until_next += ACT_SEC
+		_until_next += act_sec
 		_act()
 
 
 func _act() -> void:
-	var acts: Array[Callable] = [_grab, _let_go, _write, _push, _spawn, _despawn, _hang_elsewhere, _ring, _swap]
-	var act := acts[_random.rand_weighted([8.0, 4.0, 4.0, 4.0, 2.0, 1.5, 2.0, 2.0, 1.0])]
+	var acts: Array[Callable] = [_grab, _let_go, _write, _push, _spawn, _despawn, _hang_elsewhere, _ring, _swap, _queue_free]
+	var act := acts[_random.rand_weighted(weights)]
 	if act.call():
 		var count_name := act.get_method().trim_prefix("_")
 		done[count_name] = done.get(count_name, 0) + 1
@@ -101,6 +103,14 @@ func _despawn() -> bool:
 		return false
 	_moving.erase(thing)
 	thing.synced.despawn()
+	return true
+
+
+func _queue_free() -> bool:
+	var thing := _any(func(thing: Thing) -> bool: return _is_spawned(thing) and _is_own(thing))
+	if thing == null:
+		return false
+	thing.queue_free()
 	return true
 
 

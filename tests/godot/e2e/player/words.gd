@@ -107,6 +107,28 @@ func labelled(beginning: String) -> Array:
 		return thing.label.begins_with(beginning) and not thing.is_queued_for_deletion())
 
 
+## The thing with this very label, or null.
+func one(label: String) -> Thing:
+	return labelled(label).filter(func(thing: Thing) -> bool: return thing.label == label).pop_back()
+
+
+func hang(label: String, parent: Node) -> void:
+	one(label).synced.reparent_synced(parent)
+
+
+func is_below(label: String, parent: Node) -> bool:
+	return one(label) != null and one(label).get_parent() == parent
+
+
+## Lets this frame last until a file exists, and does something at its end: before anything is applied that came meanwhile.
+func stall_until(file: String, then: Callable) -> void:
+	var stall := func() -> void:
+		while not FileAccess.file_exists(file):
+			OS.delay_msec(5)
+		then.call()
+	stall.call_deferred()
+
+
 func as_numbers(points: PackedVector3Array) -> Array:
 	return Array(points).map(func(point: Vector3) -> Array: return [point.x, point.y, point.z])
 
