@@ -132,6 +132,7 @@ fn bind(id: NodeId) {
     if !is_own_proposal && declaration::reclaim(id) {
         return;
     }
+    declaration::warn_of_other_settings(id);
     if with_state(|state| state.waiting.moved.remove(&id)) && is_elsewhere(id) {
         let message = "it was moved in the tree without the session, which sets it back. Use reparent_synced() instead of reparent()";
         report::error_at(id, message);

@@ -49,6 +49,39 @@ pub(crate) fn reclaim(id: NodeId) -> bool {
     proposed.is_some()
 }
 
+/// Warns of the first node of the scene whose settings have no effect, since the session has it with others.
+pub(crate) fn warn_of_other_settings(id: NodeId) {
+    let found = with_state(|state| {
+        let own = state.scene.get(id).filter(|it| it.spawned_with.is_none())?;
+        let (own, theirs) = (own.config.policy, state.replicated.get(id)?.spawn().policy);
+        let node = state.synced_node(id).filter(|_| own != theirs)?;
+        state
+            .reported
+            .other_settings()
+            .then_some((node, own, theirs))
+    });
+    let Some((node, own, theirs)) = found else {
+        return;
+    };
+    let settings = [
+        ("write_access", own.write != theirs.write),
+        ("call_access", own.call != theirs.call),
+        ("ownership_transfer", own.transfer != theirs.transfer),
+        (
+            "despawn_with_owner",
+            own.on_owner_left != theirs.on_owner_left,
+        ),
+        ("shard", own.has_own_shard != theirs.has_own_shard),
+    ];
+    let names = settings.into_iter().filter(|(_, differs)| *differs);
+    let names: Vec<_> = names.map(|(name, _)| name).collect();
+    let message = format!(
+        "what this scene sets as {} has no effect: a node keeps the settings with which it came into the session's world. To change them, begin a new world: restart the server, with another folder if it keeps its world",
+        names.join(" and ")
+    );
+    report::warning(&node, &message);
+}
+
 fn differs(state: &SessionState, id: NodeId) -> bool {
     let (Some(own), Some(known)) = (state.scene.get(id), state.replicated.get(id)) else {
         return false;

@@ -4,7 +4,7 @@ use std::net::{SocketAddr, UdpSocket};
 
 use synced_tests::{
     Failure, Outcome, folder,
-    game_session::{GameSession, game_server, open_players},
+    game_session::{GameSession, game_server, open_players, wait_for_same_tree},
     godot::Godot,
     server::SyncedServer,
 };
@@ -111,6 +111,27 @@ fn a_player_can_rejoin_and_sees_the_same_world() -> Outcome {
     ben.until("thing(\"Board\").label == \"hello\" and labelled(\"new\").size() == 1 and me == 3")?;
     let mut both = [ann, ben];
     synced_tests::game_session::wait_for_same_tree(&mut both)?;
+    session.end(both)
+}
+
+#[test]
+fn who_joins_a_world_with_other_settings_is_warned_once() -> Outcome {
+    let session = GameSession::begin("other-settings")?;
+    let mut ann = session.join("ann", "things")?;
+    ann.until("is_settled()")?;
+    let mut ben = session.open("ben", "nothing")?;
+    ben.run(
+        "world.free(); world = load(\"res://things/things.tscn\").instantiate()
+for cup in [\"Cup1\", \"Cup2\"]:
+	synced(cup).write_access = SyncedNode.ACCESS_ANYONE
+	synced(cup).shard = SyncedNode.SHARD_OWN
+player.add_child(world)",
+    )?;
+    session.connect(&mut ben)?;
+    let mut both = [ann, ben];
+    wait_for_same_tree(&mut both)?;
+    let warning = "/SyncedNode: what this scene sets as write_access and shard has no effect";
+    assert_eq!(both.each_ref().map(|it| it.count_in_log(warning)), [0, 1]);
     session.end(both)
 }
 

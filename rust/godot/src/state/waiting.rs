@@ -39,6 +39,7 @@ pub(crate) struct ReportedErrors {
     implausible_bodies: BTreeSet<NodeId>,
     denied_requests: BTreeSet<NodeId>,
     forbidden_spawners: BTreeSet<Option<SpawnerId>>,
+    has_other_settings: bool,
 }
 
 impl WaitingNodes {
@@ -59,6 +60,11 @@ impl ReportedErrors {
     /// Returns whether this is the first time that the node's parent is missing.
     pub(crate) fn missing_parent(&mut self, node: NodeId) -> bool {
         self.missing_parents.insert(node)
+    }
+
+    /// Returns whether this is the first time that the session has a node with other settings than the scene.
+    pub(crate) const fn other_settings(&mut self) -> bool {
+        !std::mem::replace(&mut self.has_other_settings, true)
     }
 
     /// Returns whether this is the first time that a body moves as none does.

@@ -109,8 +109,8 @@ pub(crate) struct SyncedNode {
 
     /// Which server of a cluster writes the changes of the root and of all nodes below it. Automatic: the same as for the nodes above,
     /// until so much changes here that the cluster splits it off. Own: another server than the leader, from the start; meant for the topmost
-    /// node of a busy room. The game behaves alike with both, transactions across rooms too. It has no effect without a cluster, or once
-    /// the node is in the session.
+    /// node of a busy room. The game behaves alike with both, transactions across rooms too. Without a cluster it has no effect. Set it
+    /// before the node first comes into a world, and [member write_access] to Server, so that no player can despawn the room.
     #[export_group(name = "Cluster")]
     #[export(enum = (Automatic, Own))]
     shard: i64,
