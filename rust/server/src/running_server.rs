@@ -2,7 +2,9 @@
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
-use synced_transport::{DriverHandle, Fingerprint, ServerAddress, TransportStats, Waker};
+use synced_transport::{
+    DriverHandle, Fingerprint, ServerAddress, TransportStats, Waker, limits::CLOSE_FLUSH_TIMEOUT,
+};
 use tokio::{runtime::Runtime, time};
 
 use crate::{
@@ -20,8 +22,8 @@ use crate::{
 
 /// How often statistics are written and the server's thread is checked.
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
-/// How long an orderly stop may take; a leader transfers the leadership meanwhile.
-const STOP_TIME_MAX: Duration = Duration::from_secs(2);
+/// How long an orderly stop may take; a leader transfers the leadership meanwhile, and players who have vanished are waited for.
+const STOP_TIME_MAX: Duration = CLOSE_FLUSH_TIMEOUT.saturating_add(Duration::from_secs(2));
 const STOP_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 pub(crate) struct RunningServer {
