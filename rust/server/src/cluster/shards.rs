@@ -31,7 +31,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(400);
 pub(crate) fn shards(options: &Shards) -> Result<(), Failure> {
     if !ClusterFolder::is_at(&options.directory.directory) {
         return Err(Failure::configuration(format_args!(
-            "{} is no folder of a cluster: name one with --directory. A server alone has no shards",
+            "{} is no folder of a cluster: name the one that has cluster.toml with --directory, not that of one of its servers. A server alone has no shards",
             options.directory.directory.display()
         )));
     }
@@ -87,11 +87,11 @@ fn choose_own_log(
     wish: &str,
     servers: impl Iterator<Item = ServerId>,
 ) -> Result<(), Failure> {
+    let members: Result<Vec<_>, _> = servers.map(|it| member(folder, it)).collect();
     let mut declined = Vec::new();
-    for server in servers {
-        let address = &member(folder, server)?.peer.address;
-        if let Err(error) = operator.ask(address, &json!({"do": "shard", "use": wish})) {
-            declined.push(format!("{server}: {error}"));
+    for peer in members?.into_iter().map(|it| &it.peer) {
+        if let Err(error) = operator.ask(&peer.address, &json!({"do": "shard", "use": wish})) {
+            declined.push(format!("{}: {error}", peer.server));
         }
     }
     if declined.is_empty() {
@@ -145,7 +145,11 @@ fn is_settled(status: &ServerStatus) -> bool {
 fn server_table(folder: &ClusterFolder, standings: &[(ServerId, ServerStatus)]) -> Table {
     let mut table = Table::with_left(&[1, 2]);
     table.row(["server", "writes", "own_log", "players", "changes written"]);
-    for (server, status) in standings {
+    for server in folder.servers().iter().map(|it| it.peer.server) {
+        let Some((_, status)) = standings.iter().find(|(answered, _)| *answered == server) else {
+            table.row([&server.0.to_string(), "it does not answer", "", "", ""]);
+            continue;
+        };
         let shard = status.cluster().map(|cluster| &cluster.shard);
         let log = match shard {
             _ if status.leads() => "the session's log",
@@ -163,11 +167,6 @@ fn server_table(folder: &ClusterFolder, standings: &[(ServerId, ServerStatus)]) 
             status.server.served.to_string(),
             written.to_string(),
         ]);
-    }
-    for server in folder.servers().iter().map(|it| it.peer.server) {
-        if standings.iter().all(|(answered, _)| *answered != server) {
-            table.row([&server.0.to_string(), "it does not answer", "", "", ""]);
-        }
     }
     table
 }

@@ -23,9 +23,6 @@ use super::{
 };
 use crate::{node_path, server::Server};
 
-/// Why no server is given a subtree, and what to do.
-const NO_CANDIDATE: &str = "no other server can write a shard: each is down, drained, 10 ms or more from the leader and back, or has own_log \"never\". `synced shards move` can name one that is far away";
-
 /// What the leader observes in order to place subtrees.
 #[derive(Debug)]
 pub(crate) struct Placement {
@@ -147,12 +144,14 @@ impl Server {
         };
         let why = match self.check_shards_possible() {
             Err(why) => why,
-            Ok(()) if servers.available.is_empty() => NO_CANDIDATE.to_owned(),
+            Ok(()) if servers.available.is_empty() => why_no_candidate(servers).to_owned(),
             Ok(()) => format!(
                 "at most {SCENE_SUBTREES_MAX} nodes can have one, with paths of up to {MAX_NAME_BYTES} bytes: set Shard to Own only for whole rooms"
             ),
         };
-        tracing::warn!("{room:?} asks for a shard of its own, and works without: {why}");
+        tracing::warn!(
+            "{room:?} asks for a shard of its own, and works without, as may others that `synced shards` does not list: {why}"
+        );
     }
 
     pub(super) fn subtree_stats(&self, now: Micros) -> Vec<SubtreeStats> {
@@ -206,7 +205,10 @@ impl Server {
                 let present = present.filter(|it| servers.available.contains(it));
                 let any =
                     present.or_else(|| self.log.placement.balancer.choose_server(map, &servers));
-                (any.ok_or(NO_CANDIDATE)?, SplitReason::Operator)
+                (
+                    any.ok_or(why_no_candidate(&servers))?,
+                    SplitReason::Operator,
+                )
             }
         };
         Ok(self.change_map(now, path, Some(to)))
@@ -216,18 +218,18 @@ impl Server {
     ///
     /// # Errors
     /// Why not, and what to do.
-    pub(super) fn merge_subtree(&mut self, now: Micros, path: &str) -> Result<Value, String> {
-        let path = node_path::below_root(path);
+    pub(super) fn merge_subtree(&mut self, now: Micros, given: &str) -> Result<Value, String> {
+        let path = node_path::below_root(given);
         let Some(subtree) = self.log.merged.map().get(path) else {
             return Err(format!(
-                "{path:?} is not split off: `synced shards` lists what is"
+                "{given:?} is not split off: `synced shards` lists what is"
             ));
         };
         let rooms = self.log.placement.rooms(&self.world, self.log.merged.map());
         let is_room = rooms.admit(&self.world).contains(path);
         if is_room && subtree.reason == SplitReason::Scene {
             return Err(format!(
-                "the SyncedNode of {path:?} has Shard set to Own, so it stays split off; `synced shards move` can give it to the leader"
+                "the SyncedNode of {given:?} has Shard set to Own, so it stays split off; `synced shards move` can give it to the leader"
             ));
         }
         let to = is_room.then_some((subtree.server, SplitReason::Scene));
@@ -274,4 +276,12 @@ impl Server {
         self.log.placement.appended = self.log.last_appended();
         answer
     }
+}
+
+/// Why no server is given a subtree, and what to do.
+fn why_no_candidate(servers: &Candidates) -> &'static str {
+    if servers.members.len() == 1 {
+        return "this cluster has one server, and so one log: `synced cluster add` adds others";
+    }
+    "no other server can write a shard: each is down, drained, 10 ms or more from the leader and back, or has own_log \"never\". `synced shards move` can name one that is far away"
 }
