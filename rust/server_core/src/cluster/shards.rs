@@ -5,7 +5,10 @@
 //! closes it by its last entry when it is needed no more; if the server is lost, the next leader of the shard does. Proposals that are not
 //! decided then are [sent](super::routing) to another log.
 
-use std::{collections::BTreeSet, mem};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem,
+};
 
 use serde_json::{Value, json};
 use synced_consensus::TargetMembers;
@@ -50,6 +53,8 @@ pub(super) struct ShardUse {
     is_cut_off: bool,
     /// When it may write its shard again, which it had to give up.
     retry_at: Micros,
+    /// To whom this server has last handed each shard.
+    passed_to: BTreeMap<GroupId, ServerId>,
     /// How long a message to half of the other servers and back takes at most.
     round_trip: Micros,
     /// The last entry by which this server has created a shard.
@@ -187,7 +192,8 @@ impl ReplicatedLog {
             .contains(&self.consensus.config().replica)
     }
 
-    /// Hands a shard to the next voter in turn that this server reaches, so that it does not go back and forth between two who cannot use it.
+    /// Hands a shard to the session's leader, which needs no other server's log to close it. If this server does not reach that one, it takes
+    /// the other voters in turn: some voter reaches both, since both reach a majority.
     fn pass_on(&mut self, shard: GroupId) {
         let voters = self
             .consensus
@@ -195,9 +201,11 @@ impl ReplicatedLog {
             .into_iter()
             .flat_map(|it| &it.voters);
         let mut servers: Vec<_> = voters.map(|voter| voter.server()).collect();
-        servers.sort_by_key(|server| (*server <= self.server, *server));
+        let last = self.shards.passed_to.entry(shard).or_insert(self.server);
+        servers.sort_by_key(|server| (Some(*server) != self.leader, server <= last, *server));
         for server in servers {
             if self.consensus.transfer(shard, Some(server)).is_ok() {
+                *last = server;
                 break;
             }
         }
@@ -427,7 +435,7 @@ impl Server {
                 let stagger = Micros::from_secs(u64::from(log.server.0) % MAX_SERVERS as u64);
                 log.shards.retry_at = now + SHARD_RETRY_INTERVAL + stagger;
             }
-            for shard in log.led_shards() {
+            for shard in log.led_shards().into_iter().filter(|_| !self.is_leader) {
                 log.pass_on(shard);
             }
         }
@@ -435,7 +443,7 @@ impl Server {
         if mem::replace(&mut log.shards.is_cut_off, is_cut_off) != is_cut_off {
             if is_cut_off {
                 tracing::warn!(
-                    "this server does not reach the leader of a shard, and serves nobody until it does: check the network between the servers"
+                    "this server does not reach the leader of a shard, and confirms nothing until it does: unless servers are just being added or removed, check the network between them"
                 );
             }
             self.leader_update_pending = true;

@@ -4,7 +4,7 @@ use serde_json::json;
 use synced_protocol::{id::ServerId, time::Micros};
 
 use crate::{
-    net::DELAY,
+    net::{DELAY, server},
     player::Player,
     rooms::{Rooms, SETTLED, paint, player_at},
 };
@@ -116,4 +116,37 @@ fn subtrees_are_listed_and_moved_while_round_trips_outlast_the_lease() {
         "{refused}"
     );
     assert!(refused["leader_address"].is_null(), "{refused}");
+}
+
+/// Cuts the links whose bits are set, of the ten between five servers, unless that leaves the leader without a majority.
+fn play_without_links(cut: u32) {
+    let links = (1..=5).flat_map(|one| (one + 1..=5).map(move |other| [one, other].map(server)));
+    let links = links.enumerate().filter(|(bit, _)| cut >> bit & 1 == 1);
+    let links: Vec<_> = links.map(|(_, link)| link).collect();
+    let mut world = Rooms::own(4);
+    if links.iter().filter(|it| it.contains(&world.leader)).count() > 2 {
+        return;
+    }
+    play(&mut world, Micros::from_millis(50));
+    for [one, other] in &links {
+        world.net.network.isolate(*one, [*other]);
+    }
+    let waits = play(&mut world, SETTLED);
+    println!("{cut} {:?}", waits.iter().max());
+    let is_short = |wait: &Micros| *wait < Micros::from_millis(1_500);
+    assert!(waits.iter().all(is_short), "{waits:?} without {links:?}");
+    world.net.heal();
+    world.assert_all_confirmed();
+}
+
+/// In these, the next voter in turn of each is the other one.
+#[test]
+fn two_servers_without_the_leader_do_not_pass_shards_to_and_fro() {
+    [185, 234, 387].into_iter().for_each(play_without_links);
+}
+
+#[test]
+#[ignore = "takes minutes"]
+fn play_goes_on_whichever_links_fail_while_the_leader_has_a_majority() {
+    (0..1 << 10).for_each(play_without_links);
 }
