@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use synced_protocol::{id::ServerId, store::MemberAddress};
 use synced_transport::{
     cluster::{Credentials, OPERATOR_FILES},
+    limits::OPERATOR_REQUEST_BYTES_MAX,
     operator,
 };
 use tokio::{runtime, runtime::Runtime};
@@ -70,6 +71,11 @@ impl Operator {
         known: &[MemberAddress],
         order: &Value,
     ) -> Result<Value, Failure> {
+        if order.to_string().len() > OPERATOR_REQUEST_BYTES_MAX {
+            return Err(Failure::configuration(format_args!(
+                "that is too long: a server takes requests of up to {OPERATOR_REQUEST_BYTES_MAX} bytes"
+            )));
+        }
         let deadline = Instant::now() + LEADER_TIME_MAX;
         let mut addresses = addresses_of(known).into_iter().cycle();
         // The problem to report is that of the server which others name as leader.
