@@ -137,6 +137,7 @@ public static class SyncedSession
     public static event System.Action<string> SessionFailed { add => Native.Connect("session_failed", Callable.From(value)); remove => Native.Disconnect("session_failed", Callable.From(value)); }
     public static event System.Action<string> SessionLost { add => Native.Connect("session_lost", Callable.From(value)); remove => Native.Disconnect("session_lost", Callable.From(value)); }
     public static event System.Action SessionResumed { add => Native.Connect("session_resumed", Callable.From(value)); remove => Native.Disconnect("session_resumed", Callable.From(value)); }
+    public static event System.Action ChangesSkipped { add => Native.Connect("changes_skipped", Callable.From(value)); remove => Native.Disconnect("changes_skipped", Callable.From(value)); }
     public static event System.Action<long> ServerChanged { add => Native.Connect("server_changed", Callable.From(value)); remove => Native.Disconnect("server_changed", Callable.From(value)); }
     public static event System.Action SessionLeft { add => Native.Connect("session_left", Callable.From(value)); remove => Native.Disconnect("session_left", Callable.From(value)); }
     public static event System.Action<long, string> PlayerJoined { add => Native.Connect("player_joined", Callable.From(value)); remove => Native.Disconnect("player_joined", Callable.From(value)); }

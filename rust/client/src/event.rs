@@ -117,6 +117,8 @@ pub enum SessionEvent {
         reason: Rejection,
     },
 
+    /// This player has resumed after more commits than the server keeps. Their result was sent before as one commit, without their calls.
+    CommitsSkipped,
     /// A proposal of this player was decided while the connection was lost, and its outcome is unknown. The world that was sent before
     /// includes it, if it was confirmed.
     OutcomeUnknown {

@@ -107,9 +107,28 @@ fn a_player_whose_process_was_frozen_resumes_its_session() -> Outcome {
         "ben came back as somebody else"
     );
     assert_eq!(ann.get::<u32>("journal.count(\"player_left\")")?, 0);
+    assert_eq!(ben.get::<u32>("journal.count(\"changes_skipped\")")?, 0);
     let mut both = [ann, ben];
     wait_for_same_tree(&mut both)?;
     session.end(both)
+}
+
+#[test]
+fn who_resumes_after_more_than_the_server_keeps_is_told_so() -> Outcome {
+    let options = game_server().set("resume_grace_ms", 120_000);
+    let session = GameSession::begin_with("skipped", &options)?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
+    ben.freeze()?;
+    // Longer than the idle timeout of a connection.
+    ann.run("await seconds(5.0)")?;
+    while ann.get::<u32>("thing(\"Board\").rung.size()")? < 750 {
+        ann.run("for call in 10: synced(\"Board\").call_synced(\"ring\", [\"x\".repeat(12_000)])")?;
+        ann.until("is_settled()")?;
+    }
+    ann.run("thing(\"Board\").label = \"while you were away\"")?;
+    ben.unfreeze()?;
+    ben.until("thing(\"Board\").label == \"while you were away\" and journal.count(\"changes_skipped\") == 1")?;
+    session.end([ann, ben])
 }
 
 /// A player takes a cup, paints it and spawns an avatar; another player sees it.

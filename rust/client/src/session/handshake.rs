@@ -175,7 +175,11 @@ impl Session {
             return;
         };
         self.emit(SessionEvent::Welcomed(joining.welcome.player));
+        let has_skipped = self.has_joined() && world.log_index() > self.log_index();
         self.replace_world(world, hlc);
+        if has_skipped {
+            self.emit(SessionEvent::CommitsSkipped);
+        }
         for entry in joining.live {
             self.emit_live_value(entry);
         }

@@ -166,6 +166,7 @@ fn apply(session: &Gd<SyncedSession>, event: SessionEvent) {
             value,
         } => answers::predicted(seq, PropertyKey { node, property }, &value),
         SessionEvent::Rejected { seq, reason } => answers::rejected(session, seq, reason),
+        SessionEvent::CommitsSkipped => session::changes_skipped(session),
         SessionEvent::OutcomeUnknown { seq } => answers::unknown(session, seq),
         // Applied by `script_free`.
         SessionEvent::Clock(_)

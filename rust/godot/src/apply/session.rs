@@ -57,6 +57,18 @@ pub(super) fn server_changed(session: &Gd<SyncedSession>, server: ServerId) {
     }
 }
 
+pub(super) fn changes_skipped(session: &Gd<SyncedSession>) {
+    if session
+        .get_signal_connection_list("changes_skipped")
+        .is_empty()
+    {
+        godot_warn!(
+            "SyncedSession: more has happened while this player was away than the server keeps. Nodes and properties are up to date, but calls of that time are missed. Connect changes_skipped if the game has to know"
+        );
+    }
+    session.signals().changes_skipped().emit();
+}
+
 pub(super) fn reconnecting(session: &Gd<SyncedSession>, attempt: u32, reason: &CloseReason) {
     with_state(|state| state.connection.set_fault(close_code(reason)));
     if with_state(|state| state.connection.reconnecting()) {

@@ -115,6 +115,11 @@ impl SyncedSession {
     #[signal]
     pub(crate) fn session_resumed();
 
+    /// Emitted when this player is back after more changes than the server keeps for that: 16,384 of them, or 8 MB. Nodes, owners and
+    /// properties are up to date, but the calls of that time are missed, as by a player who joins later.
+    #[signal]
+    pub(crate) fn changes_skipped();
+
     /// Emitted when this player has moved to another server of the session, because its own has failed or stopped. Nothing confirmed
     /// is lost, pending changes are decided once, and nothing shown leaps. `server_id` counts from `1`. If this took longer than a
     /// quarter of a second, [signal session_lost] was emitted before, and [signal session_resumed] follows.
