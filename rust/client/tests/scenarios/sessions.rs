@@ -246,6 +246,7 @@ fn a_player_away_too_long_for_the_stream_gets_the_difference() {
         let net = play_through_losses(seed, config.clone());
         net.assert_all_agree();
         assert_every_proposal_was_decided_once(&net);
+        assert!(net.players.iter().any(|player| player.game.skips > 0));
         let decisions = net
             .players
             .iter()

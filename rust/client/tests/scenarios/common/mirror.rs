@@ -34,6 +34,8 @@ pub struct Mirror {
     pub decisions: BTreeMap<ClientSeq, Decision>,
     pub calls: Vec<String>,
     pub commits: Vec<CommitEnd>,
+    /// How often commits were skipped.
+    pub skips: u32,
     pub attempts: Vec<u32>,
     pub leaders: Vec<(ServerId, Term)>,
     pub servers: Vec<ServerEntry>,
@@ -90,6 +92,7 @@ impl Mirror {
             SessionEvent::Ended(reason) => self.ended = Some(reason),
             SessionEvent::Clock(clock) => self.clock = clock,
             SessionEvent::CommitEnd(end) => self.end_commit(end),
+            SessionEvent::CommitsSkipped => self.skips += 1,
             SessionEvent::Rejected { seq, reason } => self.decide(seq, Decision::Rejected(reason)),
             SessionEvent::OutcomeUnknown { seq } => self.decide(seq, Decision::Unknown),
             SessionEvent::Stats(stats) => self.stats = *stats,
