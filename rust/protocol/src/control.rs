@@ -72,6 +72,12 @@ pub fn decode<M: Message>(frame: &[u8]) -> Result<M, DecodeError> {
     }
 }
 
+/// Decodes what a frame begins with.
+pub(crate) fn decode_prefix<T: DeserializeOwned>(frame: &[u8]) -> Option<T> {
+    let (prefix, _) = bincode::serde::borrow_decode_from_slice(frame, CONFIG).ok()?;
+    Some(prefix)
+}
+
 /// Decodes the first frame of a connection.
 ///
 /// # Errors

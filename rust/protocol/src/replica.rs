@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     bounded, control,
     error::DecodeError,
+    hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, Term},
     message::{Admission, JoinKeyHash, LiveEntry, LivePose, LogEntry, NetworkHash, SnapshotPart},
     mutation::{Rejection, Transaction},
@@ -263,4 +264,17 @@ pub fn decode<M: control::Message>(bytes: &[u8]) -> Result<M, ReplicaError> {
         Some((&version, _)) => Err(ReplicaError::OtherVersion(version)),
         None => Err(ReplicaError::Broken(DecodeError::Truncated)),
     }
+}
+
+/// The timestamp of an encoded [`LogEntry`] of this version that has a transaction, which is not decoded. `None` for all other bytes.
+#[must_use]
+pub fn transaction_timestamp(bytes: &[u8]) -> Option<HlcTimestamp> {
+    /// The first variant of [`Change`](crate::message::Change).
+    #[derive(Deserialize)]
+    enum ChangeKind {
+        Transaction,
+    }
+    let entry = bytes.strip_prefix(&[REPLICA_VERSION])?;
+    let (hlc, ChangeKind::Transaction) = control::decode_prefix(entry)?;
+    Some(hlc)
 }

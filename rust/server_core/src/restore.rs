@@ -6,7 +6,7 @@ use bytes::Bytes;
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::LogIndex,
-    message::Commit,
+    message::{Commit, LogEntry},
     replica::{self, ReplicaError, ReplicaPart},
     store::{EntryKind, RaftEntry, StoredGroup},
 };
@@ -117,7 +117,11 @@ impl StoredSession {
             let normal =
                 |entry: &&RaftEntry| entry.kind == EntryKind::Normal && !entry.data.is_empty();
             for entry in group.entries.iter().filter(normal) {
-                log.push(group.group, entry.index, replica::decode(&entry.data)?);
+                log.push(
+                    group.group,
+                    entry.index,
+                    replica::decode::<LogEntry>(&entry.data)?,
+                );
             }
         }
         log.end();

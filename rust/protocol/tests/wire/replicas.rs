@@ -11,6 +11,7 @@ use synced_protocol::{
         AccountHash, Admission, Change, JoinKeyHash, LiveEntry, LivePose, LogEntry, NetworkHash,
         SnapshotPart,
     },
+    mutation::Transaction,
     replica::{self, LiveSnapshot, PlayerRecord, ReplicaError, ReplicaPart},
     shard::{ShardChange, SplitReason, Subtree},
     time::Micros,
@@ -49,6 +50,23 @@ fn an_entry_of_the_log() {
         },
     };
     assert_replica(&entry, "01 06 02 07 # version, hlc, left: player");
+}
+
+#[test]
+fn only_an_entry_with_a_transaction_has_its_timestamp_read_alone() {
+    let (hlc, player) = (HlcTimestamp(1 << 60), PlayerId(7));
+    let encoded = |change| replica::encode(&LogEntry { hlc, change }).unwrap().to_vec();
+    let mut transaction = encoded(Change::Transaction {
+        player,
+        seq: ClientSeq(1),
+        transaction: Transaction::default(),
+    });
+    assert_eq!(replica::transaction_timestamp(&transaction), Some(hlc));
+    transaction[0] += 1;
+    let left = encoded(Change::PlayerLeft { player });
+    for other in [transaction, left, Vec::new()] {
+        assert_eq!(replica::transaction_timestamp(&other), None);
+    }
 }
 
 #[test]

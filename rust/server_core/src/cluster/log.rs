@@ -24,7 +24,7 @@ use super::{
     clock::ClusterClock,
     closed_timestamps::OrderProgress,
     config::{GROUP, MAX_OFFSET, RegionName, SPLIT_ABOVE},
-    merged_log::{MergePosition, Merged, MergedLog},
+    merged_log::{MergePosition, Merged, MergedLog, WaitingEntry},
     peers::Peers,
     placement::Placement,
     routing::Router,
@@ -176,7 +176,7 @@ impl ReplicatedLog {
     fn on_raft_event(&mut self, group: GroupId, event: RaftEvent) -> Option<LogEvent> {
         self.order.reconsider();
         match event {
-            RaftEvent::Committed { index, data, .. } => self.committed(group, index, &data),
+            RaftEvent::Committed { index, data, .. } => self.committed(group, index, data),
             RaftEvent::Restored { parts, .. } => Some(LogEvent::Restored { parts }),
             RaftEvent::SnapshotWanted => {
                 self.snapshots.entry(group).or_default();
@@ -208,8 +208,15 @@ impl ReplicatedLog {
     }
 
     /// Skips an entry that no server can decode. One that only a later version of this program can decode stops this server.
-    fn committed(&mut self, group: GroupId, index: LogIndex, data: &[u8]) -> Option<LogEvent> {
-        match replica::decode::<LogEntry>(data) {
+    fn committed(&mut self, group: GroupId, index: LogIndex, data: Bytes) -> Option<LogEvent> {
+        if self.has_shards()
+            && let Some(hlc) = replica::transaction_timestamp(&data)
+        {
+            self.merged
+                .push(group, index, WaitingEntry::Encoded(hlc, data));
+            return None;
+        }
+        match replica::decode::<LogEntry>(&data) {
             Ok(entry) => {
                 self.merged.push(group, index, entry);
                 None

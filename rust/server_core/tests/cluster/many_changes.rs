@@ -156,7 +156,7 @@ fn part_of_possible(delay: Micros, offset: usize) -> f64 {
 }
 
 #[test]
-#[ignore = "measures, so it wants an idle machine"]
+#[ignore = "measures, so it wants an idle machine and --profile dist"]
 fn five_logs_let_five_servers_do_nearly_as_much_as_they_could() {
     let cases = [(FAR, 0), (FAR, 1), (DELAY, 0), (DELAY, 1)];
     let parts = cases.map(|(delay, offset)| part_of_possible(delay, offset));

@@ -10,11 +10,12 @@ mod tests;
 
 use std::collections::{BTreeMap, VecDeque};
 
+use bytes::Bytes;
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{GroupId, LogIndex, ReplicaId},
     message::{Change, Commit, LogEntry},
-    replica::ReplicaPart,
+    replica::{self, ReplicaPart},
     shard::{ClosedTimestamp, ShardChange, ShardRecord, Subtree, owner_of, shard_of},
 };
 
@@ -49,11 +50,19 @@ pub(crate) struct MergePosition {
 #[derive(Debug, Default)]
 struct CommittedLog {
     /// The entries without a place in the order.
-    waiting: VecDeque<(LogIndex, LogEntry)>,
+    waiting: VecDeque<(LogIndex, WaitingEntry)>,
     /// The last one that has a place.
     merged: LogIndex,
     /// Up to when no other entry comes.
     closed: ClosedTimestamp,
+}
+
+/// A committed entry without a place in the order.
+#[derive(Debug)]
+pub(crate) enum WaitingEntry {
+    Decoded(LogEntry),
+    /// A transaction. With several logs hundreds wait at a time, and decoding them early takes that many allocations out of the caches.
+    Encoded(HlcTimestamp, Bytes),
 }
 
 #[derive(Debug, Default)]
@@ -76,8 +85,9 @@ pub(crate) enum Merged {
 
 impl MergedLog {
     /// Adds the next committed entry of a log. Those up to what a snapshot covered are skipped.
-    pub(crate) fn push(&mut self, group: GroupId, index: LogIndex, entry: LogEntry) {
-        self.latest = self.latest.max(entry.hlc);
+    pub(crate) fn push(&mut self, group: GroupId, index: LogIndex, entry: impl Into<WaitingEntry>) {
+        let entry = entry.into();
+        self.latest = self.latest.max(entry.hlc());
         let log = self.log_mut(group);
         if index > log.merged {
             log.waiting.push_back((index, entry));
@@ -96,7 +106,10 @@ impl MergedLog {
             let log = self.log_mut(group);
             let (index, entry) = log.waiting.pop_front()?;
             log.merged = index;
-            self.last = self.last.max(entry.hlc);
+            self.last = self.last.max(entry.hlc());
+            let Some(entry) = entry.decode(index) else {
+                continue;
+            };
             match entry.change {
                 Change::Shard(change) => {
                     if let Some(merged) = self.reorder(group, change) {
@@ -161,11 +174,10 @@ impl MergedLog {
 
     /// Whether a log belongs to the order, and is not about to be closed.
     pub(super) fn is_open(&self, group: GroupId) -> bool {
-        let is_closed = |entry: &LogEntry| entry.change == Change::Shard(ShardChange::Close);
         group == GROUP
             || self.shards.get(&group).is_some_and(|shard| {
                 let mut waiting = shard.log.waiting.iter();
-                shard.is_open && !waiting.any(|(_, entry)| is_closed(entry))
+                shard.is_open && !waiting.any(|(_, entry)| entry.is_close())
             })
     }
 
@@ -187,9 +199,9 @@ impl MergedLog {
         before: HlcTimestamp,
     ) -> Option<(LogIndex, HlcTimestamp)> {
         let waiting = &self.log(group)?.waiting;
-        let earlier = waiting.partition_point(|(_, entry)| entry.hlc < before);
+        let earlier = waiting.partition_point(|(_, entry)| entry.hlc() < before);
         let (index, entry) = waiting.get(earlier.checked_sub(1)?)?;
-        Some((*index, entry.hlc))
+        Some((*index, entry.hlc()))
     }
 
     /// Up to when a log is closed.
@@ -330,11 +342,39 @@ impl MergedLog {
 
 impl CommittedLog {
     fn first(&self) -> Option<HlcTimestamp> {
-        self.waiting.front().map(|(_, entry)| entry.hlc)
+        self.waiting.front().map(|(_, entry)| entry.hlc())
     }
 
     fn skip_to(&mut self, merged: LogIndex) {
         self.merged = merged;
         self.waiting.retain(|(index, _)| *index > merged);
+    }
+}
+
+impl WaitingEntry {
+    const fn hlc(&self) -> HlcTimestamp {
+        match self {
+            Self::Decoded(LogEntry { hlc, .. }) | Self::Encoded(hlc, _) => *hlc,
+        }
+    }
+
+    fn is_close(&self) -> bool {
+        matches!(self, Self::Decoded(entry) if entry.change == Change::Shard(ShardChange::Close))
+    }
+
+    /// Every server skips what none can decode.
+    fn decode(self, index: LogIndex) -> Option<LogEntry> {
+        match self {
+            Self::Decoded(entry) => Some(entry),
+            Self::Encoded(_, bytes) => replica::decode(&bytes)
+                .inspect_err(|error| tracing::error!("the entry at {index} means nothing: {error}"))
+                .ok(),
+        }
+    }
+}
+
+impl From<LogEntry> for WaitingEntry {
+    fn from(entry: LogEntry) -> Self {
+        Self::Decoded(entry)
     }
 }
