@@ -101,7 +101,12 @@ impl Group {
         if voters == now {
             return self.finish();
         }
-        if !self.has_reachable_quorum(io, &voters) {
+        // A voter that has lost its store counts as failed until it is replaced, and fewer voters bear fewer failures.
+        let is_being_replaced = |voter: &ReplicaId| {
+            io.peers.is_connected(voter.server()) && io.peers.replica(voter.server()) > Some(*voter)
+        };
+        let is_too_early = voters.len() < now.len() && voters.iter().any(is_being_replaced);
+        if is_too_early || !self.has_reachable_quorum(io, &voters) {
             return None;
         }
         let added = voters

@@ -208,6 +208,34 @@ fn voters_are_not_removed_without_a_reachable_quorum_of_the_rest() {
 }
 
 #[test]
+fn voters_are_not_removed_while_one_of_the_rest_is_being_replaced() {
+    let mut cluster = TestCluster::new(5, 58);
+    let leader = cluster.elect();
+    cluster.commit("x");
+    let others: Vec<_> = (1..=5).map(server).filter(|id| *id != leader).collect();
+    let (first, second) = (others[0], others[1]);
+    cluster.kill_and_lose_store(first, 77);
+    // The leader hears it, but it does not hear the leader.
+    cluster.network.block((leader, first));
+    cluster.start(first);
+    cluster.run_ms(300);
+    let three = target([leader.0, first.0, second.0]);
+    cluster
+        .act(leader, |c, _| c.change_members(GROUP, three.clone()))
+        .unwrap();
+    cluster.run_ms(300);
+    // Of the three alone, the leader would be the only voter now.
+    cluster.kill_and_lose_store(second, 78);
+    cluster.start(second);
+    cluster.network.heal();
+    cluster.run_until(Micros::from_secs(2), |cluster| {
+        let members = cluster.status(leader).members;
+        members.are_settled() && members.voters.len() == 3
+    });
+    cluster.commit("on");
+}
+
+#[test]
 fn invalid_target_members_are_rejected_with_advice() {
     let mut cluster = TestCluster::new(3, 54);
     let leader = cluster.elect();
