@@ -3,7 +3,7 @@
 use std::fs;
 
 use synced_tests::{
-    Outcome,
+    Failure, Outcome,
     game_session::{GameSession, wait_for_same_tree},
     player::Player,
 };
@@ -38,7 +38,7 @@ impl Conflict {
         self.ben.run(ben)?;
         self.ben.run("await seconds(0.1)")?;
         self.ben.until("is_settled()")?;
-        fs::write(file, "").unwrap();
+        fs::write(&file, "").map_err(Failure::of(file.display()))?;
         self.ann.run("await seconds(0.1)")
     }
 
