@@ -1,11 +1,28 @@
 extends SceneTree
 ## One player of a test, started by run.gd.
 
+const PLAYER_TEST := "res://addons/synced_node/testing/player_test.gd"
+const Verdict := preload("res://addons/synced_node/testing/verdict.gd")
+
+
+class FailOnError extends Logger:
+	func _log_error(_function: String, _file: String, _line: int, _code: String, _rationale: String, _editor_notify: bool,
+			error_type: int, _backtraces: Array[ScriptBacktrace]) -> void:
+		if error_type != ERROR_TYPE_WARNING:
+			Verdict.record_failure()
+
+
+# Runs before the autoloads are created, so that their errors count too.
+func _init() -> void:
+	OS.add_logger(FailOnError.new())
+
 
 func _initialize() -> void:
-	var test: GDScript = load(OS.get_environment("SYNCED_TEST"))
-	if test == null or not test.can_instantiate():
-		printerr("%s cannot be loaded" % OS.get_environment("SYNCED_TEST"))
+	var path := OS.get_environment("SYNCED_TEST")
+	var script := load(path) as GDScript
+	var test: Object = script.new() if script != null and script.can_instantiate() else null
+	if not is_instance_of(test, load(PLAYER_TEST)):
+		printerr("%s is not a valid script that extends player_test.gd." % path)
 		quit(1)
 		return
-	root.add_child.call_deferred(test.new())
+	root.add_child.call_deferred(test)

@@ -1,14 +1,7 @@
 extends Node
 ## What a test does in the game of each player: override [method _test], which runs in all of them. See docs/testing.md.
 
-
-class ErrorCounter extends Logger:
-	var count := 0
-
-	func _log_error(_function: String, _file: String, _line: int, _code: String, _rationale: String, _editor_notify: bool,
-			error_type: int, _backtraces: Array[ScriptBacktrace]) -> void:
-		count += int(error_type != ERROR_TYPE_WARNING)
-
+const _Verdict := preload("res://addons/synced_node/testing/verdict.gd")
 
 ## Which player this is, from 1 on. The first one hosts.
 var player := OS.get_environment("SYNCED_TEST_PLAYER").to_int()
@@ -21,20 +14,22 @@ var scene: Node:
 
 var _folder := OS.get_environment("SYNCED_TEST_FOLDER")
 var _meetings := 0
-var _errors := ErrorCounter.new()
+## The conditions that [method until] is waiting for.
+var _pending: Array[String] = []
 
 
 func _ready() -> void:
-	OS.add_logger(_errors)
 	await _test()
+	for what in _pending:
+		check("%s: the test ended before this check. Write `await` before until()." % what, false)
 	await meet()
-	check("no errors", _errors.count == 0)
 	await _leave()
+	_Verdict.record_completion()
 	get_tree().quit()
 
 
 func _test() -> void:
-	pass
+	check("the script overrides _test()", false)
 
 
 ## Opens a scene, and waits until all players are in one session. Starts it if the scene does not. For a menu, in which players start or join
@@ -64,15 +59,18 @@ func meet() -> void:
 ## Waits until a condition holds. The test fails if it does not in time.
 func until(what: String, condition: Callable, seconds := 10.0) -> void:
 	var deadline := Time.get_ticks_msec() + seconds * 1000.0
+	_pending.append(what)
 	while not condition.call() and Time.get_ticks_msec() < deadline:
 		await get_tree().process_frame
+	_pending.erase(what)
 	check(what, condition.call())
 
 
+## Fails the test if [param holds] is false. The runner then stops all players.
 func check(what: String, holds: bool) -> void:
 	print("player %d: %s %s" % [player, "ok  " if holds else "FAIL", what])
 	if not holds:
-		get_tree().quit(1)
+		_Verdict.record_failure()
 
 
 ## The host last, so that no one loses the session.

@@ -8,6 +8,7 @@ extends SceneTree
 
 const PLAYER := "res://addons/synced_node/testing/player.gd"
 const Project := preload("res://addons/synced_node/testing/project.gd")
+const Verdict := preload("res://addons/synced_node/testing/verdict.gd")
 const POLL_MSEC := 50
 
 var _godot := Project.godot()
@@ -16,19 +17,31 @@ var _options := {"players": "2", "timeout": "60"}
 
 
 func _initialize() -> void:
+	# A script error in _run() makes it return false.
+	quit(0 if _run() else 1)
+
+
+func _run() -> bool:
 	var tests := PackedStringArray()
 	for argument in OS.get_cmdline_user_args():
 		if argument.begins_with("--"):
-			_options[argument.get_slice("=", 0).trim_prefix("--")] = argument.get_slice("=", 1)
+			var option := argument.get_slice("=", 0).trim_prefix("--")
+			if not _options.has(option):
+				printerr("Unknown option --%s. The options are --%s." % [option, ", --".join(_options.keys())])
+				return false
+			_options[option] = argument.get_slice("=", 1)
 		else:
 			tests.append(argument)
+	for option: String in ["players", "timeout"]:
+		if not _options[option].is_valid_int() or int(_options[option]) < 1:
+			printerr("--%s needs a whole number of at least 1, as in --%s=3." % [option, option])
+			return false
 	if tests.is_empty() or not Project.import():
 		printerr("No test was played." if not tests.is_empty() else "Name a test: res://tests/my_test.gd")
-		quit(1)
-		return
+		return false
 	var failed := Array(tests).filter(func(test: String) -> bool: return not _passes(test))
 	print("%d of %d tests passed" % [tests.size() - failed.size(), tests.size()])
-	quit(0 if failed.is_empty() else 1)
+	return failed.is_empty()
 
 
 func _passes(test: String) -> bool:
@@ -42,24 +55,38 @@ func _passes(test: String) -> bool:
 	for player in range(1, int(_options["players"]) + 1):
 		OS.set_environment("SYNCED_TEST_PLAYER", str(player))
 		running.append(OS.create_process(_godot, ["--headless", "--no-header", "--path", _project, "--script", PLAYER]))
-	var passed := _wait(running)
-	running.filter(OS.is_process_running).map(OS.kill)
-	print("%s %s" % ["passed" if passed else "FAILED", test])
-	return passed
+	var failure := _wait(running)
+	for process in running:
+		if process > 0 and OS.is_process_running(process):
+			OS.kill(process)
+	print("passed %s" % test if failure.is_empty() else "FAILED %s: %s" % [test, failure])
+	return failure.is_empty()
 
 
-## Until all players have ended well, the first one has not, or the time is over.
-func _wait(players: Array[int]) -> bool:
+## Waits for the players' processes. Returns why the test failed, or "" if it passed.
+func _wait(processes: Array[int]) -> String:
+	if processes.has(-1):
+		return "%s cannot be started" % _godot
 	var deadline := Time.get_ticks_msec() + int(_options["timeout"]) * 1000
 	while Time.get_ticks_msec() < deadline:
-		var ended := players.filter(func(player: int) -> bool: return not OS.is_process_running(player))
-		if ended.any(func(player: int) -> bool: return OS.get_process_exit_code(player) != 0):
-			return false
-		if ended.size() == players.size():
-			return true
+		var ended := 0
+		for player in range(1, processes.size() + 1):
+			var process := processes[player - 1]
+			# Read before the verdict, so that a failure just before the exit is not missed.
+			var is_running := OS.is_process_running(process)
+			if Verdict.has_failed(player):
+				return "player %d failed a check or printed an error" % player
+			if is_running:
+				continue
+			if OS.get_process_exit_code(process) != 0:
+				return "player %d crashed or exited with code %d" % [player, OS.get_process_exit_code(process)]
+			if not Verdict.has_completed(player):
+				return "player %d quit before the end of the test" % player
+			ended += 1
+		if ended == processes.size():
+			return ""
 		OS.delay_msec(POLL_MSEC)
-	printerr("not ended after %s s" % _options["timeout"])
-	return false
+	return "timed out after %s s" % _options["timeout"]
 
 
 func _free_port() -> int:

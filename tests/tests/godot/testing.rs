@@ -1,6 +1,12 @@
 //! A game's own tests, as the page about them has it: by the addon's runner, in a project that was never opened.
 
-use std::{fs, os::unix::fs::symlink, path::Path, process::Command, time::Duration};
+use std::{
+    fs,
+    os::unix::fs::symlink,
+    path::{Path, PathBuf},
+    process::Command,
+    time::Duration,
+};
 
 use synced_tests::{
     Failure, Outcome, code_blocks::CodeBlock, folder, godot::LAUNCHER_VARIABLE,
@@ -9,6 +15,7 @@ use synced_tests::{
 
 /// Timeout for the import and two tests. A busy machine needs some of it.
 const TIME_MAX: Duration = Duration::from_secs(180);
+const ONE: &str = "--players=1";
 const PAGE: &str = "addons/synced_node/docs/testing.md";
 const PROJECT: &str = "config_version=5\n[application]\nconfig/name=\"Tested game\"\n";
 const SCENE: &str = r#"[gd_scene format=3]
@@ -45,9 +52,7 @@ fn the_runner_plays_a_games_tests_and_its_exit_code_tells_of_a_failure() -> Outc
          func host() -> void: SyncedSession.host({{port = {port}}})\n\
          func join() -> void: SyncedSession.connect_to_server(\"synced://127.0.0.1:{port}\")\n"
     );
-    folder::make(&project.join("tests"))?;
-    folder::make(&project.join("addons"))?;
-    for (file, text) in [
+    let files = [
         ("project.godot", PROJECT),
         ("main.tscn", SCENE),
         ("icon.gd", &game.replace("quick_start()", &start)),
@@ -61,23 +66,111 @@ fn the_runner_plays_a_games_tests_and_its_exit_code_tells_of_a_failure() -> Outc
                 .replace("== Vector2(40, 50)", "== Vector2(1, 1)")
                 .replace("50)))", "50)), 1.0)"),
         ),
-    ] {
-        fs::write(project.join(file), text).map_err(Failure::of(file))?;
-    }
-    let addon = folder::repository().join("addons/synced_node");
-    symlink(addon, project.join("addons/synced_node")).map_err(Failure::of("the addon"))?;
+    ];
+    write_project(&project, &files)?;
     for test in ["res://tests/icon_test.gd", "res://tests/menu_test.gd"] {
-        run(&project, test, 0, "1 of 1 tests passed")?;
+        run(&project, &[test], 0, "1 of 1 tests passed")?;
     }
     run(
         &project,
-        "res://tests/wrong_test.gd",
+        &["res://tests/wrong_test.gd"],
         1,
         "FAIL the icon is where player 2 put it",
     )
 }
 
-fn run(project: &Path, test: &str, code: i32, expected: &str) -> Outcome {
+#[test]
+fn a_failed_check_fails_the_run() -> Outcome {
+    let project = empty_project("check")?;
+    let last = "func _test():\n\tawait meet()\n\tcheck('last', player == 1)";
+    must_fail(&project, last, &[], "player 2 failed a check")?;
+    let then_quit = "func _test():\n\tcheck('first', false)\n\tget_tree().quit(0)";
+    must_fail(&project, then_quit, &[ONE], "player 1 failed a check")?;
+    let not_awaited = "func _test():\n\tuntil('never', func(): return false)";
+    must_fail(&project, not_awaited, &[ONE], "Write `await`")
+}
+
+#[test]
+fn a_script_error_fails_the_run() -> Outcome {
+    let project = empty_project("error")?;
+    for script in [
+        "func _test():\n\tawait meet()\n\tscene.get_name()",
+        "func _test(): pass\nfunc _exit_tree(): push_error('late')",
+        "func _test(): this does not parse",
+    ] {
+        must_fail(&project, script, &[ONE], "printed an error")?;
+    }
+    let autoload =
+        "extends Node\nfunc _init():\n\tif OS.has_environment('SYNCED_TEST'): push_error('early')";
+    let settings = format!("{PROJECT}[autoload]\nEarly=\"*res://early.gd\"\n");
+    write(&project, "early.gd", autoload)?;
+    write(&project, "project.godot", &settings)?;
+    must_fail(&project, "func _test(): pass", &[ONE], "printed an error")
+}
+
+#[test]
+fn a_crash_or_an_early_exit_fails_the_run() -> Outcome {
+    let project = empty_project("crash")?;
+    // Killed after the test is complete, when only the exit status shows the crash.
+    let killed = "func _test(): pass\nfunc _exit_tree(): OS.kill(OS.get_process_id())";
+    must_fail(&project, killed, &[ONE], "player 1 crashed")?;
+    let quits = "func _test():\n\tget_tree().quit(0)\n\tawait renamed";
+    must_fail(&project, quits, &[ONE], "quit before the end of the test")
+}
+
+#[test]
+fn a_timeout_fails_the_run() -> Outcome {
+    let hangs = "func _test(): await renamed";
+    let options = [ONE, "--timeout=1"];
+    must_fail(&empty_project("timeout")?, hangs, &options, "timed out")
+}
+
+#[test]
+fn a_run_that_checks_nothing_fails() -> Outcome {
+    let project = empty_project("nothing")?;
+    must_fail(&project, "func _tset(): pass", &[ONE], "overrides _test()")?;
+    let passes = "func _test(): pass";
+    must_fail(&project, passes, &["--players=0"], "at least 1")?;
+    must_fail(&project, passes, &["--player=3"], "Unknown option --player")
+}
+
+fn empty_project(name: &str) -> Outcome<PathBuf> {
+    let project = folder::fresh(&format!("testing-{name}"))?.join("project");
+    // With the extension listed, the runner does not import the project, which saves seconds.
+    folder::make(&project.join(".godot"))?;
+    let extension = "res://addons/synced_node/synced_node.gdextension";
+    let files = [
+        ("project.godot", PROJECT),
+        (".godot/extension_list.cfg", extension),
+    ];
+    write_project(&project, &files)?;
+    Ok(project)
+}
+
+fn write_project(project: &Path, files: &[(&str, &str)]) -> Outcome {
+    folder::make(&project.join("tests"))?;
+    folder::make(&project.join("addons"))?;
+    for (file, text) in files {
+        write(project, file, text)?;
+    }
+    let addon = folder::repository().join("addons/synced_node");
+    symlink(addon, project.join("addons/synced_node")).map_err(Failure::of("the addon"))
+}
+
+fn write(project: &Path, file: &str, text: &str) -> Outcome {
+    fs::write(project.join(file), text).map_err(Failure::of(file))
+}
+
+/// Runs a test with these `functions`, and requires exit code 1 and `reason` in the output.
+fn must_fail(project: &Path, functions: &str, options: &[&str], reason: &str) -> Outcome {
+    let script =
+        format!("extends \"res://addons/synced_node/testing/player_test.gd\"\n{functions}\n");
+    write(project, "tests/failing_test.gd", &script)?;
+    let arguments = [options, &["res://tests/failing_test.gd"]].concat();
+    run(project, &arguments, 1, reason)
+}
+
+fn run(project: &Path, arguments: &[&str], code: i32, expected: &str) -> Outcome {
     let launcher = std::env::var_os(LAUNCHER_VARIABLE)
         .ok_or_else(|| Failure::new(format!("{LAUNCHER_VARIABLE} does not name a Godot")))?;
     let mut command = Command::new(&launcher);
@@ -87,8 +180,8 @@ fn run(project: &Path, test: &str, code: i32, expected: &str) -> Outcome {
             "--script",
             "res://addons/synced_node/testing/run.gd",
             "--",
-            test,
         ])
+        .args(arguments)
         .current_dir(project)
         .env("GODOT", &launcher)
         .env("XDG_DATA_HOME", project.join("../data"));
