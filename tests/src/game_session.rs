@@ -4,12 +4,16 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     net::SocketAddr,
     path::{Path, PathBuf},
+    sync::{Mutex, OnceLock, PoisonError},
 };
 
 use crate::{
-    Failure, Outcome, folder,
+    Failure, Outcome,
+    conditions::Conditions,
+    folder,
     godot::Godot,
     player::Player,
+    relay::Relay,
     server::{ServerOptions, SyncedServer},
 };
 
@@ -24,35 +28,65 @@ pub fn game_server() -> ServerOptions {
     ServerOptions::new(GAME_NAME, GAME_VERSION)
 }
 
-/// A server, and the Godot that runs its players.
+/// A server, and the Godot that runs its players, under the current [`Conditions`].
 #[derive(Debug)]
 pub struct GameSession {
     folder: PathBuf,
     godot: Godot,
     server: SyncedServer,
+    conditions: Conditions,
+    /// The address and certificate fingerprint of the hosting player, in a hosted session.
+    host: OnceLock<(SocketAddr, String)>,
+    /// One for each connection with an emulated network.
+    relays: Mutex<Vec<Relay>>,
 }
 
 impl GameSession {
-    /// Starts a server for a test of this name.
+    /// Starts a session for a test of this name. Under hosted conditions the first player to join
+    /// is its host, and the dedicated server stays unused.
     ///
     /// # Errors
     /// When there is no Godot, no extension or no server, or the server does not come up.
     pub fn begin(name: &str) -> Outcome<Self> {
+        Self::start(name, &game_server(), Conditions::current()?)
+    }
+
+    /// As [`begin`](Self::begin), but never hosted. For scenarios that use the
+    /// [`server`](Self::server), or that go on after their first player has left.
+    ///
+    /// # Errors
+    /// As there.
+    pub fn begin_dedicated(name: &str) -> Outcome<Self> {
         Self::begin_with(name, &game_server())
     }
 
-    /// As [`begin`](Self::begin), with other server options.
+    /// As [`begin_dedicated`](Self::begin_dedicated), with other server options.
     ///
     /// # Errors
     /// As there.
     pub fn begin_with(name: &str, options: &ServerOptions) -> Outcome<Self> {
+        let conditions = Conditions {
+            is_hosted: false,
+            ..Conditions::current()?
+        };
+        Self::start(name, options, conditions)
+    }
+
+    fn start(name: &str, options: &ServerOptions, conditions: Conditions) -> Outcome<Self> {
         let godot = Godot::find()?;
-        let folder = folder::fresh(name)?;
+        let folder = if conditions == Conditions::default() {
+            folder::fresh(name)?
+        } else {
+            folder::fresh(&format!("{name},{conditions}"))?
+        };
         let server = SyncedServer::start(&folder, options)?;
         Ok(Self {
             folder,
             godot,
             server,
+            conditions,
+            host: OnceLock::new(),
+            relays: Mutex::default(),
         })
     }
 
@@ -60,20 +94,17 @@ impl GameSession {
     ///
     /// # Errors
     /// When it does not come up.
-    pub fn restart_server(self, options: &ServerOptions) -> Outcome<Self> {
-        let Self {
-            folder,
-            godot,
-            server,
-        } = self;
-        let options = options.clone().at(server.address());
-        drop(server);
-        let server = SyncedServer::start(&folder, &options)?;
-        Ok(Self {
-            folder,
-            godot,
-            server,
-        })
+    pub fn restart_server(mut self, options: &ServerOptions) -> Outcome<Self> {
+        let options = options.clone().at(self.server.address());
+        drop(self.server);
+        self.server = SyncedServer::start(&self.folder, &options)?;
+        Ok(self)
+    }
+
+    /// Whether the first player to join hosts the session, and so has a host's rights.
+    #[must_use]
+    pub const fn is_hosted(&self) -> bool {
+        self.conditions.is_hosted
     }
 
     /// The Godot that runs the players.
@@ -138,29 +169,74 @@ impl GameSession {
     /// # Errors
     /// When it cannot join.
     pub fn connect(&self, player: &mut Player) -> Outcome {
-        self.connect_by(self.server.address(), player)
+        if !self.is_hosted() {
+            return self.connect_by(self.server.address(), player);
+        }
+        let Some((address, fingerprint)) = self.host.get() else {
+            return self.host(player);
+        };
+        let address = self.behind_network(*address)?;
+        join_url(player, &format!("synced://{address}#{fingerprint}"))
     }
 
-    /// As [`connect`](Self::connect), by another address that leads to the server.
+    /// As [`connect`](Self::connect), by another address that leads to the dedicated server.
     ///
     /// # Errors
-    /// As there.
+    /// As there, and in a hosted session.
     pub fn connect_by(&self, address: SocketAddr, player: &mut Player) -> Outcome {
-        player.run(&format!(
-            "SyncedSession.connect_to_server({:?})",
-            self.server.url_by(address)
-        ))?;
-        player.until("SyncedSession.is_joined()")
+        if self.is_hosted() {
+            return Err(Failure::new(
+                "this scenario needs a dedicated server: use GameSession::begin_dedicated",
+            ));
+        }
+        join_url(player, &self.server.url_by(self.behind_network(address)?))
     }
 
-    /// Ends all players in order, then the server.
+    fn host(&self, player: &mut Player) -> Outcome {
+        player.run("SyncedSession.host({port = 0})")?;
+        player.until("SyncedSession.is_joined()")?;
+        let invite: String = player.get("SyncedSession.get_invite_url()")?;
+        let parts = invite.trim_start_matches("synced://").split_once('#');
+        let host = parts
+            .and_then(|(address, fingerprint)| Some((address.parse().ok()?, fingerprint.into())))
+            .ok_or_else(|| Failure::new(format!("cannot parse the invite URL {invite}")))?;
+        self.host.get_or_init(|| host);
+        Ok(())
+    }
+
+    /// The address that leads one player to `server` through the network of the conditions.
+    fn behind_network(&self, server: SocketAddr) -> Outcome<SocketAddr> {
+        let Some(network) = self.conditions.network() else {
+            return Ok(server);
+        };
+        let mut relays = self.relays.lock().unwrap_or_else(PoisonError::into_inner);
+        let relay = Relay::start(server, network, relays.len() as u64)?;
+        let address = relay.address();
+        relays.push(relay);
+        Ok(address)
+    }
+
+    /// Ends all players in order, a host last, then the server.
     ///
     /// # Errors
     /// When one does not end well: see [`Player::quit`] and [`SyncedServer::stop`].
     pub fn end(self, players: impl IntoIterator<Item = Player>) -> Outcome {
-        players.into_iter().try_for_each(Player::quit)?;
+        let mut host = None;
+        for mut player in players {
+            if self.is_hosted() && player.get("SyncedSession.is_hosting()")? {
+                host = Some(player);
+            } else {
+                player.quit()?;
+            }
+        }
+        host.map_or(Ok(()), Player::quit)?;
         self.server.stop()
     }
+}
+
+fn join_url(player: &mut Player, url: &str) -> Outcome {
+    player.run(&format!("SyncedSession.connect_to_server({url:?})"))?;
+    player.until("SyncedSession.is_joined()")
 }
 
 /// Starts players in parallel, who open a scene.

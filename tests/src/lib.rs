@@ -13,6 +13,7 @@
 //! | [`counter_workload`], [`linearizability`] | workloads that check what a cluster confirms |
 //! | [`godot`], [`player`], [`control`] | a Godot process, and a player in it that a test controls |
 //! | [`game_session`] | a server and its Godot players |
+//! | [`conditions`] | the network, frame rate, physics settings and hosting of a scenario |
 //! | [`godot_log`] | finds errors and leaks in a Godot's log |
 //! | [`motion`] | synthetic hand motions with exact poses |
 //! | [`monado`], [`feeder`] | an OpenXR runtime without a headset, and what moves its head and hands |
@@ -28,6 +29,7 @@ pub mod capture;
 pub mod clock;
 pub mod cluster;
 pub mod code_blocks;
+pub mod conditions;
 pub mod control;
 pub mod counter_workload;
 pub mod display;

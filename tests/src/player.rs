@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use crate::{
     Failure, Outcome,
+    conditions::Conditions,
     control::{ControlConnection, ControlListener, ScriptRequest},
     folder,
     godot::Godot,
@@ -47,12 +48,14 @@ impl Player {
         Self::start_by(command, name, folder)
     }
 
-    /// Starts a Godot by a command that sets the project and the display.
+    /// Starts a Godot by a command that sets the project and the display, under the current
+    /// [`Conditions`].
     ///
     /// # Errors
     /// When it cannot be started.
     pub fn start_by(mut command: Command, name: &str, folder: &Path) -> Outcome<StartingPlayer> {
         let listener = ControlListener::bind()?;
+        Conditions::current()?.configure(&mut command);
         command
             .args(["--verbose", "--", "--name", name, "--control"])
             .arg(listener.port()?.to_string());
@@ -176,13 +179,21 @@ impl StartingPlayer {
     /// Waits until the player has connected.
     ///
     /// # Errors
-    /// When it ends before, or takes too long.
+    /// When it ends before, takes too long, or does not run under the current [`Conditions`].
     pub fn ready(mut self) -> Outcome<Player> {
         let control = self.listener.accept(&mut self.process, START_TIME_MAX)?;
-        Ok(Player {
+        let mut player = Player {
             process: self.process,
             control,
-        })
+        };
+        for check in Conditions::current()?.checks() {
+            if !player.get::<bool>(&check)? {
+                return Err(player.process.failure(&format!(
+                    "{check} is false: copy the physics overrides of {PROJECT}/project.godot"
+                )));
+            }
+        }
+        Ok(player)
     }
 }
 

@@ -47,7 +47,7 @@ fn a_cup_is_grabbed_at_once_thrown_like_the_hand_and_free_at_rest() -> Outcome {
 #[test]
 fn what_is_held_still_stays_in_the_air_for_a_late_joiner_and_is_free_when_its_owners_scene_ends()
 -> Outcome {
-    let session = GameSession::begin("grab-late")?;
+    let session = GameSession::begin_dedicated("grab-late")?;
     let mut ann = session.join("ann", "tower")?;
     ann.run("synced(\"Ball\").request_ownership(); thing(\"Ball\").freeze = true; thing(\"Ball\").position.y = 3.0; await seconds(1)")?;
     let mut ben = session.join("ben", "tower")?;

@@ -79,7 +79,9 @@ func seconds(count: float) -> Signal:
 func quit() -> void:
 	if SyncedSession.get_state() != SyncedSession.STATE_OFFLINE:
 		SyncedSession.leave()
-		await SyncedSession.session_left
+	# A session whose host has just left ends with session_failed instead of session_left.
+	while SyncedSession.get_state() != SyncedSession.STATE_OFFLINE:
+		await player.get_tree().process_frame
 	player.get_tree().quit.call_deferred()
 
 
