@@ -58,6 +58,7 @@ public sealed record SyncedNode(Node Native)
     public long OwnershipTransfer { get => Native.Get("ownership_transfer").As<long>(); set => Native.Set("ownership_transfer", value); }
     public string RequiredRole { get => Native.Get("required_role").As<string>(); set => Native.Set("required_role", value); }
     public bool DespawnWithOwner { get => Native.Get("despawn_with_owner").As<bool>(); set => Native.Set("despawn_with_owner", value); }
+    public bool PlayersCanDespawn { get => Native.Get("players_can_despawn").As<bool>(); set => Native.Set("players_can_despawn", value); }
     public string Tracker { get => Native.Get("tracker").As<string>(); set => Native.Set("tracker", value); }
     public long TrackerSource { get => Native.Get("tracker_source").As<long>(); set => Native.Set("tracker_source", value); }
     public string TraceFile { get => Native.Get("trace_file").As<string>(); set => Native.Set("trace_file", value); }

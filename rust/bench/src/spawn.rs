@@ -30,6 +30,7 @@ pub fn spawn_own(
             transfer: Transfer::ByOwner,
             on_owner_left: OnOwnerLeft::Despawn,
             has_own_shard: false,
+            players_can_despawn: false,
         },
         owner,
         properties,

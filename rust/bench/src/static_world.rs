@@ -97,6 +97,7 @@ impl StaticWorld {
                 transfer: Transfer::WhenFree,
                 on_owner_left: OnOwnerLeft::Release,
                 has_own_shard: false,
+                players_can_despawn: false,
             },
             ..spawn_own(
                 node,

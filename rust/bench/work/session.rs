@@ -166,6 +166,7 @@ fn node(owner: PlayerId, counter: u32) -> NodeEntry {
     let spawn = cup(owner, counter);
     let versions = vec![LogIndex(1); spawn.properties.len()];
     NodeEntry {
+        moved_from: None,
         spawn,
         versions,
         simulator: Default::default(),

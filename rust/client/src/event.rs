@@ -62,6 +62,14 @@ pub enum SessionEvent {
         /// Its new parent.
         parent: Box<ParentRef>,
     },
+    /// A node was moved out of a carrier that is despawned by the same commit. Its values are still
+    /// relative to its former parent.
+    Detached {
+        /// The node.
+        node: NodeId,
+        /// Its new parent.
+        parent: Box<ParentRef>,
+    },
     /// A property has a new confirmed value.
     PropertySet {
         /// The node.
@@ -180,6 +188,7 @@ impl SessionEvent {
                 | Self::Despawned { .. }
                 | Self::SceneEnded { .. }
                 | Self::Reparented { .. }
+                | Self::Detached { .. }
                 | Self::PropertySet { .. }
                 | Self::OwnerChanged { .. }
                 | Self::SimulatorChanged { .. }

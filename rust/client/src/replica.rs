@@ -87,6 +87,7 @@ fn emit_transaction(
     mut emit: impl FnMut(SessionEvent),
 ) {
     let mut owners = effects.iter().filter_map(owner_changed).peekable();
+    let mut detached = effects.iter().filter_map(detached_from).peekable();
     for step in transaction.steps {
         match step {
             Mutation::Spawn(spawn) => emit(SessionEvent::Spawned(Box::new(SpawnedNode {
@@ -94,7 +95,12 @@ fn emit_transaction(
                 spawn,
                 simulator: Simulator::default(),
             }))),
-            Mutation::Despawn { node } => emit(SessionEvent::Despawned { node }),
+            Mutation::Despawn { node } => {
+                while let Some((_, event)) = detached.next_if(|(carrier, _)| *carrier == node) {
+                    emit(event);
+                }
+                emit(SessionEvent::Despawned { node });
+            }
             Mutation::Reparent { node, parent } => emit(SessionEvent::Reparented {
                 node,
                 parent: Box::new(parent),
@@ -114,7 +120,12 @@ fn emit_transaction(
                     .into_iter()
                     .for_each(&mut emit);
             }
-            Mutation::EndScene { nodes } => emit(SessionEvent::SceneEnded { nodes }),
+            Mutation::EndScene { nodes } => {
+                while let Some((_, event)) = detached.next_if(|(from, _)| nodes.contains(from)) {
+                    emit(event);
+                }
+                emit(SessionEvent::SceneEnded { nodes });
+            }
             Mutation::Call {
                 node,
                 method,
@@ -157,12 +168,26 @@ const fn simulator_changed(effect: &Effect) -> Option<SessionEvent> {
     }
 }
 
-const fn player_left_event(effect: &Effect) -> Option<SessionEvent> {
+/// The carrier and the event of a node that was detached.
+fn detached_from(effect: &Effect) -> Option<(NodeId, SessionEvent)> {
+    let Effect::Detached {
+        node,
+        carrier,
+        parent,
+    } = effect
+    else {
+        return None;
+    };
+    let (node, parent) = (*node, parent.clone());
+    Some((*carrier, SessionEvent::Detached { node, parent }))
+}
+
+fn player_left_event(effect: &Effect) -> Option<SessionEvent> {
     match *effect {
         Effect::OwnerChanged { node, from, to } => {
             Some(SessionEvent::OwnerChanged { node, from, to })
         }
         Effect::Despawned { node } => Some(SessionEvent::Despawned { node }),
-        _ => None,
+        _ => detached_from(effect).map(|(_, event)| event),
     }
 }

@@ -112,6 +112,7 @@ fn spawned(node: &Node) -> SpawnedNode {
         spawn,
         versions,
         simulator,
+        ..
     } = node.entry();
     SpawnedNode {
         spawn,

@@ -71,6 +71,10 @@ pub(crate) fn warn_of_other_settings(id: NodeId) {
             "despawn_with_owner",
             own.on_owner_left != theirs.on_owner_left,
         ),
+        (
+            "players_can_despawn",
+            own.players_can_despawn != theirs.players_can_despawn,
+        ),
         ("shard", own.has_own_shard != theirs.has_own_shard),
     ];
     let names = settings.into_iter().filter(|(_, differs)| *differs);

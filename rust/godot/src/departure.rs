@@ -28,6 +28,8 @@ pub(crate) struct Departure {
     /// Whether every player's own scene has it, and this player controlled it.
     is_let_go: bool,
     may_write: bool,
+    /// Whether it is a node of the scene that only the host may despawn, and this player is a guest.
+    is_protected: bool,
 }
 
 /// Why a node left the tree.
@@ -66,6 +68,9 @@ pub(crate) fn left_tree(id: NodeId, node: &Gd<SyncedNode>, root: Option<Gd<Node>
                 let myself = state.connection.myself(roles);
                 ownership.may_write(left.config.policy.write, myself)
             }),
+            is_protected: left.is_some_and(|(left, _)| {
+                left.spawned_with.is_none() && !left.config.policy.players_can_despawn
+            }) && !state.connection.is_hosting(),
         };
         state.unregister(id, node);
         if state.connection.is_joined() && state.replicated.contains(id) {
@@ -144,17 +149,24 @@ impl Departure {
 
     /// The node is taken away for everyone, if this player may do that.
     fn despawn<'a>(&self, below: impl Iterator<Item = &'a Self>) {
-        if self.may_write {
+        if self.may_write && !self.is_protected {
             let mut proposal = propose::despawn(self.id);
             let below = below.filter(|other| matches!(other.cause(), DepartureCause::SceneEnded));
             let below = below.map(|other| OptimisticChange::FreedBelow(other.id));
             proposal.changes.extend(below);
             with_state(|state| state.propose(proposal));
         } else if with_state(|state| state.replicated.contains(self.id)) {
-            report::error_in(
-                &self.path,
-                "it was freed, but only here, since this player may not despawn it. Call request_ownership() first, or choose another write_access",
+            let advice = match (self.is_protected, self.may_write) {
+                (true, true) => "It is a node of the scene: enable players_can_despawn",
+                (true, false) => {
+                    "It is a node of the scene: enable players_can_despawn, and call request_ownership() first or choose another write_access"
+                }
+                (false, _) => "Call request_ownership() first, or choose another write_access",
+            };
+            let message = format!(
+                "it was freed, but only here, since this player may not despawn it. {advice}"
             );
+            report::error_in(&self.path, &message);
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// The protocol version, which the preface of a connection names.
-pub const PROTOCOL_VERSION: u16 = 3;
+pub const PROTOCOL_VERSION: u16 = 4;
 /// The magic bytes at the start of a connection, each way, in every version.
 pub const MAGIC: [u8; 4] = *b"SYND";
 

@@ -106,6 +106,10 @@ impl ClientSeq {
 }
 
 const DERIVED_BIT: u64 = 1 << 63;
+/// Set in the derived id of a part of a spawned scene.
+const PART_BIT: u64 = 1 << 62;
+/// The bits of a part's id that repeat the lowest bits of the id of the player who spawned it.
+const PLAYER_TAG: u64 = (1 << 24) - 1;
 
 /// A spawner, as every machine finds it in its scene tree.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -147,17 +151,46 @@ impl NodeId {
         Self(((player.0 as u64) << 32 | counter as u64) & !DERIVED_BIT)
     }
 
-    /// The id of an authored node at `path` below `parent`, which every machine computes alike.
+    /// The id of the node at `path`, which every machine computes alike: of an authored node if
+    /// `parent` is the root, or of a part if `parent` is a spawned scene.
     ///
-    /// FNV-1a over the parent's eight little-endian bytes and the path, mixed by SplitMix64's finaliser, with the top bit
-    /// set. Two of 65,536 nodes collide with a probability of 2.3e-10.
+    /// FNV-1a over the parent's eight little-endian bytes and the path, mixed by SplitMix64's
+    /// finaliser, with the top bit set. The id of a part also [names its
+    /// player](Self::is_part_spawned_by), so that no other player can occupy it in advance.
+    ///
+    /// Two of 65,536 authored nodes collide with a probability of 4.7e-10. A new part collides with
+    /// one of 1,000 parts of the same player with a probability of 3.6e-9.
     #[must_use]
     pub fn derived(parent: Self, path: &str) -> Self {
         let bytes = parent.0.to_le_bytes().into_iter().chain(path.bytes());
         let hash = bytes.fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
             (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
         });
-        Self(mix(hash) | DERIVED_BIT)
+        let derived = mix(hash) | DERIVED_BIT;
+        match parent.player_tag() {
+            Some(tag) => Self(derived & !PLAYER_TAG | PART_BIT | tag),
+            None => Self(derived & !PART_BIT),
+        }
+    }
+
+    /// Whether this is the id of a part of a spawned scene.
+    #[must_use]
+    pub const fn is_part(self) -> bool {
+        self.is_derived() && self.0 & PART_BIT != 0
+    }
+
+    /// Whether this is the id of a part that `player` may spawn. Players whose ids differ by a
+    /// multiple of 2^24 share these ids.
+    #[must_use]
+    pub fn is_part_spawned_by(self, player: PlayerId) -> bool {
+        self.is_part() && self.player_tag() == Some(u64::from(player.0) & PLAYER_TAG)
+    }
+
+    /// The lowest bits of the id of the player who spawned this scene or part.
+    fn player_tag(self) -> Option<u64> {
+        let of_part = self.is_part().then_some(self.0);
+        let of_scene = self.spawner().map(|player| u64::from(player.0));
+        of_part.or(of_scene).map(|bits| bits & PLAYER_TAG)
     }
 
     /// The player who spawned the node, or `None` for the root and derived ids.

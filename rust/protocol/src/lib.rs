@@ -29,6 +29,7 @@
 //! ```
 
 pub mod bits;
+mod body_value;
 mod bounded;
 pub mod bytes_io;
 pub mod control;

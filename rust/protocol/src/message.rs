@@ -271,6 +271,8 @@ pub struct NodeEntry {
     pub versions: Vec<LogIndex>,
     /// Who simulates it, if it is a physics body that nobody owns.
     pub simulator: Simulator,
+    /// The anchor below which the node was spawned, if it has been moved to another anchor since.
+    pub moved_from: Option<NodeId>,
 }
 
 /// The latest live value of a property.

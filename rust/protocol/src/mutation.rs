@@ -17,7 +17,9 @@ use crate::{
 pub enum Mutation {
     /// Spawns a node.
     Spawn(Spawn),
-    /// Removes a node and its descendants.
+    /// Removes a node and its descendants. Descendants that the node only carries move to its
+    /// parent instead, unless they are spawned scenes that the player may despawn and that no
+    /// other player owns.
     Despawn {
         /// The topmost node.
         node: NodeId,
@@ -160,17 +162,23 @@ pub struct Policy {
     pub on_owner_left: OnOwnerLeft,
     /// Whether a cluster splits its subtree off from the session's log, however little happens there.
     pub has_own_shard: bool,
+    /// Whether players who do not host may despawn an [authored](Origin::Authored) node, given
+    /// write access. Ignored for other origins.
+    pub players_can_despawn: bool,
 }
 
 impl Policy {
-    /// Bit 0: it is despawned when its owner leaves. Bit 1: it has its own shard.
+    /// Bit 0: it is despawned when its owner leaves. Bit 1: it has its own shard. Bit 2: players
+    /// can despawn it.
     #[must_use]
     pub const fn flags(self) -> u8 {
-        self.on_owner_left as u8 | (self.has_own_shard as u8) << 1
+        self.on_owner_left as u8
+            | (self.has_own_shard as u8) << 1
+            | (self.players_can_despawn as u8) << 2
     }
 }
 
-/// In text each field has its name. On the wire the last two are one byte, the [flags](Policy::flags).
+/// In text each field has its name. On the wire the last three are one byte, the [flags](Policy::flags).
 impl Serialize for Policy {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if serializer.is_human_readable() {
@@ -186,10 +194,13 @@ impl<'de> Deserialize<'de> for Policy {
             return Self::deserialize(deserializer);
         }
         let (write, call, transfer, flags): (_, _, _, u8) = Deserialize::deserialize(deserializer)?;
-        let on_owner_left = match flags {
-            0 | 2 => OnOwnerLeft::Release,
-            1 | 3 => OnOwnerLeft::Despawn,
-            _ => return Err(de::Error::custom("a policy has unknown flags")),
+        if flags > 0b111 {
+            return Err(de::Error::custom("a policy has unknown flags"));
+        }
+        let on_owner_left = if flags & 1 == 0 {
+            OnOwnerLeft::Release
+        } else {
+            OnOwnerLeft::Despawn
         };
         Ok(Self {
             write,
@@ -197,6 +208,7 @@ impl<'de> Deserialize<'de> for Policy {
             transfer,
             on_owner_left,
             has_own_shard: flags & 2 != 0,
+            players_can_despawn: flags & 4 != 0,
         })
     }
 }
@@ -210,6 +222,7 @@ impl Default for Policy {
             transfer: Transfer::WhenFree,
             on_owner_left: OnOwnerLeft::Release,
             has_own_shard: false,
+            players_can_despawn: false,
         }
     }
 }
@@ -393,6 +406,11 @@ pub enum Rejection {
         /// The role.
         role: Role,
     },
+    /// The node is authored, and its policy does not [let players despawn it](Policy::players_can_despawn).
+    NotDespawnable(NodeId),
+    /// The value [cannot place](Value::can_place_body) the physics body, or has another type than
+    /// the property.
+    InvalidBodyValue(NodeId),
 }
 
 macro_rules! limits {
@@ -464,6 +482,8 @@ impl Rejection {
             Self::AgainstRules(_) => "against_rules",
             Self::RulesFailed => "rules_failed",
             Self::RoleMissing { .. } => "role_missing",
+            Self::NotDespawnable(_) => "not_despawnable",
+            Self::InvalidBodyValue(_) => "invalid_body_value",
         }
     }
 }
@@ -501,6 +521,14 @@ impl fmt::Display for Rejection {
             Self::RoleMissing { node, role } => write!(
                 f,
                 "the policy of {node} leaves this to players with the role \"{role}\""
+            ),
+            Self::NotDespawnable(node) => write!(
+                f,
+                "{node} is a node of the scene, which only the host can despawn by default: enable players_can_despawn on its SyncedNode"
+            ),
+            Self::InvalidBodyValue(node) => write!(
+                f,
+                "{node} is a physics body, and the value has the wrong type, is out of range or has a scale of zero"
             ),
         }
     }

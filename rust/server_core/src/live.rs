@@ -163,10 +163,12 @@ impl Server {
                 value: Value::Body(body),
                 ..
             } if !body.is_plausible() => Ok(Err(InputViolation::Speed)),
-            BlockKind::Value { value, .. } if !value.has_sound_numbers() => {
-                Ok(Err(InputViolation::Area))
+            BlockKind::Value {
+                property, value, ..
+            } => {
+                let is_valid = self.world.accepts_live(node, *property, value);
+                Ok(is_valid.then_some(()).ok_or(InputViolation::Area))
             }
-            BlockKind::Value { .. } => Ok(Ok(())),
         }
     }
 

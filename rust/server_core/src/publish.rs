@@ -197,6 +197,7 @@ impl Server {
                 }
                 Effect::Spawned { .. }
                 | Effect::Reparented { .. }
+                | Effect::Detached { .. }
                 | Effect::SimulatorChanged { .. }
                 | Effect::Called { .. } => {}
             }

@@ -309,6 +309,7 @@ mod tests {
                 transfer: Transfer::Always,
                 on_owner_left: OnOwnerLeft::Release,
                 has_own_shard: false,
+                players_can_despawn: false,
             },
             owner: PlayerId::SERVER,
             properties: Vec::new(),

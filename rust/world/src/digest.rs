@@ -1,6 +1,6 @@
 //! A digest of the world, to compare replicas.
 //!
-//! The digest is the sum, modulo 2^64, of a hash for each part: each node's header (id, origin, parent, name, policy,
+//! The digest is the sum, modulo 2^64, of a hash for each part: each node's header (id, origin, parent, home, name, policy,
 //! owner, simulator, and the path and lane of each property), each property's value and version, each player, and each tombstone.
 //! The order of the parts does not matter, and a change costs one subtraction and one addition. The log index, decided
 //! proposals and spawn counters are not part of it.
@@ -24,6 +24,7 @@ pub(crate) struct NodeHeader<'a> {
     pub(crate) id: NodeId,
     pub(crate) origin: Origin,
     pub(crate) parent: &'a ParentRef,
+    pub(crate) home: NodeId,
     pub(crate) name: &'a str,
     pub(crate) policy: Policy,
     pub(crate) owner: PlayerId,
@@ -38,7 +39,7 @@ pub(crate) fn hash_header<'a>(
     let mut hasher = Hasher::new(Domain::Header);
     hasher.number(header.id.0);
     hasher.origin(header.origin);
-    hasher.number(header.parent.anchor.0);
+    hasher.numbers([header.parent.anchor.0, header.home.0]);
     hasher.bytes(header.parent.path.as_bytes());
     hasher.bytes(header.name.as_bytes());
     hasher.policy(header.policy);

@@ -2,6 +2,7 @@
 
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
+    mutation::ParentRef,
     simulation::Simulator,
 };
 
@@ -9,7 +10,7 @@ use synced_protocol::{
 ///
 /// Effects are in order, but the world already has the state after the whole entry. A node that the same entry spawned
 /// and despawned has both effects and does not exist.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
     /// A node was spawned.
     Spawned {
@@ -25,6 +26,15 @@ pub enum Effect {
     Reparented {
         /// The node.
         node: NodeId,
+    },
+    /// A node was moved out of a carrier that is despawned next.
+    Detached {
+        /// The node.
+        node: NodeId,
+        /// The topmost despawned node.
+        carrier: NodeId,
+        /// The node's new parent. A later step of the same entry may change it again.
+        parent: Box<ParentRef>,
     },
     /// A property was set, perhaps to the same value.
     PropertySet {

@@ -8,6 +8,7 @@
 //! proposals and rate limits from before the snapshot. Servers can, with [`World::player_records`], and do not send such
 //! entries to clients.
 
+mod despawn;
 mod digest;
 mod effect;
 mod final_values;

@@ -23,6 +23,8 @@ pub struct Node {
     id: NodeId,
     origin: Origin,
     parent: ParentRef,
+    /// The anchor below which the node was spawned.
+    home: NodeId,
     name: String,
     policy: Policy,
     owner: PlayerId,
@@ -53,7 +55,7 @@ pub(crate) struct VersionedValue {
 }
 
 /// The maximum size of ids, tags, counts and lengths in a snapshot: 9 bytes each but for the shortest ones.
-const NODE_OVERHEAD_BYTES: usize = 72;
+const NODE_OVERHEAD_BYTES: usize = 82;
 /// The same for a property.
 const PROPERTY_OVERHEAD_BYTES: usize = 16;
 
@@ -74,6 +76,12 @@ impl Node {
     #[must_use]
     pub const fn parent(&self) -> &ParentRef {
         &self.parent
+    }
+
+    /// The anchor below which the node was spawned. That node may not exist any more.
+    #[must_use]
+    pub const fn home(&self) -> NodeId {
+        self.home
     }
 
     /// The node's name in Godot.
@@ -146,6 +154,7 @@ impl Node {
             spawn,
             versions: self.properties.iter().map(Property::version).collect(),
             simulator: self.simulator,
+            moved_from: (self.home != self.parent.anchor).then_some(self.home),
         }
     }
 
@@ -167,6 +176,7 @@ impl Node {
                 + role_bytes(spawn.policy)
                 + spawn.name.len()
                 + spawn.parent.path.len(),
+            home: spawn.parent.anchor,
             parent: spawn.parent,
             name: spawn.name,
             policy: spawn.policy,
@@ -214,6 +224,11 @@ impl Node {
         before
     }
 
+    pub(crate) fn set_home(&mut self, home: NodeId) {
+        self.home = home;
+        self.header_hash = self.compute_header_hash();
+    }
+
     /// Returns the previous owner.
     pub(crate) fn set_owner(&mut self, owner: PlayerId) -> PlayerId {
         let before = std::mem::replace(&mut self.owner, owner);
@@ -247,6 +262,9 @@ impl Node {
         scratch: &mut Vec<u8>,
     ) -> Result<(), Rejection> {
         check_name(&spec.path)?;
+        if spec.lane == Lane::Body && spec.value != Value::Nil && !spec.value.can_place_body() {
+            return Err(Rejection::InvalidBodyValue(self.id));
+        }
         let versioned = VersionedValue::build((self.id, id), spec.value, version, scratch)?;
         self.bytes += PROPERTY_OVERHEAD_BYTES + spec.path.len() + versioned.value_bytes;
         self.properties.push(Property {
@@ -262,6 +280,7 @@ impl Node {
             id: self.id,
             origin: self.origin,
             parent: &self.parent,
+            home: self.home,
             name: &self.name,
             policy: self.policy,
             owner: self.owner,
@@ -292,6 +311,18 @@ impl Property {
     #[must_use]
     pub const fn value(&self) -> &Value {
         &self.versioned.value
+    }
+
+    /// Whether the property can take this value: its numbers are
+    /// [sound](Value::has_sound_numbers), and the value of a physics body keeps its type and
+    /// [can place the body](Value::can_place_body).
+    #[must_use]
+    pub fn accepts(&self, value: &Value) -> bool {
+        if self.lane != Lane::Body {
+            return value.has_sound_numbers();
+        }
+        let present = self.value();
+        value.can_place_body() && (value.has_type_of(present) || *present == Value::Nil)
     }
 
     /// The log index of the entry that set the value.

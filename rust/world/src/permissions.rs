@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use synced_protocol::{
     id::{NodeId, PlayerId},
     message::NetworkHash,
-    mutation::{Access, Policy, Rejection, Transfer},
+    mutation::{Access, Origin, Policy, Rejection, Transfer},
     short_text::Role,
 };
 
@@ -56,6 +56,20 @@ impl<'a> Proposer<'a> {
 
     pub(crate) fn may_write(self, node: &Node) -> Result<(), Rejection> {
         self.may(node.policy().write, node)
+    }
+
+    pub(crate) fn may_despawn(self, node: &Node) -> Result<(), Rejection> {
+        if !self.hosts && is_protected(node) {
+            return Err(Rejection::NotDespawnable(node.id()));
+        }
+        self.may_write(node)
+    }
+
+    /// Whether the player's despawn of a carrier includes this node, which it carries.
+    pub(crate) fn despawns_carried(self, node: &Node) -> bool {
+        matches!(node.origin(), Origin::Scene { .. })
+            && [self.player, PlayerId::SERVER].contains(&node.owner())
+            && self.may_write(node).is_ok()
     }
 
     /// Whether the player simulates the body, which nobody owns.
@@ -125,6 +139,11 @@ impl<'a> Proposer<'a> {
     fn has_role(self, role: Role) -> bool {
         self.hosts || self.roles.contains(&role)
     }
+}
+
+/// Whether only the server and the host may despawn the node.
+pub(crate) fn is_protected(node: &Node) -> bool {
+    node.origin() == Origin::Authored && !node.policy().players_can_despawn
 }
 
 const fn not_owner(node: &Node) -> Rejection {

@@ -91,6 +91,7 @@ impl SnapshotReader {
             spawn,
             versions,
             simulator,
+            moved_from,
         } = entry;
         check_id(&spawn)?;
         if spawn.owner != PlayerId::SERVER && self.world.player(spawn.owner).is_none() {
@@ -104,6 +105,9 @@ impl SnapshotReader {
         tree.check_parent(spawn.node, spawn.parent.anchor)?;
         let mut node = Node::build(spawn, versions.into_iter(), tree.scratch())?;
         node.set_simulator(simulator);
+        if let Some(home) = moved_from {
+            node.set_home(home);
+        }
         tree.insert(node)?;
         tree.commit();
         Ok(())
@@ -115,7 +119,7 @@ impl SnapshotReader {
     }
 
     fn add_tombstone(&mut self, node: NodeId) -> Result<(), Rejection> {
-        if !node.is_derived() {
+        if !node.is_derived() || node.is_part() {
             return Err(Rejection::ForeignId(node));
         }
         let tree = &mut self.world.tree;

@@ -48,10 +48,16 @@ impl TransactionExecutor<'_> {
         }
     }
 
+    /// A player adds parts only to own scenes, and only with own ids: the ids of another player's
+    /// future parts are predictable.
     fn check_part(&self, spawn: &Spawn) -> Result<(), Rejection> {
-        match self.tree.get(spawn.parent.anchor)?.origin() {
-            Origin::Scene { .. } | Origin::Part => Ok(()),
-            Origin::Authored => Err(Rejection::ForeignId(spawn.node)),
+        let player = self.proposer.player;
+        let parent = self.tree.get(spawn.parent.anchor)?.id();
+        let is_in_own_scene = parent.spawner() == Some(player) || parent.is_part_spawned_by(player);
+        if is_in_own_scene && spawn.node.is_part_spawned_by(player) {
+            Ok(())
+        } else {
+            Err(Rejection::ForeignId(spawn.node))
         }
     }
 
@@ -69,7 +75,8 @@ impl TransactionExecutor<'_> {
 /// Checks that the id has the kind that the origin requires.
 pub(crate) fn check_id(spawn: &Spawn) -> Result<(), Rejection> {
     let fits = match spawn.origin {
-        Origin::Authored | Origin::Part => spawn.node.is_derived(),
+        Origin::Authored => spawn.node.is_derived() && !spawn.node.is_part(),
+        Origin::Part => spawn.node.is_part(),
         Origin::Scene { .. } => spawn.node.spawner().is_some(),
     };
     if fits {

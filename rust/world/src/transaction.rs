@@ -5,14 +5,13 @@ use std::collections::BTreeMap;
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     limits::{MAX_CALL_ARGUMENTS, MAX_PROPERTIES, MAX_TRANSACTION_STEPS},
-    mutation::{
-        Guard, Lane, Limit, Mutation, Origin, ParentRef, Receivers, Rejection, Transaction,
-    },
+    mutation::{Guard, Lane, Limit, Mutation, ParentRef, Receivers, Rejection, Transaction},
     simulation::{SimulationClaim, Simulator},
     value::Value,
 };
 
 use crate::{
+    despawn::{Tombstones, despawn},
     effect::Effect,
     node::{Node, check_name, encode_value},
     permissions::Proposer,
@@ -89,8 +88,14 @@ impl TransactionExecutor<'_> {
     }
 
     fn despawn(&mut self, node: NodeId) -> Result<(), Rejection> {
-        self.proposer.may_write(self.tree.get(node)?)?;
-        despawn(self.tree, node, self.effects)
+        self.proposer.may_despawn(self.tree.get(node)?)?;
+        self.remove(node, Tombstones::Add)
+    }
+
+    fn remove(&mut self, node: NodeId, tombstones: Tombstones) -> Result<(), Rejection> {
+        let proposer = self.proposer;
+        let goes_along = |carried: &Node| proposer.despawns_carried(carried);
+        despawn(self.tree, node, tombstones, goes_along, self.effects)
     }
 
     fn reparent(&mut self, node: NodeId, parent: &ParentRef) -> Result<(), Rejection> {
@@ -115,6 +120,13 @@ impl TransactionExecutor<'_> {
             return Err(Rejection::TooLarge(Limit::Properties));
         }
         let is_at_rest = properties.iter().any(is_of_body);
+        let is_refused = |(property, value): &(PropertyId, Value)| {
+            let property = target.property(*property);
+            property.is_some_and(|it| it.lane() == Lane::Body && !it.accepts(value))
+        };
+        if is_at_rest && properties.iter().any(is_refused) {
+            return Err(Rejection::InvalidBodyValue(node));
+        }
         for (property, value) in properties {
             let property = *property;
             self.tree
@@ -172,6 +184,9 @@ impl TransactionExecutor<'_> {
                 self.tree.clear_tombstones()?;
             } else if self.tree.clear_tombstone(id) {
                 continue;
+            } else if id.spawner().is_some() {
+                self.remove(id, Tombstones::Omit)?;
+                continue;
             }
             let ended = self.tree.subtree(id)?.nodes.into_iter().rev();
             for node in ended.filter(|node| *node != NodeId::ROOT) {
@@ -209,26 +224,6 @@ impl TransactionExecutor<'_> {
         self.effects.push(Effect::Called { node, step });
         Ok(())
     }
-}
-
-/// Despawns a node and its descendants, children before parents.
-pub(crate) fn despawn(
-    tree: &mut Tree,
-    node: NodeId,
-    effects: &mut Vec<Effect>,
-) -> Result<(), Rejection> {
-    for node in tree.subtree(node)?.nodes.into_iter().rev() {
-        let authored = tree
-            .node(node)
-            .filter(|node| node.origin() == Origin::Authored);
-        let creator = authored.map(Node::creator);
-        tree.remove(node);
-        if let Some(creator) = creator {
-            tree.add_tombstone(node, creator);
-        }
-        effects.push(Effect::Despawned { node });
-    }
-    Ok(())
 }
 
 /// Changes the owner of a node; no effect when it is the same.

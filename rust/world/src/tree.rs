@@ -170,11 +170,24 @@ impl Tree {
 
     /// The node and its descendants, breadth first, within the limit of touched nodes.
     pub(crate) fn subtree(&mut self, id: NodeId) -> Result<Subtree, Rejection> {
+        self.subtree_where(id, |_, _| true)
+    }
+
+    /// As [`Tree::subtree`], without the descendants of nodes for which `descends` is false. It is
+    /// called once for each node of the result, in order.
+    pub(crate) fn subtree_where(
+        &mut self,
+        id: NodeId,
+        mut descends: impl FnMut(&Self, NodeId) -> bool,
+    ) -> Result<Subtree, Rejection> {
         let mut nodes = vec![id];
         let (mut level, mut height) = (0..1, 0);
         while !level.is_empty() {
             height += 1;
             for index in level.clone() {
+                if !descends(self, nodes[index]) {
+                    continue;
+                }
                 let before = nodes.len();
                 let left = self.touched_max.map(|max| max - self.touched);
                 let one_too_many = left.map_or(usize::MAX, |left| left + 1);
@@ -301,16 +314,43 @@ impl Tree {
     }
 
     pub(crate) fn reparent(&mut self, id: NodeId, parent: ParentRef) -> Result<(), Rejection> {
+        let (creator, before, now) = self.set_parent(id, parent)?;
+        self.resize(creator, before, now)
+    }
+
+    /// Moves a node up to `parent`, whatever the limits: a player's leaving cannot be rejected. The
+    /// path is dropped if it does not fit the node or the world. Returns the new parent.
+    pub(crate) fn detach(
+        &mut self,
+        id: NodeId,
+        mut parent: ParentRef,
+    ) -> Result<ParentRef, Rejection> {
+        let node = self.get(id)?;
+        let growth = parent.path.len().saturating_sub(node.parent().path.len());
+        if node.bytes() + growth > MAX_NODE_BYTES || self.bytes + growth > MAX_WORLD_BYTES {
+            parent.path.clear();
+        }
+        let (creator, before, now) = self.set_parent(id, parent.clone())?;
+        self.account(creator, before, now);
+        Ok(parent)
+    }
+
+    /// Returns the node's creator, and its amounts before and after.
+    fn set_parent(
+        &mut self,
+        id: NodeId,
+        parent: ParentRef,
+    ) -> Result<(NetworkHash, Amount, Amount), Rejection> {
         let anchor = parent.anchor;
-        let (before, creator, amounts) = self.change(id, |node| {
+        let (before, resized) = self.change(id, |node| {
             let amount = node.amount();
             let before = node.set_parent(parent);
-            (before, node.creator(), (amount, node.amount()))
+            (before, (node.creator(), amount, node.amount()))
         })?;
         self.children.remove(&(before.anchor, id));
         self.children.insert((anchor, id));
         self.undo.push(Undo::Reparented(id, before));
-        self.resize(creator, amounts.0, amounts.1)
+        Ok(resized)
     }
 
     /// Returns the previous owner.
@@ -373,8 +413,7 @@ impl Tree {
         if now == before {
             return Ok(());
         }
-        self.bytes = self.bytes - before.bytes + now.bytes;
-        self.shares.change(creator, before, now);
+        self.account(creator, before, now);
         if now.bytes > MAX_NODE_BYTES {
             return Err(Rejection::TooLarge(Limit::NodeBytes));
         }
@@ -388,6 +427,17 @@ impl Tree {
             return Err(Rejection::TooLarge(Limit::Share));
         }
         Ok(())
+    }
+
+    fn account(&mut self, creator: NetworkHash, before: Amount, now: Amount) {
+        self.bytes = self.bytes - before.bytes + now.bytes;
+        self.shares.change(creator, before, now);
+    }
+
+    /// The number of a node's ancestors.
+    pub(crate) fn count_ancestors(&self, id: NodeId) -> usize {
+        let parent = |node: &&Node| self.node(node.parent().anchor);
+        std::iter::successors(self.node(id), parent).skip(1).count()
     }
 
     /// The depth of `node` below `anchor`; 1 below the root.

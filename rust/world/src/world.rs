@@ -9,13 +9,15 @@ use synced_protocol::{
     mutation::{Access, Lane, Limit, OnOwnerLeft, Policy, Rejection, Transaction},
     simulation::Simulator,
     time::Micros,
+    value::Value,
 };
 
 use crate::{
+    despawn::{Tombstones, despawn},
     effect::{ApplyOutcome, Effect},
     leaky_bucket::TouchBucket,
     node::{Node, Property, check_name},
-    permissions::Proposer,
+    permissions::{Proposer, is_protected},
     player::Player,
     transaction::{self, TransactionExecutor},
     tree::Tree,
@@ -159,6 +161,18 @@ impl World {
         }
     }
 
+    /// Whether the node has this live property, and the property [accepts](Property::accepts) the
+    /// value. The motion of a physics body stands for all properties that place the body.
+    #[must_use]
+    pub fn accepts_live(&self, node: NodeId, property: PropertyId, value: &Value) -> bool {
+        let property = self.node(node).and_then(|node| node.property(property));
+        property.is_some_and(|property| match (property.lane(), value) {
+            (Lane::Confirmed, _) => false,
+            (Lane::Body, Value::Body(motion)) => motion.is_plausible(),
+            (Lane::Body | Lane::Live, _) => property.accepts(value),
+        })
+    }
+
     /// How many nodes the last entry touched beside those that it names: descendants that it despawned, or visited to
     /// check the depth.
     #[must_use]
@@ -268,8 +282,31 @@ impl World {
         for node in self.nodes_where(|node| node.simulator().player == id) {
             transaction::change_simulator(&mut self.tree, node, Simulator::default(), effects)?;
         }
-        for node in self.nodes_where(|node| node.owner() == id) {
-            self.apply_owner_left_policy(node, effects)?;
+        let goes_with_owner = |node: &Node| {
+            node.owner() == id
+                && node.policy().on_owner_left == OnOwnerLeft::Despawn
+                && (player.hosts || !is_protected(node))
+        };
+        let mut owned = self.nodes_where(|node| node.owner() == id);
+        // Carriers come first, so that no node is detached twice.
+        owned.sort_by_cached_key(|node| self.tree.count_ancestors(*node));
+        for node in owned {
+            match self.node(node).map(goes_with_owner) {
+                Some(true) => {
+                    despawn(
+                        &mut self.tree,
+                        node,
+                        Tombstones::Add,
+                        goes_with_owner,
+                        effects,
+                    )?;
+                }
+                Some(false) => {
+                    transaction::change_owner(&mut self.tree, node, PlayerId::SERVER, effects)?;
+                }
+                // It was despawned with an ancestor.
+                None => {}
+            }
         }
         self.tree.commit();
         effects.push(Effect::PlayerLeft { player: id });
@@ -279,23 +316,6 @@ impl World {
     fn nodes_where(&self, is_wanted: impl Fn(&Node) -> bool) -> Vec<NodeId> {
         let wanted = self.nodes().filter(|node| is_wanted(node));
         wanted.map(Node::id).collect()
-    }
-
-    /// Applies the policy of a node whose owner has left. It may have been despawned with another node.
-    fn apply_owner_left_policy(
-        &mut self,
-        id: NodeId,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), Rejection> {
-        let Some(node) = self.node(id) else {
-            return Ok(());
-        };
-        match node.policy().on_owner_left {
-            OnOwnerLeft::Release => {
-                transaction::change_owner(&mut self.tree, id, PlayerId::SERVER, effects)
-            }
-            OnOwnerLeft::Despawn => transaction::despawn(&mut self.tree, id, effects),
-        }
     }
 
     fn apply_transaction(

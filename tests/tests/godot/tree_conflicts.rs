@@ -86,7 +86,7 @@ fn a_reparenting_counts_after_a_rejected_one() -> Outcome {
 }
 
 #[test]
-fn a_node_stays_whose_new_parent_was_despawned_before_it_was_moved_away() -> Outcome {
+fn a_node_that_was_detached_meanwhile_can_be_moved_and_carry_another() -> Outcome {
     let mut conflict = Conflict::begin("parent-moved-away")?;
     conflict.ann.run("hang(\"a2\", one(\"b\"))")?;
     conflict.ben.until("is_below(\"a2\", one(\"b\"))")?;
@@ -94,7 +94,7 @@ fn a_node_stays_whose_new_parent_was_despawned_before_it_was_moved_away() -> Out
         "one(\"b\").synced.despawn()",
         "hang(\"a2\", world); hang(\"a\", one(\"a2\"))",
     )?;
-    conflict.end("one(\"a2\") == null and is_below(\"a\", world)")
+    conflict.end("is_below(\"a2\", world) and is_below(\"a\", one(\"a2\"))")
 }
 
 #[test]
@@ -127,8 +127,8 @@ fn a_freed_node_whose_despawn_is_rejected_comes_back_with_its_children() -> Outc
 }
 
 #[test]
-fn a_node_reparented_below_one_that_is_freed_here_goes_with_it() -> Outcome {
+fn a_node_reparented_below_one_that_is_freed_here_comes_back() -> Outcome {
     let mut conflict = Conflict::begin("below-freed")?;
     conflict.ben_is_first("hang(\"b\", one(\"a\"))", "one(\"a\").queue_free()")?;
-    conflict.end("one(\"a\") == null and one(\"b\") == null")
+    conflict.end("one(\"a\") == null and is_below(\"b\", world)")
 }

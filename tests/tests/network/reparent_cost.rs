@@ -96,6 +96,7 @@ fn spawn(node: NodeId, parent: NodeId, owner: &HeadlessPlayer) -> Spawn {
             transfer: Transfer::Always,
             on_owner_left: OnOwnerLeft::Release,
             has_own_shard: false,
+            players_can_despawn: false,
         },
         properties: Vec::new(),
         ..counter_workload::spawn(node, owner)

@@ -123,6 +123,7 @@ impl ScriptedPlayer {
                 transfer: Transfer::WhenFree,
                 on_owner_left: OnOwnerLeft::Release,
                 has_own_shard: false,
+                players_can_despawn: false,
             },
             owner,
             properties: properties.into_iter().enumerate().map(spec).collect(),

@@ -88,6 +88,7 @@ fn large(owner: synced_protocol::id::PlayerId, counter: u32) -> Spawn {
             transfer: Transfer::ByOwner,
             on_owner_left: OnOwnerLeft::Release,
             has_own_shard: false,
+            players_can_despawn: false,
         },
         owner,
         properties: vec![bytes("one"), bytes("two")],

@@ -146,7 +146,8 @@ impl Downstream {
             stamp,
             value,
         } = entry;
-        let newer = is_live(world, (node, property)) && self.advance((node, property), stamp);
+        let newer =
+            world.accepts_live(node, property, &value) && self.advance((node, property), stamp);
         newer.then(|| live_value((node, property), stamp, value))
     }
 
@@ -273,7 +274,8 @@ impl Downstream {
             } => {
                 let key = (node, property);
                 let before = self.values.get(&key).copied();
-                if is_live(world, key) && self.advance(key, stamp) {
+                // A host or server may relay values that it should have refused.
+                if world.accepts_live(node, property, &value) && self.advance(key, stamp) {
                     if is_spatial(&value) {
                         summary.observe_motion(before, Some(stamp), INTERPOLATION_SPAN_MAX, at);
                     }

@@ -169,6 +169,7 @@ fn cup() -> Spawn {
             transfer: Transfer::ByOwner,
             on_owner_left: OnOwnerLeft::Release,
             has_own_shard: false,
+            players_can_despawn: false,
         },
         owner: ANN,
         properties: vec![

@@ -118,14 +118,16 @@ impl Session {
         if let Some(world) = &self.replica {
             self.downstream.committed(end.hlc, &self.effects, world);
         }
-        for index in 0..self.effects.len() {
-            self.update_upstream(self.effects[index], end.hlc);
+        let effects = std::mem::take(&mut self.effects);
+        for effect in &effects {
+            self.update_upstream(effect, end.hlc);
         }
+        self.effects = effects;
     }
 
     /// Updates this player's live values and interests after a commit.
-    fn update_upstream(&mut self, effect: Effect, hlc: HlcTimestamp) {
-        match effect {
+    fn update_upstream(&mut self, effect: &Effect, hlc: HlcTimestamp) {
+        match *effect {
             Effect::PropertySet { node, property } => {
                 self.upstream.superseded((node, property), hlc.physical());
             }

@@ -247,6 +247,7 @@ fn full_of_live_values(node: NodeId, last: bool) -> SnapshotPart {
     });
     SnapshotPart {
         nodes: vec![NodeEntry {
+            moved_from: None,
             spawn,
             versions: vec![LogIndex(1); 64],
             simulator: Default::default(),

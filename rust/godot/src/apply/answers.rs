@@ -68,6 +68,12 @@ pub(super) fn rejected(session: &Gd<SyncedSession>, seq: ClientSeq, reason: Reje
     let code = GString::from(reason.code());
     let described = describe(reason, &nodes);
     let message = GString::from(&described);
+    if let Rejection::NotDespawnable(node) = reason
+        && with_state(|state| state.reported.refused_despawn(node))
+    {
+        let message = "it was not despawned: by default only the host can despawn a node of the scene. Enable players_can_despawn to let other players do so";
+        report::error_at(node, message);
+    }
     for change in &changes {
         if let OptimisticChange::Spawn(node) = change {
             report_refused_spawn(*node, reason, &described);

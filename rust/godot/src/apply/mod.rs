@@ -155,7 +155,9 @@ fn apply(session: &Gd<SyncedSession>, event: SessionEvent) {
         SessionEvent::Despawned { node } => nodes::despawn(node),
         SessionEvent::SceneEnded { nodes } if nodes == [NodeId::ROOT] => nodes::reset_world(),
         SessionEvent::SceneEnded { nodes } => nodes::end_scene(&nodes),
-        SessionEvent::Reparented { node, parent } => nodes::reparent(node, *parent),
+        SessionEvent::Reparented { node, parent } | SessionEvent::Detached { node, parent } => {
+            nodes::reparent(node, *parent)
+        }
         SessionEvent::OwnerChanged { node, from, to } => nodes::change_owner(node, from, to),
         SessionEvent::Called(called) => call::run(&called),
         SessionEvent::CommitEnd(end) => answers::confirmed(session, &end),

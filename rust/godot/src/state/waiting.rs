@@ -38,6 +38,7 @@ pub(crate) struct ReportedErrors {
     refused_properties: BTreeSet<PropertyKey>,
     implausible_bodies: BTreeSet<NodeId>,
     denied_requests: BTreeSet<NodeId>,
+    refused_despawns: BTreeSet<NodeId>,
     forbidden_spawners: BTreeSet<Option<SpawnerId>>,
     has_other_settings: bool,
 }
@@ -75,6 +76,11 @@ impl ReportedErrors {
     /// Returns whether this is the first time that this player is denied the node.
     pub(crate) fn denied_request(&mut self, node: NodeId) -> bool {
         self.denied_requests.insert(node)
+    }
+
+    /// Returns whether this is the first time that this player may not despawn the node.
+    pub(crate) fn refused_despawn(&mut self, node: NodeId) -> bool {
+        self.refused_despawns.insert(node)
     }
 
     /// Returns whether this is the first time that this player may not spawn with it.

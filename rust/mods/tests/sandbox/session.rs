@@ -43,6 +43,7 @@ pub(crate) fn world() -> World {
             transfer: Transfer::WhenFree,
             on_owner_left: OnOwnerLeft::Release,
             has_own_shard: false,
+            players_can_despawn: false,
         },
         owner: PlayerId::SERVER,
         properties: vec![PropertySpec {

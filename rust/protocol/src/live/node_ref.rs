@@ -27,7 +27,7 @@ pub enum NodeRef {
     Id(NodeId),
 }
 
-/// In a world of the maximum size, one derived id in 250 has to be sent in full.
+/// In a world of the maximum size, up to one derived id in 128 has to be sent in full.
 const PREFIX_BITS: u32 = 24;
 const PREFIX_SHIFT: u32 = 63 - PREFIX_BITS;
 const PREFIX_BYTES: usize = 3;

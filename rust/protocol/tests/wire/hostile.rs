@@ -127,6 +127,7 @@ fn every_list_of_a_snapshot() -> ServerMessage {
             roles: Vec::new(),
         }],
         nodes: vec![NodeEntry {
+            moved_from: None,
             spawn: cup(),
             versions: vec![LogIndex(1)],
             simulator: Default::default(),

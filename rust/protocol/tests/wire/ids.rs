@@ -22,7 +22,7 @@ fn derived_ids() {
     let derived = [
         (NodeId::ROOT, "", NodeId(0x813f_0174_a236_7c13)),
         (NodeId::ROOT, "Main/Cup", NodeId(0x8974_ba05_09a5_607e)),
-        (parent, "Arm/H\u{e4}nd", NodeId(0x9a9f_1598_c3e6_a23c)),
+        (parent, "Arm/H\u{e4}nd", NodeId(0xda9f_1598_c300_0001)),
     ];
     for (parent, path, id) in derived {
         assert_eq!(NodeId::derived(parent, path), id, "{path}");

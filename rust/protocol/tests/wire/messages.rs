@@ -102,6 +102,7 @@ fn a_snapshot_of_everything() {
                 since: LogIndex(9),
                 player: PlayerId(1),
             },
+            moved_from: Some(NodeId(7)),
         }],
         despawned: vec![NodeId(0x8000_0000_0000_0001)],
         live: vec![LiveEntry {
@@ -128,6 +129,7 @@ fn a_snapshot_of_everything() {
          01  01 61  01  01 00      # properties: path, lane, a value of one byte
          01  0b                    # versions
          09  01                    # simulator: since, player
+         01  07                    # moved from
          01  fd 0100000000000080   # despawned
          01  02  00  fb e803  02 0101 # live: node, property, stamp, a value of two bytes
          01  03  fb e803  03 abcdef # poses: node, sent at, a batch of three bytes

@@ -36,6 +36,7 @@ pub(crate) fn cup() -> Spawn {
             transfer: Transfer::Always,
             on_owner_left: OnOwnerLeft::Release,
             has_own_shard: false,
+            players_can_despawn: false,
         },
         owner: PlayerId(1),
         properties: Vec::new(),
@@ -164,6 +165,7 @@ fn each_choice_of_a_policy() {
             transfer: transfers[index],
             on_owner_left: partings[index % 2],
             has_own_shard: index == 2,
+            players_can_despawn: false,
         };
         let bytes = format!("0{index} 0{} 0{index} 0{index}", 2 - index);
         let spawn = Spawn { policy, ..cup() };
@@ -177,12 +179,13 @@ fn each_choice_of_a_policy() {
         transfer: Transfer::Role(role),
         on_owner_left: OnOwnerLeft::Release,
         has_own_shard: false,
+        players_can_despawn: true,
     };
     let spawn = Spawn { policy, ..cup() };
-    let bytes = "03 03 766970  03 03 766970  03 03 766970  00";
+    let bytes = "03 03 766970  03 03 766970  03 03 766970  04";
     let golden = ["00", &cup_with("policy", bytes)].concat();
     assert_mutation(Mutation::Spawn(spawn), &golden);
-    for bytes in ["04", "00 04", "00 00 04", "00 00 00 04"] {
+    for bytes in ["04", "00 04", "00 00 04", "00 00 00 08"] {
         assert_no_tag::<ClientMessage>(&cup_until("policy", bytes));
     }
 }

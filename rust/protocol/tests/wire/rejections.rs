@@ -41,11 +41,13 @@ fn each_reason() {
             Rejection::RoleMissing { node, role },
             "0e fb fc00 03 766970",
         ),
+        (Rejection::NotDespawnable(node), "0f fb fc00"),
+        (Rejection::InvalidBodyValue(node), "10 fb fc00"),
     ];
     for (reason, golden) in reasons {
         assert_rejection(reason, golden);
     }
-    assert_no_tag::<ServerMessage>(&[REJECTED, "0f"].concat());
+    assert_no_tag::<ServerMessage>(&[REJECTED, "11"].concat());
 }
 
 #[test]

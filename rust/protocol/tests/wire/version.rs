@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 use synced_protocol::{control::PROTOCOL_VERSION, id::mix};
 
 /// The version, and the digest of all golden bytes in these tests at the time.
-const RECORDED: (u16, u64) = (3, 5_504_757_695_292_008_979);
+const RECORDED: (u16, u64) = (4, 10_947_068_062_074_064_604);
 
 /// The string literals of a test that have nothing but golden bytes, without their comments.
 fn golden_bytes(source: &str) -> Vec<String> {

@@ -22,6 +22,7 @@ const OPEN_TO_ALL: Policy = Policy {
     transfer: Transfer::Always,
     on_owner_left: synced_protocol::mutation::OnOwnerLeft::Release,
     has_own_shard: false,
+    players_can_despawn: true,
 };
 
 /// A session whose main scene has a locked door in a room, a bell, and three spawners of coins with a face: for everybody, for guests and for the
@@ -31,7 +32,7 @@ pub(crate) fn session() -> TestSession {
         json!({
             "path": path,
             "root": root,
-            "policy": {"write": write, "call": "Anyone", "transfer": "WhenFree", "on_owner_left": "Release", "has_own_shard": false},
+            "policy": {"write": write, "call": "Anyone", "transfer": "WhenFree", "on_owner_left": "Release", "has_own_shard": false, "players_can_despawn": false},
             "properties": [{"path": "state", "lane": "Confirmed", "value": value}],
         })
     };
@@ -125,6 +126,10 @@ fn a_declared_node_is_what_its_scene_says() {
     // She may write it anyway.
     let bell = known("Main/Bell/SyncedNode");
     assert_eq!(bell.properties()[0].value(), &Value::Bool(false));
+    // Write access is not sufficient to despawn it, whatever her declaration said.
+    let bell = bell.id();
+    session.propose(ann, Mutation::Despawn { node: bell });
+    assert!(session.server.world().node(bell).is_some());
 }
 
 #[test]

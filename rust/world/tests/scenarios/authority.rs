@@ -188,10 +188,9 @@ fn the_policy_decides_what_happens_when_an_owner_leaves() {
     for (player, spawn) in [A, A, B].into_iter().zip(spawns) {
         session.must(player, Mutation::Spawn(spawn));
     }
-    session.must(B, reparent(other, hand));
     assert_eq!(session.leave(A), Ok(Applied));
+    assert_eq!(session.owner(other), B);
     let expected = [
-        Effect::Despawned { node: other },
         Effect::Despawned { node: hand },
         Effect::OwnerChanged {
             node: cup,

@@ -5,6 +5,8 @@
 mod common;
 
 mod authority;
+mod body_values;
+mod despawning;
 mod final_values;
 mod histories;
 mod limits;

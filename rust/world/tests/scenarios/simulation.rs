@@ -20,7 +20,7 @@ fn with_crate(policy: Policy) -> (Session, NodeId) {
     let node = authored("Crate");
     let transform = PropertySpec {
         lane: Lane::Body,
-        ..property(Value::Int(0))
+        ..property(Value::Vector3([0.0; 3]))
     };
     let properties = vec![transform, property(Value::Int(0))];
     let spawn = spawn(node, policy);
@@ -46,7 +46,7 @@ fn claim(node: NodeId, claim: SimulationClaim) -> Mutation {
 }
 
 fn move_to(node: NodeId) -> Mutation {
-    set(node, TRANSFORM, Value::Int(7))
+    set(node, TRANSFORM, Value::Vector3([7.0; 3]))
 }
 
 fn simulator(session: &Session, node: NodeId) -> PlayerId {

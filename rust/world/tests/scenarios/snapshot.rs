@@ -42,6 +42,7 @@ fn part() -> SnapshotPart {
 fn entry(spawn: Spawn) -> NodeEntry {
     let versions = vec![LogIndex(1); spawn.properties.len()];
     NodeEntry {
+        moved_from: None,
         spawn,
         versions,
         simulator: Default::default(),

@@ -156,12 +156,17 @@ fn a_part_needs_an_instantiated_parent() {
     let (cup, scene) = (authored("Cup"), NodeId::spawned(A, 1));
     session.must(A, Mutation::Spawn(spawn(cup, OPEN)));
     let below = |anchor| Mutation::Spawn(part(anchor));
+    let node = part(scene).node;
     for (anchor, reason) in [
         (NodeId::ROOT, Rejection::NodeMissing(NodeId::ROOT)),
         (scene, Rejection::NodeMissing(scene)),
-        (cup, Rejection::ForeignId(part(cup).node)),
+        (cup, Rejection::ForeignId(node)),
     ] {
-        assert_eq!(session.propose(A, below(anchor)), Err(reason));
+        let spawn = Mutation::Spawn(Spawn {
+            node,
+            ..part(anchor)
+        });
+        assert_eq!(session.propose(A, spawn), Err(reason));
     }
     let whole = steps([
         Mutation::Spawn(instance(A, 1, OPEN)),
@@ -241,4 +246,36 @@ fn the_server_lets_some_despawned_nodes_be_spawned_again_and_the_others_stay_awa
     session.must(HOST, Mutation::EndScene { nodes });
     session.must(B, coin_again);
     assert_eq!(session.world.count_despawned(), 0);
+}
+
+#[test]
+fn no_player_can_occupy_the_id_of_another_players_future_part() {
+    let mut session = Session::with_players();
+    let (own, future) = (NodeId::spawned(B, 1), NodeId::spawned(A, 1));
+    session.must(B, Mutation::Spawn(instance(B, 1, OPEN)));
+    let node = part(future).node;
+    for squatter in [spawn(node, OPEN), Spawn { node, ..part(own) }] {
+        let refused = session.propose(B, Mutation::Spawn(squatter));
+        assert_eq!(refused, Err(Rejection::ForeignId(node)));
+    }
+    let whole = [instance(A, 1, OPEN), part(future)].map(Mutation::Spawn);
+    session.must(A, steps(whole));
+}
+
+#[test]
+fn a_part_has_no_authored_id_and_is_not_added_to_another_players_scene() {
+    let mut session = Session::with_players();
+    let (own, foreign) = (NodeId::spawned(B, 1), NodeId::spawned(A, 1));
+    session.must(A, Mutation::Spawn(instance(A, 1, OPEN)));
+    session.must(B, Mutation::Spawn(instance(B, 1, OPEN)));
+    for (node, scene) in [(authored("Door"), own), (part(own).node, foreign)] {
+        let refused = session.propose(
+            B,
+            Mutation::Spawn(Spawn {
+                node,
+                ..part(scene)
+            }),
+        );
+        assert_eq!(refused, Err(Rejection::ForeignId(node)));
+    }
 }

@@ -115,6 +115,7 @@ pub(super) fn spawn(node: NodeId, owner: PlayerId, properties: Vec<PropertySpec>
             transfer: Transfer::Always,
             on_owner_left: OnOwnerLeft::Release,
             has_own_shard: false,
+            players_can_despawn: false,
         },
         owner,
         properties,

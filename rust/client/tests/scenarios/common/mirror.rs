@@ -224,7 +224,7 @@ impl Mirror {
                     self.returned.extend(nodes);
                 }
             }
-            SessionEvent::Reparented { node, parent } => {
+            SessionEvent::Reparented { node, parent } | SessionEvent::Detached { node, parent } => {
                 let anchor = parent.anchor;
                 assert!(anchor == NodeId::ROOT || self.nodes.contains_key(&anchor));
                 self.node(node).parent = *parent;

@@ -98,6 +98,7 @@ pub fn cup(node: NodeId, owner: PlayerId) -> Spawn {
             transfer: Transfer::WhenFree,
             on_owner_left: OnOwnerLeft::Release,
             has_own_shard: false,
+            players_can_despawn: true,
         },
         owner,
         properties: vec![

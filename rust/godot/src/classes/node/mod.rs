@@ -61,7 +61,7 @@ pub(crate) struct SyncedNode {
     #[init(val = true)]
     receive_live: bool,
 
-    /// Who can set properties, reparent and despawn the node.
+    /// Who can set properties, reparent and despawn the node. See also [member players_can_despawn].
     #[export_group(name = "Ownership")]
     #[export(enum = (Owner, Anyone, Server, Role))]
     write_access: i64,
@@ -82,8 +82,15 @@ pub(crate) struct SyncedNode {
     required_role: GString,
 
     /// If `true`, the node is despawned when its owner leaves the session. If `false`, nobody owns it then.
+    /// A node of the scene also needs [member players_can_despawn], unless its owner is the host.
     #[export]
     despawn_with_owner: bool,
+
+    /// If `true`, every player with [member write_access] can despawn this node of the scene, such as
+    /// a coin. If `false`, only the host and the server can. Nodes that a [SyncedSpawner] spawned
+    /// ignore this property: write access is sufficient to despawn them.
+    #[export]
+    players_can_despawn: bool,
 
     /// The controller to follow: `left_hand`, `right_hand` or `head`. Empty for none.
     #[export]
@@ -110,7 +117,7 @@ pub(crate) struct SyncedNode {
     /// Which server of a cluster writes the changes of the root and of all nodes below it. Automatic: the same as for the nodes above,
     /// until so much changes here that the cluster splits it off. Own: another server than the leader, from the start; meant for the topmost
     /// node of a busy room. The game behaves alike with both, transactions across rooms too. Without a cluster it has no effect. Set it
-    /// before the node first comes into a world, and [member write_access] to Server, so that no player can despawn the room.
+    /// before the node first comes into a world, and [member write_access] to Server, so that no player can move the room.
     #[export_group(name = "Cluster")]
     #[export(enum = (Automatic, Own))]
     shard: i64,
@@ -314,6 +321,7 @@ impl SyncedNode {
                 OnOwnerLeft::Release
             },
             has_own_shard: self.shard == Self::SHARD_OWN,
+            players_can_despawn: self.players_can_despawn,
         }
     }
 

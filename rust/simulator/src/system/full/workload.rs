@@ -135,6 +135,7 @@ fn policy(random: &mut Random) -> Policy {
             OnOwnerLeft::Despawn
         },
         has_own_shard: false,
+        players_can_despawn: false,
     }
 }
 

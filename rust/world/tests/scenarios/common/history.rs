@@ -258,7 +258,14 @@ fn properties() -> impl Strategy<Value = Vec<PropertySpec>> {
         1 => Just(Lane::Body),
     ];
     let property = ("[a-z]{0,5}", lane, value());
-    let spec = property.prop_map(|(path, lane, value)| PropertySpec { path, lane, value });
+    let spec = property.prop_map(|(path, lane, value)| {
+        let value = if lane == Lane::Body {
+            Value::Vector3([0.0; 3])
+        } else {
+            value
+        };
+        PropertySpec { path, lane, value }
+    });
     prop::collection::vec(spec, 0..4)
 }
 
@@ -269,13 +276,14 @@ fn policy() -> impl Strategy<Value = Policy> {
         Just(Transfer::ByOwner)
     ];
     let left = prop_oneof![Just(OnOwnerLeft::Release), Just(OnOwnerLeft::Despawn)];
-    (access(), access(), transfer, left, any::<bool>()).prop_map(
-        |(write, call, transfer, on_owner_left, has_own_shard)| Policy {
+    (access(), access(), transfer, left, any::<[bool; 2]>()).prop_map(
+        |(write, call, transfer, on_owner_left, [has_own_shard, players_can_despawn])| Policy {
             write,
             call,
             transfer,
             on_owner_left,
             has_own_shard,
+            players_can_despawn,
         },
     )
 }

@@ -32,6 +32,7 @@ pub const OPEN: Policy = Policy {
     transfer: Transfer::Always,
     on_owner_left: OnOwnerLeft::Release,
     has_own_shard: false,
+    players_can_despawn: true,
 };
 pub const OWNED: Policy = Policy {
     write: Access::Owner,
@@ -39,6 +40,7 @@ pub const OWNED: Policy = Policy {
     transfer: Transfer::WhenFree,
     on_owner_left: OnOwnerLeft::Release,
     has_own_shard: false,
+    players_can_despawn: true,
 };
 
 /// A world and its log.

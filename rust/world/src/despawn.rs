@@ -1,0 +1,80 @@
+//! Despawns nodes, and detaches the nodes that they only carried.
+//!
+//! A descendant *belongs* to a despawned node if it entered the world below that node, or if a
+//! spawner of that node spawned it. Every other descendant was reparented there: it is *carried*.
+
+use std::collections::BTreeSet;
+
+use synced_protocol::{
+    id::NodeId,
+    mutation::{Origin, Rejection},
+};
+
+use crate::{effect::Effect, node::Node, tree::Tree};
+
+/// Whether despawned authored nodes can be spawned again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Tombstones {
+    /// They cannot: each leaves a tombstone.
+    Add,
+    /// They can.
+    Omit,
+}
+
+/// Despawns `top` with the descendants that belong to it, children before parents. A carried node
+/// for which `goes_along` is false moves to the parent of `top` first, with all its descendants.
+///
+/// Visits each despawned or detached node once.
+pub(crate) fn despawn(
+    tree: &mut Tree,
+    top: NodeId,
+    tombstones: Tombstones,
+    goes_along: impl Fn(&Node) -> bool,
+    effects: &mut Vec<Effect>,
+) -> Result<(), Rejection> {
+    let mut below = BTreeSet::new();
+    let mut carried = Vec::new();
+    let visited = tree.subtree_where(top, |tree, id| {
+        let is_despawned = |other: NodeId| other == top || below.contains(&other);
+        let goes = |node: &Node| belongs_to(node, is_despawned) || goes_along(node);
+        if id == top {
+            true
+        } else if tree.node(id).is_some_and(goes) {
+            below.insert(id)
+        } else {
+            carried.push(id);
+            false
+        }
+    })?;
+    for node in carried {
+        let parent = tree.get(top)?.parent().clone();
+        let parent = Box::new(tree.detach(node, parent)?);
+        effects.push(Effect::Detached {
+            node,
+            carrier: top,
+            parent,
+        });
+    }
+    let despawned = visited.nodes.into_iter().rev();
+    for node in despawned.filter(|node| *node == top || below.contains(node)) {
+        let authored = tree
+            .node(node)
+            .filter(|node| node.origin() == Origin::Authored);
+        let creator = authored.map(Node::creator);
+        tree.remove(node);
+        if let Some(creator) = creator.filter(|_| tombstones == Tombstones::Add) {
+            tree.add_tombstone(node, creator);
+        }
+        effects.push(Effect::Despawned { node });
+    }
+    Ok(())
+}
+
+fn belongs_to(node: &Node, is_despawned: impl Fn(NodeId) -> bool) -> bool {
+    // A late joiner cannot instantiate a scene whose spawner is gone.
+    let loses_spawner = match node.origin() {
+        Origin::Scene { spawner, .. } => is_despawned(spawner.within),
+        Origin::Authored | Origin::Part => false,
+    };
+    loses_spawner || is_despawned(node.home())
+}

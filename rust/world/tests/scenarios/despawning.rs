@@ -1,0 +1,214 @@
+//! Who may despawn a node of the scene, and what becomes of the nodes that a despawned node carries.
+
+use synced_protocol::{
+    hlc::HlcTimestamp,
+    id::{NodeId, PlayerId, SpawnerId},
+    limits::{MAX_NAME_BYTES, MAX_NODE_BYTES},
+    mutation::{Mutation, OnOwnerLeft, Origin, ParentRef, Policy, Rejection, Spawn},
+    value::Value,
+};
+use synced_world::{ApplyOutcome::Applied, Effect, SnapshotWriter, World};
+
+use crate::common::*;
+
+const AVATAR: Policy = Policy {
+    on_owner_left: OnOwnerLeft::Despawn,
+    players_can_despawn: false,
+    ..OWNED
+};
+
+fn add(session: &mut Session, player: PlayerId, spawn: Spawn) -> NodeId {
+    let node = spawn.node;
+    session.must(player, Mutation::Spawn(spawn));
+    node
+}
+
+fn add_below(session: &mut Session, player: PlayerId, anchor: NodeId, spawn: Spawn) -> NodeId {
+    let parent = under(anchor);
+    add(session, player, Spawn { parent, ..spawn })
+}
+
+/// A node of the scene that `player` has taken and put below `carrier`.
+fn carried_key(session: &mut Session, player: PlayerId, carrier: NodeId) -> NodeId {
+    let key = add(session, B, spawn(authored("Key"), Policy::default()));
+    session.must(player, steps([give(key, player), reparent(key, carrier)]));
+    key
+}
+
+fn anchor(session: &Session, node: NodeId) -> Option<NodeId> {
+    Some(session.world.node(node)?.parent().anchor)
+}
+
+fn late_joiner(session: &Session) -> World {
+    let parts = SnapshotWriter::new(session.world.clone(), HlcTimestamp::ZERO, 30_000);
+    World::from_snapshot(parts).unwrap()
+}
+
+#[test]
+fn by_default_only_the_host_and_the_server_despawn_a_node_of_the_scene() {
+    let mut session = Session::with_players();
+    for (path, despawner) in [("Door", HOST), ("Gate", SERVER)] {
+        let door = add(&mut session, A, spawn(authored(path), Policy::default()));
+        let refused = session.propose(A, steps([give(door, A), despawn(door)]));
+        assert_eq!(refused, Err(Rejection::NotDespawnable(door)));
+        session.must(despawner, despawn(door));
+    }
+}
+
+#[test]
+fn a_despawnable_node_needs_write_access_and_takes_its_scene_children_along() {
+    let mut session = Session::with_players();
+    let chest = add(&mut session, A, spawn(authored("Chest"), OWNED));
+    let lid = spawn(authored("Chest/Lid"), Policy::default());
+    let lid = add_below(&mut session, A, chest, lid);
+    assert!(session.propose(A, despawn(chest)).is_err());
+    session.must(A, steps([give(chest, A), despawn(chest)]));
+    assert!(session.world.is_despawned(chest) && session.world.is_despawned(lid));
+}
+
+#[test]
+fn a_protected_node_is_released_instead_of_despawned_with_a_guest() {
+    let mut session = Session::with_players();
+    let despawnable = Policy {
+        players_can_despawn: true,
+        ..AVATAR
+    };
+    let door = add(&mut session, B, spawn(authored("Door"), AVATAR));
+    let coin = add(&mut session, B, spawn(authored("Coin"), despawnable));
+    session.must(A, steps([give(door, A), give(coin, A)]));
+    assert_eq!(session.leave(A), Ok(Applied));
+    assert_eq!(session.owner(door), SERVER);
+    assert!(session.world.is_despawned(coin));
+}
+
+#[test]
+fn a_carried_node_of_the_scene_survives_every_removal_of_its_carrier() {
+    for player in [A, HOST] {
+        for removal in 0..3 {
+            let mut session = Session::with_players();
+            let room = add(&mut session, B, spawn(authored("Room"), OPEN));
+            let carrier = add_below(&mut session, player, room, instance(player, 1, AVATAR));
+            let node = carried_key(&mut session, player, carrier);
+            let nodes = vec![carrier];
+            let removed = match removal {
+                0 => session.leave(player),
+                1 => session.propose(player, despawn(carrier)),
+                _ => session.propose(SERVER, Mutation::EndScene { nodes }),
+            };
+            assert_eq!(removed, Ok(Applied));
+            let parent = Box::new(under(room));
+            let expected = [
+                Effect::Detached {
+                    node,
+                    carrier,
+                    parent,
+                },
+                Effect::Despawned { node: carrier },
+            ];
+            assert_eq!(session.effects[..2], expected);
+            assert_eq!(anchor(&session, node), Some(room));
+        }
+    }
+}
+
+#[test]
+fn nested_carriers_leave_with_their_belongings_and_detach_each_node_once() {
+    let mut session = Session::with_players();
+    // The inner carrier has the lower id.
+    let bag = add(&mut session, A, instance(A, 1, AVATAR));
+    let avatar = add(&mut session, A, instance(A, 2, AVATAR));
+    let hand = Spawn {
+        origin: Origin::Part,
+        ..spawn(NodeId::derived(avatar, "Hand"), OWNED)
+    };
+    let hand = add_below(&mut session, A, avatar, hand);
+    let spawner = SpawnerId::part(avatar, "avatar.tscn", "Spawner");
+    let gun = Spawn {
+        origin: Origin::Scene { spawner, scene: 0 },
+        ..instance(A, 3, OWNED)
+    };
+    let gun = add(&mut session, A, gun);
+    let sword = add(&mut session, A, instance(A, 4, OWNED));
+    let rider = add(&mut session, B, instance(B, 1, AVATAR));
+    let hat = add(&mut session, B, instance(B, 2, AVATAR));
+    let moves = [(bag, hand), (gun, hand), (sword, bag)];
+    session.must(A, steps(moves.map(|(node, to)| reparent(node, to))));
+    session.must(B, steps([reparent(rider, avatar), reparent(hat, rider)]));
+    let key = carried_key(&mut session, A, bag);
+    let mut joiner = late_joiner(&session);
+    assert_eq!(session.leave(A), Ok(Applied));
+    let is_detached = |effect: &&Effect| matches!(effect, Effect::Detached { .. });
+    assert_eq!(session.effects.iter().filter(is_detached).count(), 3);
+    for gone in [avatar, hand, bag, gun] {
+        assert_eq!(anchor(&session, gone), None);
+    }
+    for (node, owner) in [(key, SERVER), (sword, SERVER), (rider, B)] {
+        assert_eq!(anchor(&session, node), Some(NodeId::ROOT));
+        assert_eq!(session.owner(node), owner);
+    }
+    assert_eq!(anchor(&session, hat), Some(rider));
+    let (index, entry) = session.log.last().unwrap();
+    assert_eq!(joiner.apply(*index, entry, &mut Vec::new()), Ok(Applied));
+    assert_eq!(joiner.digest(), session.world.digest());
+}
+
+#[test]
+fn a_despawn_includes_the_players_own_carried_scenes_and_is_rolled_back_whole() {
+    let mut session = Session::with_players();
+    let bag = add(&mut session, A, instance(A, 1, OWNED));
+    let own = add(&mut session, A, instance(A, 2, OWNED));
+    let foreign = add(&mut session, B, instance(B, 1, OPEN));
+    session.must(A, steps([reparent(own, bag), reparent(foreign, bag)]));
+    let digest = session.world.digest();
+    let fails = steps([despawn(bag), despawn(bag)]);
+    assert_eq!(session.propose(A, fails), Err(Rejection::NodeMissing(bag)));
+    assert_eq!(late_joiner(&session).digest(), digest);
+    session.must(A, despawn(bag));
+    assert_eq!(anchor(&session, own), None);
+    assert_eq!(anchor(&session, foreign), Some(NodeId::ROOT));
+}
+
+#[test]
+fn a_node_at_its_size_limit_does_not_keep_its_carrier_from_leaving() {
+    let mut session = Session::with_players();
+    let parent = ParentRef {
+        anchor: NodeId::ROOT,
+        path: "a".repeat(MAX_NAME_BYTES),
+    };
+    let avatar = instance(A, 1, AVATAR);
+    let avatar = add(&mut session, A, Spawn { parent, ..avatar });
+    let bytes = |count| Value::PackedByteArray(vec![0; count]);
+    let large = Spawn {
+        properties: vec![property(bytes(16_300)); 3],
+        ..instance(B, 1, OWNED)
+    };
+    let large = add(&mut session, B, large);
+    assert!(session.world.node(large).unwrap().bytes() + MAX_NAME_BYTES > MAX_NODE_BYTES);
+    session.must(B, reparent(large, avatar));
+    assert_eq!(session.leave(A), Ok(Applied));
+    assert_eq!(anchor(&session, large), Some(NodeId::ROOT));
+    assert_eq!(late_joiner(&session).digest(), session.world.digest());
+}
+
+#[test]
+fn leaving_visits_each_node_once() {
+    const NODES: u32 = 8_000;
+    const DEPTH: u32 = 40;
+    let mut session = Session::with_players();
+    // Chains of carriers whose ids fall towards the root, with a rider at the end of each.
+    for counter in 1..=NODES {
+        let node = add(&mut session, A, instance(A, counter, AVATAR));
+        session.now.0 += 1_000_000;
+        if counter % DEPTH == 1 {
+            let rider = add(&mut session, B, instance(B, counter, AVATAR));
+            session.must(B, reparent(rider, node));
+        } else {
+            session.must(A, reparent(NodeId::spawned(A, counter - 1), node));
+        }
+    }
+    assert_eq!(session.leave(A), Ok(Applied));
+    let riders = (NODES / DEPTH) as usize;
+    assert_eq!(session.world.nodes().len(), riders);
+    assert_eq!(session.world.touched(), NODES as usize);
+    assert_eq!(session.effects.len(), NODES as usize + riders + 1);
+}
