@@ -11,7 +11,7 @@ compiled_restore() {
   cp -a --reflink=auto "$COMPILED" "$TARGET"
 }
 
-# compiled_keep PROFILE: keeps what this clone has compiled of others (debug or release), unless the cache has it.
+# compiled_keep PROFILE: keeps what this clone has compiled of others (debug or demo), unless the cache has it.
 compiled_keep() {
   if [ -z "$(comm -23 <(compiled_list "$TARGET/$1") <(compiled_list "$COMPILED/$1"))" ]; then return; fi
   with_lock "$CACHE/compiled.lock" compiled_copy "$1"

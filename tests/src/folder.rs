@@ -31,8 +31,8 @@ pub fn target() -> Outcome<PathBuf> {
 /// When it lies elsewhere.
 pub fn profile() -> Outcome<PathBuf> {
     let program = env::current_exe().map_err(Failure::of("the running program"))?;
-    let profile = program.ancestors().find(|folder| {
-        ["debug", "release", "dist"]
+    let profile = program.ancestors().skip(1).find(|folder| {
+        ["debug", "demo", "release", "dist"]
             .iter()
             .any(|name| folder.ends_with(name))
     });
