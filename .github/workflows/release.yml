@@ -8,27 +8,30 @@ permissions:
   contents: write
 
 jobs:
+  test:
+    uses: ./.github/workflows/test.yml
+
   archives:
+    needs: test
     runs-on: ubuntu-latest
     timeout-minutes: 180
     container:
       image: debian:trixie # the scripts take Godot, Wine and an emulator from Debian
       options: --privileged # Wine gets a root folder of its own
     env:
-      CI: "true"
       RUST: "1.95.0" # another compiler gives other bytes
     steps:
       - run: |
           apt-get update
           apt-get install --yes --no-install-recommends \
-            binutils ca-certificates curl default-jre-headless gcc gh git libc6-dev python3-venv rustup
+            binutils ca-certificates curl default-jre-headless gcc gh git libc6-dev python3-pip python3-venv rustup
           rustup default "$RUST"
       - uses: actions/checkout@v4
       - uses: actions/setup-dotnet@v4
         with:
           dotnet-version: "10.0.x"
-      - run: scripts/test
-      - run: scripts/test --platforms
+      - run: scripts/model-check # with the slow models that scripts/test leaves to --full
+      - run: scripts/test --platforms --no-skips
       - run: |
           version=${GITHUB_REF_NAME#v}
           test -e "target/package/synced_node-$version.zip" || { echo "the tag $GITHUB_REF_NAME is not the version in Cargo.toml"; exit 1; }

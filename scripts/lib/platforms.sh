@@ -22,19 +22,11 @@ test_platforms() {
   step "Linux x86_64: the server with a mod" platforms_serve "$servers/linux" ./synced
   step "Linux x86_64: two players from the archive" platforms_play "$archive" x86_64 "$GODOT4_BIN"
   step "exports of the demo project" exports_check "$archive"
-  platforms_or_not "C#: the classes and the documentation's code" csharp_check
-  platforms_or_not "Linux arm64: two players from the archive, under qemu" platforms_play_arm64 "$archive"
-  platforms_or_not "Linux arm64: the server with a mod, and the sandbox's tests, under qemu" platforms_serve_arm64 "$servers/linux-arm64"
-  platforms_or_not "Windows: the library, QUIC and the sandbox in Wine" platforms_try_windows "$library/windows.x86_64/synced_node.dll"
-  platforms_or_not "Windows: the server with a mod, in Wine" platforms_serve_windows "$servers/windows"
-}
-
-# What cannot be had here is passed over, except in continuous integration.
-platforms_or_not() {
-  local code=0
-  (step "$@") || code=$?
-  if [ "$code" -eq "$EXIT_UNAVAILABLE" ] && [ -z "${CI:-}" ]; then say "NOT CHECKED: $1"; return; fi
-  return "$code"
+  optional_step "C#: the classes and the documentation's code" csharp_check
+  optional_step "Linux arm64: two players from the archive, under qemu" platforms_play_arm64 "$archive"
+  optional_step "Linux arm64: the server with a mod, and the sandbox's tests, under qemu" platforms_serve_arm64 "$servers/linux-arm64"
+  optional_step "Windows: the library, QUIC and the sandbox in Wine" platforms_try_windows "$library/windows.x86_64/synced_node.dll"
+  optional_step "Windows: the server with a mod, in Wine" platforms_serve_windows "$servers/windows"
 }
 
 # platforms_server_archive ARCHIVE PLATFORM

@@ -1,7 +1,6 @@
 //! Captures the packets of one UDP port with a packet socket.
 
 use std::{
-    env,
     io::{self, Read},
     sync::{
         Arc,
@@ -13,7 +12,7 @@ use std::{
 
 use socket2::{Domain, Protocol, Socket, Type};
 
-use crate::{Failure, Outcome, print_uncaptured};
+use crate::{Failure, Outcome};
 
 /// The EtherType of IPv4. A packet socket for it sees each packet once, on arrival.
 const ETHERTYPE_IPV4: u16 = 0x0800;
@@ -51,16 +50,12 @@ pub struct PacketCapture {
 }
 
 impl PacketCapture {
-    /// Starts capturing before it returns. `None` without the right to capture; then it prints that `what` is not checked.
+    /// Starts capturing before it returns.
     ///
     /// # Errors
-    /// When the system gives no socket; in continuous integration also without the right.
-    pub fn begin(what: &str) -> Outcome<Option<Self>> {
-        match Self::start() {
-            Ok(capture) => Ok(Some(capture)),
-            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => without_rights(what),
-            Err(error) => Err(Failure::new(format!("no capture: {error}"))),
-        }
+    /// When the system gives no packet socket, which needs `CAP_NET_RAW`.
+    pub fn begin() -> Outcome<Self> {
+        Self::start().map_err(Failure::of("cannot capture packets (needs CAP_NET_RAW)"))
     }
 
     fn start() -> io::Result<Self> {
@@ -87,16 +82,6 @@ impl PacketCapture {
             .filter(|packet| packet.from == port || packet.to == port)
             .collect()
     }
-}
-
-/// Prints what is not checked on this machine.
-fn without_rights<T>(what: &str) -> Outcome<Option<T>> {
-    let text =
-        format!("NOT CHECKED: {what}, since this process may not capture packets (CAP_NET_RAW)");
-    if env::var_os("CI").is_some() {
-        return Err(Failure::new(text));
-    }
-    print_uncaptured(&format!("\n{text}")).map(|()| None)
 }
 
 fn collect(mut socket: &Socket, stop: &AtomicBool) -> Vec<CapturedPacket> {

@@ -4,13 +4,12 @@ use std::path::{Path, PathBuf};
 
 use crate::{Outcome, setup};
 
-/// Fetches what `scripts/setup-display` tells of if it is not there, and returns its folder. `None` on a machine that cannot have it,
-/// after saying on standard error why `what` is not checked.
+/// Fetches what `scripts/setup-display` tells of if it is not there, and returns its folder.
 ///
 /// # Errors
-/// When fetching fails otherwise; and in continuous integration wherever it cannot be had.
-pub fn find(what: &str) -> Outcome<Option<PathBuf>> {
-    setup::path("setup-display", what)
+/// When it cannot be fetched.
+pub fn find() -> Outcome<PathBuf> {
+    setup::path("setup-display")
 }
 
 /// The program that moves the mouse of a display, in the folder that [`find`] returns.

@@ -40,6 +40,12 @@ impl Failure {
         Self(text.into())
     }
 
+    /// A measurement that the machine disturbed too much to be judged. The test does not pass;
+    /// `scripts/test` reports it as skipped if `scripts/lib/suites.sh` lists it as a measurement.
+    pub fn inconclusive(reason: impl fmt::Display) -> Self {
+        Self(format!("INCONCLUSIVE: {reason}"))
+    }
+
     /// Turns an I/O error into a failure that names the `action`.
     pub fn of(action: impl fmt::Display) -> impl FnOnce(io::Error) -> Self {
         move |error| Self(format!("{action}: {error}"))

@@ -26,6 +26,8 @@ const PROJECT: &str = "tests/godot/xr";
 const START_TIME_MAX: Duration = Duration::from_secs(30);
 /// The number of ports that are tried, since another process may take one.
 const TRIES: u32 = 5;
+/// The only failure after which another port is tried.
+const PORT_TAKEN: &str = "could not listen at port";
 
 /// An installed Monado.
 #[derive(Debug, Clone)]
@@ -47,13 +49,12 @@ pub struct Monado {
 }
 
 impl MonadoRuntime {
-    /// Fetches Monado if it is not there. `None` on a machine that cannot have it, after saying why on standard error.
+    /// Fetches Monado if it is not there.
     ///
     /// # Errors
-    /// When fetching fails otherwise; and in continuous integration wherever it cannot be had.
-    pub fn find() -> Outcome<Option<Self>> {
-        let folder = display::find("what needs an OpenXR runtime")?;
-        Ok(folder.map(|folder| Self { folder }))
+    /// When it cannot be fetched.
+    pub fn find() -> Outcome<Self> {
+        display::find().map(|folder| Self { folder })
     }
 
     /// Starts a service whose logs go to `folder`.
@@ -76,7 +77,8 @@ impl MonadoRuntime {
                         service,
                     });
                 }
-                Err(error) => failure = error,
+                Err(error) if error.to_string().contains(PORT_TAKEN) => failure = error,
+                Err(error) => return Err(error),
             }
         }
         Err(failure)
@@ -156,7 +158,7 @@ fn serve(home: &Path, port: u16, log: &Path) -> Outcome<Process> {
     if is_up {
         Ok(service)
     } else {
-        Err(service.failure(&format!("could not listen at port {port}")))
+        Err(service.failure(&format!("{PORT_TAKEN} {port}")))
     }
 }
 

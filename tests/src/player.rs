@@ -1,6 +1,6 @@
 //! A Godot player that runs the GDScript that a test sends.
 
-use std::{io, path::Path, process::Command, time::Duration};
+use std::{io, path::Path, process::Command, thread, time::Duration};
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -36,6 +36,8 @@ pub struct StartingPlayer {
 pub struct Player {
     process: Process,
     control: ControlConnection,
+    /// Whether [`quit_expecting`](Self::quit_expecting) has taken over checking the log.
+    is_log_checked: bool,
 }
 
 impl Player {
@@ -106,6 +108,7 @@ impl Player {
     /// When the player does not end well, or its log tells of an error or a leak that is not `expected` (a part of the
     /// error's line), or not of one that is.
     pub fn quit_expecting(mut self, expected: &[&str]) -> Outcome {
+        self.is_log_checked = true;
         self.run("await quit()")?;
         let status = self.process.wait(QUIT_TIME_MAX)?;
         let faults = godot_log::faults(&self.process.output(), expected);
@@ -175,6 +178,22 @@ impl Player {
     }
 }
 
+/// Fails the test for a script error or a panic in a player that is killed or never quits.
+impl Drop for Player {
+    fn drop(&mut self) {
+        if self.is_log_checked || thread::panicking() {
+            return;
+        }
+        let mut faults = godot_log::faults(&self.process.output(), &[]);
+        faults.retain(|line| line.contains("SCRIPT ERROR:") || line.contains("panicked at"));
+        assert!(
+            faults.is_empty(),
+            "{}",
+            self.process.failure(&faults.join("\n"))
+        );
+    }
+}
+
 impl StartingPlayer {
     /// Waits until the player has connected.
     ///
@@ -185,6 +204,7 @@ impl StartingPlayer {
         let mut player = Player {
             process: self.process,
             control,
+            is_log_checked: false,
         };
         for check in Conditions::current()?.checks() {
             if !player.get::<bool>(&check)? {

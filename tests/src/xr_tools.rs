@@ -28,16 +28,17 @@ pub struct XrToolsProject {
 }
 
 impl XrToolsProject {
-    /// Adds XR Tools to a copy of the project. `None` if [`XR_TOOLS_VARIABLE`] is not set, which is printed.
+    /// Adds XR Tools to a copy of the project.
     ///
     /// # Errors
-    /// When the files cannot be copied.
-    pub fn find() -> Outcome<Option<Self>> {
+    /// When [`XR_TOOLS_VARIABLE`] is not set, or the files cannot be copied.
+    pub fn find() -> Outcome<Self> {
         let named = env::var_os(XR_TOOLS_VARIABLE).filter(|folder| !folder.is_empty());
-        let Some(addon) = named.map(PathBuf::from) else {
-            println!("NOT CHECKED: {XR_TOOLS_VARIABLE} does not name the folder of Godot XR Tools");
-            return Ok(None);
-        };
+        let addon = named.map(PathBuf::from).ok_or_else(|| {
+            Failure::new(format!(
+                "set {XR_TOOLS_VARIABLE} to the folder {ADDON} of Godot XR Tools"
+            ))
+        })?;
         let project = folder::target()?.join("xr-tools");
         folder::make(&project)?;
         let failed = || Failure::of(format!("cannot make {}", project.display()));
@@ -52,7 +53,7 @@ impl XrToolsProject {
         if !hand_shapes.exists() {
             folder::copy_changed(&ours.join("hand_shapes"), &hand_shapes).map_err(failed())?;
         }
-        Ok(Some(Self { project }))
+        Ok(Self { project })
     }
 
     /// Starts a player whose files go below `folder`.

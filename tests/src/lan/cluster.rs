@@ -21,16 +21,13 @@ pub struct LanCluster {
 }
 
 impl LanCluster {
-    /// Creates a network and a cluster in it, starts all servers and waits for a leader; `None` where this machine cannot emulate a
-    /// network.
+    /// Creates a network and a cluster in it, starts all servers and waits for a leader.
     ///
     /// # Errors
-    /// When it should have been possible.
-    pub fn start(folder: &Path, options: ClusterOptions) -> Outcome<Option<Self>> {
+    /// When this machine cannot emulate a network, or the cluster does not start.
+    pub fn start(folder: &Path, options: ClusterOptions) -> Outcome<Self> {
         let hosts = u8::try_from(options.count()).unwrap_or(HOSTS_MAX);
-        let Some(lan) = Lan::new(hosts)? else {
-            return Ok(None);
-        };
+        let lan = Lan::new(hosts)?;
         let addresses = (1..=hosts).map(|host| lan.address(host).to_string());
         let options = options.on_hosts(addresses.collect(), PORT);
         let mut cluster = SyncedCluster::create(folder, &options)?;
@@ -40,6 +37,6 @@ impl LanCluster {
             cluster.run_with(server, command)?;
         }
         cluster.leader()?;
-        Ok(Some(Self { cluster, lan }))
+        Ok(Self { cluster, lan })
     }
 }

@@ -14,13 +14,11 @@ use std::{
     sync::atomic::{AtomicU32, Ordering},
 };
 
-use crate::{Failure, Outcome, folder};
+use crate::{Failure, Outcome, setup};
 
 pub use cluster::LanCluster;
 use faults::BridgeFaults;
 
-/// The exit code of scripts that cannot do their work on this machine.
-const UNAVAILABLE: i32 = 3;
 /// The most hosts of one network.
 pub const HOSTS_MAX: u8 = 200;
 /// The tests themselves, as one host of the network.
@@ -39,14 +37,12 @@ pub struct Lan {
 }
 
 impl Lan {
-    /// Creates a network with this many hosts, at most [`HOSTS_MAX`]; `None` where this machine cannot, after printing why.
+    /// Creates a network with this many hosts, at most [`HOSTS_MAX`].
     ///
     /// # Errors
-    /// When it should have been possible, or must be: in continuous integration (`CI` is set).
-    pub fn new(hosts: u8) -> Outcome<Option<Self>> {
-        let Some(tools) = tools()? else {
-            return Ok(None);
-        };
+    /// When this machine or user cannot create network namespaces.
+    pub fn new(hosts: u8) -> Outcome<Self> {
+        let tools = setup::path("setup-network")?;
         let (process, made) = (process::id(), NETWORKS_MADE.fetch_add(1, Ordering::Relaxed));
         let namespaces = Namespaces {
             tools,
@@ -56,11 +52,11 @@ impl Lan {
         let subnet = (process.wrapping_add(made) % SUBNETS) as u8;
         namespaces.build(subnet)?;
         let nft = || namespaces.within(&namespaces.bridge(), namespaces.tool("nft"));
-        Ok(Some(Self {
+        Ok(Self {
             faults: BridgeFaults::begin(nft)?,
             namespaces,
             subnet,
-        }))
+        })
     }
 
     /// Where a host is.
@@ -245,26 +241,6 @@ fn cidr(subnet: u8, host: u8) -> String {
     format!("{}/24", address(subnet, host))
 }
 
-/// The folder with `ip` and `nft`.
-fn tools() -> Outcome<Option<PathBuf>> {
-    let script = folder::repository().join("scripts/setup-network");
-    let output = Command::new(&script)
-        .output()
-        .map_err(Failure::of(format!("cannot run {}", script.display())))?;
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    match output.status.code() {
-        Some(0) => {
-            let folder = String::from_utf8_lossy(&output.stdout);
-            Ok(Some(PathBuf::from(folder.trim())))
-        }
-        Some(UNAVAILABLE) if std::env::var_os("CI").is_none() => {
-            println!("NOT CHECKED, since there is no network to break: {stderr}");
-            Ok(None)
-        }
-        _ => Err(Failure::new("no network of several hosts").with("setup-network says", &stderr)),
-    }
-}
-
 fn run(command: &mut Command) -> Outcome {
     let output = command
         .output()
@@ -294,9 +270,7 @@ mod tests {
 
     #[test]
     fn hosts_reach_each_other_except_while_they_are_partitioned() {
-        let Some(mut lan) = Lan::new(3).unwrap() else {
-            return;
-        };
+        let mut lan = Lan::new(3).unwrap();
         assert!(reaches(&lan, 1, 2) && reaches(&lan, 2, 1) && reaches(&lan, HERE, 1));
         lan.partition(&[&[1], &[2, 3, HERE]]).unwrap();
         assert!(!reaches(&lan, 1, 2) && !reaches(&lan, 2, 1) && !reaches(&lan, HERE, 1));

@@ -28,20 +28,17 @@ struct PartitionedCluster {
 }
 
 impl PartitionedCluster {
-    /// `None` where this machine cannot emulate a network.
-    fn begin(test: &str) -> Outcome<Option<Self>> {
+    fn begin(test: &str) -> Outcome<Self> {
         let folder = folder::fresh(&format!("cluster-{test}"))?;
-        let Some(LanCluster { mut cluster, lan }) = LanCluster::start(&folder, options())? else {
-            return Ok(None);
-        };
+        let LanCluster { mut cluster, lan } = LanCluster::start(&folder, options())?;
         let workload = start_workload(&cluster)?;
         workload.wait_for_more(WRITES)?;
-        Ok(Some(Self {
+        Ok(Self {
             leader: host(cluster.leader()?),
             cluster,
             lan,
             workload,
-        }))
+        })
     }
 
     /// All servers except the first leader.
@@ -90,9 +87,7 @@ fn assert_leader_is_replaced(
     test: &str,
     fault: impl Fn(&mut Lan, u8, &[u8]) -> Outcome,
 ) -> Outcome {
-    let Some(mut partitioned) = PartitionedCluster::begin(test)? else {
-        return Ok(());
-    };
+    let mut partitioned = PartitionedCluster::begin(test)?;
     let others = partitioned.others();
     fault(&mut partitioned.lan, partitioned.leader, &others)?;
     let since = partitioned.wait_for_leader(&others)?;
@@ -130,9 +125,7 @@ fn a_leader_whose_messages_reach_no_server_is_replaced() -> Outcome {
 
 #[test]
 fn three_of_five_servers_go_on_despite_packet_loss_among_them() -> Outcome {
-    let Some(mut partitioned) = PartitionedCluster::begin("minority-and-loss")? else {
-        return Ok(());
-    };
+    let mut partitioned = PartitionedCluster::begin("minority-and-loss")?;
     let minority = [partitioned.leader, partitioned.others()[0]];
     let majority = all_but(&minority);
     partitioned.lan.partition(&[&minority, &majority])?;
@@ -144,9 +137,7 @@ fn three_of_five_servers_go_on_despite_packet_loss_among_them() -> Outcome {
 
 #[test]
 fn without_a_majority_nothing_is_confirmed_and_nobody_can_join() -> Outcome {
-    let Some(mut partitioned) = PartitionedCluster::begin("no-majority")? else {
-        return Ok(());
-    };
+    let mut partitioned = PartitionedCluster::begin("no-majority")?;
     partitioned.lan.partition(&[&[1, 2], &[3, 4], &[5]])?;
     partitioned.cluster.until("nobody leads", |status| {
         status["leader"].is_null().then_some(())

@@ -58,7 +58,8 @@ fn transactions_over_three_shards_commit_through_moves_and_kills() -> Outcome {
     }
     let (all, aborted) = (outcomes.len(), outcomes.iter().filter(|it| !**it).count());
     println!("{aborted} of {all} transactions were aborted");
-    assert!(all > 100 && aborted * 5_000 <= all);
+    // A sample of this size shows no commit rate, so none may be aborted.
+    assert!(all > 100 && aborted == 0);
     assert_same_worlds(cluster)
 }
 

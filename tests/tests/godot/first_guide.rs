@@ -12,9 +12,7 @@ const TIME_MAX: Duration = Duration::from_secs(240);
 
 #[test]
 fn who_follows_the_first_guide_drags_an_icon_in_either_of_two_windows() -> Outcome {
-    let Some(display) = display::find("the first guide in the editor")? else {
-        return Ok(());
-    };
+    let display = display::find()?;
     let folder = folder::fresh("first-guide")?;
     let project = folder.join("project");
     folder::copy_changed(

@@ -8,9 +8,10 @@ use synced_tests::{Outcome, game_session::GameSession, player::Player, print_unc
 const NODES: u32 = 100;
 /// The time until every buffer has grown to its size.
 const WARM_UP_SEC: u32 = 3;
-const STEADY_SEC: u32 = 5;
-/// How often it is measured: after a stall of the machine more data arrives at once, and buffers grow again.
-const LOOKS: u32 = 4;
+const STEADY_SEC: u32 = 1;
+/// The number of measured windows, of which the median is judged. An allocation on the steady path
+/// is in every window, whereas a stall of the machine makes buffers grow once.
+const WINDOWS: u32 = 9;
 
 #[derive(Debug, Deserialize)]
 struct Frames {
@@ -45,28 +46,24 @@ fn receiving_a_hundred_moving_nodes_allocates_nothing() -> Outcome {
     ann.until("synced_nodes().all(func(node): return node.is_owner())")?;
     ann.run(&format!(
         "Mover.begin(player, things(), {})",
-        2 * (WARM_UP_SEC + LOOKS * STEADY_SEC)
+        4 * (WARM_UP_SEC + WINDOWS * STEADY_SEC)
     ))?;
     ben.until("things().all(func(thing): return thing.position.x > 0.0)")?;
 
     ben.run(&format!("await seconds({WARM_UP_SEC})"))?;
-    let mut allocations = Vec::new();
-    for _ in 0..LOOKS {
-        allocations.push(allocations_a_frame(&mut ben, &mut ann)?);
-        if allocations.ends_with(&[0.0]) {
-            break;
-        }
-    }
+    let windows = (0..WINDOWS).map(|_| allocations_a_frame(&mut ben, &mut ann));
+    let mut allocations = windows.collect::<Outcome<Vec<_>>>()?;
+    allocations.sort_by(f64::total_cmp);
     let moved: bool = ben.get("things().all(func(thing): return thing.position.x > 1.0)")?;
     assert!(moved, "some nodes stood still");
     assert!(
-        allocations.ends_with(&[0.0]),
+        allocations[allocations.len() / 2] == 0.0,
         "{allocations:?} allocations in a frame"
     );
     session.end([ann, ben])
 }
 
-/// Measures the receiver's allocations for some seconds.
+/// Measures the receiver's allocations for one window.
 fn allocations_a_frame(receiver: &mut Player, sender: &mut Player) -> Outcome<f64> {
     let (before, sent) = (frames(receiver)?, frames(sender)?);
     receiver.run(&format!("await seconds({STEADY_SEC})"))?;

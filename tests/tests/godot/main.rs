@@ -15,6 +15,7 @@ mod frame_allocations;
 mod freeing;
 mod freeing_by_scripts;
 mod grabbing;
+mod harness;
 mod hosting;
 mod joining;
 mod leaving;

@@ -16,7 +16,6 @@ use synced_tests::{
     game_session::{GameSession, game_server, open_players},
     godot::Godot,
     player::Player,
-    print_uncaptured,
     process::Process,
     server, setup,
 };
@@ -43,9 +42,7 @@ void tick(uint64_t session_time_usec) {
 
 #[test]
 fn the_rules_of_the_guide_hold_until_others_take_their_place() -> Outcome {
-    let Some(zig) = setup::path("setup-mods", "mods")? else {
-        return Ok(());
-    };
+    let zig = setup::path("setup-mods")?;
     let folder = folder::fresh("mods-in-c")?;
     let rules = build(&zig, &folder.join("rules.c"), &code("c", "on_propose")?)?;
     let mut session = begin("mods", &rules)?;
@@ -63,14 +60,7 @@ fn the_rules_of_the_guide_hold_until_others_take_their_place() -> Outcome {
 
 #[test]
 fn the_same_rules_hold_in_rust() -> Outcome {
-    let Some(zig) = setup::path("setup-mods", "mods in Rust")? else {
-        return Ok(());
-    };
-    if !has_rust_target()? {
-        return print_uncaptured(
-            "NOT CHECKED: mods in Rust, whose core library for RISC-V is missing",
-        );
-    }
+    let zig = setup::path("setup-mods")?;
     let folder = folder::fresh("mods-in-rust")?;
     let rules = build(&zig, &folder.join("rules.rs"), &code("rust", "on_propose")?)?;
     let session = begin("mods-of-rust", &rules)?;
@@ -81,9 +71,7 @@ fn the_same_rules_hold_in_rust() -> Outcome {
 
 #[test]
 fn a_game_that_hosts_runs_mods_one_after_the_other_and_prints_what_they_print() -> Outcome {
-    let Some(zig) = setup::path("setup-mods", "mods of a game that hosts")? else {
-        return Ok(());
-    };
+    let zig = setup::path("setup-mods")?;
     let folder = folder::fresh("mods-hosted")?;
     let rules = build(&zig, &folder.join("rules.c"), &code("c", "on_propose")?)?;
     let lenient = build(&zig, &folder.join("lenient.c"), LENIENT)?;
@@ -113,9 +101,7 @@ fn a_game_that_hosts_runs_mods_one_after_the_other_and_prints_what_they_print() 
 
 #[test]
 fn a_player_with_the_same_mod_need_not_wait_for_the_server() -> Outcome {
-    let Some(zig) = setup::path("setup-mods", "mods that predict")? else {
-        return Ok(());
-    };
+    let zig = setup::path("setup-mods")?;
     let folder = folder::fresh("mods-predicting")?;
     let rules = build(&zig, &folder.join("rules.c"), &code("c", "on_propose")?)?;
     let mut session = begin("mods-predicted", &rules)?;
@@ -146,9 +132,7 @@ fn a_player_with_the_same_mod_need_not_wait_for_the_server() -> Outcome {
 
 #[test]
 fn the_mods_of_the_demo_are_those_of_their_sources() -> Outcome {
-    let Some(zig) = setup::path("setup-mods", "whether the demo's mods are up to date")? else {
-        return Ok(());
-    };
+    let zig = setup::path("setup-mods")?;
     let project = folder::repository().join("godot_project/mods");
     let folder = folder::fresh("mods-of-the-demo")?;
     for name in ["lockers", "score", "catapult"] {
@@ -167,9 +151,7 @@ fn the_mods_of_the_demo_are_those_of_their_sources() -> Outcome {
 
 #[test]
 fn a_mod_celebrates_and_dims_the_lamp_on_its_own() -> Outcome {
-    let Some(zig) = setup::path("setup-mods", "mods that act on their own")? else {
-        return Ok(());
-    };
+    let zig = setup::path("setup-mods")?;
     let folder = folder::fresh("mods-that-act")?;
     let source = code("c", "on_event")?.replace("Main/Lamp", "Player/World/Lamp");
     let rules = build(&zig, &folder.join("rules.c"), &source)?;
@@ -186,24 +168,9 @@ fn a_mod_celebrates_and_dims_the_lamp_on_its_own() -> Outcome {
     session.end(players)
 }
 
-fn has_rust_target() -> Outcome<bool> {
-    let arguments = [
-        "--print",
-        "target-libdir",
-        "--target",
-        "riscv64imac-unknown-none-elf",
-    ];
-    let output = Command::new("rustc").args(arguments).output();
-    let output = output.map_err(Failure::of("rustc"))?;
-    let folder = String::from_utf8_lossy(&output.stdout).into_owned();
-    Ok(Path::new(folder.trim_end()).is_dir())
-}
-
 #[test]
 fn a_tick_that_fails_each_time_is_told_once() -> Outcome {
-    let Some(zig) = setup::path("setup-mods", "a mod that comes to no end")? else {
-        return Ok(());
-    };
+    let zig = setup::path("setup-mods")?;
     let folder = folder::fresh("mods-without-end")?;
     let rules = build(&zig, &folder.join("rules.c"), ENDLESS_TICK)?;
     let mut session = begin("mods-endless", &rules)?;
@@ -220,9 +187,7 @@ fn a_tick_that_fails_each_time_is_told_once() -> Outcome {
 
 #[test]
 fn a_mod_is_tested_with_what_players_did_in_a_session_that_was_kept() -> Outcome {
-    let Some(zig) = setup::path("setup-mods", "a mod that is tested")? else {
-        return Ok(());
-    };
+    let zig = setup::path("setup-mods")?;
     let folder = folder::fresh("mods-tested")?;
     let world = folder.join("world");
     let options = game_server().set("world_dir", world.display());
@@ -259,9 +224,7 @@ fn a_mod_is_tested_with_what_players_did_in_a_session_that_was_kept() -> Outcome
 
 #[test]
 fn a_mod_that_runs_is_compiled_again_when_its_source_changes() -> Outcome {
-    let Some(zig) = setup::path("setup-mods", "a mod that is written while it runs")? else {
-        return Ok(());
-    };
+    let zig = setup::path("setup-mods")?;
     let folder = folder::fresh("mods-running")?;
     let source = folder.join("rules.c");
     let write = |text: &str| fs::write(&source, text).map_err(Failure::of(source.display()));

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use synced_tests::{
-    Outcome,
+    Failure, Outcome,
     hands::{HandsComparison, Measurement, Tuning, report},
     relay::Network,
 };
@@ -11,8 +11,6 @@ use synced_tests::{
 const SECONDS: f64 = 200.0;
 const SETTLING: Duration = Duration::from_secs(4);
 const ROUNDS: u32 = 2;
-/// How often a network is measured until the machine does not disturb it.
-const TRIES: usize = 3;
 /// The packet loss each way, per mille.
 const LOST_PERMILLE: u16 = 50;
 /// How many times smaller the 99th percentile of errors must be with packet loss.
@@ -28,15 +26,13 @@ const FRAMES_A_SECOND_MIN: f64 = 20.0;
 fn with_packet_loss_hands_are_ten_times_truer_than_by_godots_own_means() -> Outcome {
     let mut comparison = HandsComparison::begin("hands", &Tuning::THRIFTY, SECONDS, 1)?;
     let networks = [Network::default(), Network::losing(LOST_PERMILLE)];
-    let [good, bad] = networks.map(|network| undisturbed(&mut comparison, network));
+    let [good, bad] = networks.map(|network| comparison.measure(network, SETTLING, ROUNDS));
     let (good, bad) = (good?, bad?);
     comparison.end()?;
     println!("{}", report::markdown(&Tuning::THRIFTY, &[good, bad]));
     if good.is_disturbed() || bad.is_disturbed() {
-        eprintln!(
-            "\nNOT CHECKED: how true hands are, since this machine kept the players waiting each time"
-        );
-        return Ok(());
+        let reason = "the machine stalled the players or lowered their frame rate";
+        return Err(Failure::inconclusive(reason));
     }
     for measurement in [&good, &bad] {
         assert_comparable(measurement);
@@ -54,18 +50,6 @@ fn with_packet_loss_hands_are_ten_times_truer_than_by_godots_own_means() -> Outc
     assert!(ours.p99_mm * TIMES_CLOSER <= theirs.p99_mm, "{bad:?}");
     assert!(ours.p99_deg * TIMES_CLOSER <= theirs.p99_deg, "{bad:?}");
     Ok(())
-}
-
-/// Measures a network until the machine does not disturb the players, a few times at most.
-fn undisturbed(comparison: &mut HandsComparison, network: Network) -> Outcome<Measurement> {
-    let mut measurement = comparison.measure(network, SETTLING, ROUNDS)?;
-    for _ in 1..TRIES {
-        if !measurement.is_disturbed() {
-            break;
-        }
-        measurement = comparison.measure(network, SETTLING, ROUNDS)?;
-    }
-    Ok(measurement)
 }
 
 /// Checks that both pairs of hands moved, and that packets were lost on a bad network only.

@@ -4,14 +4,13 @@
 use std::{thread, time::Duration};
 
 use synced_tests::{
-    Outcome,
+    Failure, Outcome,
     feeder::{Motions, RATE_HZ},
     folder,
     game_session::game_server,
     godot::Godot,
     hands::{
-        Errors, GroundTruth, HandsFrame, PAUSE_MSEC_MAX, errors_at, longest_pause_msec,
-        recorded_frames, round,
+        Errors, GroundTruth, PAUSE_MSEC_MAX, errors_at, longest_pause_msec, recorded_frames, round,
     },
     monado::{MonadoRuntime, start_onlooker},
     player::Player,
@@ -27,14 +26,10 @@ const LOST_PERMILLE: u16 = 50;
 /// beyond that comes from the network and the machine.
 const MEAN_MM_MAX: f64 = 4.0;
 const FRAMES_MIN: usize = 100;
-/// How often a round is recorded until the machine does not disturb it.
-const TRIES: usize = 3;
 
 #[test]
 fn a_headsets_hands_are_seen_where_they_truly_are_despite_packet_loss() -> Outcome {
-    let Some(runtime) = MonadoRuntime::find()? else {
-        return Ok(());
-    };
+    let runtime = MonadoRuntime::find()?;
     let folder = folder::fresh("hands-headset")?;
     let godot = Godot::find()?;
     let server = SyncedServer::start(&folder, &game_server())?;
@@ -53,7 +48,9 @@ fn a_headsets_hands_are_seen_where_they_truly_are_despite_packet_loss() -> Outco
     ann.run("world.take()")?;
     ann.until("world.are_taken()")?;
     thread::sleep(SETTLING);
-    let frames = undisturbed(&mut ben)?;
+    ben.run("act(\"FrameRecorder\").start()")?;
+    thread::sleep(round());
+    let frames = recorded_frames(&mut ben)?;
     ben.quit()?;
     ann.quit()?;
     let motions = feeder.motions();
@@ -62,30 +59,16 @@ fn a_headsets_hands_are_seen_where_they_truly_are_despite_packet_loss() -> Outco
         [&motions.left, &motions.right].map(|motion| GroundTruth::new(motion.clone(), begun_usec));
     drop(feeder);
     server.stop()?;
-    let Some(frames) = frames else {
-        eprintln!(
-            "\nNOT CHECKED: how true a headset's hands are, since this machine kept the player waiting each time"
-        );
-        return Ok(());
-    };
+    let pause_msec = longest_pause_msec(&frames);
+    if pause_msec > PAUSE_MSEC_MAX {
+        let reason = format!("the machine stalled the player for {pause_msec:.0} ms");
+        return Err(Failure::inconclusive(reason));
+    }
     assert!(frames.len() >= FRAMES_MIN, "{} frames", frames.len());
     let errors: Errors = errors_at(&frames, &truths, |_, shown| shown.at_usec);
     println!("{errors:?} in {} frames", frames.len());
     assert!(errors.mean_mm <= MEAN_MM_MAX, "{errors:?}");
     Ok(())
-}
-
-/// Records a round of the motion; `None` when the machine paused the player each time.
-fn undisturbed(player: &mut Player) -> Outcome<Option<Vec<HandsFrame>>> {
-    for _ in 0..TRIES {
-        player.run("act(\"FrameRecorder\").start()")?;
-        thread::sleep(round());
-        let frames = recorded_frames(player)?;
-        if longest_pause_msec(&frames) <= PAUSE_MSEC_MAX {
-            return Ok(Some(frames));
-        }
-    }
-    Ok(None)
 }
 
 fn open(player: &mut Player, url: &str) -> Outcome {

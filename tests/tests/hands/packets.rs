@@ -17,9 +17,7 @@ const PACKETS_A_SECOND_MIN: usize = 200;
 
 #[test]
 fn no_packet_of_a_session_of_two_hands_is_too_large_or_fragmented() -> Outcome {
-    let Some(capture) = PacketCapture::begin("the packets of a session of two hands")? else {
-        return Ok(());
-    };
+    let capture = PacketCapture::begin()?;
     let comparison = HandsComparison::begin("hands-packets", &Tuning::DEFAULT, SECONDS, 1)?;
     thread::sleep(SPAN);
     let port = comparison.server().address().port();

@@ -25,24 +25,15 @@ const FRAME: Duration = Duration::from_micros(16_667);
 const FRAMES: usize = 180;
 /// Half of what Godot's own `MultiplayerSynchronizer` takes for 100 objects.
 const UPDATE_BYTES_MAX: f64 = 23.0;
-/// How often it is measured, since a machine that stalls loses live values.
-const TRIES: usize = 3;
+const OBJECTS: usize = 100;
 /// The speed of an object, in metres a frame.
 const STEP_M: f32 = 0.02;
 
 #[test]
 fn a_pose_of_100_objects_takes_at_most_23_bytes_of_ip_each_way() -> Outcome {
-    let mut each_way = [0.0; 2];
-    for objects in [1, 20, 100] {
-        let measure = || bytes_of_an_update(objects);
-        let measured = (1..TRIES).fold(measure(), |tried, _| tried.or_else(|_| measure()));
-        let Some(bytes) = measured? else {
-            return Ok(());
-        };
-        each_way = bytes;
-        let [up, down] = bytes;
-        println!("{objects:>3} objects: {up:.1} bytes up, {down:.1} bytes down for an update");
-    }
+    let each_way = bytes_of_an_update(OBJECTS)?;
+    let [up, down] = each_way;
+    println!("{up:.1} bytes up, {down:.1} bytes down for an update");
     assert!(
         each_way.iter().all(|bytes| *bytes <= UPDATE_BYTES_MAX),
         "{each_way:?}"
@@ -51,7 +42,7 @@ fn a_pose_of_100_objects_takes_at_most_23_bytes_of_ip_each_way() -> Outcome {
 }
 
 /// The bytes from the owner to the server, and from there to another player, all other traffic included.
-fn bytes_of_an_update(objects: usize) -> Outcome<Option<[f64; 2]>> {
+fn bytes_of_an_update(objects: usize) -> Outcome<[f64; 2]> {
     let folder = folder::fresh("live-sizes")?;
     let server = SyncedServer::start(&folder, &server().set("segmentation_offload", false))?;
     let mut ann = ScriptedPlayer::join(&server, "Ann")?;
@@ -61,15 +52,9 @@ fn bytes_of_an_update(objects: usize) -> Outcome<Option<[f64; 2]>> {
         .collect();
     ann.until("confirmed", |seen| seen.confirmed.len() == objects)?;
     ben.until("told of every object", |seen| seen.nodes == objects)?;
-    let Some(capture) = PacketCapture::begin("what a pose takes")? else {
-        return Ok(None);
-    };
-    let before = ben.seen.live_values;
-    play(&mut ann, &mut ben, &nodes);
+    let capture = PacketCapture::begin()?;
+    play(&mut ann, &mut ben, &nodes)?;
     let sent = objects * FRAMES;
-    ben.until("shown nearly all", |seen| {
-        seen.live_values - before >= sent * 99 / 100
-    })?;
     let packets = capture.end(server.address().port());
     let port = server.address().port();
     let up = packets.iter().filter(|packet| packet.to == port);
@@ -81,22 +66,27 @@ fn bytes_of_an_update(objects: usize) -> Outcome<Option<[f64; 2]>> {
     ann.leave()?;
     ben.leave()?;
     server.stop()?;
-    Ok(Some(each_way.map(|bytes| bytes as f64 / sent as f64)))
+    Ok(each_way.map(|bytes| bytes as f64 / sent as f64))
 }
 
-/// Moves and turns every object on a path of its own.
-fn play(from: &mut ScriptedPlayer, to: &mut ScriptedPlayer, nodes: &[NodeId]) {
-    let mut next = Instant::now();
+/// Moves and turns every object on a path of its own. Each frame waits for its values to arrive,
+/// because after a stall of the machine newer values would replace those that are still queued.
+fn play(from: &mut ScriptedPlayer, to: &mut ScriptedPlayer, nodes: &[NodeId]) -> Outcome {
+    let before = to.seen.live_values;
     for frame in 0..FRAMES {
+        let next = Instant::now() + FRAME;
         for (index, node) in nodes.iter().enumerate() {
             let value = pose(index as f32, frame as f32);
             from.set_live(*node, PropertyId(0), value);
         }
         from.frame();
-        to.frame();
-        next += FRAME;
         thread::sleep(next.saturating_duration_since(Instant::now()));
+        let sent = nodes.len() * (frame + 1);
+        to.until("shown nearly all", |seen| {
+            seen.live_values - before >= sent * 99 / 100
+        })?;
     }
+    Ok(())
 }
 
 fn pose(index: f32, frame: f32) -> Value {

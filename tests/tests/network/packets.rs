@@ -33,9 +33,7 @@ const PACKETS_MIN: usize = 1_000;
 
 #[test]
 fn no_packet_between_server_and_players_is_too_large_or_fragmented() -> Outcome {
-    let Some(capture) = PacketCapture::begin("the size of packets")? else {
-        return Ok(());
-    };
+    let capture = PacketCapture::begin()?;
     let folder = folder::fresh("packets")?;
     let server = SyncedServer::start(&folder, &server().set("segmentation_offload", false))?;
     let port = server.address().port();

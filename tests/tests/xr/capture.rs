@@ -3,23 +3,16 @@
 use std::time::Duration;
 
 use serde::Deserialize;
-use synced_tests::{
-    Failure, Outcome,
-    clock::{self, Nanos},
-    feeder::Motions,
-    player::Player,
-    print_uncaptured,
-};
+use synced_tests::{Failure, Outcome, feeder::Motions, player::Player, print_uncaptured};
 
 use crate::{
     fixture::XrFixture,
+    pace::{keep_pace, require_idle_machine},
     threads::{CAPTURE, Thread},
 };
 
 const RATE_HZ: f64 = 1_000.0;
 const WINDOW: Duration = Duration::from_secs(10);
-/// One good window is enough, since a shared machine may be busy.
-const WINDOWS_MAX: usize = 6;
 /// The least share of deadlines that the sampling thread keeps, relative to a thread that only sleeps.
 const KEPT_SHARE_MIN: f64 = 0.5;
 /// The largest share of one core. A busy loop would take all of it.
@@ -71,25 +64,20 @@ struct CaptureWindow {
 
 #[test]
 fn hands_and_head_are_sampled_at_1_khz_while_frames_come_at_20_hz() -> Outcome {
-    let Some(fixture) = XrFixture::begin("xr-capture", Motions::circles(600.0))? else {
-        return Ok(());
-    };
+    let fixture = XrFixture::begin("xr-capture", Motions::circles(600.0))?;
     let mut ann = fixture.host("ann")?;
-    let mut windows = Vec::new();
-    while windows.len() < WINDOWS_MAX && !windows.last().is_some_and(is_good) {
-        let window = watch(&mut ann)?;
-        print_uncaptured(&format!("capture: {window:?}"))?;
-        windows.push(window);
+    let window = watch(&mut ann)?;
+    print_uncaptured(&format!("capture: {window:?}"))?;
+    let deadlines = window.seconds * RATE_HZ;
+    assert!(
+        (window.accounted - deadlines).abs() <= COUNT_SLACK + window.in_doubt,
+        "deadlines are lost: {window:?}"
+    );
+    assert!(window.frames_hz <= FRAMES_HZ_MAX, "{window:?}");
+    if !is_good(&window) {
+        require_idle_machine(window.idle_rate_hz)?;
     }
-    for window in &windows {
-        let deadlines = window.seconds * RATE_HZ;
-        assert!(
-            (window.accounted - deadlines).abs() <= COUNT_SLACK + window.in_doubt,
-            "deadlines are lost: {window:?}"
-        );
-        assert!(window.frames_hz <= FRAMES_HZ_MAX, "{window:?}");
-    }
-    assert!(windows.last().is_some_and(is_good), "{windows:?}");
+    assert!(is_good(&window), "{window:?}");
     let counted = counted(&mut ann)?;
     assert!(
         counted.losses == 0.0 && counted.overflows == 0.0,
@@ -129,16 +117,4 @@ fn watch(player: &mut Player) -> Outcome<CaptureWindow> {
 
 fn counted(player: &mut Player) -> Outcome<CaptureCounters> {
     player.get(CAPTURE_COUNTERS)
-}
-
-/// Sleeps until each deadline of the same rate, and returns how many a second it kept.
-fn keep_pace(time: Duration) -> f64 {
-    let began = clock::now();
-    let (end, mut deadline, mut kept) = (began + time, began, 0);
-    while deadline < end {
-        deadline = clock::next_deadline(deadline, Nanos(1_000_000));
-        clock::sleep_until(deadline);
-        kept += 1;
-    }
-    f64::from(kept) / clock::now().seconds_since(began)
 }

@@ -18,9 +18,7 @@ pub(crate) const IS_OVER: &str = "SyncedSession.get_stats().capture.source == \"
 
 #[test]
 fn sampling_runs_from_the_first_owned_tracker_to_the_last() -> Outcome {
-    let Some(fixture) = XrFixture::begin("xr-ownership", Motions::circles(600.0))? else {
-        return Ok(());
-    };
+    let fixture = XrFixture::begin("xr-ownership", Motions::circles(600.0))?;
     let mut ann = fixture.host("ann")?;
     assert_eq!(capture_threads(&ann)?, 1, "one for all of them");
     for _ in 0..3 {
@@ -35,9 +33,7 @@ fn sampling_runs_from_the_first_owned_tracker_to_the_last() -> Outcome {
 
 #[test]
 fn uninitializing_the_interface_ends_sampling_but_not_the_session() -> Outcome {
-    let Some(fixture) = XrFixture::begin("xr-uninitialize", Motions::circles(600.0))? else {
-        return Ok(());
-    };
+    let fixture = XrFixture::begin("xr-uninitialize", Motions::circles(600.0))?;
     let mut ann = fixture.host("ann")?;
     ann.until("journal.count(&\"capture_started\") == 1")?;
     ann.run("XRServer.find_interface(\"OpenXR\").uninitialize()")?;
@@ -53,9 +49,7 @@ fn uninitializing_the_interface_ends_sampling_but_not_the_session() -> Outcome {
 
 #[test]
 fn the_runtimes_death_ends_sampling_but_not_the_session() -> Outcome {
-    let Some(mut fixture) = XrFixture::begin("xr-runtime-dies", Motions::circles(600.0))? else {
-        return Ok(());
-    };
+    let mut fixture = XrFixture::begin("xr-runtime-dies", Motions::circles(600.0))?;
     let mut ann = fixture.host("ann")?;
     fixture.monado.kill()?;
     ann.until("journal.count(&\"capture_lost\") == 1")?;
@@ -70,9 +64,7 @@ fn the_runtimes_death_ends_sampling_but_not_the_session() -> Outcome {
 
 #[test]
 fn a_game_that_ends_while_it_samples_ends_well() -> Outcome {
-    let Some(fixture) = XrFixture::begin("xr-quit", Motions::circles(600.0))? else {
-        return Ok(());
-    };
+    let fixture = XrFixture::begin("xr-quit", Motions::circles(600.0))?;
     let mut ann = fixture.host("ann")?;
     ann.until("SyncedSession.get_stats().capture.ticks > 1000")?;
     ann.quit()
@@ -81,9 +73,7 @@ fn a_game_that_ends_while_it_samples_ends_well() -> Outcome {
 /// As the editor does with its stop button.
 #[test]
 fn a_game_killed_while_sampling_leaves_the_runtime_to_the_next() -> Outcome {
-    let Some(fixture) = XrFixture::begin("xr-killed", Motions::circles(600.0))? else {
-        return Ok(());
-    };
+    let fixture = XrFixture::begin("xr-killed", Motions::circles(600.0))?;
     fixture.host("ann")?.kill()?;
     fixture.host("ben")?.quit()
 }

@@ -17,9 +17,7 @@ const POLL: Duration = Duration::from_millis(5);
 
 #[test]
 fn the_feeder_pauses_disconnects_and_resumes() -> Outcome {
-    let Some(fixture) = XrFixture::begin("xr-feeding", Motions::circles(600.0))? else {
-        return Ok(());
-    };
+    let fixture = XrFixture::begin("xr-feeding", Motions::circles(600.0))?;
     let feeder = &fixture.feeder;
     until_more(feeder)?;
     feeder.pause();
@@ -40,9 +38,7 @@ fn the_feeder_pauses_disconnects_and_resumes() -> Outcome {
 
 #[test]
 fn a_runtime_that_was_restarted_is_fed_again() -> Outcome {
-    let Some(mut fixture) = XrFixture::begin("xr-feeding-again", Motions::circles(600.0))? else {
-        return Ok(());
-    };
+    let mut fixture = XrFixture::begin("xr-feeding-again", Motions::circles(600.0))?;
     until_more(&fixture.feeder)?;
     fixture.monado.kill()?;
     until(|| !fixture.feeder.is_connected())?;
@@ -52,9 +48,7 @@ fn a_runtime_that_was_restarted_is_fed_again() -> Outcome {
 
 #[test]
 fn the_pose_at_a_time_is_the_last_one_sent_before() -> Outcome {
-    let Some(fixture) = XrFixture::begin("xr-feeding-truth", Motions::circles(600.0))? else {
-        return Ok(());
-    };
+    let fixture = XrFixture::begin("xr-feeding-truth", Motions::circles(600.0))?;
     until_more(&fixture.feeder)?;
     let fed = fixture.feeder.fed();
     for pair in fed.windows(2) {

@@ -24,25 +24,23 @@ pub(crate) struct XrFixture {
 }
 
 impl XrFixture {
-    /// Starts a runtime for a test of this name. `None` on a machine that cannot have it.
-    pub(crate) fn begin(name: &str, motions: Motions) -> Outcome<Option<Self>> {
+    /// Starts a runtime for a test of this name.
+    pub(crate) fn begin(name: &str, motions: Motions) -> Outcome<Self> {
         Self::begin_at(name, motions, RATE_HZ)
     }
 
     /// As [`begin`](Self::begin), with so many poses a second.
-    pub(crate) fn begin_at(name: &str, motions: Motions, rate_hz: u32) -> Outcome<Option<Self>> {
-        let Some(runtime) = MonadoRuntime::find()? else {
-            return Ok(None);
-        };
+    pub(crate) fn begin_at(name: &str, motions: Motions, rate_hz: u32) -> Outcome<Self> {
+        let runtime = MonadoRuntime::find()?;
         let folder = folder::fresh(name)?;
         let monado = runtime.start(&folder)?;
         let feeder = monado.feed(motions, rate_hz)?;
-        Ok(Some(Self {
+        Ok(Self {
             folder,
             godot: Godot::find()?,
             monado,
             feeder,
-        }))
+        })
     }
 
     /// Starts a player who hosts a session and whose head and hands are sampled in it.

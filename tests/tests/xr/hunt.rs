@@ -42,9 +42,7 @@ const ENDINGS: [Ending; ROUNDS] = [
 fn no_way_to_end_sampling_crashes_or_leaves_a_thread() -> Outcome {
     let rounds = rounds()?;
     for (round, ending) in ENDINGS.into_iter().cycle().take(rounds).enumerate() {
-        let Some(mut fixture) = XrFixture::begin("xr-hunt", Motions::circles(600.0))? else {
-            return Ok(());
-        };
+        let mut fixture = XrFixture::begin("xr-hunt", Motions::circles(600.0))?;
         let mut ann = fixture.host("ann")?;
         restart(&mut ann)?;
         end(&mut fixture, ann, ending)
@@ -56,9 +54,7 @@ fn no_way_to_end_sampling_crashes_or_leaves_a_thread() -> Outcome {
 #[test]
 fn restarting_sampling_leaks_no_thread_file_or_memory() -> Outcome {
     let restarts = RESTARTS * rounds()?;
-    let Some(fixture) = XrFixture::begin("xr-restarts", Motions::circles(600.0))? else {
-        return Ok(());
-    };
+    let fixture = XrFixture::begin("xr-restarts", Motions::circles(600.0))?;
     let mut ann = fixture.host("ann")?;
     // Excludes what is allocated only once.
     restart(&mut ann)?;

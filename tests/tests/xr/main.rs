@@ -1,13 +1,14 @@
 //! Tests of the extension in a real Godot with a real OpenXR runtime: Monado without a headset, whose head and hands follow
 //! known motions.
 //!
-//! On a machine that cannot have the runtime the tests say why and pass; in continuous integration they fail.
+//! On a machine that cannot have the runtime the tests fail, and `scripts/test` skips them.
 
 mod capture;
 mod endings;
 mod feeding;
 mod fixture;
 mod hunt;
+mod pace;
 mod recentring;
 mod samples;
 mod threads;

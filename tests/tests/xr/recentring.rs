@@ -13,9 +13,7 @@ const MOVED_M: f64 = 0.3;
 
 #[test]
 fn recentring_moves_a_hand_at_once_for_others_too() -> Outcome {
-    let Some(fixture) = XrFixture::begin("xr-recentre", Motions::at_rest(600.0))? else {
-        return Ok(());
-    };
+    let fixture = XrFixture::begin("xr-recentre", Motions::at_rest(600.0))?;
     let mut ann = fixture.host("ann")?;
     let mut ben = fixture.start_onlooker("ben", &mut ann)?;
     let before = position(&mut ann)?;

@@ -1,5 +1,7 @@
 //! The samples of a hand: poses, times, buttons and joints.
 
+use std::time::Duration;
+
 use glam::DVec3;
 use serde::Deserialize;
 use synced_tests::{
@@ -10,13 +12,16 @@ use synced_tests::{
     print_uncaptured,
 };
 
-use crate::fixture::XrFixture;
+use crate::{
+    fixture::XrFixture,
+    pace::{keep_pace, require_idle_machine},
+};
 
 const RIGHT: &str = "synced(\"Origin/Right\")";
 /// Twice the sampling rate, so that the runtime always has a new pose.
 const FEED_HZ: u32 = 2_000;
-/// One good second is enough, since a shared machine may be busy. How many samples there are is tested beside a thread that only sleeps.
-const LOOKS_MAX: usize = 40;
+/// The number of measured seconds, of which most must be good.
+const SECONDS: u32 = 5;
 const SAMPLES_MIN: usize = 100;
 /// The feeder may be late, too.
 const DISTINCT_SHARE_MIN: f64 = 0.5;
@@ -48,26 +53,26 @@ struct SampleQuality {
 
 #[test]
 fn samples_are_fresh_and_carry_the_time_of_their_pose() -> Outcome {
-    let Some(fixture) = XrFixture::begin_at("xr-samples", Motions::circles(600.0), FEED_HZ)? else {
-        return Ok(());
-    };
+    let fixture = XrFixture::begin_at("xr-samples", Motions::circles(600.0), FEED_HZ)?;
     let mut ann = fixture.host("ann")?;
     ann.run("await seconds(2)")?;
-    let mut seconds_read = Vec::new();
-    while seconds_read.len() < LOOKS_MAX && !seconds_read.last().is_some_and(is_good) {
+    let (mut good, mut idle_rate_hz) = (0, 0.0);
+    for _ in 0..SECONDS {
+        idle_rate_hz += keep_pace(Duration::from_secs(1)) / f64::from(SECONDS);
         let quality = SampleQuality::at(&samples(&mut ann)?, &fixture.feeder)?;
         print_uncaptured(&format!("samples of a second: {quality:?}"))?;
-        seconds_read.push(quality);
+        good += u32::from(is_good(&quality));
     }
-    assert!(seconds_read.last().is_some_and(is_good), "{seconds_read:?}");
+    if good <= SECONDS / 2 {
+        require_idle_machine(idle_rate_hz)?;
+    }
+    assert!(good > SECONDS / 2, "{good} of {SECONDS} seconds were good");
     ann.quit()
 }
 
 #[test]
 fn buttons_and_finger_joints_are_seen_by_others() -> Outcome {
-    let Some(fixture) = XrFixture::begin("xr-controls", Motions::circles(600.0))? else {
-        return Ok(());
-    };
+    let fixture = XrFixture::begin("xr-controls", Motions::circles(600.0))?;
     let mut ann = fixture.host("ann")?;
     let mut ben = fixture.start_onlooker("ben", &mut ann)?;
     let pressed = HandControls {
@@ -100,9 +105,7 @@ fn buttons_and_finger_joints_are_seen_by_others() -> Outcome {
 
 #[test]
 fn a_controller_gives_no_samples_while_it_is_not_tracked() -> Outcome {
-    let Some(fixture) = XrFixture::begin("xr-tracking", Motions::circles(600.0))? else {
-        return Ok(());
-    };
+    let fixture = XrFixture::begin("xr-tracking", Motions::circles(600.0))?;
     let mut ann = fixture.host("ann")?;
     let controllers = "SyncedSession.get_stats().capture.trackers";
     let lost = HandControls {

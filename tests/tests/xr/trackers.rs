@@ -20,9 +20,7 @@ const ANGLE_RAD_MAX: f64 = 0.02;
 
 #[test]
 fn godot_shows_the_head_and_both_hands_where_they_are_moved_to() -> Outcome {
-    let Some(fixture) = XrFixture::begin("xr-trackers", Motions::circles(600.0))? else {
-        return Ok(());
-    };
+    let fixture = XrFixture::begin("xr-trackers", Motions::circles(600.0))?;
     let mut ann = fixture.player("ann")?;
     ann.run("Witness.begin(player)")?;
     ann.until(&format!("act(\"Witness\").frames.size() >= {FRAMES}"))?;

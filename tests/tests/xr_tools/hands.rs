@@ -5,10 +5,9 @@ use synced_tests::{Outcome, player::all_run};
 use crate::room::Room;
 
 #[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn a_hand_that_leans_on_a_table_is_seen_there_and_not_at_its_controller() -> Outcome {
-    let Some(room) = Room::open("leaning")? else {
-        return Ok(());
-    };
+    let room = Room::open("leaning")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ann.run("spawner().spawn(\"res://things/avatar.tscn\", {\"position\": Vector3(3, 0, 0)})")?;
     ann.run("await world.move_to(Vector3(0.6, 1.2, 0.2)); await world.move_to(Vector3(0.6, 0.5, 0.2)); await seconds(0.3)")?;
@@ -31,10 +30,9 @@ fn a_hand_that_leans_on_a_table_is_seen_there_and_not_at_its_controller() -> Out
 }
 
 #[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn two_players_climb_one_wall_and_see_the_others_hand_on_it() -> Outcome {
-    let Some(room) = Room::open("climbing")? else {
-        return Ok(());
-    };
+    let room = Room::open("climbing")?;
     let mut both = [room.join("ann")?, room.join("ben")?];
     all_run(
         &mut both,

@@ -1,7 +1,8 @@
 //! `SyncedXRTools` with the real Godot XR Tools. Players have no headset, but controllers in Godot's `XRServer`, which the scripts of
 //! `tests/godot/xr_tools` move: XR Tools picks up, throws and snaps as it does with real ones.
 //!
-//! XR Tools is not in this repository. Without it the tests print NOT CHECKED, and pass.
+//! XR Tools is not in this repository, so the tests are ignored by default. Set `GODOT_XR_TOOLS` to
+//! its folder, and run `scripts/test` or pass `--include-ignored`.
 
 mod hands;
 mod pickables;

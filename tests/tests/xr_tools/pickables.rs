@@ -5,10 +5,9 @@ use synced_tests::{Outcome, player::all_run};
 use crate::room::Room;
 
 #[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn a_ball_that_one_player_throws_is_caught_in_flight_by_another() -> Outcome {
-    let Some(room) = Room::open("throw")? else {
-        return Ok(());
-    };
+    let room = Room::open("throw")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ann.run("await world.take(\"Ball\")")?;
     ann.until("synced(\"Ball\").is_owner() and world.holds(\"Ball\")")?;
@@ -27,10 +26,9 @@ fn a_ball_that_one_player_throws_is_caught_in_flight_by_another() -> Outcome {
 }
 
 #[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn of_two_hands_that_take_one_ball_one_keeps_it_and_the_other_lets_go() -> Outcome {
-    let Some(room) = Room::open("contest")? else {
-        return Ok(());
-    };
+    let room = Room::open("contest")?;
     let mut both = [room.join("ann")?, room.join("ben")?];
     all_run(&mut both, "await world.reach(\"Ball\")")?;
     all_run(&mut both, "await world.press_grip()")?;
@@ -55,10 +53,9 @@ fn of_two_hands_that_take_one_ball_one_keeps_it_and_the_other_lets_go() -> Outco
 }
 
 #[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn what_a_hand_holds_stays_in_it_for_a_player_who_joins_later_and_reaches_for_it() -> Outcome {
-    let Some(room) = Room::open("held")? else {
-        return Ok(());
-    };
+    let room = Room::open("held")?;
     let mut ann = room.join("ann")?;
     ann.run("await world.take(\"Ball\"); await world.move_to(Vector3(0.3, 1.8, 0.8))")?;
     ann.until("synced(\"Ball\").is_owner() and not synced(\"Ball\").is_pending()")?;
@@ -79,10 +76,9 @@ fn what_a_hand_holds_stays_in_it_for_a_player_who_joins_later_and_reaches_for_it
 }
 
 #[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn what_is_picked_up_from_afar_comes_to_the_hand_for_everyone() -> Outcome {
-    let Some(room) = Room::open("afar")? else {
-        return Ok(());
-    };
+    let room = Room::open("afar")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ann.run("await world.move_to(Vector3(0, 1.4, -1.2)); await world.point_at(\"FarBall\"); await world.press_grip()")?;
     ann.until("synced(\"FarBall\").is_owner() and world.pickup.picked_up_ranged")?;
@@ -95,10 +91,9 @@ fn what_is_picked_up_from_afar_comes_to_the_hand_for_everyone() -> Outcome {
 }
 
 #[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn of_two_hands_that_pull_one_ball_from_afar_one_gets_it() -> Outcome {
-    let Some(room) = Room::open("afar-contest")? else {
-        return Ok(());
-    };
+    let room = Room::open("afar-contest")?;
     let mut both = [room.join("ann")?, room.join("ben")?];
     all_run(
         &mut both,
@@ -117,10 +112,9 @@ fn of_two_hands_that_pull_one_ball_from_afar_one_gets_it() -> Outcome {
 }
 
 #[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn a_lever_that_one_player_pulls_moves_for_everyone_and_is_free_again() -> Outcome {
-    let Some(room) = Room::open("lever")? else {
-        return Ok(());
-    };
+    let room = Room::open("lever")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ann.run("await world.take(\"Lever/Hinge/HandleOrigin/Handle\"); await world.move_to(Vector3(0, 0.9, 3.4)); await world.release_grip()")?;
     for player in [&mut ann, &mut ben] {
@@ -136,10 +130,9 @@ fn a_lever_that_one_player_pulls_moves_for_everyone_and_is_free_again() -> Outco
 }
 
 #[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn a_lever_that_enters_the_scene_later_is_shared_too() -> Outcome {
-    let Some(room) = Room::open("late-lever")? else {
-        return Ok(());
-    };
+    let room = Room::open("late-lever")?;
     let mut both = [room.join("ann")?, room.join("ben")?];
     all_run(&mut both, "world.add_lever(\"Late\", Vector3(0, 0.5, 5))")?;
     let [ann, ben] = &mut both;
@@ -149,10 +142,9 @@ fn a_lever_that_enters_the_scene_later_is_shared_too() -> Outcome {
 }
 
 #[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn a_pickable_in_a_spawned_scene_is_shared_and_can_be_used_up() -> Outcome {
-    let Some(room) = Room::open("spawned")? else {
-        return Ok(());
-    };
+    let room = Room::open("spawned")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ann.run("spawner().spawn(\"res://things/box.tscn\", {\"position\": Vector3(3, 1, 3)}, false)")?;
     ben.until("world.has_node(\"Box_1_2/Ball/SyncedNode\") and world.pickable(\"Box_1_2/Ball\").global_position.y < 0.1")?;

@@ -9,13 +9,11 @@ pub(crate) struct Room {
 }
 
 impl Room {
-    /// Starts a server for a test of this name. `None` where XR Tools is not at hand.
-    pub(crate) fn open(name: &str) -> Outcome<Option<Self>> {
-        let Some(project) = XrToolsProject::find()? else {
-            return Ok(None);
-        };
+    /// Starts a server for a test of this name.
+    pub(crate) fn open(name: &str) -> Outcome<Self> {
+        let project = XrToolsProject::find()?;
         let session = GameSession::begin(&format!("xr-tools-{name}"))?;
-        Ok(Some(Self { session, project }))
+        Ok(Self { session, project })
     }
 
     pub(crate) fn join(&self, name: &str) -> Outcome<Player> {

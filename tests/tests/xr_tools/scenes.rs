@@ -14,11 +14,10 @@ fn is_free_on_the_floor(player: &mut Player) -> Outcome {
 }
 
 #[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn without_a_session_everything_can_be_held_and_what_is_held_when_one_begins_is_its_players()
 -> Outcome {
-    let Some(room) = Room::open("alone")? else {
-        return Ok(());
-    };
+    let room = Room::open("alone")?;
     let mut ann = room.play_alone("ann")?;
     ann.run("await world.take(\"Ball\"); await world.move_to(Vector3(0.8, 1.6, 0.2)); await world.release_grip()")?;
     ann.until("world.has_snapped(\"Hook\", \"Ball\")")?;
@@ -35,10 +34,9 @@ fn without_a_session_everything_can_be_held_and_what_is_held_when_one_begins_is_
 }
 
 #[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn what_a_player_held_whose_scene_has_ended_is_free_and_the_next_scene_goes_on() -> Outcome {
-    let Some(room) = Room::open("scene")? else {
-        return Ok(());
-    };
+    let room = Room::open("scene")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ann.run("await world.take(\"Ball\"); await world.move_to(Vector3(0.3, 1.8, 0.8))")?;
     ben.until("synced(\"Ball\").get_owner_id() == 1 and world.hand_of(1) != null")?;
@@ -56,10 +54,9 @@ fn what_a_player_held_whose_scene_has_ended_is_free_and_the_next_scene_goes_on()
 }
 
 #[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn what_a_freed_hand_held_falls_for_everyone() -> Outcome {
-    let Some(room) = Room::open("freed-hand")? else {
-        return Ok(());
-    };
+    let room = Room::open("freed-hand")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ann.run("await world.take(\"Ball\"); await world.move_to(Vector3(0.3, 1.8, 0.8))")?;
     ben.until("synced(\"Ball\").get_owner_id() == 1")?;

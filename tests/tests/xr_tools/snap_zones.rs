@@ -5,10 +5,9 @@ use synced_tests::Outcome;
 use crate::room::Room;
 
 #[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn what_snaps_into_a_zone_is_in_it_for_everyone_who_joins_later_too() -> Outcome {
-    let Some(room) = Room::open("zone")? else {
-        return Ok(());
-    };
+    let room = Room::open("zone")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ann.run("await world.take(\"Ball\"); await world.move_to(Vector3(0.8, 1.6, 0.2)); await world.release_grip()")?;
     let mut cid = room.join("cid")?;
@@ -32,10 +31,9 @@ fn what_snaps_into_a_zone_is_in_it_for_everyone_who_joins_later_too() -> Outcome
 }
 
 #[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn what_lay_in_a_zone_at_first_is_not_in_it_again_for_who_joins_later() -> Outcome {
-    let Some(room) = Room::open("first")? else {
-        return Ok(());
-    };
+    let room = Room::open("first")?;
     let mut ann = room.join("ann")?;
     ann.until("world.has_snapped(\"Store\", \"StoredBall\")")?;
     ann.run("await world.take(\"StoredBall\"); await world.move_to(Vector3(3, 1.6, 1.2)); await world.release_grip()")?;
@@ -50,10 +48,9 @@ fn what_lay_in_a_zone_at_first_is_not_in_it_again_for_who_joins_later() -> Outco
 }
 
 #[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn what_lies_on_a_tray_goes_with_it_and_what_hangs_on_a_belt_stays_there() -> Outcome {
-    let Some(room) = Room::open("tray")? else {
-        return Ok(());
-    };
+    let room = Room::open("tray")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ben.run("await world.take(\"Ball\"); await world.move_to(Vector3(-0.7, 1.3, 0.15)); await world.release_grip()")?;
     for player in [&mut ann, &mut ben] {

@@ -1,7 +1,7 @@
 //! A disk that is really full: a small file system in memory, mounted for a child process.
 //!
-//! It needs `unshare` and the right to create user namespaces. Where these are missing the test prints that and is skipped, except in
-//! continuous integration (CI is set).
+//! It needs `unshare` and the right to create user namespaces. Without them the tests fail, and
+//! `scripts/test` skips them.
 
 #![cfg(target_os = "linux")]
 
@@ -24,12 +24,6 @@ const MOUNT: &str = "mount -t tmpfs -o size=8m none \"$0\" && exec \"$@\"";
 fn in_small_disk(child: &str) {
     let folder = Folder::on_disk("small-disk");
     let unshared = ["--user", "--map-root-user", "--mount"];
-    let possible = Command::new("unshare").args(unshared).arg("true").status();
-    if !possible.is_ok_and(|status| status.success()) {
-        assert!(env::var_os("CI").is_none(), "unshare is needed");
-        println!("NOT RUN: no file system can be mounted here");
-        return;
-    }
     let output = Command::new("unshare")
         .args(unshared)
         .args(["sh", "-c", MOUNT])
@@ -42,7 +36,8 @@ fn in_small_disk(child: &str) {
     let said = String::from_utf8_lossy(&output.stdout);
     assert!(
         output.status.success() && said.contains("1 passed"),
-        "{said}"
+        "{said}{}",
+        String::from_utf8_lossy(&output.stderr)
     );
 }
 

@@ -21,7 +21,7 @@ use crate::scripted::ScriptedPlayer;
 
 const PLAYERS: usize = 10;
 /// Of a game at 90 Hz.
-const FRAME: Duration = Duration::from_micros(11_111);
+pub(super) const FRAME: Duration = Duration::from_micros(11_111);
 /// Each player writes in every so many frames.
 const FRAMES_PER_WRITE: u64 = 5;
 /// Enough for the slowest percent to mean something.

@@ -6,15 +6,12 @@ mod stranger;
 
 use std::{fs, path::Path, thread};
 
-use synced_tests::{Failure, Outcome, folder, server::SyncedServer};
+use synced_tests::{Failure, Outcome, folder, server::SyncedServer, stalls::Stalls};
 
 use crate::scripted::{failure, server};
 use crowd::HonestCrowd;
 use stranger::{FORGED_LINE, Stranger};
 
-/// The first round is the hardest: later ones meet a server on which the strangers have used up their share of the world and of what they may
-/// write at once. Delays in the first one alone do not fail the test; it prints them.
-const ROUNDS_MAX: usize = 3;
 /// How much more memory a server may have than with its honest players alone, in bytes. The world and what waits for each connection have limits.
 const MEMORY_MAX: u64 = 400 << 20;
 /// Of one kind; the rest is left out.
@@ -33,18 +30,16 @@ fn honest_players_beside_the_hostile_set_stay_and_are_soon_as_fast_as_before() -
     let crowd = HonestCrowd::join(&target)?;
     crowd.frames_until_confirmed(|| Ok(()))?;
     let memory = resident_bytes(&target)?;
-    let mut rounds = Vec::new();
-    while rounds.len() < ROUNDS_MAX {
-        let elsewhere = crowd.frames_until_confirmed(|| attack(&other, &folder.join("other")))?;
-        let here = crowd.frames_until_confirmed(|| attack(&target, &folder.join("target")))?;
-        println!(
-            "99 % were confirmed within {elsewhere} frames beside attacks, {here} within them"
-        );
-        rounds.push((elsewhere, here));
-        if here <= 2 * elsewhere {
-            break;
-        }
-    }
+    // The first attack uses up the strangers' quotas and may delay others. The second is judged.
+    let attack_target = || attack(&target, &folder.join("target"));
+    let first = crowd.frames_until_confirmed(attack_target)?;
+    let elsewhere = crowd.frames_until_confirmed(|| attack(&other, &folder.join("other")))?;
+    let stalls = Stalls::watch(crowd::FRAME);
+    let here = crowd.frames_until_confirmed(attack_target)?;
+    let longest_stall = stalls.end().iter().map(|stall| stall.late).max();
+    println!(
+        "99 % were confirmed within {elsewhere} frames beside attacks, {first} and {here} within them"
+    );
     let grown = resident_bytes(&target)?.saturating_sub(memory);
     println!("the server's memory has grown by {} MB", grown >> 20);
     assert!(grown < MEMORY_MAX, "{grown} bytes more");
@@ -52,13 +47,17 @@ fn honest_players_beside_the_hostile_set_stay_and_are_soon_as_fast_as_before() -
     let throttled = target.stats()?["node"]["counters"]["datagrams_throttled"].as_u64();
     target.stop()?;
     other.stop()?;
+    check_log(&folder.join("target/server.log"), throttled > Some(0))?;
+    let excess = crowd::FRAME * u32::try_from(here.saturating_sub(2 * elsewhere)).unwrap();
+    if let Some(stall) = longest_stall.filter(|stall| !excess.is_zero() && *stall >= excess) {
+        let reason = format!("the machine stalled for {stall:?}");
+        return Err(Failure::inconclusive(reason));
+    }
     assert!(
-        rounds
-            .iter()
-            .any(|(elsewhere, here)| *here <= 2 * elsewhere),
-        "the attacks delay honest players: {rounds:?}"
+        excess.is_zero(),
+        "the attacks delay honest players: {here} frames instead of {elsewhere}"
     );
-    check_log(&folder.join("target/server.log"), throttled > Some(0))
+    Ok(())
 }
 
 /// One kind of attack after the other.

@@ -1,0 +1,51 @@
+# shellcheck shell=bash
+# Records the checks that did not run, for the list at the end of scripts/test.
+#
+# Bash ignores `set -e` inside a function that is called by `if`, `&&` or `||`. Such a function
+# would go on after a failed command, so functions with several steps are never called that way.
+
+SKIPPED=()
+# How many of them this machine could not run, as opposed to those that the mode leaves out.
+UNAVAILABLE=0
+
+# skip REASON CHECK...: records checks that this mode does not run.
+skip() {
+  local check
+  SKIPPED+=("$1")
+  for check in "${@:2}"; do SKIPPED+=("    $check"); done
+}
+
+# skip_unavailable REASON CHECK...: records checks that this machine cannot run.
+skip_unavailable() {
+  skip "$@"
+  UNAVAILABLE=$((UNAVAILABLE + $# - 1))
+}
+
+# optional_step TITLE COMMAND...: a step that is skipped if it ends with EXIT_UNAVAILABLE. It runs
+# in a subshell.
+optional_step() {
+  local code
+  set +e
+  (set -e; step "$@")
+  code=$?
+  set -e
+  if [ "$code" -eq "$EXIT_UNAVAILABLE" ]; then
+    skip_unavailable "A tool is not available on this machine (see the step's output):" "$1"
+  else
+    return "$code"
+  fi
+}
+
+# skipped_report ALLOWED: prints the result of a run without failures. Fails if this machine could
+# not run a check, unless ALLOWED is true.
+skipped_report() {
+  if [ ${#SKIPPED[@]} -eq 0 ]; then
+    say "" "All checks passed in $SECONDS s."
+    return
+  fi
+  say "" "==> SKIPPED" "${SKIPPED[@]}" ""
+  if [ "$1" != true ] && [ "$UNAVAILABLE" -gt 0 ]; then
+    fail "this machine could not run $UNAVAILABLE of the checks above, and --no-skips is given"
+  fi
+  say "The checks that ran passed in $SECONDS s. Those above were skipped."
+}

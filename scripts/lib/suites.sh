@@ -1,0 +1,131 @@
+# shellcheck shell=bash
+# Selects and runs the Rust tests, by nextest's filtersets. A test fails if it lacks a prerequisite,
+# so the tests that cannot run here are filtered out, and nextest counts them as skipped.
+
+# All crates but the one that only --full compiles.
+TESTED=(--workspace --exclude synced-comparisons --locked)
+
+END_TO_END='package(synced-tests)'
+XR_TOOLS='binary_id(synced-tests::xr_tools)'
+# Marked #[ignore], but no tests of their own: other tests start them as child processes.
+CHILDREN='package(synced-storage) and (test(=killed::child) or test(=full_disk::log_is_full)
+  or test(=full_disk::snapshot_has_no_space))'
+# These may end with Failure::inconclusive on a busy machine. Each runs alone, and once.
+MEASUREMENTS='(binary_id(synced-tests::hands) and test(/^(comparison|headset)::/))
+  or (binary_id(synced-tests::xr) and test(/^(capture::|samples::samples_are_fresh)/))
+  or (binary_id(synced-tests::network) and test(/^hostile_set::/))'
+
+# The tests that this machine cannot run.
+excluded='none()'
+
+# suites_list FILTERSET [OPTION...]: prints the binary and the name of each test, one test a line.
+suites_list() {
+  cargo nextest list "${TESTED[@]}" --lib --bins --tests --cargo-quiet --message-format oneline \
+    --filterset "$1" "${@:2}"
+}
+
+# suites_run FILTERSET [OPTION...]
+suites_run() {
+  cargo nextest run "${TESTED[@]}" --lib --bins --tests --retries 0 \
+    --filterset "($1) and not ($excluded)" "${@:2}"
+}
+
+# suites_need WHAT FILTERSET PROBE...: skips these tests if the command PROBE fails with exit code
+# EXIT_UNAVAILABLE. Any other failure of it is an error.
+suites_need() {
+  local what=$1 filter=$2 code=0 output list tests
+  output=$("${@:3}" 2>&1) || code=$?
+  if [ "$code" -eq 0 ]; then return; fi
+  say "$output"
+  [ "$code" -eq "$EXIT_UNAVAILABLE" ] || fail "the check for $what failed (see above)"
+  list=$(suites_list "($filter) and not ($excluded)" --run-ignored all)
+  excluded="$excluded or ($filter)"
+  if [ -z "$list" ]; then return; fi
+  mapfile -t tests <<<"$list"
+  skip_unavailable "This machine lacks $what:" "${tests[@]}"
+}
+
+# available COMMAND...: turns any failure of COMMAND into EXIT_UNAVAILABLE.
+available() {
+  "$@" || return "$EXIT_UNAVAILABLE"
+}
+
+has_rust_for_mods() {
+  [ -d "$(rustc --print target-libdir --target riscv64imac-unknown-none-elf)" ]
+}
+
+# CAP_NET_RAW is bit 13 of the effective capabilities.
+may_capture_packets() {
+  local capabilities
+  capabilities=$(sed -n 's/^CapEff:[[:space:]]*//p' /proc/self/status)
+  (((0x${capabilities:-0} >> 13) & 1))
+}
+
+suites_run_fast() {
+  suites_need "user namespaces (unshare)" "package(synced-storage) and test(/^full_disk::a_/)" \
+    available unshare --user --map-root-user --mount true
+  suites_run "not $END_TO_END"
+}
+
+suites_find_end_to_end() {
+  local godot='binary_id(synced-tests::godot)' hands='binary_id(synced-tests::hands)'
+  suites_need "Godot XR Tools (set GODOT_XR_TOOLS to its addons/godot-xr-tools)" "$XR_TOOLS" \
+    available test -n "${GODOT_XR_TOOLS:-}"
+  suites_need "a display and an OpenXR runtime (scripts/setup-display)" \
+    "binary_id(synced-tests::xr) or ($hands and test(/^headset::/)) or ($godot and test(/^first_guide::/))" \
+    scripts/setup-display
+  suites_need "a compiler for mods (scripts/setup-mods)" "$godot and test(/^mods::/)" scripts/setup-mods
+  suites_need "the Rust target riscv64imac-unknown-none-elf" \
+    "$godot and test(=mods::the_same_rules_hold_in_rust)" available has_rust_for_mods
+  suites_need "network namespaces (scripts/setup-network)" \
+    "$END_TO_END and test(/^(partition::|lan::tests::)/)" scripts/setup-network
+  suites_need "the right to capture packets (CAP_NET_RAW)" \
+    "$END_TO_END and test(/^(packets|live_sizes)::/)" available may_capture_packets
+}
+
+suites_run_end_to_end() {
+  suites_find_end_to_end
+  suites_run "$END_TO_END and not ($MEASUREMENTS)"
+  if [ -n "${GODOT_XR_TOOLS:-}" ]; then suites_run "$XR_TOOLS" --run-ignored only; fi
+}
+
+suites_run_measurements() {
+  local list tests test
+  list=$(suites_list "($MEASUREMENTS) and not ($excluded)")
+  mapfile -t tests <<<"$list"
+  for test in "${tests[@]}"; do suites_measure "${test% *}" "${test#* }"; done
+}
+
+# suites_measure BINARY TEST: nextest has no result for a test that finds it cannot be judged, so
+# this function reports the result.
+suites_measure() {
+  local output reason
+  if output=$(suites_run "binary_id($1) and test(=$2)" 2>&1); then
+    say "    PASS $1 $2"
+    return
+  fi
+  reason=$(sed -n 's/^ *Error: INCONCLUSIVE: //p' <<<"$output")
+  if [ -z "$reason" ]; then
+    say "$output"
+    fail "$1 $2 failed (see above)"
+  fi
+  say "    SKIP $1 $2"
+  skip_unavailable "The measurement is inconclusive, because $reason:" "$1 $2"
+}
+
+# The tests with #[ignore], other than those that have a prerequisite or a parent.
+SLOW="not ($CHILDREN) and not $XR_TOOLS"
+
+suites_skip_slow() {
+  local list tests
+  list=$(suites_list "$SLOW" --run-ignored only)
+  mapfile -t tests <<<"$list"
+  skip "Only --full runs these tests:" "${tests[@]}"
+}
+
+# Those of server_core measure and play a million transactions, so they need optimized code.
+suites_run_slow() {
+  local options=(--profile slow --run-ignored only)
+  cargo nextest run --locked --package synced-server-core --cargo-profile dist "${options[@]}"
+  suites_run "$SLOW and not package(synced-server-core)" "${options[@]}" --no-tests warn
+}
