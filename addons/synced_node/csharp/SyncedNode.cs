@@ -86,6 +86,7 @@ public sealed record SyncedNode(Node Native)
     public Dictionary SampleAt(long timeUsec) => Native.Call("sample_at", timeUsec).As<Dictionary>();
     public Error StartRecording(string path) => Native.Call("start_recording", path).As<Error>();
     public void StopRecording() => Native.Call("stop_recording");
+    public void Teleport() => Native.Call("teleport");
     public event System.Action<long, long> OwnershipChanged { add => Native.Connect("ownership_changed", Callable.From(value)); remove => Native.Disconnect("ownership_changed", Callable.From(value)); }
     public event System.Action<long> OwnershipDenied { add => Native.Connect("ownership_denied", Callable.From(value)); remove => Native.Disconnect("ownership_denied", Callable.From(value)); }
     public event System.Action<string> PropertyConfirmed { add => Native.Connect("property_confirmed", Callable.From(value)); remove => Native.Disconnect("property_confirmed", Callable.From(value)); }

@@ -7,7 +7,7 @@ use synced_protocol::{
     value::Value,
 };
 
-use crate::feed::TrackerFeed;
+use crate::{feed::TrackerFeed, teleport::TeleportMark};
 
 /// A command from the game to the session.
 #[derive(Debug)]
@@ -28,6 +28,8 @@ pub enum SessionCommand {
         property: PropertyId,
         /// When it changed, in local time.
         at: Micros,
+        /// The last teleport of the node.
+        mark: TeleportMark,
         /// The value.
         value: Value,
     },

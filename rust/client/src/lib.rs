@@ -34,6 +34,7 @@ mod server_discovery;
 pub mod session;
 pub mod session_channel;
 pub mod stats;
+pub mod teleport;
 mod upstream;
 mod validation;
 mod world_diff;

@@ -19,6 +19,7 @@ use crate::{
     feed::TrackerFeed,
     limits::{COMMAND_RING, EVENT_RETRY, EVENT_RING},
     session::Session,
+    teleport::TeleportMark,
 };
 
 /// Splits a session into the game's and the network's end. [`SessionChannel::flush`] calls `wake`, which must make the driver of the
@@ -76,10 +77,24 @@ impl SessionChannel {
 
     /// Sets the live value of a property that this player owns, as of local time `at`.
     pub fn set_live(&mut self, node: NodeId, property: PropertyId, at: Micros, value: Value) {
+        self.set_live_marked(node, property, at, TeleportMark::default(), value);
+    }
+
+    /// As [`set_live`](Self::set_live), for a node that may have been teleported. Receivers do not
+    /// interpolate toward the first value with a new `mark`.
+    pub fn set_live_marked(
+        &mut self,
+        node: NodeId,
+        property: PropertyId,
+        at: Micros,
+        mark: TeleportMark,
+        value: Value,
+    ) {
         self.push(SessionCommand::SetLive {
             node,
             property,
             at,
+            mark,
             value,
         });
     }

@@ -20,8 +20,8 @@ use crate::{
     property::{PropertyTarget, PropertyWrite},
     report,
     state::{
-        LiveChange, LiveProperty, Myself, OptimisticChange, PropertyKey, PropertyState, Proposal,
-        SceneNode, SessionState, SyncedProperty,
+        FrameTime, LiveChange, LiveProperty, Myself, OptimisticChange, PropertyKey, PropertyState,
+        Proposal, SceneNode, SessionState, SyncedProperty,
     },
     variant::{self, Unsupported},
 };
@@ -56,7 +56,8 @@ struct WatchedProperty {
 #[derive(Debug, Default)]
 struct Findings {
     changed: Vec<(PropertyId, Value)>,
-    streamed: Vec<(PropertyId, Value)>,
+    /// With the local time of the change.
+    streamed: Vec<(PropertyId, Micros, Value)>,
     settled: Vec<(PropertyId, EngineValue)>,
     reverts: Vec<PropertyWrite>,
     /// Transforms of sleeping bodies, as they were confirmed.
@@ -85,7 +86,7 @@ enum WriteRefusal {
 struct Comparison<'a> {
     directory: &'a NodeDirectory,
     rights: WriteRights,
-    now: Micros,
+    frame: FrameTime,
 }
 
 /// What this player may do with a node now.
@@ -157,6 +158,7 @@ impl ChangeDetector {
         let all = self.rechecks.replace(rechecks) != Some(rechecks);
         let roles = state.roster.roles(state.connection.me()).to_vec();
         let me = state.connection.myself(&roles);
+        let frame = state.clock.frame_time(now);
         let mut values = self.values.iter();
         let nodes = self
             .watched
@@ -175,7 +177,7 @@ impl ChangeDetector {
                 let comparison = Comparison {
                     directory: &state.directory,
                     rights: WriteRights::of(node, me)?,
-                    now,
+                    frame,
                 };
                 Some((comparison, node.binding_mut()?))
             });
@@ -189,7 +191,7 @@ impl ChangeDetector {
                 }
                 watched.is_read |= is_turn && watched.has_turns;
             }
-            self.found.send(state, id, now);
+            self.found.send(state, id);
         }
     }
 }
@@ -308,22 +310,24 @@ impl Comparison<'_> {
             ..
         } = self.rights;
         let rest_time = (is_owner && may_write).then_some(rest_time);
-        match live.read(value, self.now, rest_time) {
-            LiveChange::Changed if is_owner => match variant::to_value(value, self.directory) {
-                Ok(value) => found.streamed.push((at.property, value)),
-                Err(fault) => found.refused.push(RefusedWrite {
-                    at,
-                    reason: WriteRefusal::Unsupported(fault),
-                }),
-            },
+        match live.read(value, self.frame, rest_time) {
+            LiveChange::Changed(stamp) if is_owner => {
+                match variant::to_value(value, self.directory) {
+                    Ok(value) => found.streamed.push((at.property, stamp, value)),
+                    Err(fault) => found.refused.push(RefusedWrite {
+                        at,
+                        reason: WriteRefusal::Unsupported(fault),
+                    }),
+                }
+            }
             LiveChange::Settled => found.settled.push((at.property, value.clone())),
-            LiveChange::Changed | LiveChange::None => {}
+            LiveChange::Changed(_) | LiveChange::None => {}
         }
     }
 }
 
 impl Findings {
-    fn send(&mut self, state: &mut SessionState, node: NodeId, now: Micros) {
+    fn send(&mut self, state: &mut SessionState, node: NodeId) {
         if !self.settled.is_empty() {
             state.propose_settled(node, std::mem::take(&mut self.settled));
             if state.is_at_rest(node)
@@ -332,9 +336,10 @@ impl Findings {
                 channel.forget_live(node);
             }
         }
-        for (property, value) in self.streamed.drain(..) {
-            if let Some(channel) = state.connection.channel() {
-                channel.set_live(node, property, now, value);
+        for (property, stamp, value) in self.streamed.drain(..) {
+            let binding = state.scene.get(node).and_then(SceneNode::binding);
+            if let Some((channel, binding)) = state.connection.channel().zip(binding) {
+                channel.set_live_marked(node, property, stamp, binding.mark(), value);
             }
         }
         if !self.changed.is_empty() {

@@ -13,7 +13,7 @@ use crate::{
     departure,
     grab::GrabPass,
     instantiate,
-    physics::PhysicsPass,
+    physics::{BodyList, PhysicsPass},
     playout::PlayoutPass,
     returning, server_log,
     state::{FrameCost, SessionState},
@@ -40,6 +40,7 @@ pub(crate) struct LateFrame {
     grabs: GrabPass,
     xr_tools: XrToolsPass,
     changes: ChangeDetector,
+    bodies: BodyList,
     frames: u64,
 }
 
@@ -64,12 +65,27 @@ impl EarlyFrame {
     /// Runs in each physics tick, of which a frame has none, one or several. `delta` is zero while physics is paused.
     pub(crate) fn run_physics(&mut self, delta: f64) {
         let meter = CostMeter::start();
+        self.playout.run_physics();
         self.physics.run(delta);
         with_state(|state| state.frame_stats.tick_done(meter.cost(0)));
+    }
+
+    /// Runs after the physics ticks of a frame, before any script of the frame.
+    pub(crate) fn after_physics(&mut self) {
+        self.physics.after_step();
     }
 }
 
 impl LateFrame {
+    /// Runs in each physics tick, after the game's scripts.
+    pub(crate) fn run_physics(&mut self) {
+        let meter = CostMeter::start();
+        with_state(|state| {
+            self.bodies.detect_pushes(state, clock::now());
+            state.frame_stats.tick_done(meter.cost(0));
+        });
+    }
+
     /// Moves nodes with this player's controllers, and sends what changed here.
     pub(crate) fn run(&mut self) {
         let Some(early) = with_state(|state| state.frame_stats.take_early()) else {

@@ -12,9 +12,13 @@ pub(crate) const fn vector3(v: Vec3) -> Vector3 {
     Vector3::new(v.x, v.y, v.z)
 }
 
-pub(crate) fn transform(position: Vec3, orientation: Quat) -> Transform3D {
+pub(crate) fn quaternion(orientation: Quat) -> Quaternion {
     let [x, y, z, w] = orientation.to_array();
-    let basis = Basis::from_quaternion(Quaternion::new(x, y, z, w));
+    Quaternion::new(x, y, z, w)
+}
+
+pub(crate) fn transform(position: Vec3, orientation: Quat) -> Transform3D {
+    let basis = Basis::from_quaternion(quaternion(orientation));
     Transform3D::new(basis, vector3(position))
 }
 

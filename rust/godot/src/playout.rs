@@ -1,12 +1,17 @@
-//! Shows what other players stream, once a frame.
+//! Shows what other players stream: platforms in each physics tick, everything else once a frame.
 
-use godot::{classes::Node3D, obj::InstanceId, prelude::*};
+use godot::{
+    classes::{Engine, Node3D},
+    obj::InstanceId,
+    prelude::*,
+};
 use synced_protocol::{id::NodeId, input::InputFrame, time::Micros};
 
 use crate::{
     classes::{SyncedNode, with_state},
     engine, math,
     physics::SharedBody,
+    physics_interpolation,
     property::PropertyWrite,
     state::{NodeOwnership, SceneNode, SceneNodes, SessionState},
     variant,
@@ -27,12 +32,35 @@ impl PlayoutPass {
     pub(crate) fn run(&mut self) {
         with_state(|state| self.sample(state));
         engine::set_transforms(&self.transforms);
+        if !self.transforms.is_empty() && physics_interpolation::is_enabled() {
+            let nodes = self.transforms.iter();
+            let nodes =
+                nodes.filter_map(|(node, _)| Gd::<Node3D>::try_from_instance_id(*node).ok());
+            nodes.for_each(|node| physics_interpolation::skip(&node));
+        }
         self.transforms.clear();
         for write in self.others.drain(..) {
             write.apply();
         }
         move_nodes(&mut self.poses);
         emit_jumps(&mut self.jumped);
+    }
+
+    /// Moves other players' platforms by an even step, so that their cargo rides smoothly.
+    pub(crate) fn run_physics(&mut self) {
+        // The session's events are applied after the ticks of a frame, so a tick has older data.
+        let tick = Engine::singleton().get_physics_frames().saturating_sub(1);
+        with_state(|state| {
+            for stream in state.streams.platforms_mut() {
+                let shown_at = state.clock.shown_in_tick(stream.sender, tick);
+                self.others
+                    .extend(stream.play(shown_at).map(|value| PropertyWrite {
+                        target: stream.target.clone(),
+                        value: variant::to_engine(&value, &state.directory),
+                    }));
+            }
+        });
+        self.others.drain(..).for_each(|write| write.apply());
     }
 
     fn sample(&mut self, state: &mut SessionState) {
@@ -44,7 +72,7 @@ impl PlayoutPass {
                 self.sample_tracker(node, shown_at);
             }
         });
-        for stream in state.streams.iter_mut() {
+        for stream in state.streams.iter_mut().filter(|it| !it.moves_platform) {
             if stream.is_of_body && is_simulated(&state.scene, stream.at.node) {
                 stream.left_to_scene();
             }
@@ -84,11 +112,16 @@ fn is_simulated(scene: &SceneNodes, node: NodeId) -> bool {
     body.is_some_and(SharedBody::is_simulated)
 }
 
-/// Moves each node to the pose of its controller.
+/// Moves each node to the pose of its controller. A pose has no scale, so the node keeps its own.
 pub(crate) fn move_nodes(poses: &mut Vec<(Gd<Node3D>, InputFrame)>) {
     for (mut node, frame) in poses.drain(..) {
         if node.is_instance_valid() {
-            node.set_transform(math::transform(frame.position, frame.orientation));
+            node.set_quaternion(math::quaternion(frame.orientation));
+        }
+        // A script's notification may have freed it.
+        if node.is_instance_valid() {
+            node.set_position(math::vector3(frame.position));
+            physics_interpolation::skip(&node);
         }
     }
 }

@@ -7,10 +7,11 @@ use godot::{
     obj::{EngineEnum, InstanceId},
     prelude::*,
 };
+use synced_client::playout::Meaning;
 
 use crate::{
     engine::{self, EngineValue, NodeRef},
-    variant,
+    physics_interpolation, property_meaning, variant,
 };
 
 /// A property's path, as `SceneReplicationConfig` writes it: `property`, `.:property` or `Child/Path:property:subname`.
@@ -85,6 +86,30 @@ struct Resolved {
     spatial: Option<InstanceId>,
     /// Whether the node had a script then, whose setters may run.
     is_scripted: bool,
+    meaning: Meaning,
+    motion: NodeMotion,
+}
+
+/// How writing a property moves its node.
+#[derive(Debug)]
+enum NodeMotion {
+    None,
+    /// At once.
+    Immediate(Gd<Node>),
+    /// As a platform, whose velocity physics derives from its movement in each tick.
+    Platform,
+}
+
+impl NodeMotion {
+    fn of(node: &Gd<Node>, property: &str) -> Self {
+        if !property_meaning::moves(node, property) {
+            Self::None
+        } else if node.is_class("AnimatableBody3D") || node.is_class("AnimatableBody2D") {
+            Self::Platform
+        } else {
+            Self::Immediate(node.clone())
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -115,6 +140,8 @@ impl PropertyTarget {
         let is_scripted = node.get_script().is_some();
         let is_transform = path.property == "transform" && engine::is_plain_node_3d(&node);
         let spatial = is_transform.then(|| node.instance_id());
+        let motion = NodeMotion::of(&node, path.property);
+        let meaning = property_meaning::meaning(&node, path.property);
         let access = if first == path.property {
             PropertyAccess::Plain(NodeRef::new(&node), first.into())
         } else {
@@ -124,6 +151,8 @@ impl PropertyTarget {
             access,
             spatial,
             is_scripted,
+            meaning,
+            motion,
         }));
         let present = target.get();
         let kind = match present.kind() {
@@ -148,6 +177,8 @@ impl PropertyTarget {
             access: PropertyAccess::Off,
             spatial: None,
             is_scripted: false,
+            meaning: Meaning::Plain,
+            motion: NodeMotion::None,
         }))
     }
 
@@ -159,6 +190,16 @@ impl PropertyTarget {
     /// The node, if this is the `transform` of a `Node3D`.
     pub(crate) fn spatial(&self) -> Option<InstanceId> {
         self.0.spatial
+    }
+
+    /// How its values are interpolated.
+    pub(crate) fn meaning(&self) -> Meaning {
+        self.0.meaning
+    }
+
+    /// Whether it moves an `AnimatableBody3D` or `AnimatableBody2D`.
+    pub(crate) fn moves_platform(&self) -> bool {
+        matches!(self.0.motion, NodeMotion::Platform)
     }
 
     /// Reads the property, null if its node is freed; may run a script's getter.
@@ -179,6 +220,13 @@ impl PropertyTarget {
 
     /// Writes the property; may run a script's setter.
     pub(crate) fn set(&self, value: &EngineValue) {
+        self.write(value);
+        if let NodeMotion::Immediate(node) = &self.0.motion {
+            physics_interpolation::skip(node);
+        }
+    }
+
+    fn write(&self, value: &EngineValue) {
         if let Some(node) = self.0.spatial
             && value.kind() == VariantType::TRANSFORM3D
         {

@@ -5,9 +5,9 @@ use synced_protocol::{time::Micros, value::BodyState};
 
 /// After this time, a third of an error is left.
 const SMOOTHING: Micros = Micros::from_millis(80);
-/// A body moves by at most this more than its velocity says, in each tick.
-const STEP_MAX: f32 = 0.018;
-/// A body that is further off was teleported, and is so here.
+/// Metres per second. A correction moves a body at most this much faster than its velocity.
+const SPEED_MAX: f32 = 1.08;
+/// Metres. A body that is further off jumps: on its way it would hit other bodies.
 const TELEPORT_DISTANCE: f32 = 1.0;
 /// Smaller errors are left to the confirmed values at rest.
 const DISTANCE_MIN: f32 = 0.5e-3;
@@ -18,6 +18,13 @@ const SLOW: f32 = 0.1;
 /// 1 cm, and 1 degree.
 const JUMP_DISTANCE: f32 = 0.01;
 const JUMP_ANGLE: f32 = 0.0175;
+
+/// Metres and radians. Physics may move a body this much further in a tick than its velocities
+/// explain, when it separates the body from another.
+const UNEXPLAINED_DISTANCE: f32 = 0.025;
+const UNEXPLAINED_ANGLE: f32 = 0.1;
+/// Metres. The assumed distance from a body's origin to its centre of mass, around which it turns.
+const LEVER: f32 = 0.5;
 
 /// A displacement and a rotation of a body about its origin.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
@@ -59,6 +66,12 @@ impl BodyOffset {
         self.distance.length() < JUMP_DISTANCE && self.angle() < JUMP_ANGLE
     }
 
+    /// Whether a body has to jump by it, because it is too large to correct smoothly.
+    #[must_use]
+    pub fn is_far(&self) -> bool {
+        self.distance.length() > TELEPORT_DISTANCE
+    }
+
     /// In radians.
     #[must_use]
     pub fn angle(&self) -> f32 {
@@ -89,11 +102,12 @@ impl BodyCorrection {
         if self.left.is_negligible() {
             return None;
         }
-        if self.left.distance.length() > TELEPORT_DISTANCE {
+        if self.left.is_far() {
             return Some(std::mem::take(&mut self.left));
         }
         let share = 1.0 - (-tick.as_secs_f64() / SMOOTHING.as_secs_f64()).exp() as f32;
-        let share = share.min(STEP_MAX / self.left.distance.length().max(STEP_MAX));
+        let step_max = SPEED_MAX * tick.as_secs_f64() as f32;
+        let share = share.min(step_max / self.left.distance.length().max(step_max));
         let step = self.left.scaled(share);
         self.left = self.left.scaled(1.0 - share);
         Some(step)
@@ -111,6 +125,21 @@ pub fn nearly_rests_alike(here: &BodyState, there: &BodyState) -> bool {
             .all(|velocity| Vec3::from(*velocity).length() < SLOW)
     };
     is_slow(here) && is_slow(there) && BodyOffset::between(here, there).is_unnoticed()
+}
+
+/// Whether the velocities of a body cannot explain its movement in a physics step of this length, so
+/// that a script must have moved it.
+#[must_use]
+pub fn is_discontinuous(before: &BodyState, after: &BodyState, step: Micros) -> bool {
+    let seconds = step.as_secs_f64() as f32;
+    let [from, to] = [before, after].map(|state| Vec3::from(state.linear_velocity) * seconds);
+    let turns = [before, after].map(|state| Vec3::from(state.angular_velocity).length() * seconds);
+    let turn = turns[0].max(turns[1]);
+    let moved = BodyOffset::between(before, after);
+    // A collision may change the velocity at any moment of the step.
+    let tolerance = UNEXPLAINED_DISTANCE + from.distance(to) / 2.0 + turn * LEVER;
+    moved.distance.distance(from.midpoint(to)) > tolerance
+        || moved.angle() > UNEXPLAINED_ANGLE + turn
 }
 
 /// Where a body is some time after a state, moving on in a straight line.
@@ -168,6 +197,38 @@ mod tests {
         let steps = steps(&at(0.0, 0.0), &at(10.0, 1.0));
         assert_eq!(steps.len(), 1);
         assert_eq!(steps[0].distance.x, 10.0);
+    }
+
+    #[test]
+    fn only_movement_that_the_velocities_do_not_explain_is_discontinuous() {
+        let moving = |x, speed| BodyState {
+            linear_velocity: [speed, 0.0, 0.0],
+            ..at(x, 0.0)
+        };
+        for (before, after, expected) in [
+            (moving(0.0, 60.0), moving(1.0, 60.0), false),
+            (moving(0.0, 60.0), moving(0.3, -20.0), false),
+            (moving(0.0, 0.0), moving(0.1, 0.0), true),
+            (moving(0.0, 3.0), moving(-0.1, 0.0), true),
+            (at(0.0, 0.0), at(0.0, 0.5), true),
+        ] {
+            assert_eq!(
+                is_discontinuous(&before, &after, TICK),
+                expected,
+                "{after:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_correction_is_equally_fast_at_each_tick_rate() {
+        for ticks in [30, 60, 240] {
+            let mut correction = BodyCorrection::default();
+            correction.aim(&at(0.0, 0.0), &at(0.9, 0.0));
+            let steps = (0..ticks / 2).filter_map(|_| correction.step(Micros(1_000_000 / ticks)));
+            let moved: f32 = steps.map(|step| step.distance.x).sum();
+            assert!((moved - SPEED_MAX / 2.0).abs() < 1e-3, "{moved} at {ticks}");
+        }
     }
 
     #[test]

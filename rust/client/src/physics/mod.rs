@@ -5,15 +5,21 @@
 //! the arbiter.
 
 mod correction;
+mod local_push;
 mod received_motion;
 mod rest_detector;
 mod send_queue;
+mod smooth_tick_clock;
 mod takeover;
 mod tick_clock;
 
-pub use correction::{BodyCorrection, BodyOffset, extrapolated, nearly_rests_alike};
+pub use correction::{
+    BodyCorrection, BodyOffset, extrapolated, is_discontinuous, nearly_rests_alike,
+};
+pub use local_push::{LocalPushes, PushContext, Velocities};
 pub use received_motion::{BodyMotion, ReceivedMotion};
 pub use rest_detector::RestDetector;
 pub use send_queue::{SendPriority, SendQueue};
+pub use smooth_tick_clock::SmoothTickClock;
 pub use takeover::{SILENCE_MAX, takes_over};
 pub use tick_clock::TickClock;

@@ -5,15 +5,18 @@ use std::collections::VecDeque;
 use synced_protocol::{time::Micros, value::BodyState};
 
 use super::correction::extrapolated;
+use crate::teleport::TeleportMark;
 
-/// Half a second at 60 ticks a second.
-const CAPACITY: usize = 32;
+/// Half a second at 240 ticks a second.
+const CAPACITY: usize = 120;
 
 /// How another player moves a body.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum BodyMotion {
     /// By physics.
     Simulated(BodyState),
+    /// By physics, after a teleport. Only returned, for the first state with a new [`TeleportMark`].
+    Teleported(BodyState),
     /// By hand or by a script: its transform is streamed like any property.
     Held,
 }
@@ -24,6 +27,8 @@ pub struct ReceivedMotion {
     motions: VecDeque<(Micros, BodyMotion)>,
     /// When the newest state of physics was sent.
     simulated_at: Micros,
+    /// The mark of the state that was shown last.
+    mark: TeleportMark,
 }
 
 impl ReceivedMotion {
@@ -31,7 +36,9 @@ impl ReceivedMotion {
     /// may be repeated long after physics has taken over, and then counts no more.
     pub fn push(&mut self, stamp: Micros, motion: BodyMotion) {
         match motion {
-            BodyMotion::Simulated(_) => self.simulated_at = self.simulated_at.max(stamp),
+            BodyMotion::Simulated(_) | BodyMotion::Teleported(_) => {
+                self.simulated_at = self.simulated_at.max(stamp)
+            }
             BodyMotion::Held if stamp < self.simulated_at => return,
             BodyMotion::Held if matches!(self.motions.back(), Some((_, BodyMotion::Held))) => {
                 return;
@@ -45,20 +52,24 @@ impl ReceivedMotion {
     }
 
     /// Takes out all motions up to a session time. Returns the last of them, as it is at that time.
-    pub fn take_until(&mut self, shown_at: Micros) -> Option<BodyMotion> {
-        let mut last = None;
-        while let Some((stamp, motion)) = self.motions.front()
-            && *stamp <= shown_at
-        {
-            last = Some(match motion {
-                BodyMotion::Simulated(state) => {
-                    BodyMotion::Simulated(extrapolated(state, shown_at - *stamp))
-                }
-                BodyMotion::Held => BodyMotion::Held,
-            });
-            self.motions.pop_front();
-        }
-        last
+    /// Physics advances by `time_scale` seconds in a second of session time.
+    pub fn take_until(&mut self, shown_at: Micros, time_scale: f64) -> Option<BodyMotion> {
+        let due = self.motions.iter();
+        let due = due.take_while(|(stamp, _)| *stamp <= shown_at).count();
+        let (stamp, motion) = self.motions.drain(..due).next_back()?;
+        let (BodyMotion::Simulated(state) | BodyMotion::Teleported(state)) = motion else {
+            return Some(motion);
+        };
+        let passed = Micros(((shown_at - stamp).0 as f64 * time_scale) as u64);
+        let state = extrapolated(&state, passed);
+        let mark = TeleportMark::of(stamp);
+        Some(
+            if mark.is_teleport_after(std::mem::replace(&mut self.mark, mark)) {
+                BodyMotion::Teleported(state)
+            } else {
+                BodyMotion::Simulated(state)
+            },
+        )
     }
 
     /// Drops the states of physics up to a session time: this player simulates the body meanwhile. A hand may keep still after it has
@@ -77,6 +88,7 @@ impl ReceivedMotion {
     /// Forgets what another player sent, but not that physics had taken over.
     pub fn clear(&mut self) {
         self.motions.clear();
+        self.mark = TeleportMark::default();
     }
 }
 
@@ -103,10 +115,33 @@ mod tests {
         for (at, x) in [(0, 0.0), (20, 0.2), (40, 0.4)] {
             received.push(ms(at), moving(x));
         }
-        assert_eq!(received.take_until(ms(30)), Some(moving(0.3)));
-        assert_eq!(received.take_until(ms(30)), None);
-        assert_eq!(received.take_until(ms(40)), Some(moving(0.4)));
+        assert_eq!(received.take_until(ms(30), 1.0), Some(moving(0.3)));
+        assert_eq!(received.take_until(ms(30), 1.0), None);
+        assert_eq!(received.take_until(ms(40), 1.0), Some(moving(0.4)));
         assert!(received.is_empty());
+    }
+
+    #[test]
+    fn a_teleport_is_shown_once_even_if_its_first_state_is_skipped() {
+        let mut received = ReceivedMotion::default();
+        for at in [0, 20, 40] {
+            received.push(TeleportMark::default().next().stamp(ms(at)), moving(0.0));
+        }
+        let shown = [20, 40].map(|at| received.take_until(ms(at), 1.0));
+        assert!(matches!(
+            shown,
+            [
+                Some(BodyMotion::Teleported(_)),
+                Some(BodyMotion::Simulated(_))
+            ]
+        ));
+    }
+
+    #[test]
+    fn in_slow_motion_a_state_is_extrapolated_less() {
+        let mut received = ReceivedMotion::default();
+        received.push(ms(0), moving(0.0));
+        assert_eq!(received.take_until(ms(100), 0.5), Some(moving(0.5)));
     }
 
     #[test]
@@ -115,8 +150,8 @@ mod tests {
         received.push(ms(0), BodyMotion::Held);
         received.push(ms(10), BodyMotion::Held);
         received.push(ms(20), moving(1.0));
-        assert_eq!(received.take_until(ms(19)), Some(BodyMotion::Held));
-        assert_eq!(received.take_until(ms(20)), Some(moving(1.0)));
+        assert_eq!(received.take_until(ms(19), 1.0), Some(BodyMotion::Held));
+        assert_eq!(received.take_until(ms(20), 1.0), Some(moving(1.0)));
     }
 
     #[test]
@@ -128,11 +163,11 @@ mod tests {
         received.skip_until(ms(1_000));
         received.push(ms(1_040), moving(9.0));
         received.skip_until(ms(1_020));
-        assert_eq!(received.take_until(ms(1_030)), None);
-        assert_eq!(received.take_until(ms(1_040)), Some(moving(9.0)));
+        assert_eq!(received.take_until(ms(1_030), 1.0), None);
+        assert_eq!(received.take_until(ms(1_040), 1.0), Some(moving(9.0)));
         received.push(ms(1_050), BodyMotion::Held);
         received.skip_until(ms(2_000));
-        assert_eq!(received.take_until(ms(2_000)), Some(BodyMotion::Held));
+        assert_eq!(received.take_until(ms(2_000), 1.0), Some(BodyMotion::Held));
     }
 
     #[test]
@@ -144,6 +179,6 @@ mod tests {
         received.push(ms(0), BodyMotion::Held);
         assert!(received.is_empty());
         received.push(ms(40), BodyMotion::Held);
-        assert_eq!(received.take_until(ms(40)), Some(BodyMotion::Held));
+        assert_eq!(received.take_until(ms(40), 1.0), Some(BodyMotion::Held));
     }
 }

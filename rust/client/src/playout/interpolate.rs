@@ -27,7 +27,8 @@ pub fn interpolate(a: &Value, b: &Value, t: f32) -> Option<Value> {
 }
 
 /// How far apart two places are, in metres, of which one has 100 pixels; 0 if the values are no places.
-pub(super) fn distance(a: &Value, b: &Value) -> f32 {
+#[must_use]
+pub fn distance(a: &Value, b: &Value) -> f32 {
     let pixels = |a: [f32; 2], b: [f32; 2]| 0.01 * (a[0] - b[0]).hypot(a[1] - b[1]);
     match (a, b) {
         (Value::Vector2(a), Value::Vector2(b)) => pixels(*a, *b),

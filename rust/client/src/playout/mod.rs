@@ -16,6 +16,7 @@ mod delay;
 mod delay_slew;
 mod interpolate;
 mod least_squares;
+mod meaning;
 mod pose_smoother;
 mod rotation;
 mod trajectory;
@@ -35,7 +36,8 @@ pub use delay::{
 pub(crate) use rotation::{angle_between, turn_between};
 
 pub use delay_slew::{DelaySlew, SLEW_PERCENT_MAX};
-pub use interpolate::{interpolate, is_spatial};
+pub use interpolate::{distance, interpolate, is_spatial};
+pub use meaning::{EulerOrder, Meaning};
 pub use pose_smoother::{PoseSmoother, SMOOTHED_M_MAX, SMOOTHING};
 pub use trajectory::{HISTORY, TRAJECTORY_SAMPLES_MAX, Trajectory};
 pub use value_buffer::{INTERPOLATION_SPAN_MAX, ValueBuffer};

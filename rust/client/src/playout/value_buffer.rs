@@ -5,7 +5,8 @@ use std::borrow::Cow;
 use smallvec::SmallVec;
 use synced_protocol::{time::Micros, value::Value};
 
-use super::interpolate::{distance, interpolate};
+use super::{interpolate::distance, meaning::Meaning};
+use crate::teleport::TeleportMark;
 
 /// Values further apart than this are not interpolated over the whole time: the owner sent nothing in between because nothing changed.
 pub const INTERPOLATION_SPAN_MAX: Micros = Micros::from_millis(100);
@@ -16,6 +17,11 @@ const JUMP_M_MIN: f32 = 1.0;
 const JUMP_M_PER_S_MIN: f32 = 50.0;
 /// A movement is a jump if it goes so many times as far as the one before, or back: a shot flies fast all the time, and on.
 const JUMP_STEPS_MIN: f32 = 4.0;
+/// A number has wrapped around if it goes back by this many of its recent steps at once.
+const WRAP_STEPS_MIN: f32 = 10.0;
+/// The recent step of a number shrinks by at most this factor with each value, so that a smooth
+/// turning point does not count as a wrap.
+const STEP_DECAY: f32 = 0.75;
 
 /// The latest values of one property with their times.
 #[derive(Debug, Clone)]
@@ -24,6 +30,9 @@ pub struct ValueBuffer {
     /// and reads each in every frame.
     values: SmallVec<[TimedValue; 4]>,
     capacity: usize,
+    meaning: Meaning,
+    /// The size of a number's recent steps, with the sign of the last one.
+    recent_step: f32,
 }
 
 #[derive(Debug, Clone)]
@@ -41,10 +50,23 @@ impl ValueBuffer {
         Self {
             values: SmallVec::new(),
             capacity: capacity.max(2),
+            meaning: Meaning::Plain,
+            recent_step: 0.0,
         }
     }
 
+    /// The same buffer for values with this meaning.
+    #[must_use]
+    pub fn with_meaning(self, meaning: Meaning) -> Self {
+        Self { meaning, ..self }
+    }
+
+    pub(super) const fn meaning(&self) -> Meaning {
+        self.meaning
+    }
+
     /// Adds a value, and drops the oldest if the buffer is full. A value that is not newer than the newest is ignored.
+    /// A new [`TeleportMark`] in the timestamp makes the value a jump.
     pub fn push(&mut self, stamp: Micros, value: Value) {
         if self.newest().is_some_and(|(newest, _)| newest >= stamp) {
             return;
@@ -52,7 +74,12 @@ impl ValueBuffer {
         if self.values.len() == self.capacity {
             self.values.remove(0);
         }
-        let is_jump = self.is_jump(stamp, &value);
+        let is_teleport = self.newest().is_some_and(|(newest, _)| {
+            TeleportMark::of(stamp).is_teleport_after(TeleportMark::of(newest))
+        });
+        let is_plain = self.meaning == Meaning::Plain;
+        let is_jump =
+            is_teleport || (is_plain && (self.wraps(&value) || self.is_jump(stamp, &value)));
         self.values.push(TimedValue {
             stamp,
             value,
@@ -69,6 +96,7 @@ impl ValueBuffer {
     /// Removes all values: a confirmed one replaces them.
     pub fn clear(&mut self) {
         self.values.clear();
+        self.recent_step = 0.0;
     }
 
     /// The newest value and its time.
@@ -97,9 +125,22 @@ impl ValueBuffer {
         let mixed = to.and_then(|to| {
             let span = interpolation_span(from.stamp, to.stamp);
             let left = to.stamp.since(session_time).as_secs_f64() / span.as_secs_f64();
-            interpolate(&from.value, &to.value, (1.0 - left).max(0.0) as f32)
+            self.meaning
+                .interpolate(&from.value, &to.value, (1.0 - left).max(0.0) as f32)
         });
         Some(mixed.map_or(Cow::Borrowed(&from.value), Cow::Owned))
+    }
+
+    /// Whether a number of unknown meaning starts over, as a script's own angle or timer does.
+    fn wraps(&mut self, value: &Value) -> bool {
+        let (Some((_, Value::Float(last))), Value::Float(value)) = (self.newest(), value) else {
+            return false;
+        };
+        let (step, recent) = ((value - last) as f32, self.recent_step);
+        let wraps = step * recent < 0.0 && step.abs() > WRAP_STEPS_MIN * recent.abs();
+        let size = step.abs().max(STEP_DECAY * recent.abs());
+        self.recent_step = if wraps { 0.0 } else { size.copysign(step) };
+        wraps
     }
 
     fn is_jump(&self, stamp: Micros, value: &Value) -> bool {
@@ -216,6 +257,29 @@ mod tests {
         assert_eq!(seen(&[0.0, 2.0, 4.0]), (Some(x(3.0)), false));
         assert_eq!(seen(&[0.0, 0.25, 0.75]), (Some(x(0.5)), false));
         assert_eq!(seen(&[0.0, 50.0, 0.0]), (Some(x(50.0)), true), "and back");
+    }
+
+    #[test]
+    fn a_marked_teleport_is_a_jump_whichever_of_its_values_arrives_first() {
+        let mark = TeleportMark::default().next();
+        for first in [20, 40] {
+            let mut buffer = floats(&[(0, 0.0), (10, 0.0)]);
+            buffer.push(mark.stamp(at_ms(first)), Value::Float(0.25));
+            buffer.push(mark.stamp(at_ms(first + 10)), Value::Float(0.5));
+            assert_eq!(float(&buffer, at_ms(first - 1)), 0.0);
+            assert!((float(&buffer, at_ms(first + 5)) - 0.375).abs() < 1e-3);
+        }
+    }
+
+    #[test]
+    fn a_number_that_wraps_around_jumps_and_one_that_turns_back_does_not() {
+        let wrapping = floats(&[(0, 2.75), (10, 3.0), (20, -3.0), (30, -2.75)]);
+        assert_eq!(
+            [15, 25].map(|ms| float(&wrapping, at_ms(ms))),
+            [3.0, -2.875]
+        );
+        let turning = floats(&[(0, 2.0), (10, 3.0), (20, 3.0625), (30, 2.0625)]);
+        assert_eq!(float(&turning, at_ms(25)), 2.5625);
     }
 
     #[test]

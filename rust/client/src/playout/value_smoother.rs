@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use synced_protocol::{time::Micros, value::Value};
 
-use super::{interpolate::interpolate, value_buffer::ValueBuffer};
+use super::{meaning::Meaning, value_buffer::ValueBuffer};
 
 /// How long it takes until the shown value is the known one again.
 pub const CATCH_UP: Micros = Micros::from_millis(80);
@@ -64,7 +64,7 @@ impl ValueSmoother {
         if let Some(last) = last.as_ref().filter(|last| last.at > last.newest) {
             self.correct(last, buffer);
         }
-        let shown = last.and_then(|last| self.approach(last, &known, at));
+        let shown = last.and_then(|last| self.approach(last, &known, at, buffer.meaning()));
         if at > newest || self.is_catching_up() {
             self.last = Some(LastShown {
                 at,
@@ -86,7 +86,13 @@ impl ValueSmoother {
     }
 
     /// Moves the shown value towards the known one, in proportion to the elapsed part of the remaining time.
-    fn approach(&mut self, last: LastShown, known: &Value, at: Micros) -> Option<Value> {
+    fn approach(
+        &mut self,
+        last: LastShown,
+        known: &Value,
+        at: Micros,
+        meaning: Meaning,
+    ) -> Option<Value> {
         let until = self.catching_up?;
         if at >= until {
             self.catching_up = None;
@@ -94,7 +100,7 @@ impl ValueSmoother {
         }
         let part = at.since(last.at).as_secs_f64() / until.since(last.at).as_secs_f64();
         let shown = last.shown.unwrap_or(last.known);
-        let mixed = interpolate(&shown, known, part as f32);
+        let mixed = meaning.interpolate(&shown, known, part as f32);
         if mixed.is_none() {
             self.catching_up = None;
         }

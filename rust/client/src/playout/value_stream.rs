@@ -2,7 +2,7 @@
 
 use synced_protocol::{time::Micros, value::Value};
 
-use super::{value_buffer::ValueBuffer, value_smoother::ValueSmoother};
+use super::{meaning::Meaning, value_buffer::ValueBuffer, value_smoother::ValueSmoother};
 
 /// How many values are buffered: half a second at 120 frames a second.
 const CAPACITY: usize = 64;
@@ -16,17 +16,17 @@ pub struct ValueStream {
     is_playing: bool,
 }
 
-impl Default for ValueStream {
-    fn default() -> Self {
+impl ValueStream {
+    /// An empty stream for values with this meaning.
+    #[must_use]
+    pub fn new(meaning: Meaning) -> Self {
         Self {
-            buffer: ValueBuffer::new(CAPACITY),
+            buffer: ValueBuffer::new(CAPACITY).with_meaning(meaning),
             smoother: ValueSmoother::new(),
             is_playing: false,
         }
     }
-}
 
-impl ValueStream {
     /// Buffers a value with the session time at which it was set.
     pub fn push(&mut self, stamp: Micros, value: Value) {
         self.buffer.push(stamp, value);
@@ -67,7 +67,7 @@ mod tests {
 
     #[test]
     fn a_value_is_shown_until_its_time_has_come_and_then_nothing() {
-        let mut stream = ValueStream::default();
+        let mut stream = ValueStream::new(Meaning::Plain);
         assert_eq!(stream.play(at_ms(0)), None);
         stream.push(at_ms(0), Value::Float(0.0));
         stream.push(at_ms(20), Value::Float(2.0));
@@ -78,7 +78,7 @@ mod tests {
 
     #[test]
     fn the_end_of_a_stream_returns_what_was_not_shown_yet() {
-        let mut stream = ValueStream::default();
+        let mut stream = ValueStream::new(Meaning::Plain);
         stream.push(at_ms(0), Value::Float(0.0));
         stream.push(at_ms(20), Value::Float(2.0));
         assert_eq!(stream.end(), Some(Value::Float(2.0)));

@@ -20,16 +20,23 @@ use crate::{
     feed::TrackerFeed,
     limits::{QUEUED_EVENTS_LIVE_MAX, QUEUED_EVENTS_MAX},
     stats::LiveStats,
+    teleport::TeleportMark,
     upstream::NodeNames,
 };
 
 impl Session {
     /// Before the first join this player owns no nodes, so values are ignored.
-    pub(super) fn set_live(&mut self, key: (NodeId, PropertyId), at: Micros, value: Value) {
+    pub(super) fn set_live(
+        &mut self,
+        key: (NodeId, PropertyId),
+        at: Micros,
+        mark: TeleportMark,
+        value: Value,
+    ) {
         let Some(clock) = &self.clock else {
             return;
         };
-        let stamp = clock.session_time(at.min(self.now));
+        let stamp = mark.stamp(clock.session_time(at.min(self.now)));
         if !self.upstream.set(self.now, key, stamp, value) {
             self.meter.counters.live_values_too_large += 1;
         }

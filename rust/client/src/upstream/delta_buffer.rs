@@ -10,7 +10,7 @@ use synced_protocol::{
 };
 
 use super::node_names::NodeNames;
-use crate::{limits::LIVE_VALUES_MAX, validation};
+use crate::{limits::LIVE_VALUES_MAX, teleport::TeleportMark, validation};
 
 type Key = (NodeId, PropertyId);
 
@@ -64,7 +64,7 @@ impl DeltaBuffer {
         }
         if let Some(buffered) = self.values.get_mut(&key) {
             // Receivers ignore a value whose stamp is not newer.
-            buffered.stamp = stamp.max(buffered.stamp + Micros(1));
+            buffered.stamp = stamp.max(TeleportMark::of(stamp).stamp_after(buffered.stamp));
             buffered.value = value;
         } else if self.values.len() < LIVE_VALUES_MAX {
             self.values

@@ -7,7 +7,9 @@ use crate::common::{
 use allocation_counter::measure;
 use bytes::Bytes;
 use rtrb::{Producer, RingBuffer};
-use synced_client::{Session, SessionConfig, TrackerFeed, command::SessionCommand, playout};
+use synced_client::{
+    Session, SessionConfig, TrackerFeed, command::SessionCommand, playout, teleport::TeleportMark,
+};
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{NodeId, PropertyId},
@@ -151,6 +153,7 @@ fn a_hundred_objects_are_sent_without_an_allocation_per_value() {
 fn moved(counter: u32, at: Micros, along: f32) -> SessionCommand {
     let value = Value::Transform3D([1.0, 0.0, 0.0, 0.0, 1.0, 0.0, 0.0, 0.0, 1.0, along, 1.0, 2.0]);
     SessionCommand::SetLive {
+        mark: TeleportMark::default(),
         node: NodeId::spawned(ME, counter),
         property: PropertyId(0),
         at,

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use proptest::prelude::*;
 use synced_client::{
     Session, SessionConfig, command::SessionCommand, limits::DISCOVERY_CONNECTIONS_MAX,
+    teleport::TeleportMark,
 };
 use synced_protocol::{
     control::{encode, encode_first},
@@ -232,6 +233,7 @@ impl TestDriver {
                 self.command(SessionCommand::Propose { seq, transaction })
             }
             Input::Live(at) => self.command(SessionCommand::SetLive {
+                mark: TeleportMark::default(),
                 node: authored_cup().node,
                 property: PropertyId(1),
                 at: Micros(at),

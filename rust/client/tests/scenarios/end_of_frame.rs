@@ -4,7 +4,7 @@ use crate::common::{
     paint,
     scripted::{ME, ScriptedServer},
 };
-use synced_client::{command::SessionCommand, config::LiveConfig};
+use synced_client::{command::SessionCommand, config::LiveConfig, teleport::TeleportMark};
 use synced_protocol::{
     id::{ClientSeq, NodeId, PropertyId},
     link::{Event, Output},
@@ -20,6 +20,7 @@ fn frame(script: &mut ScriptedServer, proposes: bool) {
     script.session.command(
         at,
         SessionCommand::SetLive {
+            mark: TeleportMark::default(),
             node,
             property: PropertyId(0),
             at,

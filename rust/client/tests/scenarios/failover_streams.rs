@@ -6,7 +6,7 @@ use crate::common::{
     cup, game, hand, ms,
 };
 use rtrb::{Producer, RingBuffer};
-use synced_client::{SessionConfig, TrackerFeed, command::SessionCommand};
+use synced_client::{SessionConfig, TrackerFeed, command::SessionCommand, teleport::TeleportMark};
 use synced_protocol::{
     id::NodeId, input::InputFrame, mutation::Mutation, time::Micros, value::Value,
 };
@@ -98,6 +98,7 @@ fn a_value_sent_to_a_dead_server_is_seen_as_soon_as_there_is_another() {
     test.cluster.kill(leader);
     let value = Value::Vector3([1.0, 2.0, 3.0]);
     let set = SessionCommand::SetLive {
+        mark: TeleportMark::default(),
         node: test.node,
         property: POSE,
         at: test.cluster.now,

@@ -41,13 +41,21 @@ impl INode for SyncedDriver {
 
     fn physics_process(&mut self, delta: f64) {
         let is_paused = self.base().get_tree().is_paused();
-        if let Passes::Early(frame) = &mut self.passes {
-            frame.run_physics(if is_paused { 0.0 } else { delta });
+        match &mut self.passes {
+            Passes::Early(frame) => frame.run_physics(if is_paused { 0.0 } else { delta }),
+            Passes::Late(frame) => frame.run_physics(),
         }
     }
 }
 
 impl SyncedDriver {
+    /// Runs before the scripts that await `process_frame`, which precede all `_process` calls.
+    fn before_scripts(&mut self) {
+        if let Passes::Early(frame) = &mut self.passes {
+            frame.after_physics();
+        }
+    }
+
     fn new_gd(passes: Passes, name: &str, priority: i32) -> Gd<Self> {
         let mut driver = Self::new_alloc();
         driver.bind_mut().passes = passes;
@@ -66,7 +74,7 @@ pub(super) fn add_to_tree(session: &mut Gd<SyncedSession>) {
     }
     let tree = Engine::singleton().get_main_loop();
     let tree = tree.and_then(|main_loop| main_loop.try_cast::<SceneTree>().ok());
-    let Some(mut root) = tree.and_then(|tree| tree.get_root()) else {
+    let Some((mut root, tree)) = tree.and_then(|tree| Some((tree.get_root()?, tree))) else {
         return;
     };
     let (early, late) = (Passes::default(), Passes::Late(Box::default()));
@@ -74,6 +82,8 @@ pub(super) fn add_to_tree(session: &mut Gd<SyncedSession>) {
         SyncedDriver::new_gd(early, "SyncedEarly", i32::MIN),
         SyncedDriver::new_gd(late, "SyncedLate", i32::MAX),
     ];
+    let frames = tree.signals().process_frame();
+    frames.connect_other(&drivers[0], SyncedDriver::before_scripts);
     for driver in &drivers {
         // The tree is locked while a scene becomes ready, which is when most games call this.
         root.call_deferred(

@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     classes::{SyncedGrab, SyncedNode, with_state},
-    propose,
+    physics_interpolation, propose,
     state::SessionState,
 };
 
@@ -49,6 +49,7 @@ impl GrabPass {
         for (mut root, transform) in self.moved.drain(..) {
             if root.is_instance_valid() {
                 root.set_global_transform(transform);
+                physics_interpolation::skip(&root);
             }
         }
     }

@@ -1,6 +1,6 @@
 //! A rigid body of the engine, in two or three dimensions, by one interface. All of it is in global coordinates.
 
-use glam::Quat;
+use glam::{Quat, Vec3};
 use godot::{
     classes::{
         Node, PhysicsServer2D, PhysicsServer3D, RigidBody2D, RigidBody3D, collision_object_2d,
@@ -8,10 +8,13 @@ use godot::{
     },
     prelude::*,
 };
-use synced_client::physics::BodyOffset;
+use synced_client::physics::{BodyOffset, Velocities};
 use synced_protocol::value::BodyState;
 
-use crate::math::{pose, turned, vec3, vector3};
+use crate::{
+    math::{pose, turned, vec3, vector3},
+    physics_interpolation,
+};
 
 /// Enough to find out who touches a body. The engine reports none by default.
 const CONTACTS: i32 = 4;
@@ -152,6 +155,40 @@ impl RigidBody {
         }
     }
 
+    /// The velocities that the node has: the result of the last step, or what a script assigned.
+    pub(crate) fn node_velocities(&self) -> Velocities {
+        match self {
+            Self::Flat(body, ..) => {
+                flat_velocities(body.get_linear_velocity(), body.get_angular_velocity())
+            }
+            Self::Solid(body, ..) => Velocities {
+                linear: vec3(body.get_linear_velocity()),
+                angular: vec3(body.get_angular_velocity()),
+            },
+        }
+    }
+
+    /// The velocities in the physics server, which include the impulses since the last step.
+    pub(crate) fn server_velocities(&self) -> Velocities {
+        match self {
+            Self::Flat(_, server, rid) => {
+                use physics_server_2d::BodyState as State;
+                let linear = server.body_get_state(*rid, State::LINEAR_VELOCITY).try_to();
+                let angular = server
+                    .body_get_state(*rid, State::ANGULAR_VELOCITY)
+                    .try_to();
+                flat_velocities(linear.unwrap_or_default(), angular.unwrap_or_default())
+            }
+            Self::Solid(_, server, rid) => {
+                use physics_server_3d::BodyState as State;
+                let [linear, angular] = [State::LINEAR_VELOCITY, State::ANGULAR_VELOCITY]
+                    .map(|state| server.body_get_state(*rid, state).try_to())
+                    .map(|velocity| vec3(velocity.unwrap_or_default()));
+                Velocities { linear, angular }
+            }
+        }
+    }
+
     pub(crate) fn set_velocities(&mut self, state: &BodyState) {
         let [x, y, _] = state.linear_velocity;
         match self {
@@ -169,20 +206,30 @@ impl RigidBody {
     /// Moves the body in the physics server, which runs no script. The node follows with the next tick.
     pub(crate) fn shift(&self, offset: &BodyOffset) {
         match self {
-            Self::Flat(body, server, rid) => {
-                let before = body.get_global_transform();
-                let angle = before.rotation() + 2.0 * offset.rotation.z.atan2(offset.rotation.w);
-                let distance = Vector2::new(offset.distance.x, offset.distance.y);
-                let origin = before.origin + distance / METERS_PER_PIXEL;
-                set_flat(server, *rid, Transform2D::from_angle_origin(angle, origin));
-            }
-            Self::Solid(body, server, rid) => {
-                let before = body.get_global_transform();
-                let basis = turned(before.basis, offset.rotation);
-                let origin = vec3(before.origin) + offset.distance;
-                set_solid(server, *rid, Transform3D::new(basis, vector3(origin)));
-            }
+            Self::Flat(body, server, rid) => set_flat(server, *rid, shifted_flat(body, offset)),
+            Self::Solid(body, server, rid) => set_solid(server, *rid, shifted_solid(body, offset)),
         }
+    }
+
+    /// Moves the body and its node at once, so that it is never drawn on the way; may run scripts.
+    pub(crate) fn jump(&mut self, offset: &BodyOffset) {
+        if !self.is_alive() {
+            return;
+        }
+        self.shift(offset);
+        let mut moved = self.clone();
+        self.without_physics(|| match &mut moved {
+            Self::Flat(body, ..) => {
+                let transform = shifted_flat(body, offset);
+                body.set_global_transform(transform);
+                physics_interpolation::skip(body);
+            }
+            Self::Solid(body, ..) => {
+                let transform = shifted_solid(body, offset);
+                body.set_global_transform(transform);
+                physics_interpolation::skip(body);
+            }
+        });
     }
 
     /// Lets the body sleep where its node is. The node's own notification would wake it later.
@@ -247,6 +294,26 @@ impl RigidBody {
                 }
             }
         }
+    }
+}
+
+fn shifted_flat(body: &Gd<RigidBody2D>, offset: &BodyOffset) -> Transform2D {
+    let before = body.get_global_transform();
+    let angle = before.rotation() + 2.0 * offset.rotation.z.atan2(offset.rotation.w);
+    let distance = Vector2::new(offset.distance.x, offset.distance.y);
+    Transform2D::from_angle_origin(angle, before.origin + distance / METERS_PER_PIXEL)
+}
+
+fn shifted_solid(body: &Gd<RigidBody3D>, offset: &BodyOffset) -> Transform3D {
+    let before = body.get_global_transform();
+    let origin = vec3(before.origin) + offset.distance;
+    Transform3D::new(turned(before.basis, offset.rotation), vector3(origin))
+}
+
+fn flat_velocities(linear: Vector2, angular: f32) -> Velocities {
+    Velocities {
+        linear: meters(linear).into(),
+        angular: Vec3::Z * angular,
     }
 }
 

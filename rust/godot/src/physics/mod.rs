@@ -3,12 +3,15 @@
 //! [`PhysicsPass`] runs in each physics tick, before the game's scripts. What it decides is in `synced_client::physics`.
 
 mod body;
+mod body_list;
 mod pass;
+mod push_watch;
 mod rest;
 mod shared_body;
 mod touch;
 
 pub(crate) use body::RigidBody;
-pub(crate) use pass::PhysicsPass;
+pub(crate) use body_list::BodyList;
+pub(crate) use pass::{PhysicsPass, tick_length};
 pub(crate) use rest::show_exactly;
 pub(crate) use shared_body::SharedBody;

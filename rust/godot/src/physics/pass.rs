@@ -1,7 +1,7 @@
 //! Simulates, streams and corrects the shared bodies, in each physics tick.
 
 use godot::{classes::Engine, obj::Singleton};
-use synced_client::physics::{SendQueue, TickClock, takes_over};
+use synced_client::physics::{BodyOffset, SendQueue, TickClock, takes_over};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
     mutation::Mutation,
@@ -12,6 +12,8 @@ use synced_protocol::{
 use synced_transport::clock;
 
 use super::{
+    body::RigidBody,
+    body_list::BodyList,
     rest,
     shared_body::{BodyUpdate, SharedBody, Tick},
     touch::TouchDetector,
@@ -23,15 +25,15 @@ use crate::{
 };
 
 /// So often, bodies at rest are put to sleep if physics does not do it, as for a vehicle on its springs.
-const SLEEP_TICKS: u64 = 64;
+const SLEEP_INTERVAL: Micros = Micros::from_secs(1);
 
 /// The pass, with the lists that it reuses.
 #[derive(Debug, Default)]
 pub(crate) struct PhysicsPass {
-    generation: Option<u64>,
-    ticks: u64,
+    /// When bodies at rest are put to sleep next, in local time.
+    sleep_at: Micros,
     clock: TickClock,
-    bodies: Vec<NodeId>,
+    bodies: BodyList,
     touch: TouchDetector,
     /// The moving bodies of this player, with their live property.
     moving: SendQueue<(NodeId, PropertyId)>,
@@ -43,24 +45,38 @@ pub(crate) struct PhysicsPass {
     misplaced: Vec<NodeId>,
     /// Those of them that moved as no body does.
     implausible: Vec<NodeId>,
+    /// Bodies that jump instead of being corrected smoothly.
+    jumps: Vec<(RigidBody, BodyOffset)>,
+}
+
+/// The real time between two physics ticks, which `Engine.time_scale` does not change.
+pub(crate) fn tick_length() -> Micros {
+    let ticks_per_second = Engine::singleton().get_physics_ticks_per_second();
+    Micros(1_000_000 / u64::from(ticks_per_second.max(1).unsigned_abs()))
 }
 
 impl PhysicsPass {
     /// Runs before the game's scripts, after the engine has moved the bodies for `delta` seconds: none while the game is paused.
     pub(crate) fn run(&mut self, delta: f64) {
         let simulated = Micros((delta * 1e6) as u64);
-        let ticks_per_second = Engine::singleton().get_physics_ticks_per_second();
-        let length = Micros(1_000_000 / u64::from(ticks_per_second.max(1).unsigned_abs()));
+        let length = tick_length();
         with_state(|state| {
             if state.connection.is_joined() {
-                self.list_bodies(state);
+                if self.bodies.update(state) {
+                    self.touch.forget();
+                }
                 let now = self.clock.tick(clock::now(), length);
+                self.bodies.detect_pushes(state, now);
                 self.update(state, now, length, simulated);
                 self.claim(state, now);
             }
         });
+        for (mut body, offset) in self.jumps.drain(..) {
+            body.jump(&offset);
+        }
         rest::confirm(&mut self.rested);
         self.misplaced.drain(..).for_each(rest::place);
+        with_state(|state| self.bodies.for_each(state, |body, _| body.watch_pushes()));
         for id in self.implausible.drain(..) {
             if !with_state(|state| state.reported.implausible_body(id)) {
                 continue;
@@ -73,28 +89,22 @@ impl PhysicsPass {
         }
     }
 
-    fn list_bodies(&mut self, state: &SessionState) {
-        let generation = Some(state.scene.generation());
-        if self.generation == generation {
-            return;
-        }
-        self.generation = generation;
-        self.touch.forget();
-        let bodies = state.scene.iter();
-        let bodies = bodies.filter(|(_, node)| node.body().is_some() && node.binding().is_some());
-        self.bodies.clear();
-        self.bodies.extend(bodies.map(|(id, _)| id));
-        self.bodies.sort_unstable();
+    /// Runs after the physics ticks of a frame, before its scripts.
+    pub(crate) fn after_step(&self) {
+        with_state(|state| self.bodies.for_each(state, |body, _| body.after_step()));
     }
 
     fn update(&mut self, state: &mut SessionState, now: Micros, length: Micros, simulated: Micros) {
         let me = state.connection.me();
         let first = state.roster.simulators().next();
-        self.ticks += 1;
-        let puts_to_sleep = self.ticks.is_multiple_of(SLEEP_TICKS);
+        let log_index = state.replicated.log_index();
+        let puts_to_sleep = now >= self.sleep_at;
+        if puts_to_sleep {
+            self.sleep_at = now + SLEEP_INTERVAL;
+        }
         let mut others = 0;
         self.touch.begin();
-        for &id in &self.bodies {
+        for &id in self.bodies.ids() {
             let Some(node) = state.scene.get_mut(id).filter(|node| node.is_alive()) else {
                 continue;
             };
@@ -109,9 +119,16 @@ impl PhysicsPass {
                 simulated,
                 puts_to_sleep,
                 shown_at,
+                log_index,
                 is_held: ownership.is_held_by(me),
             };
             let update = body.tick(role, tick);
+            let jump = body.take_jump();
+            self.jumps
+                .extend(jump.map(|jump| (body.engine_body(), jump)));
+            if let Some(since) = body.decide_push(now) {
+                self.claims.push((id, SimulationClaim::Contact { since }));
+            }
             let is_abandoned = update == BodyUpdate::Abandoned;
             match update {
                 BodyUpdate::None => {}
@@ -125,7 +142,7 @@ impl PhysicsPass {
                     self.misplaced.push(id);
                     self.implausible.push(id);
                 }
-                BodyUpdate::Abandoned if first == Some(me) || body.is_pushed_here() => {
+                BodyUpdate::Abandoned if first == Some(me) || body.is_pushed_here(now) => {
                     let from = PlayerId::SERVER;
                     self.claims.push((id, SimulationClaim::Takeover { from }));
                 }
@@ -150,11 +167,12 @@ impl PhysicsPass {
                 .add(id, body, ownership.simulator(), has_moved, now);
         }
         for ((id, property), moving) in self.moving.take(length, others) {
+            let Some(body) = state.scene.get_mut(id).and_then(SceneNode::body_mut) else {
+                continue;
+            };
+            body.priority().sent();
             if let Some(channel) = state.connection.channel() {
-                channel.set_live(id, property, now, Value::Body(moving));
-            }
-            if let Some(body) = state.scene.get_mut(id).and_then(SceneNode::body_mut) {
-                body.priority().sent();
+                channel.set_live_marked(id, property, now, body.mark(), Value::Body(moving));
             }
         }
     }

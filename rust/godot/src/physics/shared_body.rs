@@ -2,24 +2,27 @@
 
 use glam::Vec3;
 use godot::{classes::Node, prelude::*};
-use synced_client::physics::{
-    BodyCorrection, BodyMotion, BodyOffset, ReceivedMotion, RestDetector, SendPriority,
-    nearly_rests_alike,
+use synced_client::{
+    physics::{
+        BodyCorrection, BodyMotion, BodyOffset, LocalPushes, PushContext, ReceivedMotion,
+        RestDetector, SendPriority, is_discontinuous, nearly_rests_alike,
+    },
+    teleport::TeleportMark,
 };
 use synced_protocol::{
-    id::{PlayerId, PropertyId},
+    id::{LogIndex, PlayerId, PropertyId},
     mutation::Lane,
     time::Micros,
     value::BodyState,
 };
 
-use super::body::RigidBody;
+use super::{body::RigidBody, push_watch::PushWatch};
 use crate::state::BodyRole;
 
-/// A body that only this player has set in motion, which others do not confirm, returns after so many ticks.
-const UNCONFIRMED_TICKS: u32 = 30;
-/// After so many ticks nobody else has seen what set it in motion.
-const PUSHED_TICKS: u32 = 12;
+/// A body that only this player has set in motion, which others do not confirm, returns after this time.
+const UNCONFIRMED: Micros = Micros::from_millis(500);
+/// After this time nobody else has seen the force that set it in motion.
+const PUSHED: Micros = Micros::from_millis(200);
 /// In metres a second.
 const SLOW: f32 = 0.5;
 /// A body that others keep from its place is put there after so many attempts to go there smoothly.
@@ -52,6 +55,14 @@ pub(crate) struct SharedBody {
     resting: Resting,
     /// When another player took it over, in local time.
     lost_at: Micros,
+    pushes: LocalPushes,
+    watch: PushWatch,
+    /// Its state in the last tick in which physics could move it, to detect a move by a script.
+    last_state: Option<BodyState>,
+    /// Its last teleport since this player began to simulate it.
+    mark: TeleportMark,
+    /// The offset by which it has to jump after this tick's update.
+    jump: Option<BodyOffset>,
 }
 
 /// Whether the body lies where the session has confirmed it.
@@ -63,8 +74,8 @@ enum Resting {
     Proposed,
     /// It has to be put there, and was tried so many times.
     Due(u32),
-    /// It lies there. Since then physics was awake for so many ticks, and may have moved it a little, here alone.
-    Yes(u32),
+    /// It lies there. Since then physics was awake for this long, and may have moved it a little, here alone.
+    Yes(Micros),
 }
 
 /// What a tick of a body leads to.
@@ -95,6 +106,8 @@ pub(super) struct Tick {
     pub puts_to_sleep: bool,
     /// The session time at which the player who moves the body is shown.
     pub shown_at: Micros,
+    /// The last log entry that was applied.
+    pub log_index: LogIndex,
     /// Whether this player owns the body, or has requested it.
     pub is_held: bool,
 }
@@ -122,6 +135,11 @@ impl SharedBody {
             priority: SendPriority::default(),
             resting: Resting::No,
             lost_at: Micros::ZERO,
+            pushes: LocalPushes::default(),
+            watch: PushWatch::Off,
+            last_state: None,
+            mark: TeleportMark::default(),
+            jump: None,
         })
     }
 
@@ -189,11 +207,54 @@ impl SharedBody {
         self.body.contacts(contacts);
     }
 
-    /// Whether it moves here alone, and not by a little: a script has pushed it.
-    pub(super) fn is_pushed_here(&self) -> bool {
-        let velocity = || Vec3::from(self.body.state().linear_velocity);
-        matches!(self.resting, Resting::Yes(ticks) if ticks >= PUSHED_TICKS)
-            && velocity().length() > SLOW
+    /// Whether a script has pushed it. A force, unlike an impulse, shows only in that the body moves
+    /// here alone, and not by a little.
+    pub(super) fn is_pushed_here(&self, now: Micros) -> bool {
+        let is_forced = matches!(self.resting, Resting::Yes(awake) if awake >= PUSHED);
+        self.pushes.is_recent(now)
+            || (is_forced && self.body.node_velocities().linear.length() > SLOW)
+    }
+
+    /// The game's scripts run next in this tick, and may push the body.
+    pub(super) fn watch_pushes(&mut self) {
+        let is_unowned = matches!(self.role, BodyRole::Free | BodyRole::Simulated(_));
+        if is_unowned && self.is_simulated && !self.is_seated {
+            self.watch.begin(&self.body);
+        } else {
+            self.watch = PushWatch::Off;
+        }
+    }
+
+    /// The physics ticks of a frame are over, and its scripts run next.
+    pub(super) fn after_step(&mut self) {
+        self.watch.after_step(&self.body);
+    }
+
+    /// Scripts have run since the last look at the body.
+    pub(super) fn detect_push(&mut self, context: PushContext) {
+        self.watch.detect(&self.body, &mut self.pushes, context);
+    }
+
+    /// Returns since when this player pushes the body, if that now takes it from its simulator.
+    pub(super) fn decide_push(&mut self, now: Micros) -> Option<LogIndex> {
+        self.pushes.decide(now)
+    }
+
+    /// The other players jump to the next state that this player sends.
+    pub(crate) const fn teleported(&mut self) {
+        self.mark = self.mark.next();
+        // Else the same move would count twice.
+        self.last_state = None;
+    }
+
+    /// The mark for the states that this player sends.
+    pub(super) const fn mark(&self) -> TeleportMark {
+        self.mark
+    }
+
+    /// The offset by which the body has to jump after this tick's update.
+    pub(super) const fn take_jump(&mut self) -> Option<BodyOffset> {
+        self.jump.take()
     }
 
     /// Whether it is nearly where it is for the player who simulates it. What flies is shown here a little later.
@@ -235,6 +296,9 @@ impl SharedBody {
         if std::mem::replace(&mut self.sender, sender) != sender {
             self.received = ReceivedMotion::default();
         }
+        if let BodyMotion::Simulated(state) = &motion {
+            self.pushes.received(state);
+        }
         self.received.push(stamp, motion);
     }
 
@@ -253,8 +317,10 @@ impl SharedBody {
             // Physics will not put it to sleep any more, which is when it gets its exact place and is kept there.
             self.resting = Resting::Due(0);
         }
+        self.detect_teleport(tick);
         match role {
             BodyRole::Own => {
+                self.pushes.simulated(tick.now, tick.log_index);
                 self.received.skip_until(tick.shown_at);
                 self.simulate(tick)
             }
@@ -264,6 +330,23 @@ impl SharedBody {
                 self.lie(tick)
             }
             _ => self.lie(tick),
+        }
+    }
+
+    /// A script that moves a simulated body teleports it, with or without a call of `teleport()`.
+    fn detect_teleport(&mut self, tick: Tick) {
+        if !self.is_simulated {
+            self.last_state = None;
+            return;
+        }
+        let is_own = self.role == BodyRole::Own;
+        if !is_own && self.last_state.is_some() && self.body.is_sleeping() {
+            return;
+        }
+        let state = self.body.state();
+        let before = self.last_state.replace(state).filter(|_| is_own);
+        if before.is_some_and(|before| is_discontinuous(&before, &state, tick.simulated)) {
+            self.mark = self.mark.next();
         }
     }
 
@@ -293,6 +376,7 @@ impl SharedBody {
         let before = std::mem::replace(&mut self.role, role);
         if before == BodyRole::Own {
             self.lost_at = now;
+            self.mark = TeleportMark::default();
             if self.resting == Resting::Proposed {
                 // Another player took it before that was confirmed.
                 self.resting = Resting::No;
@@ -300,6 +384,7 @@ impl SharedBody {
         }
         if before.sender() != role.sender() {
             self.correction.clear();
+            self.pushes.forget_stream();
             self.sent_speed = 0.0;
         }
         // What the new one sent may have been received before this tick.
@@ -332,7 +417,7 @@ impl SharedBody {
             self.body.set_sleeping(false);
             is_asleep = false;
         }
-        if is_asleep && matches!(self.resting, Resting::Proposed | Resting::Yes(0)) {
+        if is_asleep && matches!(self.resting, Resting::Proposed | Resting::Yes(Micros::ZERO)) {
             return BodyUpdate::None;
         }
         let mut state = self.body.state();
@@ -355,16 +440,16 @@ impl SharedBody {
                 BodyUpdate::Rests
             }
             Resting::Proposed => BodyUpdate::None,
-            Resting::Due(_) | Resting::Yes(_) => self.settle(is_asleep, tick.puts_to_sleep),
+            Resting::Due(_) | Resting::Yes(_) => self.settle(is_asleep, tick),
         }
     }
 
     /// The body lies where it was confirmed, or nearly so. Once physics has put it to sleep, it is put there exactly: before, that would
     /// move what it lies on or carries.
-    fn settle(&mut self, is_asleep: bool, puts_to_sleep: bool) -> BodyUpdate {
-        if let Resting::Yes(ticks) = &mut self.resting {
-            *ticks += 1;
-            if !is_asleep && !puts_to_sleep {
+    fn settle(&mut self, is_asleep: bool, tick: Tick) -> BodyUpdate {
+        if let Resting::Yes(awake) = &mut self.resting {
+            *awake = *awake + tick.length;
+            if !is_asleep && !tick.puts_to_sleep {
                 return BodyUpdate::None;
             }
             self.resting = Resting::Due(ATTEMPTS_MAX);
@@ -374,7 +459,8 @@ impl SharedBody {
 
     /// Shows what another player streams. Returns whether there was anything to show.
     fn follow(&mut self, tick: Tick) -> bool {
-        match self.received.take_until(tick.shown_at) {
+        let time_scale = tick.simulated.as_secs_f64() / tick.length.as_secs_f64();
+        match self.received.take_until(tick.shown_at, time_scale) {
             Some(BodyMotion::Held) => {
                 self.resting = Resting::No;
                 if !self.body.is_frozen() {
@@ -384,17 +470,20 @@ impl SharedBody {
                 self.is_simulated = false;
             }
             Some(BodyMotion::Simulated(there)) => {
-                if self.is_frozen_here {
-                    self.thaw();
-                    self.is_simulated = self.is_moved_in(tick);
-                }
-                self.resting = Resting::No;
-                self.sent_speed = Vec3::from(there.linear_velocity).length();
-                let here = self.body.state();
-                if !nearly_rests_alike(&here, &there) {
+                let here = self.begin_to_follow(&there, tick);
+                if !self.pushes.is_undecided() && !nearly_rests_alike(&here, &there) {
                     self.correction.aim(&here, &there);
                     self.body.set_velocities(&there);
                 }
+            }
+            Some(BodyMotion::Teleported(there)) => {
+                let here = self.begin_to_follow(&there, tick);
+                self.correction.clear();
+                self.body.set_velocities(&there);
+                self.jump = self
+                    .is_simulated
+                    .then(|| BodyOffset::between(&here, &there));
+                self.last_state = Some(there);
             }
             None if self.resting != Resting::No && self.received.is_empty() => return false,
             None => {}
@@ -403,21 +492,42 @@ impl SharedBody {
         true
     }
 
+    /// A state that another player has simulated is due. Returns the body's state here.
+    fn begin_to_follow(&mut self, there: &BodyState, tick: Tick) -> BodyState {
+        if self.is_frozen_here {
+            self.thaw();
+            self.is_simulated = self.is_moved_in(tick);
+        }
+        self.resting = Resting::No;
+        self.sent_speed = Vec3::from(there.linear_velocity).length();
+        self.pushes.shown(tick.now, there);
+        self.body.state()
+    }
+
     /// Moves the body a little toward where it should be. Returns whether there is nothing left to correct.
     fn correct(&mut self, tick: Tick) -> bool {
         if !self.is_simulated {
             return true;
         }
         let step = self.correction.step(tick.length);
-        if let Some(step) = &step {
-            self.body.shift(step);
+        match &step {
+            Some(step) if step.is_far() => self.jump = Some(*step),
+            Some(step) => self.body.shift(step),
+            None => {}
         }
         step.is_none()
     }
 
     /// Nobody moves the body: it goes to where the session has confirmed it, and stays.
     fn lie(&mut self, tick: Tick) -> BodyUpdate {
+        // Putting the body to sleep in its place would cancel a push.
+        let is_pushed = self.role == BodyRole::Free && self.pushes.is_new(tick.now);
+        let tick = Tick {
+            puts_to_sleep: tick.puts_to_sleep && !is_pushed,
+            ..tick
+        };
         match &mut self.resting {
+            Resting::Due(_) if is_pushed && self.is_simulated => BodyUpdate::Abandoned,
             Resting::Due(_) => {
                 if self.correct(tick) {
                     return BodyUpdate::Place;
@@ -425,19 +535,19 @@ impl SharedBody {
                 BodyUpdate::None
             }
             _ if !self.is_simulated => BodyUpdate::None,
-            Resting::Yes(0) if self.body.is_sleeping() => BodyUpdate::None,
+            Resting::Yes(Micros::ZERO) if self.body.is_sleeping() => BodyUpdate::None,
             resting => {
                 let is_at_rest = self.rest.is_at_rest(&self.body.state(), tick.simulated);
                 match resting {
                     Resting::Yes(_) if is_at_rest => {
-                        return self.settle(self.body.is_sleeping(), tick.puts_to_sleep);
+                        return self.settle(self.body.is_sleeping() && !is_pushed, tick);
                     }
                     // What it leans on may lie a little elsewhere here, so that it slides again and again.
-                    Resting::Yes(ticks) if *ticks >= UNCONFIRMED_TICKS && tick.puts_to_sleep => {
+                    Resting::Yes(awake) if *awake >= UNCONFIRMED && tick.puts_to_sleep => {
                         *resting = Resting::Due(ATTEMPTS_MAX);
                         return BodyUpdate::Place;
                     }
-                    Resting::Yes(ticks) => *ticks += 1,
+                    Resting::Yes(awake) => *awake = *awake + tick.length,
                     _ if is_at_rest => {
                         *resting = Resting::Due(0);
                         return BodyUpdate::None;
@@ -461,12 +571,13 @@ impl SharedBody {
         };
         let offset = BodyOffset::between(before, confirmed);
         if !self.is_simulated || attempts >= ATTEMPTS_MAX {
-            self.resting = Resting::Yes(0);
+            self.resting = Resting::Yes(Micros::ZERO);
+            self.last_state = Some(*confirmed);
             self.rest.begin_at(confirmed);
             return true;
         }
         if offset.is_unnoticed() {
-            self.resting = Resting::Yes(1);
+            self.resting = Resting::Yes(Micros(1));
             self.rest.begin_at(before);
         } else {
             self.resting = Resting::Due(attempts + 1);

@@ -2,12 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use synced_client::{event::ClockEstimate, playout::DelaySlew};
+use synced_client::{event::ClockEstimate, physics::SmoothTickClock, playout::DelaySlew};
 use synced_protocol::{id::PlayerId, time::Micros};
+
+use super::tick_stamp::FrameTime;
 
 /// If the session's clock is set back by more than this, the shown times follow. If by less, they stand still until it has
 /// caught up, so that nothing shown goes back.
 const STEP_BACK_MAX: Micros = Micros::from_millis(250);
+/// Physics ticks follow a larger change of the clock's offset at once, as when a session begins.
+const OFFSET_STEP_MIN: Micros = Micros::from_millis(50);
 
 /// Session time, and what is shown of each player. Advances once a frame.
 #[derive(Debug, Default)]
@@ -17,6 +21,11 @@ pub(crate) struct SessionClock {
     /// The playout delay of players whose stream was not measured yet.
     initial_delay: Micros,
     players: BTreeMap<PlayerId, PlayoutClock>,
+    ticks: SmoothTickClock,
+    /// The number of the last physics tick.
+    last_tick: u64,
+    /// When that tick was due, in local time, if it ran in this frame.
+    ticked_at: Option<Micros>,
 }
 
 #[derive(Debug)]
@@ -33,7 +42,10 @@ impl SessionClock {
         self.players.clear();
     }
 
-    pub(crate) const fn set_estimate(&mut self, estimate: ClockEstimate) {
+    pub(crate) fn set_estimate(&mut self, estimate: ClockEstimate) {
+        if estimate.offset_us.abs_diff(self.estimate.offset_us) > OFFSET_STEP_MIN.0 {
+            self.ticks = SmoothTickClock::default();
+        }
         self.estimate = estimate;
     }
 
@@ -75,6 +87,34 @@ impl SessionClock {
         }
     }
 
+    /// The physics ticks of a frame are over. The last one, of this `length`, was due at a local time.
+    pub(crate) fn ticks_done(&mut self, tick: u64, due_at: Micros, length: Micros) {
+        self.ticks.measure(tick, self.session_time(due_at), length);
+        let has_ticked = std::mem::replace(&mut self.last_tick, tick) != tick;
+        let smooth = self.ticks.time(tick).filter(|_| has_ticked);
+        // While the smooth clock makes up for a hitch, its times would count as network delay.
+        self.ticked_at = smooth.map(|time| {
+            let local = time.shifted(self.estimate.offset_us.saturating_neg());
+            local.clamp(due_at - length, due_at + length)
+        });
+    }
+
+    /// The times for the live values of this frame, whose scripts have ended at a local time.
+    pub(crate) const fn frame_time(&self, now: Micros) -> FrameTime {
+        let tick = self.ticked_at;
+        FrameTime { now, tick }
+    }
+
+    /// The session time of the physics tick with this number. `None` before the first frame.
+    pub(crate) fn tick_time(&self, tick: u64) -> Option<Micros> {
+        self.ticks.time(tick)
+    }
+
+    /// The session time at which a player is shown in the physics tick with this number.
+    pub(crate) fn shown_in_tick(&self, player: PlayerId, tick: u64) -> Micros {
+        self.delayed(player, self.tick_time(tick).unwrap_or(self.now))
+    }
+
     /// The session time of this frame.
     pub(crate) const fn now(&self) -> Micros {
         self.now
@@ -88,7 +128,10 @@ impl SessionClock {
 
     /// The session time at which a player is to be shown at a local time, which is near that of this frame.
     pub(crate) fn shown_at_time(&self, player: PlayerId, local: Micros) -> Micros {
-        let now = self.session_time(local);
+        self.delayed(player, self.session_time(local))
+    }
+
+    fn delayed(&self, player: PlayerId, now: Micros) -> Micros {
         let known = self.players.get(&player);
         known.map_or(now - self.initial_delay, |playout| {
             playout.slew.shown_at(now)

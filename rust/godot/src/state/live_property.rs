@@ -3,6 +3,7 @@
 use synced_protocol::{id::LogIndex, time::Micros};
 use synced_transport::clock;
 
+use super::tick_stamp::{FrameTime, TickStamp};
 use crate::{engine::EngineValue, variant};
 
 /// The physics server writes a body's transform back, rounded in its own way, a tick or two after it was set. After each such
@@ -32,14 +33,15 @@ pub(crate) struct LiveProperty {
     /// Whether a frozen body was set back since it rests.
     was_set_back: bool,
     version: LogIndex,
+    stamp: TickStamp,
 }
 
 /// What the owner of a live property has to do after reading it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LiveChange {
     None,
-    /// It changed: stream it.
-    Changed,
+    /// It changed at this local time: stream it.
+    Changed(Micros),
     /// It has stayed the same for the rest time: confirm it.
     Settled,
 }
@@ -57,6 +59,7 @@ impl LiveProperty {
             guarded_changes: GUARDED_CHANGES,
             was_set_back: false,
             version,
+            stamp: TickStamp::default(),
         }
     }
 
@@ -116,16 +119,18 @@ impl LiveProperty {
     pub(crate) fn read(
         &mut self,
         value: &EngineValue,
-        now: Micros,
+        frame: FrameTime,
         rest_time: Option<Micros>,
     ) -> LiveChange {
         self.is_at_rest = true;
-        if self.seen != *value {
+        let (now, has_changed) = (frame.now, self.seen != *value);
+        let stamp = self.stamp.observe(has_changed, frame);
+        if has_changed {
             self.seen = variant::detached(value, EngineValue::default).into_owned();
             self.unsettle(now);
             self.has_streamed = true;
             self.has_streamed_since_proposal = true;
-            return LiveChange::Changed;
+            return LiveChange::Changed(stamp);
         }
         let is_at_rest = rest_time.is_some_and(|rest_time| now - self.changed_at >= rest_time);
         if self.settled || !is_at_rest {

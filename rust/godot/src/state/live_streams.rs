@@ -21,6 +21,8 @@ use crate::property::PropertyTarget;
 pub(crate) struct LiveStreams {
     streams: Vec<LiveStream>,
     indices: HashMap<PropertyKey, usize>,
+    /// The number of streams that move a platform: most games have none.
+    platforms: usize,
 }
 
 #[derive(Debug)]
@@ -32,6 +34,8 @@ pub(crate) struct LiveStream {
     pub spatial: Option<InstanceId>,
     /// Whether it is the transform of a physics body.
     pub is_of_body: bool,
+    /// Whether it moves a platform, and is therefore played in physics ticks.
+    pub moves_platform: bool,
     values: ValueStream,
 }
 
@@ -58,13 +62,15 @@ impl LiveStreams {
         (stamp, value): (Micros, Value),
     ) {
         let index = *self.indices.entry(at).or_insert_with(|| {
+            self.platforms += usize::from(target.moves_platform());
             self.streams.push(LiveStream {
                 at,
                 sender,
                 target: target.clone(),
                 spatial: target.spatial(),
                 is_of_body,
-                values: ValueStream::default(),
+                moves_platform: target.moves_platform(),
+                values: ValueStream::new(target.meaning()),
             });
             self.streams.len() - 1
         });
@@ -78,10 +84,18 @@ impl LiveStreams {
         self.streams.iter_mut()
     }
 
+    /// The streams that move a platform.
+    pub(crate) fn platforms_mut(&mut self) -> impl Iterator<Item = &mut LiveStream> {
+        let streams = self.streams.iter_mut();
+        let platforms = streams.filter(|stream| stream.moves_platform);
+        platforms.take(self.platforms)
+    }
+
     /// Forgets a stream. Returns its newest value, unless that has been shown.
     pub(super) fn end(&mut self, at: PropertyKey) -> Option<Value> {
         let index = self.indices.remove(&at)?;
         let mut ended = self.streams.swap_remove(index);
+        self.platforms -= usize::from(ended.moves_platform);
         if let Some(moved) = self.streams.get(index) {
             self.indices.insert(moved.at, index);
         }
@@ -98,6 +112,7 @@ impl LiveStreams {
     pub(super) fn clear(&mut self) {
         self.streams.clear();
         self.indices.clear();
+        self.platforms = 0;
     }
 }
 

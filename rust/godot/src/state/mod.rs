@@ -20,6 +20,7 @@ mod scene;
 mod scene_node;
 mod simulators;
 mod synced_property;
+mod tick_stamp;
 mod tree;
 mod waiting;
 
@@ -38,6 +39,7 @@ use crate::{
     classes::{SyncedNode, SyncedSpawner},
     directory::NodeDirectory,
     grab::Grabs,
+    physics,
     tracker::DeviceEvents,
     xr_tools::XrTools,
 };
@@ -51,6 +53,7 @@ pub(crate) use proposals::{OptimisticChange, Proposal};
 pub(crate) use scene::SceneNodes;
 pub(crate) use scene_node::SceneNode;
 pub(crate) use synced_property::{PropertyKey, PropertyState, SyncedProperty};
+pub(crate) use tick_stamp::FrameTime;
 pub(crate) use tree::{path_from_root, self_and_ancestors};
 
 use clock::SessionClock;
@@ -93,7 +96,13 @@ pub(crate) struct SessionState {
 
 impl SessionState {
     pub(crate) fn begin_frame(&mut self) {
-        self.clock.begin_frame(process_clock::now());
+        let (engine, now) = (Engine::singleton(), process_clock::now());
+        let length = physics::tick_length();
+        let since_tick = engine.get_physics_interpolation_fraction() * length.0 as f64;
+        let due_at = now - Micros(since_tick as u64);
+        self.clock
+            .ticks_done(engine.get_physics_frames(), due_at, length);
+        self.clock.begin_frame(now);
     }
 
     /// The scene is opened again.

@@ -1,6 +1,7 @@
 //! A `SyncedNode` in the scene tree of this game.
 
 use godot::{classes::Node, prelude::*};
+use synced_client::teleport::TeleportMark;
 use synced_protocol::id::{NodeId, PlayerId, PropertyId};
 
 use super::{
@@ -36,9 +37,15 @@ pub(crate) struct SceneNode {
 pub(crate) struct NodeBinding {
     pub ownership: NodeOwnership,
     pub properties: Vec<SyncedProperty>,
+    /// The last teleport by this player, for the values that it streams.
+    mark: TeleportMark,
 }
 
 impl NodeBinding {
+    pub(crate) const fn mark(&self) -> TeleportMark {
+        self.mark
+    }
+
     pub(crate) fn property_mut(&mut self, property: PropertyId) -> Option<&mut SyncedProperty> {
         self.properties.get_mut(usize::from(property.0))
     }
@@ -82,6 +89,7 @@ impl SceneNode {
         self.binding = Some(NodeBinding {
             ownership,
             properties,
+            mark: TeleportMark::default(),
         });
     }
 
@@ -171,6 +179,15 @@ impl SceneNode {
         if let Some(body) = self.living_body() {
             body.let_go(is_held_elsewhere);
         }
+    }
+
+    /// The other players jump to the next values and samples that this player streams.
+    pub(crate) fn teleported(&mut self) {
+        if let Some(binding) = &mut self.binding {
+            binding.mark = binding.mark.next();
+        }
+        self.body.iter_mut().for_each(SharedBody::teleported);
+        self.tracker.iter().for_each(Tracker::teleported);
     }
 
     /// Who moves the node's body.

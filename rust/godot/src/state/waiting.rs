@@ -39,6 +39,7 @@ pub(crate) struct ReportedErrors {
     implausible_bodies: BTreeSet<NodeId>,
     denied_requests: BTreeSet<NodeId>,
     refused_despawns: BTreeSet<NodeId>,
+    refused_teleports: BTreeSet<NodeId>,
     forbidden_spawners: BTreeSet<Option<SpawnerId>>,
     has_other_settings: bool,
 }
@@ -81,6 +82,11 @@ impl ReportedErrors {
     /// Returns whether this is the first time that this player may not despawn the node.
     pub(crate) fn refused_despawn(&mut self, node: NodeId) -> bool {
         self.refused_despawns.insert(node)
+    }
+
+    /// Returns whether this is the first time that this player may not teleport the node.
+    pub(crate) fn refused_teleport(&mut self, node: NodeId) -> bool {
+        self.refused_teleports.insert(node)
     }
 
     /// Returns whether this is the first time that this player may not spawn with it.

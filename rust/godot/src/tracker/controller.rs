@@ -137,6 +137,11 @@ impl Tracker {
         })
     }
 
+    /// Makes this player's next sample a jump.
+    pub(crate) fn teleported(&self) {
+        self.reader.iter().for_each(SampleReader::mark_jump);
+    }
+
     /// Stops capturing.
     pub(crate) fn stop(&mut self) {
         self.active = ActiveSource::Off;

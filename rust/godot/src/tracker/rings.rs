@@ -2,9 +2,10 @@
 
 use std::sync::{
     Arc,
-    atomic::{AtomicU64, Ordering::Relaxed},
+    atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
 };
 
+use glam::Vec3;
 use rtrb::{Consumer, Producer, RingBuffer};
 use synced_client::TrackerFeed;
 use synced_protocol::input::{HandJoints, InputFrame, Pose, Precision};
@@ -39,6 +40,7 @@ pub(crate) struct SampleWriter {
     network: RingProducers,
     main: RingProducers,
     last: Pose,
+    is_next_jump: Arc<AtomicBool>,
     pub counters: Arc<RingCounters>,
 }
 
@@ -58,6 +60,7 @@ pub(crate) struct SampleReader {
     joints: Consumer<HandJoints>,
     /// Dropped samples that [`Self::take_missed`] has returned.
     missed_taken: u64,
+    is_next_jump: Arc<AtomicBool>,
     pub counters: Arc<RingCounters>,
 }
 
@@ -70,6 +73,7 @@ pub(crate) fn sample_rings() -> (SampleWriter, TrackerFeed, SampleReader) {
     let (aim, aims) = RingBuffer::new(RARE);
     let (joints, hands) = RingBuffer::new(RARE);
     let counters = Arc::new(RingCounters::default());
+    let is_next_jump = Arc::new(AtomicBool::new(false));
     let writer = SampleWriter {
         network: RingProducers {
             samples: network,
@@ -82,6 +86,7 @@ pub(crate) fn sample_rings() -> (SampleWriter, TrackerFeed, SampleReader) {
             joints,
         },
         last: Pose::default(),
+        is_next_jump: is_next_jump.clone(),
         counters: counters.clone(),
     };
     let feed = TrackerFeed {
@@ -95,6 +100,7 @@ pub(crate) fn sample_rings() -> (SampleWriter, TrackerFeed, SampleReader) {
         aim: aims,
         joints: hands,
         missed_taken: 0,
+        is_next_jump,
         counters,
     };
     (writer, feed, reader)
@@ -102,7 +108,13 @@ pub(crate) fn sample_rings() -> (SampleWriter, TrackerFeed, SampleReader) {
 
 impl SampleWriter {
     /// Writes a sample. It is dropped if the reader stands still and its ring is full: newer samples will count then.
-    pub(crate) fn sample(&mut self, frame: InputFrame) {
+    pub(crate) fn sample(&mut self, mut frame: InputFrame) {
+        if self.is_next_jump.swap(false, Relaxed) {
+            // A velocity that was derived across the jump would make receivers overshoot.
+            frame.linear_velocity = Vec3::ZERO;
+            frame.angular_velocity = Vec3::ZERO;
+            frame.is_jump = true;
+        }
         let counters = &*self.counters;
         counters.samples.fetch_add(1, Relaxed);
         let pose = Pose {
@@ -137,6 +149,11 @@ impl SampleWriter {
 }
 
 impl SampleReader {
+    /// Makes the next sample a jump, whichever thread writes it.
+    pub(crate) fn mark_jump(&self) {
+        self.is_next_jump.store(true, Relaxed);
+    }
+
     /// Takes the samples since the last call, the oldest first.
     pub(crate) fn drain(&mut self) -> impl Iterator<Item = InputFrame> {
         std::iter::from_fn(|| self.samples.pop().ok())
@@ -166,8 +183,6 @@ impl SampleReader {
 
 #[cfg(test)]
 mod tests {
-    use glam::Vec3;
-
     use super::*;
 
     #[test]

@@ -20,7 +20,14 @@ const MIN_REST: Micros = Micros::from_millis(30);
 
 /// Samples the root's transform. The velocity is the difference to the sample of the last frame.
 pub(crate) fn sample(root: &Gd<Node3D>, before: &InputFrame, now: Micros) -> InputFrame {
-    moved_to(math::pose(root.get_transform()), before, now)
+    // Other players keep their own scale, so a mirrored axis must not count as a rotation.
+    let mirror = Basis::from_scale(root.get_scale().sign());
+    let Transform3D { basis, origin } = root.get_transform();
+    moved_to(
+        math::pose(Transform3D::new(basis * mirror, origin)),
+        before,
+        now,
+    )
 }
 
 /// Samples a node that shows the controller, relative to the parent of the root that is to follow. `None` if the sample would say

@@ -6,7 +6,7 @@ use synced_protocol::id::PlayerId;
 use super::SyncedNode;
 use crate::{
     call, classes::with_state, optional::OptionalArray, property::PropertyPath, propose, report,
-    state::SessionState,
+    state::SessionState, teleport,
 };
 
 #[godot_api(secondary)]
@@ -90,6 +90,19 @@ impl SyncedNode {
     #[func(gd_self)]
     fn reparent_synced(this: Gd<Self>, new_parent: Gd<Node>) -> i64 {
         propose::reparent(&this, &new_parent)
+    }
+
+    /// Makes the other players jump to the node's live values of this frame instead of moving there smoothly. Call it
+    /// after moving the root:
+    /// ```gdscript
+    /// position = Vector3(0, 1, 0)
+    /// $SyncedNode.teleport()
+    /// ```
+    /// It applies to live properties, physics bodies and trackers, and calls [method Node.reset_physics_interpolation] on the
+    /// root. This player must own the node or have requested it, unless the root is an unfrozen physics body that nobody owns.
+    #[func(gd_self)]
+    fn teleport(this: Gd<Self>) {
+        teleport::teleport(&this);
     }
 
     /// Removes the node and all nodes below it for every player. Returns the proposal's sequence number, `0` without a session.

@@ -1,11 +1,14 @@
 //! `SyncedSession`: what it knows of players, servers, time and itself.
 
-use godot::{classes::Node, prelude::*};
+use godot::{
+    classes::{Engine, Node},
+    prelude::*,
+};
 use synced_protocol::id::NodeId;
 use synced_transport::clock;
 
 use super::SyncedSession;
-use crate::{digest, state::ConnectionState, statistics};
+use crate::{classes::driver, digest, state::ConnectionState, statistics};
 
 #[godot_api(secondary)]
 impl SyncedSession {
@@ -107,9 +110,25 @@ impl SyncedSession {
     }
 
     /// Returns the present time of the leader's clock, in microseconds since the Unix epoch.
-    #[func]
-    fn get_session_time_usec(&self) -> i64 {
-        let now = self.state.clock.session_time(clock::now());
+    ///
+    /// During a physics tick, as in [method Node._physics_process], it returns the time of that tick instead. That
+    /// time advances by even steps at any frame rate, so a platform that is moved by it carries its cargo smoothly.
+    #[func(gd_self)]
+    fn get_session_time_usec(mut this: Gd<Self>) -> i64 {
+        let engine = Engine::singleton();
+        if engine.is_in_physics_frame() {
+            if let Some(time) = this
+                .bind()
+                .state
+                .clock
+                .tick_time(engine.get_physics_frames())
+            {
+                return time.0.cast_signed();
+            }
+            // The ticks are measured in each frame, also in a game without a session.
+            driver::add_to_tree(&mut this);
+        }
+        let now = this.bind().state.clock.session_time(clock::now());
         now.0.cast_signed()
     }
 

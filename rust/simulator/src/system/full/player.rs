@@ -6,6 +6,7 @@ use synced_client::{
     Session,
     command::SessionCommand,
     event::{ClockEstimate, CommitEnd, Joined, SessionEvent},
+    teleport::TeleportMark,
 };
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId},
@@ -133,6 +134,7 @@ impl FullPlayer {
         };
         let value = Value::Float((op.0 & 0xffff) as f64);
         let set = SessionCommand::SetLive {
+            mark: TeleportMark::default(),
             node,
             property: LIVE,
             at: now,

@@ -1,0 +1,262 @@
+//! Decides whether a script's push of a body makes this player its simulator.
+//!
+//! An impulse from a character, a raycast or an explosion leaves no contact. It shows only as a
+//! change of velocity between two physics steps. Some scripts push on every machine, such as that of
+//! a jump pad. The simulator's stream then contains the same push, and the body stays with that player.
+
+use glam::Vec3;
+use synced_protocol::{
+    id::{LogIndex, PlayerId},
+    simulation::Simulator,
+    time::Micros,
+    value::BodyState,
+};
+
+/// Metres per second. A smaller change of velocity is a rounding error.
+const CHANGE_MIN: f32 = 1e-3;
+/// A change takes a body from its simulator from this size on, plus a fraction of the speed. Scripts
+/// that limit the speed on every machine change it by less.
+const CLAIM_MIN: f32 = 0.02;
+const CLAIM_SPEED_FRACTION: f32 = 0.03;
+/// Metres. Converts an angular velocity to a speed.
+const RADIUS: f32 = 0.1;
+/// A push after a longer pause begins a new series.
+const SERIES_PAUSE: Micros = Micros::from_millis(500);
+/// How long the simulator's stream has to show the same push.
+const TRIAL: Micros = Micros::from_millis(120);
+/// The stream is compared with its velocity from one to two of these intervals before the push.
+const HISTORY_INTERVAL: Micros = Micros::from_millis(50);
+
+/// The velocities of a body, or a change of them.
+#[derive(Debug, Clone, Copy, PartialEq, Default)]
+pub struct Velocities {
+    /// Metres per second.
+    pub linear: Vec3,
+    /// Radians per second.
+    pub angular: Vec3,
+}
+
+impl Velocities {
+    fn minus(self, other: Self) -> Self {
+        Self {
+            linear: self.linear - other.linear,
+            angular: self.angular - other.angular,
+        }
+    }
+
+    fn dot(self, other: Self) -> f32 {
+        self.linear.dot(other.linear) + self.angular.dot(other.angular) * RADIUS * RADIUS
+    }
+
+    fn speed(self) -> f32 {
+        self.dot(self).sqrt()
+    }
+}
+
+impl From<&BodyState> for Velocities {
+    fn from(state: &BodyState) -> Self {
+        Self {
+            linear: state.linear_velocity.into(),
+            angular: state.angular_velocity.into(),
+        }
+    }
+}
+
+/// The state of the session at the time of a push.
+#[derive(Debug, Clone, Copy)]
+pub struct PushContext {
+    /// Local time.
+    pub now: Micros,
+    /// The last log entry that this player has applied.
+    pub log_index: LogIndex,
+    /// This player.
+    pub me: PlayerId,
+    /// The other player who simulates the body while nobody owns it.
+    pub rival: Option<Simulator>,
+}
+
+/// The pushes of one body by scripts of this player.
+#[derive(Debug, Default)]
+pub struct LocalPushes {
+    series: Option<Series>,
+    trial: Option<Trial>,
+    /// No trial begins before this local time.
+    next_trial_at: Micros,
+    /// Velocities of the stream as they were shown, the older one first.
+    shown: [Velocities; 2],
+    shown_at: Micros,
+    /// The newest velocities of the stream, which are shown later.
+    received: Velocities,
+}
+
+/// Pushes without a long pause. Of two players who keep pushing, the later one simulates the body.
+#[derive(Debug, Clone, Copy)]
+struct Series {
+    since: LogIndex,
+    began_at: Micros,
+    last_at: Micros,
+}
+
+/// A push that may turn out to be the simulator's too.
+#[derive(Debug, Clone, Copy)]
+struct Trial {
+    ends_at: Micros,
+    since: LogIndex,
+    change: Velocities,
+    stream_before: Velocities,
+}
+
+impl LocalPushes {
+    /// Compares the velocities before and after the game's scripts have run.
+    pub fn compare(&mut self, before: Velocities, after: Velocities, context: PushContext) {
+        let change = after.minus(before);
+        if change.speed() < CHANGE_MIN {
+            return;
+        }
+        let PushContext { now, me, .. } = context;
+        let since = self.extend_series(now, context.log_index);
+        let wins = |rival| Simulator { since, player: me } > rival;
+        let is_large = change.speed() >= CLAIM_MIN + CLAIM_SPEED_FRACTION * before.speed();
+        let is_due = self.trial.is_none() && now >= self.next_trial_at;
+        if is_due && is_large && context.rival.is_some_and(wins) {
+            self.trial = Some(Trial {
+                ends_at: now + TRIAL,
+                since,
+                change,
+                stream_before: self.shown[0],
+            });
+        }
+    }
+
+    /// This player simulates the body in this tick. That continues the series, so that a script
+    /// which pushes on every machine does not take the body straight back.
+    pub fn simulated(&mut self, now: Micros, log_index: LogIndex) {
+        self.extend_series(now, log_index);
+        self.forget_stream();
+    }
+
+    /// Another player streams the body from now on, or nobody does.
+    pub fn forget_stream(&mut self) {
+        *self = Self {
+            series: self.series,
+            ..Self::default()
+        };
+    }
+
+    /// A state of the simulator's stream has arrived.
+    pub fn received(&mut self, state: &BodyState) {
+        self.received = state.into();
+    }
+
+    /// A state of the simulator's stream is shown.
+    pub fn shown(&mut self, now: Micros, state: &BodyState) {
+        if now.since(self.shown_at) >= HISTORY_INTERVAL {
+            self.shown = [self.shown[1], state.into()];
+            self.shown_at = now;
+        }
+    }
+
+    /// Whether this player has pushed or simulated the body a moment ago.
+    #[must_use]
+    pub fn is_recent(&self, now: Micros) -> bool {
+        let series = self.series;
+        series.is_some_and(|series| now.since(series.last_at) <= TRIAL)
+    }
+
+    /// Whether a series of pushes has begun a moment ago.
+    #[must_use]
+    pub fn is_new(&self, now: Micros) -> bool {
+        let series = self.series;
+        series.is_some_and(|series| now.since(series.began_at) <= TRIAL)
+    }
+
+    /// Whether the stream must not overwrite the body's velocities, because a push is undecided.
+    #[must_use]
+    pub const fn is_undecided(&self) -> bool {
+        self.trial.is_some()
+    }
+
+    /// Decides a push whose time is over. Returns the start of its series if the simulator has not
+    /// pushed the body too: this player then claims it.
+    pub fn decide(&mut self, now: Micros) -> Option<LogIndex> {
+        let trial = self.trial.take_if(|trial| now >= trial.ends_at)?;
+        self.next_trial_at = now + SERIES_PAUSE;
+        let streamed = self.received.minus(trial.stream_before);
+        let is_shared = streamed.dot(trial.change) >= 0.5 * trial.change.dot(trial.change);
+        (!is_shared).then_some(trial.since)
+    }
+
+    fn extend_series(&mut self, now: Micros, log_index: LogIndex) -> LogIndex {
+        self.series
+            .take_if(|series| now.since(series.last_at) > SERIES_PAUSE);
+        let series = self.series.get_or_insert(Series {
+            since: log_index,
+            began_at: now,
+            last_at: now,
+        });
+        series.last_at = now;
+        series.since
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const fn ms(ms: u64) -> Micros {
+        Micros::from_millis(10_000 + ms)
+    }
+
+    fn rising(speed: f32) -> BodyState {
+        BodyState {
+            linear_velocity: [2.0, speed, 0.0],
+            ..BodyState::default()
+        }
+    }
+
+    /// Pushes the body upward while a rival simulates it since log entry 5.
+    fn push(pushes: &mut LocalPushes, now: Micros, log_index: u64, speed: f32) {
+        let context = PushContext {
+            now,
+            log_index: LogIndex(log_index),
+            me: PlayerId(2),
+            rival: Some(Simulator {
+                since: LogIndex(5),
+                player: PlayerId(1),
+            }),
+        };
+        pushes.compare((&rising(0.0)).into(), (&rising(speed)).into(), context);
+    }
+
+    #[test]
+    fn a_push_claims_the_body_unless_the_stream_contains_it_too() {
+        for (streamed, claim) in [(0.0, Some(LogIndex(9))), (4.0, None)] {
+            let mut pushes = LocalPushes::default();
+            push(&mut pushes, ms(0), 9, 5.0);
+            pushes.received(&rising(streamed));
+            assert_eq!(pushes.decide(ms(50)), None);
+            assert!(pushes.is_undecided());
+            assert_eq!(pushes.decide(ms(0) + TRIAL), claim);
+            assert!(!pushes.is_undecided());
+        }
+    }
+
+    #[test]
+    fn a_script_that_pushes_on_every_machine_does_not_take_the_body_back() {
+        let mut pushes = LocalPushes::default();
+        pushes.simulated(ms(0), LogIndex(3));
+        for time in (16..3_000).step_by(16) {
+            push(&mut pushes, ms(time), 9, 0.2);
+            assert!(!pushes.is_undecided());
+        }
+        push(&mut pushes, ms(4_000), 9, 0.2);
+        assert!(pushes.is_undecided(), "after a pause it is a new push");
+    }
+
+    #[test]
+    fn a_small_change_of_a_fast_body_claims_nothing() {
+        let mut pushes = LocalPushes::default();
+        push(&mut pushes, ms(0), 9, 0.05);
+        assert!(pushes.is_recent(ms(0)) && !pushes.is_undecided());
+    }
+}

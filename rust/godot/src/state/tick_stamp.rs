@@ -1,0 +1,60 @@
+//! Chooses the timestamp of a live value: that of the frame, or that of the last physics tick.
+//!
+//! A property that changes in physics ticks advances by equal steps at unequal frame times. With the
+//! frame's timestamp, other players would see its speed vary.
+
+use synced_protocol::time::Micros;
+
+/// A property changes in ticks once it has paused in this many frames without a tick.
+const PAUSES_MIN: u8 = 2;
+
+/// The local times of a frame.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct FrameTime {
+    pub now: Micros,
+    /// When the last physics tick of this frame was due; `None` if the frame had none.
+    pub tick: Option<Micros>,
+}
+
+/// Learns whether a property changes in physics ticks only.
+#[derive(Debug, Default)]
+pub(crate) struct TickStamp {
+    has_changed: bool,
+    pauses: u8,
+}
+
+impl TickStamp {
+    /// Records whether the property has changed in a frame. Returns the local time of the change.
+    pub(crate) fn observe(&mut self, has_changed: bool, frame: FrameTime) -> Micros {
+        let had_changed = std::mem::replace(&mut self.has_changed, has_changed);
+        match frame.tick {
+            Some(tick) if self.pauses >= PAUSES_MIN => return tick,
+            None if has_changed => self.pauses = 0,
+            None if had_changed => self.pauses = self.pauses.saturating_add(1),
+            _ => {}
+        }
+        frame.now
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_property_that_pauses_between_ticks_gets_the_time_of_the_tick() {
+        for (changes_in_each_frame, expected) in [(false, Micros(1)), (true, Micros(2))] {
+            let mut stamp = TickStamp::default();
+            let times = (0..14).map(|frame| {
+                let tick = (frame % 6 != 5).then_some(Micros(1));
+                let now = Micros(2);
+                stamp.observe(
+                    changes_in_each_frame || tick.is_some(),
+                    FrameTime { now, tick },
+                )
+            });
+            let times: Vec<_> = times.collect();
+            assert_eq!(times.last(), Some(&expected));
+        }
+    }
+}
