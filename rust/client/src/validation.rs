@@ -1,12 +1,12 @@
 //! Validates values against the protocol's limits before they are sent: a leader would close the connection.
 
 use synced_protocol::{
-    limits::{MAX_VALUE_BYTES, MAX_VALUE_DEPTH},
+    limits::{MAX_MUTATION_MEMORY_BYTES, MAX_VALUE_BYTES, MAX_VALUE_DEPTH, MAX_VALUE_MEMORY_BYTES},
     mutation::{Limit, Mutation, Rejection, Transaction},
     value::Value,
 };
 
-/// Checks all values of a transaction.
+/// Checks all values of a transaction, and its memory.
 pub(crate) fn check_transaction(transaction: &Transaction) -> Result<(), Rejection> {
     transaction.steps.iter().try_for_each(|step| match step {
         Mutation::Spawn(spawn) => spawn
@@ -22,7 +22,11 @@ pub(crate) fn check_transaction(transaction: &Transaction) -> Result<(), Rejecti
         | Mutation::TransferOwnership { .. }
         | Mutation::Simulate { .. }
         | Mutation::EndScene { .. } => Ok(()),
-    })
+    })?;
+    if transaction.memory_bytes() > MAX_MUTATION_MEMORY_BYTES {
+        return Err(Rejection::TooLarge(Limit::MutationBytes));
+    }
+    Ok(())
 }
 
 /// Checks one value.
@@ -30,45 +34,10 @@ pub(crate) fn check_value(value: &Value) -> Result<(), Rejection> {
     if value.depth() > MAX_VALUE_DEPTH {
         return Err(Rejection::TooLarge(Limit::ValueDepth));
     }
-    // An upper bound decides most cases without encoding, and a huge value is never encoded.
-    let bound = bytes_bound(value);
-    let fits = bound <= MAX_VALUE_BYTES
-        || (bound <= BOUND_FACTOR * MAX_VALUE_BYTES && value.encoded_len() <= MAX_VALUE_BYTES);
-    if fits {
-        Ok(())
-    } else {
-        Err(Rejection::TooLarge(Limit::ValueBytes))
+    if value.encoded_len() > MAX_VALUE_BYTES || value.memory_bytes() > MAX_VALUE_MEMORY_BYTES {
+        return Err(Rejection::TooLarge(Limit::ValueBytes));
     }
-}
-
-/// How many times the encoded size [`bytes_bound`] may be: a `bool` takes 2 bytes.
-const BOUND_FACTOR: usize = 10;
-
-/// An upper bound of the encoded size.
-fn bytes_bound(value: &Value) -> usize {
-    const HEAD: usize = 4;
-    let texts = |texts: &[String]| texts.iter().map(|text| text.len() + 3).sum::<usize>();
-    HEAD + match value {
-        Value::String(text) | Value::StringName(text) | Value::NodePath(text) => text.len(),
-        Value::PackedByteArray(items) => items.len(),
-        Value::PackedInt32Array(items) => items.len() * 4,
-        Value::PackedInt64Array(items) => items.len() * 8,
-        Value::PackedFloat32Array(items) => items.len() * 4,
-        Value::PackedFloat64Array(items) => items.len() * 8,
-        Value::PackedStringArray(items) => texts(items),
-        Value::PackedVector2Array(items) => items.len() * 8,
-        Value::PackedVector3Array(items) => items.len() * 12,
-        Value::PackedVector4Array(items) | Value::PackedColorArray(items) => items.len() * 16,
-        Value::Array(items) => items.iter().map(bytes_bound).sum(),
-        Value::Dictionary(pairs) => pairs
-            .iter()
-            .map(|(key, value)| bytes_bound(key) + bytes_bound(value))
-            .sum(),
-        Value::Basis(_) | Value::Transform2D(_) | Value::Transform3D(_) => 48,
-        Value::Body(_) => 52,
-        Value::Nil => 0,
-        _ => 16,
-    }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -98,9 +67,17 @@ mod tests {
     }
 
     #[test]
-    fn many_small_items_pass_if_their_encoding_fits() {
-        let items = Value::Array(vec![Value::Bool(true); MAX_VALUE_BYTES / 2 - 8]);
-        assert!(items.encoded_len() <= MAX_VALUE_BYTES);
-        assert_eq!(check_value(&items), Ok(()));
+    fn small_items_are_limited_by_their_memory() {
+        let nulls = |count| Value::Array(vec![Value::Nil; count]);
+        assert_eq!(check_value(&nulls(6_000)), Ok(()));
+        assert!(nulls(7_000).encoded_len() < MAX_VALUE_BYTES);
+        let refused = Err(Rejection::TooLarge(Limit::ValueBytes));
+        assert_eq!(check_value(&nulls(7_000)), refused);
+        let three = Mutation::SetProperties {
+            node: synced_protocol::id::NodeId(1),
+            properties: vec![(synced_protocol::id::PropertyId(0), nulls(6_000)); 3],
+        };
+        let refused = Err(Rejection::TooLarge(Limit::MutationBytes));
+        assert_eq!(check_transaction(&three.into()), refused);
     }
 }

@@ -6,7 +6,7 @@ use glam::Quat;
 use godot::{builtin::VariantType, prelude::*};
 use synced_protocol::{
     id::NodeId,
-    limits::{MAX_VALUE_BYTES, MAX_VALUE_DEPTH},
+    limits::{MAX_VALUE_BYTES, MAX_VALUE_DEPTH, MAX_VALUE_MEMORY_BYTES},
     value::Value,
 };
 
@@ -25,13 +25,15 @@ pub(crate) enum Unsupported {
     TooDeep,
     /// Its encoding is longer than `MAX_VALUE_BYTES`.
     TooLarge,
+    /// It takes more memory than `MAX_VALUE_MEMORY_BYTES`.
+    TooManyItems,
 }
 
 impl Unsupported {
     /// A short code that a game can compare with. The server uses the same code if it rejects such a value.
     pub(crate) const fn code(self) -> &'static str {
         match self {
-            Self::TooDeep | Self::TooLarge => "too_large",
+            Self::TooDeep | Self::TooLarge | Self::TooManyItems => "too_large",
             Self::Type(_) | Self::UnsyncedNode | Self::NotANumber => "unsupported_value",
         }
     }
@@ -51,6 +53,10 @@ impl fmt::Display for Unsupported {
             ),
             Self::TooDeep => write!(f, "its arrays nest deeper than {MAX_VALUE_DEPTH}"),
             Self::TooLarge => write!(f, "it is larger than {MAX_VALUE_BYTES} bytes"),
+            Self::TooManyItems => write!(
+                f,
+                "its items take more than {MAX_VALUE_MEMORY_BYTES} bytes of memory; use a packed array, or split it"
+            ),
         }
     }
 }
@@ -77,8 +83,13 @@ pub(crate) fn to_value(variant: &Variant, directory: &NodeDirectory) -> Result<V
     if !value.has_sound_numbers() {
         return Err(Unsupported::NotANumber);
     }
-    if is_sized(&value) && value.encoded_len() > MAX_VALUE_BYTES {
-        return Err(Unsupported::TooLarge);
+    if value.has_variable_size() {
+        if value.encoded_len() > MAX_VALUE_BYTES {
+            return Err(Unsupported::TooLarge);
+        }
+        if value.memory_bytes() > MAX_VALUE_MEMORY_BYTES {
+            return Err(Unsupported::TooManyItems);
+        }
     }
     Ok(value)
 }
@@ -369,29 +380,6 @@ fn node_reference(variant: &Variant, directory: &NodeDirectory) -> Result<Value,
         .id_of(object)
         .map(Value::Node)
         .ok_or(Unsupported::UnsyncedNode)
-}
-
-/// Whether a value's size depends on its content.
-const fn is_sized(value: &Value) -> bool {
-    !matches!(
-        value,
-        Value::Nil
-            | Value::Bool(_)
-            | Value::Int(_)
-            | Value::Float(_)
-            | Value::Vector2(_)
-            | Value::Vector2i(_)
-            | Value::Vector3(_)
-            | Value::Vector3i(_)
-            | Value::Vector4(_)
-            | Value::Quaternion(_)
-            | Value::Basis(_)
-            | Value::Transform2D(_)
-            | Value::Transform3D(_)
-            | Value::Body(_)
-            | Value::Color(_)
-            | Value::Node(_)
-    )
 }
 
 fn each<T: godot::meta::PackedElement + Copy, const N: usize>(

@@ -3,7 +3,7 @@
 use synced_protocol::{
     control,
     id::{ClientSeq, PlayerId},
-    limits::MAX_MUTATION_BYTES,
+    limits::{MAX_MUTATION_BYTES, MAX_MUTATION_MEMORY_BYTES},
     message::ClientMessage,
     mutation::{Mutation, Rejection, Transaction},
     short_text::Reason,
@@ -289,5 +289,6 @@ fn fits(transaction: &Transaction) -> bool {
         seq: ClientSeq(u64::MAX),
         transaction: transaction.clone(),
     };
-    control::encode(&message).is_ok_and(|frame| frame.len() <= MAX_MUTATION_BYTES)
+    transaction.memory_bytes() <= MAX_MUTATION_MEMORY_BYTES
+        && control::encode(&message).is_ok_and(|frame| frame.len() <= MAX_MUTATION_BYTES)
 }

@@ -7,10 +7,12 @@ use std::{fmt, marker::PhantomData};
 
 use serde::{
     Deserialize, Deserializer,
-    de::{SeqAccess, Visitor},
+    de::{Error as _, SeqAccess, Visitor},
 };
 
-/// The capacity of a list before its items are read; enough for most.
+use crate::memory;
+
+/// The first capacity of a list; enough for most.
 const EAGER_ITEMS: usize = 4;
 
 /// Deserializes a string; allocates only once its bytes are known to be there.
@@ -31,7 +33,7 @@ pub(crate) mod bytes {
     }
 }
 
-/// Deserializes a list that grows with its items.
+/// Deserializes a list that grows with its items, within the memory budget of its message.
 pub(crate) fn list<'de, D, T>(deserializer: D) -> Result<Vec<T>, D::Error>
 where
     D: Deserializer<'de>,
@@ -51,8 +53,17 @@ impl<'de, T: Deserialize<'de>> Visitor<'de> for List<T> {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut access: A) -> Result<Vec<T>, A::Error> {
         let claimed = access.size_hint().unwrap_or(0);
-        let mut items = Vec::with_capacity(claimed.min(EAGER_ITEMS));
+        let mut items = Vec::new();
         while let Some(item) = access.next_element()? {
+            if items.len() == items.capacity() {
+                let doubled = items.len().max(EAGER_ITEMS);
+                let more = match claimed.saturating_sub(items.len()) {
+                    0 => doubled,
+                    missing => missing.min(doubled),
+                };
+                memory::charge_message(more * size_of::<T>()).map_err(A::Error::custom)?;
+                items.reserve_exact(more);
+            }
             items.push(item);
         }
         Ok(items)

@@ -7,6 +7,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use crate::{
     error::DecodeError,
     limits::MAX_FRAME_BYTES,
+    memory,
     message::{ClientMessage, ServerMessage},
 };
 
@@ -55,16 +56,18 @@ pub fn encode_first(message: &impl Message) -> Result<Bytes, DecodeError> {
 
 /// Decodes a frame.
 ///
-/// Allocates at most a small multiple of the frame's size, whatever lengths it claims.
+/// Allocates only for items that the frame contains, whatever lengths it claims.
 ///
 /// # Errors
-/// [`DecodeError::BadMessage`], `Trailing`, or `TooLong` past [`MAX_FRAME_BYTES`].
+/// [`DecodeError::BadMessage`], `Trailing`, or `TooLong` past [`MAX_FRAME_BYTES`] or
+/// [`MAX_MESSAGE_MEMORY_BYTES`](crate::limits::MAX_MESSAGE_MEMORY_BYTES).
 pub fn decode<M: Message>(frame: &[u8]) -> Result<M, DecodeError> {
     if frame.len() > MAX_FRAME_BYTES {
         return Err(TOO_LONG);
     }
-    let (message, read) = bincode::serde::borrow_decode_from_slice(frame, CONFIG)
-        .map_err(|_| DecodeError::BadMessage)?;
+    let decode = || bincode::serde::borrow_decode_from_slice(frame, CONFIG);
+    let decoded = memory::with_message_budget(decode)?;
+    let (message, read) = decoded.map_err(|_| DecodeError::BadMessage)?;
     if read == frame.len() {
         Ok(message)
     } else {

@@ -5,7 +5,7 @@
 //! - How logic and transport meet: [`link`]; how a server of a cluster meets the others and its disk: [`peer`], [`store`],
 //!   [`replica`].
 //! - What keeps both in bounds: [`limits`]. Every decoder takes any bytes and gives a value or a
-//!   [`DecodeError`](error::DecodeError), and allocates at most a small multiple of what it was given.
+//!   [`DecodeError`](error::DecodeError), and allocates within a fixed budget of [`memory`].
 //!
 //! Nothing here does I/O or asks what time it is.
 //!
@@ -42,6 +42,7 @@ pub mod latency;
 pub mod limits;
 pub mod link;
 pub mod live;
+pub mod memory;
 pub mod message;
 pub mod mutation;
 pub mod network;

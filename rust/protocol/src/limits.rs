@@ -43,6 +43,21 @@ pub const MAX_CALL_ARGUMENTS: usize = 16;
 pub const MAX_NODE_BYTES: usize = 48 * 1024;
 /// The largest world, in bytes: the sum of its nodes.
 pub const MAX_WORLD_BYTES: usize = 16 * 1024 * 1024;
+/// The most [memory](crate::memory) of one value, in bytes.
+pub const MAX_VALUE_MEMORY_BYTES: usize = 512 * 1024;
+/// The most [memory](crate::memory) of one live value, in bytes.
+pub const MAX_LIVE_VALUE_MEMORY_BYTES: usize = 16 * 1024;
+/// The most [memory](crate::memory) of one transaction, in bytes.
+pub const MAX_MUTATION_MEMORY_BYTES: usize = 1024 * 1024;
+/// The most [memory](crate::memory) of the values and lists of one frame, in bytes. Decoding stops
+/// as soon as it is exceeded.
+pub const MAX_MESSAGE_MEMORY_BYTES: usize = 2 * 1024 * 1024;
+/// The most [memory](crate::memory) of one node with all its names and values, in bytes.
+pub const MAX_NODE_MEMORY_BYTES: usize = 1024 * 1024;
+/// The most [memory](crate::memory) of all nodes of one world, in bytes.
+pub const MAX_WORLD_MEMORY_BYTES: usize = 64 * 1024 * 1024;
+/// The most players of one world.
+pub const MAX_PLAYERS: usize = 10_000;
 /// The most nodes of one world, including tombstones of despawned authored nodes.
 pub const MAX_NODES: usize = 65_536;
 /// The most nodes that one player can be uninterested in. Further ones are relayed all the same.
@@ -70,3 +85,7 @@ const _: () = assert!(MAX_VALUE_BYTES < MAX_MUTATION_BYTES);
 const _: () = assert!(MAX_LIVE_VALUE_BYTES < MAX_VALUE_BYTES);
 const _: () = assert!(GRANTED_TOUCHED_NODES < MAX_TOUCHED_NODES);
 const _: () = assert!(MAX_LIVE_VALUE_BYTES + 64 < MAX_DATAGRAM_BYTES);
+const _: () = assert!(MAX_LIVE_VALUE_MEMORY_BYTES < MAX_VALUE_MEMORY_BYTES);
+const _: () = assert!(MAX_VALUE_MEMORY_BYTES < MAX_MUTATION_MEMORY_BYTES);
+const _: () = assert!(MAX_MUTATION_MEMORY_BYTES <= MAX_NODE_MEMORY_BYTES);
+const _: () = assert!(MAX_MUTATION_MEMORY_BYTES < MAX_MESSAGE_MEMORY_BYTES);

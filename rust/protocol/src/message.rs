@@ -8,6 +8,7 @@ use crate::{
     bounded,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
+    memory,
     mutation::{Rejection, Spawn, Transaction},
     shard::ShardChange,
     short_text::Role,
@@ -248,13 +249,20 @@ pub struct Admission {
     pub resumes_until: Micros,
 }
 
-/// Identifies the network address that a player connects from, without telling it.
+/// Identifies the [network](crate::network::Network) that a player connects from, without
+/// revealing it. The lower 32 bits identify the network's site.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct NetworkHash(pub u32);
+pub struct NetworkHash(pub u64);
 
 impl NetworkHash {
     /// That of the server's own machine, and where it does not matter.
     pub const UNKNOWN: Self = Self(0);
+
+    /// The hash that all networks of the same [site](crate::network::Network::site) share.
+    #[must_use]
+    pub const fn site(self) -> Self {
+        Self(self.0 & u32::MAX as u64)
+    }
 }
 
 /// Identifies a player's account without naming it.
@@ -286,6 +294,14 @@ pub struct LiveEntry {
     pub stamp: Micros,
     /// The value.
     pub value: Value,
+}
+
+impl LiveEntry {
+    /// The [`memory`] that the entry counts, in bytes.
+    #[must_use]
+    pub fn memory_bytes(&self) -> usize {
+        memory::PROPERTY_BYTES + self.value.memory_bytes()
+    }
 }
 
 /// The latest input batch of a tracked node, handled as if its datagram had just arrived.

@@ -7,6 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use crate::{
     bounded,
     id::{LogIndex, NodeId, PlayerId, PropertyId, SpawnerId},
+    memory,
     short_text::{Reason, Role},
     simulation::SimulationClaim,
     value::Value,
@@ -306,6 +307,13 @@ pub struct Transaction {
 }
 
 impl Transaction {
+    /// The [`memory`] that the transaction counts, in bytes.
+    #[must_use]
+    pub fn memory_bytes(&self) -> usize {
+        let steps: usize = self.steps.iter().map(Mutation::memory_bytes).sum();
+        self.guards.len() * memory::ITEM_BYTES + steps
+    }
+
     /// The node that the first step changes.
     #[must_use]
     pub fn first_node(&self) -> Option<NodeId> {
@@ -320,6 +328,43 @@ impl Transaction {
                 nodes.first().copied()
             }
         }
+    }
+}
+
+const _: () = assert!(size_of::<Mutation>() <= memory::STEP_BYTES);
+const _: () = assert!(size_of::<Guard>() <= memory::ITEM_BYTES);
+const _: () = assert!(size_of::<PropertySpec>() <= memory::PROPERTY_BYTES);
+
+impl Mutation {
+    fn memory_bytes(&self) -> usize {
+        let slot = |value: &Value| memory::PROPERTY_BYTES + value.memory_bytes();
+        let content = match self {
+            Self::Spawn(spawn) => spawn.memory_bytes(),
+            Self::Despawn { .. } | Self::TransferOwnership { .. } => 0,
+            Self::Reparent { parent, .. } => parent.path.len(),
+            Self::SetProperties { properties, .. } => {
+                properties.iter().map(|(_, value)| slot(value)).sum()
+            }
+            Self::Call {
+                method, arguments, ..
+            } => method.len() + arguments.iter().map(slot).sum::<usize>(),
+            Self::Simulate { nodes, .. } | Self::EndScene { nodes } => {
+                nodes.len() * memory::ITEM_BYTES
+            }
+        };
+        memory::STEP_BYTES + content
+    }
+}
+
+impl Spawn {
+    /// The [`memory`] that the node counts, in bytes.
+    #[must_use]
+    pub fn memory_bytes(&self) -> usize {
+        let property = |spec: &PropertySpec| {
+            memory::PROPERTY_BYTES + spec.path.len() + spec.value.memory_bytes()
+        };
+        let properties: usize = self.properties.iter().map(property).sum();
+        memory::NODE_BYTES + self.name.len() + self.parent.path.len() + properties
     }
 }
 
@@ -430,10 +475,12 @@ macro_rules! limits {
 }
 
 limits! {
-    /// [`MAX_MUTATION_BYTES`](crate::limits::MAX_MUTATION_BYTES).
-    MutationBytes = "the bytes of a mutation",
-    /// [`MAX_VALUE_BYTES`](crate::limits::MAX_VALUE_BYTES).
-    ValueBytes = "the bytes of a value",
+    /// [`MAX_MUTATION_BYTES`](crate::limits::MAX_MUTATION_BYTES), or
+    /// [`MAX_MUTATION_MEMORY_BYTES`](crate::limits::MAX_MUTATION_MEMORY_BYTES).
+    MutationBytes = "the bytes of a mutation, encoded or in memory,",
+    /// [`MAX_VALUE_BYTES`](crate::limits::MAX_VALUE_BYTES), or
+    /// [`MAX_VALUE_MEMORY_BYTES`](crate::limits::MAX_VALUE_MEMORY_BYTES).
+    ValueBytes = "the bytes of a value, encoded or in memory,",
     /// [`MAX_VALUE_DEPTH`](crate::limits::MAX_VALUE_DEPTH).
     ValueDepth = "the depth of a value",
     /// [`MAX_PROPERTIES`](crate::limits::MAX_PROPERTIES).
@@ -444,10 +491,12 @@ limits! {
     Steps = "the steps (1 to 128) or guards (up to 128) of a transaction",
     /// [`MAX_CALL_ARGUMENTS`](crate::limits::MAX_CALL_ARGUMENTS).
     Arguments = "the arguments of a call",
-    /// [`MAX_NODE_BYTES`](crate::limits::MAX_NODE_BYTES).
-    NodeBytes = "the bytes of a node",
-    /// [`MAX_WORLD_BYTES`](crate::limits::MAX_WORLD_BYTES).
-    WorldBytes = "the bytes of a world",
+    /// [`MAX_NODE_BYTES`](crate::limits::MAX_NODE_BYTES), or
+    /// [`MAX_NODE_MEMORY_BYTES`](crate::limits::MAX_NODE_MEMORY_BYTES).
+    NodeBytes = "the bytes of a node, encoded or in memory,",
+    /// [`MAX_WORLD_BYTES`](crate::limits::MAX_WORLD_BYTES), or
+    /// [`MAX_WORLD_MEMORY_BYTES`](crate::limits::MAX_WORLD_MEMORY_BYTES).
+    WorldBytes = "the bytes of a world, encoded or in memory,",
     /// [`MAX_NODES`](crate::limits::MAX_NODES).
     Nodes = "the nodes of a world",
     /// [`MAX_TREE_DEPTH`](crate::limits::MAX_TREE_DEPTH).

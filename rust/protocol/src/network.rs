@@ -2,7 +2,12 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-/// An IPv4 address, or the first half of an IPv6 one: what a household or an office has, and a stranger cannot change at will.
+/// The prefix length that providers assign to a household.
+const NETWORK_PREFIX_BITS: u32 = 56;
+/// The prefix length that providers and tunnel brokers assign to a site.
+const SITE_PREFIX_BITS: u32 = 48;
+
+/// An IPv4 address or an IPv6 /56: the addresses of one household.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Network(IpAddr);
 
@@ -13,16 +18,38 @@ impl Network {
         let network = match address.to_canonical() {
             IpAddr::V4(Ipv4Addr::LOCALHOST) | IpAddr::V6(Ipv6Addr::LOCALHOST) => return None,
             IpAddr::V4(address) => IpAddr::V4(address),
-            IpAddr::V6(address) => IpAddr::V6(Ipv6Addr::from_bits(address.to_bits() >> 64 << 64)),
+            IpAddr::V6(address) => prefix(address, NETWORK_PREFIX_BITS),
         };
         Some(Self(network))
     }
 
-    /// Its address; the second half of an IPv6 one is zero.
+    /// The IPv6 /48 that contains the network, or the same IPv4 address. One client may control
+    /// all 256 networks of a site, so quotas apply to sites too.
+    #[must_use]
+    pub const fn site(self) -> Self {
+        match self.0 {
+            IpAddr::V4(_) => self,
+            IpAddr::V6(address) => Self(prefix(address, SITE_PREFIX_BITS)),
+        }
+    }
+
+    /// Its address; the bits after an IPv6 prefix are zero.
     #[must_use]
     pub const fn address(self) -> IpAddr {
         self.0
     }
+}
+
+const fn prefix(address: Ipv6Addr, bits: u32) -> IpAddr {
+    let mask = u128::MAX << (Ipv6Addr::BITS - bits);
+    IpAddr::V6(Ipv6Addr::from_bits(address.to_bits() & mask))
+}
+
+/// As [`is_fair_share`], for all networks of a site together. A site may take three quarters, so
+/// that a network which has taken its half does not lock out its neighbours.
+#[must_use]
+pub const fn is_fair_site_share(own: usize, left: usize, always: usize) -> bool {
+    is_fair_share(own, left.saturating_mul(3), always)
 }
 
 /// Whether a network may have `own` of something of which `left` remain: no more than it leaves to all others, so that a newcomer
@@ -43,7 +70,12 @@ mod tests {
     #[test]
     fn an_ipv6_network_has_many_addresses_and_the_own_machine_is_none() {
         assert_eq!(network("2001:db8::1"), network("2001:db8::ffff:2"));
-        assert_ne!(network("2001:db8::1"), network("2001:db8:0:1::1"));
+        assert_eq!(network("2001:db8::1"), network("2001:db8:0:ff::1"));
+        assert_ne!(network("2001:db8::1"), network("2001:db8:0:100::1"));
+        let site = |address| network(address).map(Network::site);
+        assert_eq!(site("2001:db8::1"), site("2001:db8:0:ff00::1"));
+        assert_ne!(site("2001:db8::1"), site("2001:db8:1::1"));
+        assert_eq!(site("192.0.2.1"), network("192.0.2.1"));
         assert_eq!(network("::ffff:192.0.2.1"), network("192.0.2.1"));
         assert_ne!(network("192.0.2.1"), network("192.0.2.2"));
         assert_eq!([network("127.0.0.1"), network("::1")], [None; 2]);

@@ -6,7 +6,8 @@ use crate::{
     bytes_io::{Reader, put_text, put_varint, varint_len},
     error::DecodeError,
     id::NodeId,
-    limits::{MAX_VALUE_BYTES, MAX_VALUE_DEPTH},
+    limits::{MAX_VALUE_BYTES, MAX_VALUE_DEPTH, MAX_VALUE_MEMORY_BYTES},
+    memory::{self, MemoryBudget},
 };
 
 /// A Godot Variant.
@@ -78,6 +79,8 @@ pub enum Value {
     /// A physics body in motion; as a Variant, its transform.
     Body(BodyState),
 }
+
+const _: () = assert!(size_of::<Value>() + 24 <= memory::VALUE_BYTES);
 
 /// The state of a physics body, in global coordinates. In two dimensions all is in the x-y plane, and 100 pixels are a metre.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
@@ -193,18 +196,20 @@ impl Value {
         }
     }
 
-    /// Decodes the next value.
-    ///
-    /// # Errors
-    /// Any [`DecodeError`] but `Trailing` and `BadMessage`. Allocates at most one [`Value`] for each byte that is there.
-    pub fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        Self::decode_at(reader, 0, 0)
+    /// Decodes the next value within a budget of memory.
+    pub(crate) fn decode(
+        reader: &mut Reader<'_>,
+        budget: &mut MemoryBudget,
+    ) -> Result<Self, DecodeError> {
+        budget.charge(memory::VALUE_BYTES)?;
+        Self::decode_at(reader, budget, 0, 0)
     }
 
-    /// Decodes a value that takes all `bytes`.
+    /// Decodes a value that takes all `bytes`. Allocates at most one [`Value`] for each byte.
     ///
     /// # Errors
-    /// As [`Value::decode`], [`DecodeError::Trailing`], or `TooLong` past [`MAX_VALUE_BYTES`].
+    /// Any [`DecodeError`] but `BadMessage`; `TooLong` past [`MAX_VALUE_BYTES`] or
+    /// [`MAX_VALUE_MEMORY_BYTES`].
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, DecodeError> {
         if bytes.len() > MAX_VALUE_BYTES {
             return Err(DecodeError::TooLong {
@@ -213,9 +218,74 @@ impl Value {
             });
         }
         let mut reader = Reader::new(bytes);
-        let value = Self::decode(&mut reader)?;
+        let mut budget = MemoryBudget::new("the memory of a value", MAX_VALUE_MEMORY_BYTES);
+        let value = Self::decode(&mut reader, &mut budget)?;
         reader.finish()?;
+        memory::charge_message(budget.used())?;
         Ok(value)
+    }
+
+    /// The [`memory`] that the value counts, in bytes.
+    #[must_use]
+    pub fn memory_bytes(&self) -> usize {
+        memory::VALUE_BYTES + self.heap_bytes()
+    }
+
+    /// Whether the value's memory depends on its content: it is a string, an array or a dictionary.
+    #[must_use]
+    pub const fn has_variable_size(&self) -> bool {
+        matches!(self.tag(), 4..=6 | 18..=29)
+    }
+
+    /// The value's [`frame_weight`](memory::frame_weight), in bytes.
+    #[must_use]
+    pub fn frame_weight(&self) -> usize {
+        memory::frame_weight(self.encoded_len(), self.memory_bytes())
+    }
+
+    fn heap_bytes(&self) -> usize {
+        match self {
+            Self::Nil
+            | Self::Bool(_)
+            | Self::Int(_)
+            | Self::Float(_)
+            | Self::Vector2(_)
+            | Self::Vector2i(_)
+            | Self::Vector3(_)
+            | Self::Vector3i(_)
+            | Self::Vector4(_)
+            | Self::Quaternion(_)
+            | Self::Color(_)
+            | Self::Node(_) => 0,
+            Self::Basis(_) | Self::Transform2D(_) | Self::Transform3D(_) | Self::Body(_) => {
+                memory::TRANSFORM_BYTES
+            }
+            Self::String(text) => memory::text_bytes(text),
+            Self::StringName(text) => memory::NAME_BYTES + memory::text_bytes(text),
+            Self::NodePath(text) => {
+                let parts = text.split(['/', ':']).count();
+                (1 + parts) * memory::NAME_BYTES + memory::text_bytes(text)
+            }
+            Self::PackedByteArray(items) => packed_memory(items),
+            Self::PackedInt32Array(items) => packed_memory(items),
+            Self::PackedInt64Array(items) => packed_memory(items),
+            Self::PackedFloat32Array(items) => packed_memory(items),
+            Self::PackedFloat64Array(items) => packed_memory(items),
+            Self::PackedVector2Array(items) => packed_memory(items),
+            Self::PackedVector3Array(items) => packed_memory(items),
+            Self::PackedVector4Array(items) | Self::PackedColorArray(items) => packed_memory(items),
+            Self::PackedStringArray(items) => {
+                let item = |text: &String| memory::ITEM_BYTES + memory::text_bytes(text);
+                memory::ARRAY_BYTES + items.iter().map(item).sum::<usize>()
+            }
+            Self::Array(items) => {
+                array_memory(items.len()) + items.iter().map(Self::heap_bytes).sum::<usize>()
+            }
+            Self::Dictionary(pairs) => {
+                let pair = |(key, value): &(Self, Self)| key.heap_bytes() + value.heap_bytes();
+                dictionary_memory(pairs.len()) + pairs.iter().map(pair).sum::<usize>()
+            }
+        }
     }
 
     /// The size of the encoded value, in bytes.
@@ -276,13 +346,44 @@ impl Value {
         }
     }
 
-    /// `reserved` bytes at the end belong to the enclosing arrays and dictionaries.
+    /// `reserved` bytes at the end belong to the enclosing arrays and dictionaries. A container is
+    /// charged before it is allocated.
     fn decode_at(
         reader: &mut Reader<'_>,
+        budget: &mut MemoryBudget,
         depth: usize,
         reserved: usize,
     ) -> Result<Self, DecodeError> {
-        Ok(match reader.u8()? {
+        match reader.u8()? {
+            28 | 29 if depth >= MAX_VALUE_DEPTH => Err(DecodeError::TooDeep),
+            28 => {
+                let count = take_count(reader, reserved, 1)?;
+                budget.charge(array_memory(count))?;
+                let item =
+                    |following| Self::decode_at(reader, budget, depth + 1, reserved + following);
+                take_items(count, item).map(Self::Array)
+            }
+            29 => {
+                let count = take_count(reader, reserved, 2)?;
+                budget.charge(dictionary_memory(count))?;
+                let pair = |following: usize| {
+                    let reserved = reserved + 2 * following;
+                    let key = Self::decode_at(reader, budget, depth + 1, reserved + 1)?;
+                    Ok((key, Self::decode_at(reader, budget, depth + 1, reserved)?))
+                };
+                take_items(count, pair).map(Self::Dictionary)
+            }
+            tag => {
+                let value = Self::decode_flat(tag, reader, reserved)?;
+                budget.charge(value.heap_bytes())?;
+                Ok(value)
+            }
+        }
+    }
+
+    /// Decodes the content of a value that contains no other values.
+    fn decode_flat(tag: u8, reader: &mut Reader<'_>, reserved: usize) -> Result<Self, DecodeError> {
+        Ok(match tag {
             0 => Self::Nil,
             1 => Self::Bool(take_bool(reader)?),
             2 => Self::Int(reader.i64()?),
@@ -311,16 +412,6 @@ impl Value {
             25 => Self::PackedVector3Array(take_packed(reader, reserved)?),
             26 => Self::PackedVector4Array(take_packed(reader, reserved)?),
             27 => Self::PackedColorArray(take_packed(reader, reserved)?),
-            28 | 29 if depth >= MAX_VALUE_DEPTH => return Err(DecodeError::TooDeep),
-            28 => Self::Array(take_items(reader, reserved, 1, |reader, reserved| {
-                Self::decode_at(reader, depth + 1, reserved)
-            })?),
-            29 => Self::Dictionary(take_items(reader, reserved, 2, |reader, reserved| {
-                Ok((
-                    Self::decode_at(reader, depth + 1, reserved + 1)?,
-                    Self::decode_at(reader, depth + 1, reserved)?,
-                ))
-            })?),
             30 => Self::Body(Encoded::take(reader)?),
             tag => return Err(DecodeError::BadTag { what: "value", tag }),
         })
@@ -441,6 +532,20 @@ fn packed_len<T: Copy>(items: &[T]) -> usize {
     varint_len(items.len()) + size_of_val(items)
 }
 
+const fn packed_memory<T: Copy>(items: &[T]) -> usize {
+    memory::ARRAY_BYTES + 2 * size_of_val(items)
+}
+
+/// An array without the heap memory of its items.
+const fn array_memory(items: usize) -> usize {
+    memory::ARRAY_BYTES + items * memory::VALUE_BYTES
+}
+
+/// A dictionary without the heap memory of its keys and values.
+const fn dictionary_memory(pairs: usize) -> usize {
+    memory::DICTIONARY_BYTES + pairs * (memory::ENTRY_BYTES + 2 * memory::VALUE_BYTES)
+}
+
 fn text_len(text: &str) -> usize {
     varint_len(text.len()) + text.len()
 }
@@ -471,20 +576,18 @@ fn take_packed<T: Encoded>(
     reader: &mut Reader<'_>,
     reserved: usize,
 ) -> Result<Vec<T>, DecodeError> {
-    take_items(reader, reserved, T::MIN_BYTES, |reader, _| T::take(reader))
+    let count = take_count(reader, reserved, T::MIN_BYTES)?;
+    take_items(count, |_| T::take(reader))
 }
 
-/// Reads a length and that many items of at least `item_bytes` each.
+/// Reads `count` items; `item` receives the number of items after the one that it reads.
 fn take_items<T>(
-    reader: &mut Reader<'_>,
-    reserved: usize,
-    item_bytes: usize,
-    mut item: impl FnMut(&mut Reader<'_>, usize) -> Result<T, DecodeError>,
+    count: usize,
+    mut item: impl FnMut(usize) -> Result<T, DecodeError>,
 ) -> Result<Vec<T>, DecodeError> {
-    let count = take_count(reader, reserved, item_bytes)?;
     let mut items = Vec::with_capacity(count);
     for following in (0..count).rev() {
-        items.push(item(reader, reserved + following * item_bytes)?);
+        items.push(item(following)?);
     }
     Ok(items)
 }

@@ -80,10 +80,9 @@ pub const SKIPPED_REJECTIONS_MAX: u64 = 4_096;
 pub const APPEND_QUEUE_MAX: usize = 1_024;
 /// Players per ledger part of a log snapshot.
 pub const LEDGER_PART_PLAYERS: usize = 768;
-/// The most bytes of live values that are stored for players who join later.
-pub const LIVE_VALUES_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// What a live value counts in addition to its own bytes.
-pub const LIVE_VALUE_OVERHEAD_BYTES: usize = 16;
+/// The most [memory](synced_protocol::memory) of the live values that are stored for players who
+/// join later, in bytes.
+pub const LIVE_VALUES_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// The target size of a join snapshot's parts, in bytes.
 pub const SNAPSHOT_PART_BYTES: usize = 32 * 1024;
 /// The time between two parts of a join snapshot, so that other events wait for one part at most.
@@ -123,8 +122,8 @@ const _: () =
     assert!((FLOOD_FACTOR * Limits::DEFAULT.proposals.burst) as u64 <= SKIPPED_REJECTIONS_MAX);
 const _: () = assert!(LIVE_CATCH_UP_FRAME_BYTES <= MAX_FRAME_BYTES);
 const _: () = assert!(LIVE_CATCH_UP_FRAME_BYTES <= MAX_PEER_FRAME_BYTES);
-const _: () = assert!(LEDGER_PART_PLAYERS * 80 + 64 <= MAX_FRAME_BYTES);
-const _: () = assert!(CREATORS_PART_NODES * 16 + 64 <= MAX_FRAME_BYTES);
+const _: () = assert!(LEDGER_PART_PLAYERS * 84 + 64 <= MAX_FRAME_BYTES);
+const _: () = assert!(CREATORS_PART_NODES * 18 + 64 <= MAX_FRAME_BYTES);
 const _: () = assert!(MAX_MUTATION_BYTES + PROPOSAL_OVERHEAD_BYTES <= MAX_FRAME_BYTES);
 
 /// A server's configuration.

@@ -83,7 +83,7 @@ fn split_by_size<T>(
     let mut entries = Vec::new();
     let mut room = 0;
     for value in values {
-        let bytes = VALUE_OVERHEAD_BYTES + value_of(&value).encoded_len();
+        let bytes = VALUE_OVERHEAD_BYTES + value_of(&value).frame_weight();
         match entries.last_mut() {
             Some(entry) if bytes <= room => Vec::push(entry, value),
             _ => {

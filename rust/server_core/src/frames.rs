@@ -6,7 +6,7 @@ use bytes::Bytes;
 use synced_protocol::{
     control,
     id::{ClientSeq, PlayerId},
-    limits::MAX_MUTATION_BYTES,
+    limits::{MAX_MUTATION_BYTES, MAX_MUTATION_MEMORY_BYTES},
     link::{CloseCode, ConnectionId},
     message::ClientMessage,
     mutation::{Limit, Rejection, Transaction},
@@ -167,7 +167,9 @@ impl Server {
         } else if verdict == RateVerdict::Throttled {
             self.metrics.counters.proposals_throttled += 1;
             self.reject_early(now, player, seq, Rejection::TooMany);
-        } else if frame.len() > MAX_MUTATION_BYTES + PROPOSAL_OVERHEAD_BYTES {
+        } else if frame.len() > MAX_MUTATION_BYTES + PROPOSAL_OVERHEAD_BYTES
+            || transaction.memory_bytes() > MAX_MUTATION_MEMORY_BYTES
+        {
             let reason = Rejection::TooLarge(Limit::MutationBytes);
             self.reject_early(now, player, seq, reason);
         } else {

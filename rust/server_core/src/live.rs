@@ -21,9 +21,6 @@ use crate::{
     trackers::InputArrival,
 };
 
-/// Node, property and timestamp that are stored with a value, at their longest.
-const VALUE_OVERHEAD_BYTES: usize = 8 + 1 + 8;
-
 impl Server {
     pub(crate) fn on_datagram(
         &mut self,
@@ -208,8 +205,8 @@ impl Server {
     }
 
     fn store_live_value(&mut self, node: NodeId, kind: BlockKind<'_>) {
-        if let Some((entry, bytes)) = live_entry(node, kind) {
-            self.live_values.insert(entry, bytes);
+        if let Some(entry) = live_entry(node, kind) {
+            self.live_values.insert(entry);
         }
     }
 
@@ -248,8 +245,8 @@ impl Server {
     }
 }
 
-/// The value in a block, and what it counts in memory.
-pub(crate) fn live_entry(node: NodeId, kind: BlockKind<'_>) -> Option<(LiveEntry, usize)> {
+/// The value in a block.
+pub(crate) fn live_entry(node: NodeId, kind: BlockKind<'_>) -> Option<LiveEntry> {
     let BlockKind::Value {
         property,
         stamp,
@@ -258,12 +255,10 @@ pub(crate) fn live_entry(node: NodeId, kind: BlockKind<'_>) -> Option<(LiveEntry
     else {
         return None;
     };
-    let bytes = VALUE_OVERHEAD_BYTES + value.encoded_len();
-    let entry = LiveEntry {
+    Some(LiveEntry {
         node,
         property,
         stamp,
         value,
-    };
-    Some((entry, bytes))
+    })
 }

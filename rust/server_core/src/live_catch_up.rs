@@ -113,7 +113,7 @@ impl FramePacker {
         let Some(entry) = entry else {
             return self.count_scanned();
         };
-        let frame = self.frame_for(entry.value.encoded_len());
+        let frame = self.frame_for(entry.value.frame_weight());
         frame.map(|frame| frame.live.push(entry)).is_some()
     }
 
@@ -175,7 +175,7 @@ mod tests {
         let count = (2 * CALL_BYTES_MAX / bytes) as u64;
         let (mut values, trackers) = (LiveValues::default(), Trackers::default());
         let mut catch_up = LiveCatchUp::default();
-        (0..count).for_each(|node| values.insert(entry(node, 1, bytes), bytes));
+        (0..count).for_each(|node| values.insert(entry(node, 1, bytes)));
         let mut all = Vec::new();
         for _ in 0..4 {
             let tick = values.advance_tick();
@@ -189,7 +189,7 @@ mod tests {
             all.extend(stamps(&frames));
         }
         assert!(all.iter().map(|(node, _)| *node).eq(0..count));
-        values.insert(entry(5, 2, bytes), bytes);
+        values.insert(entry(5, 2, bytes));
         let tick = values.advance_tick();
         assert_eq!(
             stamps(&catch_up.next_frames(tick, CALL_BYTES_MAX, &values, &trackers)),
@@ -207,7 +207,7 @@ mod tests {
         let (mut values, trackers) = (LiveValues::default(), Trackers::default());
         let mut catch_up = LiveCatchUp::default();
         let count = LIVE_CATCH_UP_SCAN_MAX as u64 + 10;
-        (0..count).for_each(|node| values.insert(entry(node, 1, 1), 4));
+        (0..count).for_each(|node| values.insert(entry(node, 1, 1)));
         let mut is_caught_up = false;
         while !(is_caught_up && catch_up.is_complete()) {
             let tick = values.advance_tick();
@@ -215,7 +215,7 @@ mod tests {
                 .next_frames(tick, CALL_BYTES_MAX, &values, &trackers)
                 .is_empty();
         }
-        values.insert(entry(count - 1, 2, 1), 4);
+        values.insert(entry(count - 1, 2, 1));
         let tick = values.advance_tick();
         assert_eq!(
             catch_up.next_frames(tick, CALL_BYTES_MAX, &values, &trackers),

@@ -29,26 +29,27 @@ struct LatestValue {
     stamp: Micros,
     /// `None` if the committed value is newer than any live one.
     value: Option<Value>,
+    /// The memory of the value, in bytes.
     bytes: usize,
     /// When it changed.
     tick: ChangeTick,
 }
 
 impl LiveValues {
-    /// Stores a value of a player unless a newer one is known or the limit is reached; then the next refresh brings it. `bytes`
-    /// is what it counts, at least its encoded size.
-    pub(crate) fn insert(&mut self, entry: LiveEntry, bytes: usize) {
-        self.store(entry, bytes, self.tick);
+    /// Stores a value of a player unless a newer one is known or the limit is reached; then the next refresh brings it.
+    pub(crate) fn insert(&mut self, entry: LiveEntry) {
+        self.store(entry, self.tick);
     }
 
     /// Stores a value that another server has sent, which sends it to all others too.
-    pub(crate) fn insert_replicated(&mut self, entry: LiveEntry, bytes: usize) {
+    pub(crate) fn insert_replicated(&mut self, entry: LiveEntry) {
         /// Before every pass but the first.
         const LONG_AGO: ChangeTick = 0;
-        self.store(entry, bytes, LONG_AGO);
+        self.store(entry, LONG_AGO);
     }
 
-    fn store(&mut self, entry: LiveEntry, bytes: usize, tick: ChangeTick) {
+    fn store(&mut self, entry: LiveEntry, tick: ChangeTick) {
+        let bytes = entry.memory_bytes();
         let key = (entry.node, entry.property);
         let before = self
             .slots
@@ -175,14 +176,21 @@ mod tests {
     #[test]
     fn at_the_limit_stored_properties_are_updated_but_none_added() {
         let mut values = LiveValues::default();
-        values.insert(entry(1, 1), LIVE_VALUES_BYTES_MAX);
-        values.insert(entry(2, 1), 1);
-        values.insert(entry(1, 2), LIVE_VALUES_BYTES_MAX);
-        assert_eq!(entries(&values), [entry(1, 2)]);
-        values.on_confirmed(NodeId(1), PropertyId(1), Micros(3));
-        values.insert(entry(2, 1), LIVE_VALUES_BYTES_MAX);
-        assert_eq!(entries(&values), [entry(2, 1)]);
-        values.remove_node(NodeId(1));
+        let nulls = |node, stamp| LiveEntry {
+            node: NodeId(node),
+            value: Value::Array(vec![Value::Nil; 200]),
+            ..entry(1, stamp)
+        };
+        let room = (LIVE_VALUES_BYTES_MAX / nulls(0, 1).memory_bytes()) as u64;
+        assert!(room as usize * 200 * size_of::<Value>() < LIVE_VALUES_BYTES_MAX);
+        (0..=room).for_each(|node| values.insert(nulls(node, 1)));
+        values.insert(nulls(0, 2));
+        let stored = entries(&values);
+        assert_eq!((stored.len() as u64, &stored[0]), (room, &nulls(0, 2)));
+        values.on_confirmed(NodeId(0), PropertyId(1), Micros(3));
+        values.insert(nulls(room, 1));
+        assert_eq!(values.of_node(NodeId(room)).count(), 1);
+        (0..=room).for_each(|node| values.remove_node(NodeId(node)));
         assert_eq!(values.bytes, 0);
     }
 
@@ -190,13 +198,13 @@ mod tests {
     fn a_live_value_newer_than_the_committed_one_stays() {
         let mut values = LiveValues::default();
         let (node, property) = (NodeId(1), PropertyId(1));
-        values.insert(entry(1, 5), 10);
+        values.insert(entry(1, 5));
         values.on_confirmed(node, property, Micros(4));
         assert_eq!(values.of_node(node).collect::<Vec<_>>(), [entry(1, 5)]);
         values.on_rested(node, property, Micros(4));
-        values.insert(entry(1, 5), 10);
+        values.insert(entry(1, 5));
         assert_eq!((values.of_node(node).count(), values.bytes), (0, 0));
-        values.insert(entry(1, 6), 10);
+        values.insert(entry(1, 6));
         values.on_confirmed(node, property, Micros(6));
         assert_eq!((values.of_node(node).count(), values.bytes), (0, 0));
     }

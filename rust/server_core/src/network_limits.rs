@@ -10,7 +10,7 @@ use crate::{
     rate_limit::{RateLimit, TokenBucket},
 };
 
-/// A token bucket for each network.
+/// A token bucket for each [site](NetworkHash::site).
 #[derive(Debug)]
 pub(crate) struct NetworkBuckets {
     limit: RateLimit,
@@ -28,6 +28,7 @@ impl NetworkBuckets {
     /// The bucket of a network. If there are many, those of idle networks are forgotten: they are full, as new ones are.
     pub(crate) fn of(&mut self, now: Micros, network: NetworkHash) -> &mut TokenBucket {
         let Self { limit, buckets } = self;
+        let network = network.site();
         if buckets.len() >= NETWORKS_COUNTED_MIN && !buckets.contains_key(&network) {
             buckets.retain(|_, bucket| !bucket.has(now, limit.burst as usize));
         }
@@ -100,7 +101,7 @@ mod tests {
     #[test]
     fn idle_networks_are_forgotten() {
         let mut limits = NetworkLimits::new(LIMIT);
-        let later = |number: u32| NOW + Micros::from_secs(number.into());
+        let later = |number: u64| NOW + Micros::from_secs(number);
         for number in 1..1_000 {
             let verdict = limits.take(later(10 * number), NetworkHash(number), 1);
             assert_eq!(verdict, ShareVerdict::Taken);

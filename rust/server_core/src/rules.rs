@@ -4,8 +4,9 @@ use std::fmt;
 
 use synced_protocol::{
     id::{ClientSeq, LogIndex, PlayerId},
+    limits::MAX_MUTATION_MEMORY_BYTES,
     message::{Change, LogEntry},
-    mutation::{Rejection, Transaction},
+    mutation::{Limit, Rejection, Transaction},
     time::Micros,
 };
 use synced_world::World;
@@ -20,7 +21,8 @@ use crate::{
 /// Decides which transactions players may make, and makes some of its own. All of it goes through the log, so that nobody else needs the
 /// rules.
 ///
-/// No transaction may be larger than [`MAX_MUTATION_BYTES`](synced_protocol::limits::MAX_MUTATION_BYTES).
+/// No transaction may be larger than [`MAX_MUTATION_BYTES`](synced_protocol::limits::MAX_MUTATION_BYTES)
+/// or [`MAX_MUTATION_MEMORY_BYTES`].
 pub trait Rules: fmt::Debug + Send {
     /// Decides on a player's transaction, and may change values in it. `world` has everything that the log has before it.
     ///
@@ -101,7 +103,12 @@ impl ActiveRules {
             scenes.correct(now, world, player, transaction)?;
         }
         let mut rules = self.rules.iter_mut();
-        rules.try_for_each(|rules| rules.decide(now, world, player, transaction))
+        rules.try_for_each(|rules| rules.decide(now, world, player, transaction))?;
+        // The rules may have replaced values, and every receiver has to decode the entry.
+        if transaction.memory_bytes() > MAX_MUTATION_MEMORY_BYTES {
+            return Err(Rejection::TooLarge(Limit::MutationBytes));
+        }
+        Ok(())
     }
 
     /// Lets all rules act; `world` has what is committed.

@@ -68,13 +68,22 @@ impl TokenGenerator {
         let Some(network) = Network::of(client) else {
             return NetworkHash::UNKNOWN;
         };
+        let site = self.hash_prefix(network.site()).max(1);
+        let within_site = match network.address() {
+            IpAddr::V4(_) => 0,
+            IpAddr::V6(_) => self.hash_prefix(network),
+        };
+        NetworkHash(u64::from(within_site) << 32 | u64::from(site))
+    }
+
+    fn hash_prefix(&self, network: Network) -> u32 {
         let nonce = match network.address() {
             IpAddr::V4(address) => address.to_bits().into(),
             IpAddr::V6(address) => (address.to_bits() >> 64) as u64,
         };
         // Of another key than the tokens.
         let [b0, b1, b2, b3, ..] = keystream(self.secret.map(|byte| !byte), nonce);
-        NetworkHash(u32::from_le_bytes([b0, b1, b2, b3]).max(1))
+        u32::from_le_bytes([b0, b1, b2, b3])
     }
 
     fn keystream(&self, TokenNumber { player, number }: TokenNumber) -> [u8; 16] {

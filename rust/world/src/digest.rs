@@ -93,7 +93,7 @@ pub(crate) fn hash_records(totals: [u64; 3], players: impl Iterator<Item = Playe
         hasher.bytes(&entry.key_hash.0);
         hasher.numbers([entry.player.0.into(), entry.last_seq.0, counter.into()]);
         hasher.numbers([entry.touched_until.0, entry.token_used.into()]);
-        hasher.number(entry.network.0.into());
+        hasher.number(entry.network.0);
         if let Some(admission) = entry.admission {
             hasher.bytes(&admission.account.0);
             hasher.number(admission.resumes_until.0);
@@ -105,7 +105,12 @@ pub(crate) fn hash_records(totals: [u64; 3], players: impl Iterator<Item = Playe
 pub(crate) fn hash_shares(shares: &Shares) -> u64 {
     let mut hasher = Hasher::new(Domain::Shares);
     for (NetworkHash(network), own) in shares.iter() {
-        hasher.numbers([network.into(), own.nodes as u64, own.bytes as u64]);
+        hasher.numbers([
+            network,
+            own.nodes as u64,
+            own.bytes as u64,
+            own.memory_bytes as u64,
+        ]);
     }
     hasher.0
 }

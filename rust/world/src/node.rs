@@ -2,7 +2,10 @@
 
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
-    limits::{MAX_NAME_BYTES, MAX_PROPERTIES, MAX_VALUE_BYTES, MAX_VALUE_DEPTH},
+    limits::{
+        MAX_NAME_BYTES, MAX_PROPERTIES, MAX_VALUE_BYTES, MAX_VALUE_DEPTH, MAX_VALUE_MEMORY_BYTES,
+    },
+    memory,
     message::{NetworkHash, NodeEntry},
     mutation::{
         Access, Lane, Limit, Origin, ParentRef, Policy, PropertySpec, Rejection, Spawn, Transfer,
@@ -34,6 +37,7 @@ pub struct Node {
     properties: Vec<Property>,
     /// The maximum size of this node in a snapshot.
     bytes: usize,
+    memory_bytes: usize,
     header_hash: u64,
 }
 
@@ -51,6 +55,7 @@ pub(crate) struct VersionedValue {
     value: Value,
     version: LogIndex,
     value_bytes: usize,
+    memory_bytes: usize,
     pub(crate) hash: u64,
 }
 
@@ -58,6 +63,9 @@ pub(crate) struct VersionedValue {
 const NODE_OVERHEAD_BYTES: usize = 82;
 /// The same for a property.
 const PROPERTY_OVERHEAD_BYTES: usize = 16;
+
+const _: () = assert!(size_of::<Node>() + 128 <= memory::NODE_BYTES);
+const _: () = assert!(size_of::<Property>() + 32 <= memory::PROPERTY_BYTES + size_of::<Value>());
 
 impl Node {
     /// The id.
@@ -133,6 +141,12 @@ impl Node {
         self.bytes
     }
 
+    /// The [`memory`] that the node counts, in bytes.
+    #[must_use]
+    pub const fn memory_bytes(&self) -> usize {
+        self.memory_bytes
+    }
+
     /// The node for a snapshot.
     #[must_use]
     pub fn entry(&self) -> NodeEntry {
@@ -177,6 +191,7 @@ impl Node {
                 + spawn.name.len()
                 + spawn.parent.path.len(),
             home: spawn.parent.anchor,
+            memory_bytes: spawn.memory_bytes(),
             parent: spawn.parent,
             name: spawn.name,
             policy: spawn.policy,
@@ -203,8 +218,11 @@ impl Node {
 
     /// What it adds to the share of its creator.
     pub(crate) const fn amount(&self) -> Amount {
-        let bytes = self.bytes;
-        Amount { nodes: 1, bytes }
+        Amount {
+            nodes: 1,
+            bytes: self.bytes,
+            memory_bytes: self.memory_bytes,
+        }
     }
 
     /// The sum of the hashes of header and values.
@@ -219,6 +237,7 @@ impl Node {
     /// Returns the previous parent.
     pub(crate) fn set_parent(&mut self, parent: ParentRef) -> ParentRef {
         self.bytes = self.bytes - self.parent.path.len() + parent.path.len();
+        self.memory_bytes = self.memory_bytes - self.parent.path.len() + parent.path.len();
         let before = std::mem::replace(&mut self.parent, parent);
         self.header_hash = self.compute_header_hash();
         before
@@ -251,6 +270,7 @@ impl Node {
     ) -> Option<VersionedValue> {
         let slot = &mut self.properties.get_mut(usize::from(property.0))?.versioned;
         self.bytes = self.bytes - slot.value_bytes + versioned.value_bytes;
+        self.memory_bytes = self.memory_bytes - slot.memory_bytes + versioned.memory_bytes;
         Some(std::mem::replace(slot, versioned))
     }
 
@@ -339,8 +359,9 @@ impl VersionedValue {
         version: LogIndex,
         scratch: &mut Vec<u8>,
     ) -> Result<Self, Rejection> {
-        encode_value(&value, scratch)?;
+        let memory_bytes = encode_value(&value, scratch)?;
         Ok(Self {
+            memory_bytes,
             value,
             version,
             value_bytes: scratch.len(),
@@ -349,8 +370,8 @@ impl VersionedValue {
     }
 }
 
-/// Encodes a value into `out` and checks its limits.
-pub(crate) fn encode_value(value: &Value, out: &mut Vec<u8>) -> Result<(), Rejection> {
+/// Encodes a value into `out` and checks its limits. Returns its memory in bytes.
+pub(crate) fn encode_value(value: &Value, out: &mut Vec<u8>) -> Result<usize, Rejection> {
     if value.depth() > MAX_VALUE_DEPTH {
         return Err(Rejection::TooLarge(Limit::ValueDepth));
     }
@@ -359,10 +380,11 @@ pub(crate) fn encode_value(value: &Value, out: &mut Vec<u8>) -> Result<(), Rejec
     }
     out.clear();
     value.encode(out);
-    if out.len() > MAX_VALUE_BYTES {
+    let memory_bytes = value.memory_bytes();
+    if out.len() > MAX_VALUE_BYTES || memory_bytes > MAX_VALUE_MEMORY_BYTES {
         return Err(Rejection::TooLarge(Limit::ValueBytes));
     }
-    Ok(())
+    Ok(memory_bytes)
 }
 
 /// The bytes of the roles that a policy names.

@@ -4,6 +4,7 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::{LogIndex, NodeId, PlayerId},
     limits::{MAX_FRAME_BYTES, MAX_ROLE_BYTES},
+    memory::frame_weight,
     message::SnapshotPart,
 };
 
@@ -168,14 +169,14 @@ enum SnapshotItem<'a> {
 }
 
 impl SnapshotItem<'_> {
-    /// The maximum encoded size.
+    /// The maximum encoded size, or more for a node that takes much memory.
     fn bytes(&self) -> usize {
         match self {
             Self::Player(_, player) => {
                 let roles = player.roles().len() * (1 + MAX_ROLE_BYTES);
                 2 * NUMBER_BYTES + player.name().len() + roles
             }
-            Self::Node(node) => node.bytes(),
+            Self::Node(node) => frame_weight(node.bytes(), node.memory_bytes()),
             Self::Despawned(_) => NUMBER_BYTES,
         }
     }

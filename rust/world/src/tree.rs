@@ -8,7 +8,10 @@ use std::{
 
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
-    limits::{MAX_NODE_BYTES, MAX_NODES, MAX_TOUCHED_NODES, MAX_TREE_DEPTH, MAX_WORLD_BYTES},
+    limits::{
+        MAX_NODE_BYTES, MAX_NODE_MEMORY_BYTES, MAX_NODES, MAX_TOUCHED_NODES, MAX_TREE_DEPTH,
+        MAX_WORLD_BYTES, MAX_WORLD_MEMORY_BYTES,
+    },
     message::NetworkHash,
     mutation::{Limit, ParentRef, Rejection},
     simulation::Simulator,
@@ -24,12 +27,16 @@ use crate::{
 /// Visiting this many nodes costs about as much as despawning one.
 const VISITS_PER_TOUCHED_NODE: usize = 8;
 
-const TOMBSTONE: Amount = Amount { nodes: 1, bytes: 0 };
+const TOMBSTONE: Amount = Amount {
+    nodes: 1,
+    bytes: 0,
+    memory_bytes: 0,
+};
 
 /// The nodes of a world.
 ///
-/// Invariants: every anchor is the root or a node; there are no cycles; `children` has each node with its anchor; `bytes`
-/// and `digest` are the sums over all nodes (and tombstones, for the digest).
+/// Invariants: every anchor is the root or a node; there are no cycles; `children` has each node with its anchor; `bytes`,
+/// `memory_bytes` and `digest` are the sums over all nodes (and tombstones, for the digest).
 ///
 /// A failed change may be incomplete: the caller has to [roll back](Tree::roll_back).
 #[derive(Debug, Default, Clone)]
@@ -41,6 +48,7 @@ pub(crate) struct Tree {
     tombstones: BTreeMap<NodeId, NetworkHash>,
     shares: Shares,
     bytes: usize,
+    memory_bytes: usize,
     digest: u64,
     undo: Vec<Undo>,
     scratch: Vec<u8>,
@@ -60,6 +68,7 @@ pub(crate) struct Subtree {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Savepoint {
     bytes: usize,
+    memory_bytes: usize,
     digest: u64,
 }
 
@@ -126,10 +135,10 @@ impl Tree {
 
     /// Restores who has spawned a node or tombstone; returns false if there is neither.
     pub(crate) fn restore_creator(&mut self, id: NodeId, creator: NetworkHash) -> bool {
-        let mut amount = Amount { nodes: 1, bytes: 0 };
+        let mut amount = TOMBSTONE;
         if let Some(node) = self.get_mut(id) {
             node.set_creator(creator);
-            amount.bytes = node.bytes();
+            amount = node.amount();
         } else if let Some(known) = self.tombstones.get_mut(&id) {
             *known = creator;
         } else {
@@ -242,6 +251,7 @@ impl Tree {
     pub(crate) const fn savepoint(&self) -> Savepoint {
         Savepoint {
             bytes: self.bytes,
+            memory_bytes: self.memory_bytes,
             digest: self.digest,
         }
     }
@@ -258,6 +268,7 @@ impl Tree {
         }
         self.shares.roll_back();
         self.bytes = savepoint.bytes;
+        self.memory_bytes = savepoint.memory_bytes;
         self.digest = savepoint.digest;
     }
 
@@ -275,6 +286,7 @@ impl Tree {
         if let Some(node) = self.take(id) {
             self.digest = self.digest.wrapping_sub(node.hash());
             self.bytes -= node.bytes();
+            self.memory_bytes -= node.memory_bytes();
             let nothing = Amount::default();
             self.shares.change(node.creator(), node.amount(), nothing);
             self.undo.push(Undo::Removed(node));
@@ -414,7 +426,7 @@ impl Tree {
             return Ok(());
         }
         self.account(creator, before, now);
-        if now.bytes > MAX_NODE_BYTES {
+        if now.bytes > MAX_NODE_BYTES || now.memory_bytes > MAX_NODE_MEMORY_BYTES {
             return Err(Rejection::TooLarge(Limit::NodeBytes));
         }
         let left = Amount {
@@ -422,8 +434,12 @@ impl Tree {
             bytes: MAX_WORLD_BYTES
                 .checked_sub(self.bytes)
                 .ok_or(Rejection::TooLarge(Limit::WorldBytes))?,
+            memory_bytes: MAX_WORLD_MEMORY_BYTES
+                .checked_sub(self.memory_bytes)
+                .ok_or(Rejection::TooLarge(Limit::WorldBytes))?,
         };
-        if now.bytes > before.bytes && !self.shares.is_fair(creator, left) {
+        let has_grown = now.bytes > before.bytes || now.memory_bytes > before.memory_bytes;
+        if has_grown && !self.shares.is_fair(creator, left) {
             return Err(Rejection::TooLarge(Limit::Share));
         }
         Ok(())
@@ -431,6 +447,7 @@ impl Tree {
 
     fn account(&mut self, creator: NetworkHash, before: Amount, now: Amount) {
         self.bytes = self.bytes - before.bytes + now.bytes;
+        self.memory_bytes = self.memory_bytes - before.memory_bytes + now.memory_bytes;
         self.shares.change(creator, before, now);
     }
 

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
-    limits::MAX_ROLES,
+    limits::{MAX_PLAYERS, MAX_ROLES},
     message::{Admission, Change, JoinKeyHash, LogEntry, PlayerEntry},
     mutation::{Access, Lane, Limit, OnOwnerLeft, Policy, Rejection, Transaction},
     simulation::Simulator,
@@ -190,7 +190,8 @@ impl World {
     ///
     /// # Errors
     /// Why the entry was rejected; `effects` is then unchanged. [`Rejection::PlayerMissing`] also for a player who leaves
-    /// or has final values without being in the session, or joins with an invalid id.
+    /// or has final values without being in the session, or joins with an invalid id or beyond
+    /// [`MAX_PLAYERS`].
     pub fn apply(
         &mut self,
         log_index: LogIndex,
@@ -250,6 +251,9 @@ impl World {
         }
         if self.players.contains_key(&id) {
             return Ok(ApplyOutcome::Duplicate);
+        }
+        if self.players.len() >= MAX_PLAYERS {
+            return Err(Rejection::PlayerMissing(id));
         }
         let player = Player::new(entry, key_hash, admission);
         self.players_digest = self.players_digest.wrapping_add(player.hash(id));

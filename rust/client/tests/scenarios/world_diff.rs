@@ -19,9 +19,10 @@ use synced_protocol::{
 use synced_server_core::config::{LIVE_VALUES_BYTES_MAX, POSES_BYTES_MAX};
 use synced_world::{SnapshotWriter, World};
 
-// No snapshot that a server can write is refused.
+// No snapshot that a server can write is refused. A live value's encoding is at most half of its
+// memory.
 const _: () =
-    assert!(MAX_WORLD_BYTES + LIVE_VALUES_BYTES_MAX + POSES_BYTES_MAX <= SNAPSHOT_BYTES_MAX);
+    assert!(MAX_WORLD_BYTES + LIVE_VALUES_BYTES_MAX / 2 + POSES_BYTES_MAX <= SNAPSHOT_BYTES_MAX);
 
 /// A world with random changes, some of which it rejects.
 #[derive(Clone)]

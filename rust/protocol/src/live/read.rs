@@ -11,7 +11,8 @@ use crate::{
     error::DecodeError,
     hlc::HlcTimestamp,
     id::{NodeId, PlayerId},
-    limits::{MAX_DATAGRAM_BYTES, MAX_LIVE_VALUE_BYTES},
+    limits::{MAX_DATAGRAM_BYTES, MAX_LIVE_VALUE_BYTES, MAX_LIVE_VALUE_MEMORY_BYTES},
+    memory::MemoryBudget,
     time::Micros,
     value::Value,
 };
@@ -234,7 +235,9 @@ impl<'a> Blocks<'a> {
 
     fn take_plain_value(&mut self) -> Result<Value, DecodeError> {
         let start = self.reader.rest();
-        let value = Value::decode(&mut self.reader)?;
+        let mut budget =
+            MemoryBudget::new("the memory of a live value", MAX_LIVE_VALUE_MEMORY_BYTES);
+        let value = Value::decode(&mut self.reader, &mut budget)?;
         if self.since(start).len() > MAX_LIVE_VALUE_BYTES {
             return Err(DecodeError::TooLong {
                 what: "live value",

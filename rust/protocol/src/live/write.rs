@@ -11,7 +11,7 @@ use crate::{
     hlc::HlcTimestamp,
     id::{NodeId, PlayerId, PropertyId},
     input::{HandJoints, InputFrame, Pose, Precision, encode_batch, encode_joints},
-    limits::{MAX_DATAGRAM_BYTES, MAX_LIVE_VALUE_BYTES},
+    limits::{MAX_DATAGRAM_BYTES, MAX_LIVE_VALUE_BYTES, MAX_LIVE_VALUE_MEMORY_BYTES},
     time::Micros,
     value::Value,
 };
@@ -176,7 +176,9 @@ impl LiveWriter {
             return Some(packed.code());
         }
         value.encode(&mut self.scratch);
-        (self.scratch.len() <= MAX_LIVE_VALUE_BYTES).then_some(0)
+        let fits = self.scratch.len() <= MAX_LIVE_VALUE_BYTES
+            && value.memory_bytes() <= MAX_LIVE_VALUE_MEMORY_BYTES;
+        fits.then_some(0)
     }
 
     /// Removes what was added after `before` unless it fits the datagram.

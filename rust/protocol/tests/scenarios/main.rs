@@ -4,4 +4,5 @@
 
 mod any_bytes;
 mod limits;
+mod memory;
 mod omitted_blocks;

@@ -38,8 +38,8 @@ impl Server {
             let block = block?;
             if let Some(node) = self.authorized_node(player, &block) {
                 self.relay_writer.add(node, &block);
-                if let Some((entry, bytes)) = live_entry(node, block.kind) {
-                    self.live_values.insert_replicated(entry, bytes);
+                if let Some(entry) = live_entry(node, block.kind) {
+                    self.live_values.insert_replicated(entry);
                 }
             }
         }

@@ -3,7 +3,7 @@
 
 use synced_protocol::{
     id::ServerId,
-    limits::MAX_LIVE_VALUE_BYTES,
+    limits::{MAX_LIVE_VALUE_BYTES, MAX_LIVE_VALUE_MEMORY_BYTES},
     replica::{self, LiveSnapshot, ReplicaError},
     time::Micros,
 };
@@ -12,7 +12,7 @@ use super::{
     config::{STANDBY_BYTES_MAX, STANDBY_INTERVAL},
     envelope::EnvelopeKind,
 };
-use crate::{config::LIVE_VALUE_OVERHEAD_BYTES, server::Server};
+use crate::server::Server;
 
 impl Server {
     /// Sends every other server the next live values of this one's players, if they are due.
@@ -49,10 +49,10 @@ impl Server {
     pub(super) fn on_standby(&mut self, now: Micros, body: &[u8]) -> Result<(), ReplicaError> {
         let standby: LiveSnapshot = replica::decode(body)?;
         for entry in standby.live {
-            let bytes = entry.value.encoded_len();
-            if bytes <= MAX_LIVE_VALUE_BYTES {
-                self.live_values
-                    .insert_replicated(entry, bytes + LIVE_VALUE_OVERHEAD_BYTES);
+            if entry.value.encoded_len() <= MAX_LIVE_VALUE_BYTES
+                && entry.value.memory_bytes() <= MAX_LIVE_VALUE_MEMORY_BYTES
+            {
+                self.live_values.insert_replicated(entry);
             }
         }
         let limits = &self.config.limits.input;

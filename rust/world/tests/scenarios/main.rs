@@ -10,6 +10,7 @@ mod despawning;
 mod final_values;
 mod histories;
 mod limits;
+mod memory;
 mod shares;
 mod simulation;
 mod snapshot;

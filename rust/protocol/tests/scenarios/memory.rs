@@ -1,0 +1,133 @@
+//! The limits of decoded memory: of a value, a live value and a message.
+
+use allocation_counter::measure;
+use synced_protocol::{
+    control,
+    error::DecodeError,
+    id::{ClientSeq, NodeId, PropertyId},
+    limits::{
+        MAX_LIVE_VALUE_BYTES, MAX_LIVE_VALUE_MEMORY_BYTES, MAX_MESSAGE_MEMORY_BYTES,
+        MAX_MUTATION_MEMORY_BYTES, MAX_VALUE_BYTES, MAX_VALUE_MEMORY_BYTES,
+    },
+    live::{Datagram, Fit, LiveWriter},
+    message::ClientMessage,
+    mutation::{Mutation, Receivers, Transaction},
+    time::Micros,
+    value::Value,
+};
+
+const NODE: NodeId = NodeId(1);
+
+/// Values of `count` items that are short when encoded and large in memory.
+const SHAPES: [fn(usize) -> Value; 7] = [
+    |count| Value::Array(vec![Value::Nil; count]),
+    |count| Value::Array(vec![Value::Dictionary(Vec::new()); count]),
+    |count| Value::Array(vec![Value::Array(vec![Value::Nil]); count]),
+    |count| Value::Array(vec![Value::StringName("a".to_owned()); count]),
+    |count| Value::Dictionary(vec![(Value::Nil, Value::Nil); count]),
+    |count| Value::PackedStringArray(vec![String::new(); count]),
+    |count| Value::NodePath("a/".repeat(count)),
+];
+
+fn encoded(value: &Value) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    value.encode(&mut bytes);
+    bytes
+}
+
+/// The largest value of a shape within a limit of memory, and the next larger one.
+fn around(limit: usize, shape: fn(usize) -> Value) -> [Value; 2] {
+    let empty = shape(0).memory_bytes();
+    let count = (limit - empty) / (shape(1).memory_bytes() - empty);
+    [shape(count), shape(count + 1)]
+}
+
+fn exceeds<T>(result: &Result<T, DecodeError>, expected: usize) -> bool {
+    matches!(result, Err(DecodeError::TooLong { limit, .. }) if *limit == expected)
+}
+
+fn proposal(steps: Vec<Mutation>) -> ClientMessage {
+    let guards = Vec::new();
+    ClientMessage::Propose {
+        seq: ClientSeq(1),
+        transaction: Transaction { guards, steps },
+    }
+}
+
+fn call(arguments: Vec<Value>) -> Mutation {
+    Mutation::Call {
+        node: NODE,
+        method: String::new(),
+        arguments,
+        receivers: Receivers::Everyone,
+    }
+}
+
+#[test]
+fn a_value_decodes_up_to_its_memory_and_allocates_no_more_than_it_counts() {
+    for shape in SHAPES {
+        let [largest, larger] = around(MAX_VALUE_MEMORY_BYTES, shape);
+        assert!(larger.encoded_len() <= MAX_VALUE_BYTES);
+        let bytes = encoded(&largest);
+        let allocated = measure(|| assert!(Value::from_bytes(&bytes).unwrap() == largest));
+        assert!(allocated.bytes_max as usize <= largest.memory_bytes());
+        let refused = Value::from_bytes(&encoded(&larger));
+        assert!(exceeds(&refused, MAX_VALUE_MEMORY_BYTES));
+    }
+}
+
+#[test]
+fn an_array_beyond_the_limit_is_refused_before_it_is_allocated() {
+    let bytes = encoded(&SHAPES[0](MAX_VALUE_BYTES - 4));
+    let allocated = measure(|| assert!(Value::from_bytes(&bytes).is_err()));
+    assert_eq!(allocated.bytes_max, 0);
+}
+
+#[test]
+fn a_live_value_is_written_and_read_up_to_its_memory() {
+    let sent_at = Micros::from_secs(1_000_000);
+    let read = |value: &Value| {
+        let header = [&[1][..], &[0; 12], &[0xf0], &NODE.0.to_le_bytes(), &[0]].concat();
+        let datagram = [header, encoded(value)].concat();
+        match Datagram::decode(&datagram) {
+            Ok(Datagram::Up(live)) => live.blocks().next().unwrap().map(drop),
+            other => panic!("{other:?}"),
+        }
+    };
+    for shape in SHAPES {
+        let [largest, larger] = around(MAX_LIVE_VALUE_MEMORY_BYTES, shape);
+        assert!(larger.encoded_len() <= MAX_LIVE_VALUE_BYTES);
+        let mut writer = LiveWriter::default();
+        writer.begin(0, sent_at);
+        let mut write = |value| writer.value(NODE, PropertyId(0), sent_at, value);
+        assert_eq!(write(&largest), Fit::Written);
+        assert_eq!(write(&larger), Fit::TooLarge);
+        assert_eq!(read(&largest), Ok(()));
+        assert!(exceeds(&read(&larger), MAX_LIVE_VALUE_MEMORY_BYTES));
+    }
+}
+
+#[test]
+fn decoding_stops_when_a_message_exceeds_its_memory() {
+    let many_values = vec![call(vec![SHAPES[0](6_000); 10])];
+    let many_steps = vec![Mutation::Despawn { node: NODE }; 30_000];
+    let many_lists = vec![call(vec![Value::Nil; 250]); 125];
+    for steps in [many_values, many_steps, many_lists] {
+        let frame = control::encode(&proposal(steps)).unwrap();
+        let mut decoded = Ok(ClientMessage::Leave);
+        let allocated = measure(|| decoded = control::decode(&frame));
+        assert!(exceeds(&decoded, MAX_MESSAGE_MEMORY_BYTES));
+        // While a list grows, its old allocation exists too.
+        assert!(allocated.bytes_max as usize <= 2 * MAX_MESSAGE_MEMORY_BYTES);
+    }
+}
+
+#[test]
+fn each_message_has_its_own_budget_in_which_the_largest_transaction_fits() {
+    let [value, _] = around(MAX_MUTATION_MEMORY_BYTES / 2 - 1_024, SHAPES[0]);
+    let message = proposal(vec![call(vec![value; 2])]);
+    let frame = control::encode(&message).unwrap();
+    for _ in 0..4 {
+        assert!(control::decode::<ClientMessage>(&frame).unwrap() == message);
+    }
+}
