@@ -64,6 +64,9 @@ may_capture_packets() {
 suites_run_fast() {
   suites_need "user namespaces (unshare)" "package(synced-storage) and test(/^full_disk::a_/)" \
     available unshare --user --map-root-user --mount true
+  suites_need "Python and Linux 6.3 (PR_SET_MDWE)" \
+    "package(synced-server) and test(/^mods::a_signed_mod_is_interpreted_with_a_warning/)" \
+    available python3 -c 'import ctypes; assert ctypes.CDLL(None).prctl(65, 1, 0, 0, 0) == 0'
   suites_run "not $END_TO_END"
 }
 

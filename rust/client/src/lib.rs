@@ -22,6 +22,7 @@ pub mod config;
 mod connections;
 mod downstream;
 pub mod event;
+mod event_queue;
 pub mod feed;
 mod interests;
 pub mod limits;

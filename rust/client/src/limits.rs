@@ -3,11 +3,54 @@
 use synced_protocol::{
     limits::{
         MAX_DATAGRAM_BYTES, MAX_MUTATION_BYTES, MAX_NODES, MAX_SERVERS, MAX_UNWANTED_NODES,
-        MAX_WORLD_BYTES,
+        MAX_WORLD_MEMORY_BYTES,
     },
     time::Micros,
 };
 
+const MIB: usize = 1024 * 1024;
+
+/// The most memory that a hostile server or host can make a game hold, in bytes.
+///
+/// | holder | MiB |
+/// |---|---|
+/// | five decoded worlds (the replica, an arriving snapshot, two differences as events, the game's copy), each with a copy in Variants (confirmed, shown, read back, the script's own, one in passing) | 5 × [`MAX_WORLD_MEMORY_BYTES`] = 320 |
+/// | the game's index of references to missing nodes | [`MAX_WORLD_MEMORY_BYTES`] = 64 |
+/// | events, queued and in the ring buffer | [`QUEUED_EVENTS_MEMORY_MAX`] + [`EVENT_RING_MEMORY_MAX`] = 136 |
+/// | live values and poses of a snapshot | [`SNAPSHOT_LIVE_MEMORY_MAX`] = 48 |
+/// | four copies of the newest live strings and arrays | 4 × [`LIVE_HEAP_MEMORY_MAX`] = 64 |
+/// | older values in playout buffers | 1.5 × [`PLAYOUT_MEMORY_MAX`] = 24 |
+/// | [`REMOTE_TRACKERS_MAX`], [`REMOTE_PLAYERS_MAX`], players, timestamps, one message, QUIC's buffers | 112 |
+///
+/// The sum is not reached, since no value is the worst case for all holders at once. It excludes
+/// the instances of the game's own scenes, of which a server can spawn [`MAX_NODES`], with the
+/// fixed state of their `SyncedNode`s, and whatever scripts keep.
+pub const HOSTILE_SERVER_MEMORY_MAX: usize = 6 * MAX_WORLD_MEMORY_BYTES
+    + QUEUED_EVENTS_MEMORY_MAX
+    + EVENT_RING_MEMORY_MAX
+    + SNAPSHOT_LIVE_MEMORY_MAX
+    + 4 * LIVE_HEAP_MEMORY_MAX
+    + 3 * PLAYOUT_MEMORY_MAX / 2
+    + 112 * MIB;
+/// The maximum [memory](synced_protocol::memory) of queued events, in bytes: a whole world with its
+/// live values, and the commits that follow. Beyond it the session ends.
+pub const QUEUED_EVENTS_MEMORY_MAX: usize = 2 * MAX_WORLD_MEMORY_BYTES;
+/// When queued events take this much memory, further live values and samples are dropped.
+pub const QUEUED_EVENTS_LIVE_MEMORY_MAX: usize = 16 * MIB;
+/// The maximum memory of the events in the ring buffer to the game, in bytes.
+pub const EVENT_RING_MEMORY_MAX: usize = 8 * MIB;
+/// The maximum memory of a snapshot's live values and poses, in bytes.
+pub const SNAPSHOT_LIVE_MEMORY_MAX: usize = 48 * MIB;
+/// The maximum memory of other players' live strings, arrays and dictionaries, counting the largest
+/// value of each property. Beyond it such values are dropped until their owner confirms them.
+pub const LIVE_HEAP_MEMORY_MAX: usize = 16 * MIB;
+/// The maximum memory of all playout buffers without their newest values, in bytes. Beyond it the
+/// largest buffers keep only their newest value.
+pub const PLAYOUT_MEMORY_MAX: usize = 16 * MIB;
+/// The maximum number of other players' controllers whose recent sample times are remembered.
+pub const REMOTE_TRACKERS_MAX: usize = 4_096;
+/// The maximum number of other players whose loss and jitter are measured.
+pub const REMOTE_PLAYERS_MAX: usize = 1_024;
 /// The maximum number of proposals in flight; later ones are queued here.
 pub const PROPOSALS_IN_FLIGHT_MAX: usize = synced_protocol::limits::MAX_PROPOSALS_IN_FLIGHT;
 /// The maximum number of undecided proposals, sent or not. Further ones are rejected here.
@@ -26,8 +69,6 @@ pub const PROPOSAL_BURST_BYTES_MAX: u32 = 1024 * 1024;
 pub const QUEUED_EVENTS_MAX: usize = 4 * MAX_NODES;
 /// When this many events are queued for the game, further live values and samples are dropped: later ones replace them.
 pub const QUEUED_EVENTS_LIVE_MAX: usize = 8_192;
-/// The maximum bytes of a snapshot, with its live values and poses.
-pub const SNAPSHOT_BYTES_MAX: usize = 3 * MAX_WORLD_BYTES;
 /// The capacity of the ring buffer for commands to the network thread.
 pub const COMMAND_RING: usize = 1_024;
 /// The capacity of the ring buffer for events to the game.
@@ -89,6 +130,7 @@ pub const DISCOVERY_BACKOFF_MAX: Micros = Micros::from_millis(250);
 /// A session that was up for this long resets the backoff of server discovery.
 pub const DISCOVERY_STABLE_AFTER: Micros = Micros::from_millis(500);
 
+const _: () = assert!(HOSTILE_SERVER_MEMORY_MAX == 768 * MIB);
 const _: () = assert!(STANDBY_CONNECTIONS_MAX + DISCOVERY_CONNECTIONS_MAX < MAX_SERVERS);
 const _: () = assert!(DISCOVERY_BACKOFF_MAX.0 <= FAILOVER_GRACE.0);
 const _: () = assert!(PROPOSALS_IN_FLIGHT_MAX <= PROPOSALS_PENDING_MAX);

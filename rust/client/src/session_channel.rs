@@ -16,8 +16,9 @@ use synced_protocol::{
 use crate::{
     command::SessionCommand,
     event::SessionEvent,
+    event_queue::memory_bytes,
     feed::TrackerFeed,
-    limits::{COMMAND_RING, EVENT_RETRY, EVENT_RING},
+    limits::{COMMAND_RING, EVENT_RETRY, EVENT_RING, EVENT_RING_MEMORY_MAX},
     session::Session,
     teleport::TeleportMark,
 };
@@ -44,6 +45,7 @@ pub fn session_channel(
         session,
         commands,
         events,
+        in_ring: RingMemory::default(),
         overflow: None,
         now: Micros::ZERO,
     };
@@ -205,9 +207,48 @@ pub struct NetworkSession {
     session: Session,
     commands: Consumer<SessionCommand>,
     events: Producer<SessionEvent>,
+    in_ring: RingMemory,
     /// An event that did not fit into the ring buffer.
     overflow: Option<SessionEvent>,
     now: Micros,
+}
+
+/// The memory of the events in the ring buffer, of which the game reads the oldest.
+#[derive(Debug)]
+struct RingMemory {
+    each: VecDeque<usize>,
+    total: usize,
+}
+
+impl Default for RingMemory {
+    fn default() -> Self {
+        Self {
+            each: VecDeque::with_capacity(EVENT_RING),
+            total: 0,
+        }
+    }
+}
+
+impl RingMemory {
+    /// Counts the next event for the ring buffer, unless it is full.
+    fn reserve(&mut self, ring: &Producer<SessionEvent>, bytes: usize) -> bool {
+        if !self.has_room(bytes) {
+            let unread = EVENT_RING - ring.slots();
+            let read = self.each.len().saturating_sub(unread);
+            self.total -= self.each.drain(..read).sum::<usize>();
+        }
+        let has_room = self.has_room(bytes);
+        if has_room {
+            self.each.push_back(bytes);
+            self.total += bytes;
+        }
+        has_room
+    }
+
+    fn has_room(&self, bytes: usize) -> bool {
+        let fits = self.each.len() < EVENT_RING && self.total + bytes <= EVENT_RING_MEMORY_MAX;
+        fits || self.each.is_empty()
+    }
 }
 
 impl NetworkSession {
@@ -229,7 +270,12 @@ impl NetworkSession {
 
     fn push_events(&mut self) {
         while let Some(event) = self.overflow.take().or_else(|| self.session.poll_event()) {
-            if let Err(PushError::Full(event)) = self.events.push(event) {
+            let pushed = if self.in_ring.reserve(&self.events, memory_bytes(&event)) {
+                self.events.push(event)
+            } else {
+                Err(PushError::Full(event))
+            };
+            if let Err(PushError::Full(event)) = pushed {
                 self.overflow = Some(event);
                 return;
             }

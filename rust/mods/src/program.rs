@@ -4,7 +4,7 @@ use std::{fmt, ops::Range};
 
 use crate::{
     instruction::Instruction,
-    limits::{MAX_PROGRAM_BYTES, PROGRAM_ADDRESSES},
+    limits::{MAX_PROGRAM_BYTES, MAX_PROGRAM_MEMORY_BYTES, PROGRAM_ADDRESSES},
 };
 
 /// The version of `synced_mod.h` that mods are built with.
@@ -90,6 +90,8 @@ impl Code {
 pub enum LoadError {
     /// It is larger than [`MAX_PROGRAM_BYTES`].
     TooLarge,
+    /// Its code, constants and variables need this many bytes, which is more than 16 MiB.
+    TooMuchMemory(usize),
     /// It is no ELF file, or a damaged one.
     Broken(&'static str),
     /// It is a whole program for another machine.
@@ -104,6 +106,12 @@ impl fmt::Display for LoadError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::TooLarge => write!(f, "it is larger than {} MiB", MAX_PROGRAM_BYTES >> 20),
+            Self::TooMuchMemory(bytes) => write!(
+                f,
+                "its code and variables need {} MiB of memory, and the limit is {} MiB: make its arrays smaller",
+                bytes.div_ceil(1 << 20),
+                MAX_PROGRAM_MEMORY_BYTES >> 20
+            ),
             Self::Broken(what) => write!(
                 f,
                 "it is no ELF file, or a damaged one ({what}): build it with `synced mod build`"
@@ -306,8 +314,12 @@ impl<'a> File<'a> {
             return Ok(None);
         }
         let addresses = start..start + length;
-        if start < PROGRAM_ADDRESSES.start || addresses.end > PROGRAM_ADDRESSES.end {
+        if !PROGRAM_ADDRESSES.contains(&start) {
             return Err(LoadError::OtherTarget("it is linked to other addresses"));
+        }
+        if addresses.end > PROGRAM_ADDRESSES.end {
+            let needed = addresses.end - PROGRAM_ADDRESSES.start;
+            return Err(LoadError::TooMuchMemory(needed));
         }
         if bytes.len() > length {
             return Err(LoadError::Broken("a segment has more bytes than memory"));

@@ -2,11 +2,12 @@
 //! folder finds the port and the password there.
 
 use std::{
+    collections::VecDeque,
     fs, io,
     io::{BufRead, BufReader, Read as _, Write as _},
-    net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream},
+    net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream},
     path::{Path, PathBuf},
-    sync::mpsc,
+    sync::{Arc, Weak, mpsc},
     thread,
     time::Duration,
 };
@@ -24,6 +25,9 @@ use crate::{
 
 const FILE: &str = "operator";
 const REQUEST_BYTES_MAX: u64 = 64 * 1024;
+/// The most connections that have not sent the password yet. A new one closes the oldest, so that
+/// a local user without the password cannot keep the operator out.
+const UNAUTHENTICATED_MAX: usize = 32;
 /// How long either side waits for the other.
 const WAIT_MAX: Duration = Duration::from_secs(5);
 
@@ -45,25 +49,44 @@ pub(crate) fn listen(folder: &Path, control: ServerControl, waker: Waker) -> Res
     let _ = fs::remove_file(&path);
     write_private(&path, format!("{address} {password}\n").as_bytes()).map_err(failure)?;
     let serve = move || {
+        let mut unauthenticated: VecDeque<Weak<TcpStream>> = VecDeque::new();
         for stream in listener.incoming().flatten() {
-            // Whoever it was has gone, or did not know the password.
-            let _ = answer_all(stream, &password, &control, &waker);
+            unauthenticated.retain(|waiting| waiting.strong_count() > 0);
+            if unauthenticated.len() >= UNAUTHENTICATED_MAX
+                && let Some(oldest) = unauthenticated.pop_front().and_then(|it| it.upgrade())
+            {
+                // Fails if the client has closed it already.
+                let _ = oldest.shutdown(Shutdown::Both);
+            }
+            let stream = Arc::new(stream);
+            unauthenticated.push_back(Arc::downgrade(&stream));
+            let (password, control, waker) = (password.clone(), control.clone(), waker.clone());
+            // An error means that the client has gone.
+            let answer = move || drop(answer_all(stream, &password, &control, &waker));
+            if let Err(error) = operator_thread().spawn(answer) {
+                tracing::warn!("an operator's connection is closed: {error}");
+            }
         }
     };
-    let thread = thread::Builder::new().name("synced-operator".to_owned());
-    thread.spawn(serve).map(drop).map_err(failure)
+    operator_thread().spawn(serve).map(drop).map_err(failure)
 }
 
+fn operator_thread() -> thread::Builder {
+    thread::Builder::new().name("synced-operator".to_owned())
+}
+
+/// The listener can close the connection until `unauthenticated` is dropped.
 fn answer_all(
-    stream: TcpStream,
+    unauthenticated: Arc<TcpStream>,
     password: &str,
     control: &ServerControl,
     waker: &Waker,
 ) -> io::Result<()> {
-    let (mut reader, mut writer) = both_ways(stream)?;
+    let (mut reader, mut writer) = both_ways(unauthenticated.try_clone()?)?;
     if next_line(&mut reader)? != password {
         return Ok(());
     }
+    drop(unauthenticated);
     loop {
         let request = next_line(&mut reader)?;
         if request.is_empty() {

@@ -83,9 +83,13 @@ impl ModFiles {
             Some(keys) => keys.check(path, &program),
             None => Err("no --mod-key says whose mods may be translated".to_owned()),
         };
-        match trusted.and_then(|()| game_mod.translate()) {
-            Ok(()) => tracing::info!(
+        match trusted.map(|()| game_mod.translate()) {
+            Ok(Ok(())) => tracing::info!(
                 "this server runs the mod {} translated to machine code, since its signature is right",
+                path.display()
+            ),
+            Ok(Err(reason)) => tracing::warn!(
+                "this server runs the mod {} interpreted although its signature is valid: {reason}. Under systemd, remove MemoryDenyWriteExecute from the unit",
                 path.display()
             ),
             Err(reason) => tracing::info!(

@@ -32,7 +32,7 @@ impl Server {
     pub(crate) fn queued_before(&self, proposal: &ForwardedProposal) -> usize {
         if proposal.is_copy {
             0
-        } else if self.log.is_congested() {
+        } else if self.log.is_congested() || self.append_queue.is_memory_full() {
             APPEND_QUEUE_MAX
         } else {
             self.append_queue.len()

@@ -4,7 +4,7 @@ use synced_protocol::{
     input::MAX_BATCH_FRAMES,
     limits::{
         MAX_DATAGRAM_BYTES, MAX_FRAME_BYTES, MAX_LIVE_VALUE_BYTES, MAX_MUTATION_BYTES,
-        MAX_PEER_FRAME_BYTES, MAX_UNWANTED_NODES, MAX_WORLD_BYTES,
+        MAX_PEER_FRAME_BYTES, MAX_PROPOSALS_IN_FLIGHT, MAX_UNWANTED_NODES, MAX_WORLD_BYTES,
     },
     live::MAX_UP_DATAGRAM_BYTES,
     message::{Game, ResumeToken},
@@ -26,7 +26,19 @@ pub const NETWORK_PLAYERS_MIN: usize = 16;
 pub const NETWORK_CHANGES: RateLimit = RateLimit::new(512 << 10, 8 << 20);
 /// A shorter step of a transaction counts as so many bytes of both, since everybody has to do it.
 pub const STEP_BYTES_MIN: usize = 256;
-/// How fast that reaches the others, in bytes: the first moment of a level at once, the rest without delaying what they do themselves.
+/// This many bytes of a transaction's [memory](synced_protocol::memory) count as at least one byte
+/// of [`NETWORK_CHANGES`] and [`NETWORK_PACE`], since every player has to decode and queue it.
+pub const MEMORY_PER_CHANGE_BYTE: usize = 8;
+/// The most bytes of proposals that wait for [`NETWORK_PACE`], over all networks. A network gets at
+/// most half of what the others leave; further proposals are rejected.
+pub const PACED_BYTES_MAX: usize = 64 << 20;
+/// The most proposals of one connection that wait for [`NETWORK_PACE`], and the most that wait for
+/// a decision. A client with more is disconnected: the protocol allows far fewer.
+pub const WAITING_PROPOSALS_MAX: usize = 16 * MAX_PROPOSALS_IN_FLIGHT;
+/// The most bytes of one player's proposals that wait for a decision. Further ones are rejected.
+pub const UNDECIDED_BYTES_MAX: usize =
+    MAX_PROPOSALS_IN_FLIGHT * (MAX_MUTATION_BYTES + PROPOSAL_OVERHEAD_BYTES);
+/// How fast the changes of one network address reach the others, in bytes: the first moment of a level at once, the rest without delaying what they do themselves.
 pub const NETWORK_PACE: RateLimit = RateLimit::new(512 << 10, 256 << 10);
 /// What all players of one network address may stream, in bytes: sixteen players with their hands.
 pub const NETWORK_STREAMS: RateLimit = RateLimit::new(1 << 20, 128 << 10);
@@ -78,6 +90,8 @@ pub const RETRY_WHEN_BEHIND: Micros = Micros::from_millis(100);
 pub const SKIPPED_REJECTIONS_MAX: u64 = 4_096;
 /// The most proposals that wait for the log.
 pub const APPEND_QUEUE_MAX: usize = 1_024;
+/// The most [memory](synced_protocol::memory) of the proposals that wait for the log, in bytes.
+pub const APPEND_QUEUE_MEMORY_BYTES_MAX: usize = 64 << 20;
 /// Players per ledger part of a log snapshot.
 pub const LEDGER_PART_PLAYERS: usize = 768;
 /// The most [memory](synced_protocol::memory) of the live values that are stored for players who
@@ -183,7 +197,7 @@ pub struct Limits {
     pub bytes: RateLimit,
     /// Bytes of a snapshot to one client. The rest waits in its backlog.
     pub snapshot_bytes: RateLimit,
-    /// The most bytes in one client's backlog. Beyond that it is disconnected.
+    /// The most bytes in one client's backlog, with an overhead for each frame. Beyond that it is disconnected.
     pub backlog_bytes_max: usize,
     /// The most frames in the resume buffer.
     pub resume_frames_max: usize,

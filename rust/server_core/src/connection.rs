@@ -153,7 +153,7 @@ impl Backlog {
     /// Queues a published frame. It raises the pace by its own size, so that a client catches up however much is published
     /// meanwhile.
     pub(crate) fn push(&mut self, frame: Bytes) -> Result<(), BacklogFull> {
-        self.bytes += frame.len();
+        self.bytes += queued_bytes(&frame);
         self.pace.refund(frame.len());
         self.added_cost += cost(&frame);
         self.after_snapshot
@@ -175,7 +175,7 @@ impl Backlog {
     /// Queues what a client has missed, or the next part of its snapshot, ahead of what was published since the snapshot was
     /// begun.
     pub(crate) fn push_missed(&mut self, frame: Bytes) -> Result<(), BacklogFull> {
-        self.bytes += frame.len();
+        self.bytes += queued_bytes(&frame);
         self.frames.push_back(frame);
         self.check_size()
     }
@@ -212,7 +212,7 @@ impl Backlog {
         iter::from_fn(move || {
             let may_go = |frame: &mut Bytes| left > 0 && self.pace.take(now, frame.len());
             let frame = self.frames.pop_front_if(may_go)?;
-            self.bytes -= frame.len();
+            self.bytes -= queued_bytes(&frame);
             left = left.saturating_sub(cost(&frame));
             Some(frame)
         })
@@ -233,4 +233,9 @@ impl Backlog {
 /// How much of a turn a frame uses up.
 const fn cost(frame: &Bytes) -> usize {
     frame.len() + BACKLOG_FRAME_OVERHEAD_BYTES
+}
+
+/// The memory that a queued frame takes: a short one is mostly its handle and its allocation.
+const fn queued_bytes(frame: &Bytes) -> usize {
+    frame.len() + 2 * size_of::<Bytes>()
 }

@@ -15,12 +15,16 @@ use synced_protocol::{
 };
 
 use crate::{
-    config::{NETWORK_PACE, PROPOSAL_OVERHEAD_BYTES, STEP_BYTES_MIN},
+    config::{
+        MEMORY_PER_CHANGE_BYTE, NETWORK_PACE, PROPOSAL_OVERHEAD_BYTES, STEP_BYTES_MIN,
+        UNDECIDED_BYTES_MAX, WAITING_PROPOSALS_MAX,
+    },
     connection::ConnectionState,
     network_limits::ShareVerdict,
-    pacing::ReceivedProposal,
+    pacing::{Paced, ReceivedProposal},
     rate_limit::RateVerdict,
     server::Server,
+    timers::Timer,
 };
 
 impl Server {
@@ -114,6 +118,7 @@ impl Server {
         frame: &Bytes,
     ) -> Result<(), CloseCode> {
         let cost = frame.len().max(STEP_BYTES_MIN * transaction.steps.len());
+        let cost = cost.max(transaction.memory_bytes() / MEMORY_PER_CHANGE_BYTE);
         let Some(client) = self.connections.get(&id) else {
             return Ok(());
         };
@@ -127,53 +132,62 @@ impl Server {
                 verdict = RateVerdict::Throttled;
             }
         }
-        if verdict == RateVerdict::Flooding {
+        let undecided = self
+            .sessions
+            .get(player)
+            .map_or(0, |it| it.undecided.count());
+        if verdict == RateVerdict::Flooding || undecided >= WAITING_PROPOSALS_MAX {
             return Err(CloseCode::Flooding);
         }
         let proposal = ReceivedProposal {
             connection: id,
             player,
             seq,
-            verdict,
             cost: cost.min(NETWORK_PACE.burst as usize),
-            frame: frame.clone(),
+            frame: (verdict == RateVerdict::Allowed).then(|| frame.clone()),
         };
-        if !self.pace_proposal(now, network, &proposal) {
-            self.take_proposal(now, proposal, transaction);
+        let site = network.site();
+        match self.pace.offer(now, site, proposal) {
+            Paced::Now(proposal) => {
+                let content = proposal.frame.map(|frame| (transaction, frame));
+                self.take_proposal(now, (player, seq), content);
+            }
+            Paced::Waits(due) => self.timers.set(due, Timer::Pace(site)),
+            Paced::Flooding => return Err(CloseCode::Flooding),
         }
         Ok(())
     }
 
-    /// Passes a proposal on to a log, unless a limit forbids it.
+    /// Passes a proposal on to a log, unless a limit forbids it. `content` is its transaction and
+    /// frame; `None` if it exceeds a rate limit.
     pub(crate) fn take_proposal(
         &mut self,
         now: Micros,
-        proposal: ReceivedProposal,
-        transaction: Transaction,
+        (player, seq): (PlayerId, ClientSeq),
+        content: Option<(Transaction, Bytes)>,
     ) {
-        let ReceivedProposal {
-            player,
-            seq,
-            verdict,
-            frame,
-            ..
-        } = proposal;
         let Some(session) = self.sessions.get_mut(player) else {
             return;
         };
         let confirmed_token = session.confirm_token();
-        if !session.undecided.receive(seq) {
-            self.metrics.counters.duplicates += 1;
-        } else if verdict == RateVerdict::Throttled {
-            self.metrics.counters.proposals_throttled += 1;
-            self.reject_early(now, player, seq, Rejection::TooMany);
-        } else if frame.len() > MAX_MUTATION_BYTES + PROPOSAL_OVERHEAD_BYTES
-            || transaction.memory_bytes() > MAX_MUTATION_MEMORY_BYTES
-        {
-            let reason = Rejection::TooLarge(Limit::MutationBytes);
-            self.reject_early(now, player, seq, reason);
-        } else {
-            self.route_proposal(now, (player, seq), transaction, frame);
+        let room = UNDECIDED_BYTES_MAX.saturating_sub(session.undecided.bytes());
+        let is_new = session.undecided.receive(seq);
+        match content.filter(|(_, frame)| frame.len() <= room) {
+            _ if !is_new => self.metrics.counters.duplicates += 1,
+            None => {
+                self.metrics.counters.proposals_throttled += 1;
+                self.reject_early(now, player, seq, Rejection::TooMany);
+            }
+            Some((transaction, frame))
+                if frame.len() > MAX_MUTATION_BYTES + PROPOSAL_OVERHEAD_BYTES
+                    || transaction.memory_bytes() > MAX_MUTATION_MEMORY_BYTES =>
+            {
+                let reason = Rejection::TooLarge(Limit::MutationBytes);
+                self.reject_early(now, player, seq, reason);
+            }
+            Some((transaction, frame)) => {
+                self.route_proposal(now, (player, seq), transaction, frame);
+            }
         }
         if let Some(token_used) = confirmed_token {
             self.ask_leader(now, LeaderRequest::Attached { player, token_used });

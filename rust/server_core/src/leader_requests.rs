@@ -3,10 +3,11 @@
 
 use synced_protocol::{
     id::{ClientSeq, PlayerId, ServerId},
+    limits::MAX_PLAYERS,
     link::CloseCode,
     message::{AccountHash, Change, NetworkHash, PlayerEntry, Refusal},
     mutation::Rejection,
-    network::is_fair_share,
+    network::{is_fair_share, is_fair_site_share},
     replica::{ForwardedProposal, LeaderReply, LeaderRequest},
     time::Micros,
 };
@@ -102,11 +103,15 @@ impl Server {
                 if let Some(admission) = admission {
                     self.replace_account(now, admission.account);
                 }
-                let seats = self.config.players_max as usize;
+                let seats = MAX_PLAYERS.min(self.config.players_max as usize);
                 let left = seats.checked_sub(self.registry.count() + 1);
                 let own = self.registry.count_at(network) + 1;
+                let of_site = self.registry.count_at_site(network) + 1;
                 let is_fair = network == NetworkHash::UNKNOWN
-                    || left.is_some_and(|left| is_fair_share(own, left, NETWORK_PLAYERS_MIN));
+                    || left.is_some_and(|left| {
+                        is_fair_share(own, left, NETWORK_PLAYERS_MIN)
+                            && is_fair_site_share(of_site, left, NETWORK_PLAYERS_MIN)
+                    });
                 let has_room = left.is_some() && is_fair;
                 let admitted = (admission, network);
                 let added = has_room.then(|| self.registry.add(key_hash, admitted, from));

@@ -22,6 +22,7 @@
 mod admission;
 mod append_queue;
 mod backup;
+mod change_queue;
 pub mod cluster;
 pub mod config;
 mod connection;
@@ -39,6 +40,7 @@ mod live_values;
 mod log_events;
 mod log_snapshot;
 mod log_throttle;
+mod mod_fuel;
 mod mod_rules;
 mod network_limits;
 mod node_path;

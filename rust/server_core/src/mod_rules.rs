@@ -1,23 +1,15 @@
-//! A mod as rules of the game, and what it may take for each player.
+//! A mod as rules of the game.
 
-use std::collections::BTreeMap;
-
-use synced_mods::{FUEL, Fault, Mod, Used, Verdict};
+use synced_mods::{Fault, Mod, Used, Verdict};
 use synced_protocol::{
     id::PlayerId,
+    message::NetworkHash,
     mutation::{Rejection, Transaction},
-    rate_limit::{RateLimit, TokenBucket},
     time::Micros,
 };
-use synced_world::World;
+use synced_world::{Player, World};
 
-use crate::rules::Rules;
-
-/// Instructions are counted in thousands.
-const UNIT: u64 = 1_000;
-/// What a mod may take for one player: a few hundredths of a core, and ten of the most costly decisions at once.
-const PLAYER_FUEL: RateLimit = RateLimit::new(20_000, 10 * FUEL_UNITS as u32);
-const FUEL_UNITS: usize = (FUEL / UNIT) as usize;
+use crate::{mod_fuel::ModFuel, rules::Rules};
 
 /// How often a mod may act on its own.
 const TICK_INTERVAL: Micros = Micros::from_millis(100);
@@ -30,7 +22,7 @@ pub struct ModRules {
     /// As the log calls it.
     name: String,
     game_mod: Mod,
-    fuel: BTreeMap<PlayerId, TokenBucket>,
+    fuel: ModFuel,
     /// How the last `tick` failed, if it did.
     tick_fault: Option<Fault>,
 }
@@ -38,11 +30,11 @@ pub struct ModRules {
 impl ModRules {
     /// Rules with a name for the log, as that of the mod's file.
     #[must_use]
-    pub const fn new(name: String, game_mod: Mod) -> Self {
+    pub fn new(name: String, game_mod: Mod) -> Self {
         Self {
             name,
             game_mod,
-            fuel: BTreeMap::new(),
+            fuel: ModFuel::default(),
             tick_fault: None,
         }
     }
@@ -53,13 +45,12 @@ impl ModRules {
             tracing::info!(target: "mod", player = player.0, "{}: {line}", self.name);
         }
     }
+}
 
-    /// Has a player pay for what the mod took.
-    fn charge(&mut self, now: Micros, player: PlayerId, used: &Used) {
-        if let Some(fuel) = self.fuel.get_mut(&player) {
-            fuel.take(now, used.instructions.div_ceil(UNIT) as usize);
-        }
-    }
+fn network_of(world: &World, player: PlayerId) -> NetworkHash {
+    world
+        .player(player)
+        .map_or(NetworkHash::UNKNOWN, Player::network)
 }
 
 impl Rules for ModRules {
@@ -70,18 +61,13 @@ impl Rules for ModRules {
         player: PlayerId,
         transaction: &mut Transaction,
     ) -> Result<(), Rejection> {
-        if self.fuel.len() > 2 * world.players().len() {
-            self.fuel
-                .retain(|player, _| world.player(*player).is_some());
-        }
-        let full = || TokenBucket::new(PLAYER_FUEL, now);
-        let fuel = self.fuel.entry(player).or_insert_with(full);
-        // For the decision, and for what the mod does afterwards.
-        if !fuel.has(now, 2 * FUEL_UNITS) {
+        let network = network_of(world, player);
+        if !self.fuel.allows(now, player, network) {
             return Err(Rejection::TooMany);
         }
         let decision = self.game_mod.decide(world, player, transaction);
-        self.charge(now, player, &decision.used);
+        self.fuel
+            .charge(now, player, network, decision.used.instructions);
         self.log(&decision.used, player);
         if let Verdict::Failed(fault) = &decision.verdict {
             tracing::warn!(target: "mod", player = player.0, "{} failed, so the proposal is rejected: {fault}", self.name);
@@ -99,7 +85,9 @@ impl Rules for ModRules {
         let Some(reaction) = self.game_mod.react(world, player, transaction) else {
             return Transaction::default();
         };
-        self.charge(now, player, &reaction.used);
+        let network = network_of(world, player);
+        self.fuel
+            .charge(now, player, network, reaction.used.instructions);
         self.log(&reaction.used, player);
         reaction.changes.unwrap_or_else(|fault| {
             tracing::warn!(target: "mod", player = player.0, "on_event of {} failed, so it changes nothing: {fault}", self.name);

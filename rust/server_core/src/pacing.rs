@@ -1,5 +1,5 @@
-//! Lets changes of one network address wait that come faster than others can receive them. So who loads a large level, or writes as much as
-//! possible, delays others little.
+//! Paces proposals per network address, so that a player who loads a large level, or writes as much
+//! as possible, delays others little.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -9,106 +9,175 @@ use synced_protocol::{
     id::{ClientSeq, PlayerId},
     link::ConnectionId,
     message::{ClientMessage, NetworkHash},
+    network::is_fair_share,
     time::Micros,
 };
 
 use crate::{
-    config::NETWORK_PACE, connection::ConnectionState, network_limits::NetworkBuckets,
-    rate_limit::RateVerdict, server::Server, timers::Timer,
+    config::{NETWORK_PACE, PACED_BYTES_MAX, WAITING_PROPOSALS_MAX},
+    network_limits::NetworkBuckets,
+    server::Server,
+    timers::Timer,
 };
 
-/// A proposal, in the frame that it came in.
-#[derive(Debug, Clone)]
+/// The memory of a waiting proposal beside its frame.
+const ENTRY_BYTES: usize = 2 * size_of::<ReceivedProposal>();
+
+/// A proposal of a connected player.
+#[derive(Debug)]
 pub(crate) struct ReceivedProposal {
     pub(crate) connection: ConnectionId,
     pub(crate) player: PlayerId,
     pub(crate) seq: ClientSeq,
-    /// What the player's own rate says.
-    pub(crate) verdict: RateVerdict,
-    /// In bytes.
+    /// The bytes that it takes of its network's pace.
     pub(crate) cost: usize,
-    pub(crate) frame: Bytes,
+    /// `None` if it exceeds a rate limit: only its rejection has to keep its place in the order.
+    pub(crate) frame: Option<Bytes>,
 }
 
-/// The proposals of each network that wait, in their order.
+/// What becomes of a received proposal.
+#[derive(Debug)]
+pub(crate) enum Paced {
+    /// It is handled at once.
+    Now(ReceivedProposal),
+    /// It waits. The first proposal of its site is due at this time.
+    Waits(Micros),
+    /// Its connection has too many waiting proposals.
+    Flooding,
+}
+
+/// The waiting proposals of each [site](NetworkHash::site), in their order.
 #[derive(Debug)]
 pub(crate) struct ProposalPace {
     buckets: NetworkBuckets,
-    /// Only networks of which some wait.
-    waiting: BTreeMap<NetworkHash, VecDeque<ReceivedProposal>>,
+    /// Only sites with waiting proposals.
+    queues: BTreeMap<NetworkHash, SiteQueue>,
+    /// The site and the number of waiting proposals, of each connection that has any.
+    connections: BTreeMap<ConnectionId, (NetworkHash, usize)>,
+    bytes: usize,
+}
+
+#[derive(Debug, Default)]
+struct SiteQueue {
+    proposals: VecDeque<ReceivedProposal>,
+    bytes: usize,
+}
+
+impl ReceivedProposal {
+    fn bytes(&self) -> usize {
+        ENTRY_BYTES + self.frame.as_ref().map_or(0, Bytes::len)
+    }
 }
 
 impl ProposalPace {
     pub(crate) const fn new() -> Self {
         Self {
             buckets: NetworkBuckets::new(NETWORK_PACE),
-            waiting: BTreeMap::new(),
+            queues: BTreeMap::new(),
+            connections: BTreeMap::new(),
+            bytes: 0,
         }
     }
 
-    /// Has a proposal wait behind those that wait already, if it must. Returns when the first of them is due.
-    fn has_to_wait(
+    /// Queues a proposal behind the waiting ones of its site, unless it can be handled at once.
+    pub(crate) fn offer(
         &mut self,
         now: Micros,
-        network: NetworkHash,
-        proposal: &ReceivedProposal,
-    ) -> Option<Micros> {
-        let is_first = !self.waiting.contains_key(&network);
-        if network == NetworkHash::UNKNOWN
-            || is_first && self.buckets.of(now, network).take(now, proposal.cost)
-        {
-            return None;
+        site: NetworkHash,
+        mut proposal: ReceivedProposal,
+    ) -> Paced {
+        if site == NetworkHash::UNKNOWN {
+            return Paced::Now(proposal);
         }
-        let waiting = self.waiting.entry(network).or_default();
-        waiting.push_back(proposal.clone());
-        self.next_at(now, network)
+        if proposal.frame.is_some() {
+            let is_first = !self.queues.contains_key(&site);
+            if is_first && self.buckets.of(now, site).take(now, proposal.cost) {
+                return Paced::Now(proposal);
+            }
+            let has_room = self.has_room(site, proposal.bytes());
+            // A copy, since the frame is a slice of a larger receive buffer.
+            let frame = proposal.frame.as_deref().filter(|_| has_room);
+            proposal.frame = frame.map(Bytes::copy_from_slice);
+        }
+        let own = self.connections.get(&proposal.connection);
+        let own = own.map_or(0, |(_, count)| *count);
+        if proposal.frame.is_none() {
+            if own == 0 {
+                return Paced::Now(proposal);
+            }
+            proposal.cost = 0;
+        }
+        if own >= WAITING_PROPOSALS_MAX {
+            return Paced::Flooding;
+        }
+        self.connections
+            .insert(proposal.connection, (site, own + 1));
+        let queue = self.queues.entry(site).or_default();
+        queue.bytes += proposal.bytes();
+        self.bytes += proposal.bytes();
+        queue.proposals.push_back(proposal);
+        Paced::Waits(self.next_at(now, site).unwrap_or(now))
     }
 
-    fn next_due(&mut self, now: Micros, network: NetworkHash) -> Option<ReceivedProposal> {
-        let waiting = self.waiting.get_mut(&network)?;
-        let bucket = self.buckets.of(now, network);
-        let due = waiting.pop_front_if(|first| bucket.take(now, first.cost));
-        if waiting.is_empty() {
-            self.waiting.remove(&network);
+    /// Drops the waiting proposals of a connection. Its client repeats them if it resumes.
+    pub(crate) fn release(&mut self, connection: ConnectionId) {
+        let Some((site, _)) = self.connections.remove(&connection) else {
+            return;
+        };
+        let Some(queue) = self.queues.get_mut(&site) else {
+            return;
+        };
+        queue.proposals.retain(|it| it.connection != connection);
+        let bytes = queue.proposals.iter().map(ReceivedProposal::bytes).sum();
+        self.bytes -= queue.bytes - bytes;
+        queue.bytes = bytes;
+        if queue.proposals.is_empty() {
+            self.queues.remove(&site);
         }
-        due
     }
 
-    fn next_at(&mut self, now: Micros, network: NetworkHash) -> Option<Micros> {
-        let first = self.waiting.get(&network)?.front()?;
-        Some(self.buckets.of(now, network).ready_at(first.cost))
+    fn has_room(&self, site: NetworkHash, bytes: usize) -> bool {
+        let own = bytes + self.queues.get(&site).map_or(0, |queue| queue.bytes);
+        let left = PACED_BYTES_MAX.checked_sub(self.bytes + bytes);
+        left.is_some_and(|left| is_fair_share(own, left, 0))
+    }
+
+    fn next_due(&mut self, now: Micros, site: NetworkHash) -> Option<ReceivedProposal> {
+        let queue = self.queues.get_mut(&site)?;
+        let bucket = self.buckets.of(now, site);
+        let is_due = |first: &mut ReceivedProposal| bucket.take(now, first.cost);
+        let due = queue.proposals.pop_front_if(is_due)?;
+        queue.bytes -= due.bytes();
+        self.bytes -= due.bytes();
+        if queue.proposals.is_empty() {
+            self.queues.remove(&site);
+        }
+        match self.connections.get_mut(&due.connection) {
+            Some((_, count)) if *count > 1 => *count -= 1,
+            _ => drop(self.connections.remove(&due.connection)),
+        }
+        Some(due)
+    }
+
+    fn next_at(&mut self, now: Micros, site: NetworkHash) -> Option<Micros> {
+        let first = self.queues.get(&site)?.proposals.front()?;
+        Some(self.buckets.of(now, site).ready_at(first.cost))
     }
 }
 
 impl Server {
-    /// Whether a proposal waits until its network's turn comes again.
-    pub(crate) fn pace_proposal(
-        &mut self,
-        now: Micros,
-        network: NetworkHash,
-        proposal: &ReceivedProposal,
-    ) -> bool {
-        let due = self.pace.has_to_wait(now, network, proposal);
-        if let Some(at) = due {
-            self.timers.set(at, Timer::Pace(network));
+    /// Takes the proposals of a site that are due.
+    pub(crate) fn take_paced_proposals(&mut self, now: Micros, site: NetworkHash) {
+        while let Some(proposal) = self.pace.next_due(now, site) {
+            let transaction = match proposal.frame.as_deref().map(control::decode) {
+                Some(Ok(ClientMessage::Propose { transaction, .. })) => Some(transaction),
+                _ => None,
+            };
+            let content = transaction.zip(proposal.frame);
+            self.take_proposal(now, (proposal.player, proposal.seq), content);
         }
-        due.is_some()
-    }
-
-    /// Takes the proposals of a network that are due. A client whose connection is lost sends its own again.
-    pub(crate) fn take_paced_proposals(&mut self, now: Micros, network: NetworkHash) {
-        while let Some(proposal) = self.pace.next_due(now, network) {
-            let connection = self.connections.get(&proposal.connection);
-            let is_there =
-                connection.is_some_and(|it| it.state == ConnectionState::Joined(proposal.player));
-            if let Ok(ClientMessage::Propose { transaction, .. }) = control::decode(&proposal.frame)
-                && is_there
-            {
-                self.take_proposal(now, proposal, transaction);
-            }
-        }
-        if let Some(at) = self.pace.next_at(now, network) {
-            self.timers.set(at, Timer::Pace(network));
+        if let Some(at) = self.pace.next_at(now, site) {
+            self.timers.set(at, Timer::Pace(site));
         }
     }
 }
@@ -118,23 +187,26 @@ mod tests {
     use super::*;
 
     const NOW: Micros = Micros::from_secs(100);
+    const FRAME: Bytes = Bytes::from_static(&[0; 32 * 1024]);
 
-    fn proposal(seq: u64) -> ReceivedProposal {
+    fn proposal(connection: u64, seq: u64) -> ReceivedProposal {
         ReceivedProposal {
-            connection: ConnectionId(1),
+            connection: ConnectionId(connection),
             player: PlayerId(1),
             seq: ClientSeq(seq),
-            verdict: RateVerdict::Allowed,
             cost: NETWORK_PACE.burst as usize / 2,
-            frame: Bytes::new(),
+            frame: Some(FRAME),
         }
     }
 
     #[test]
-    fn what_comes_too_fast_waits_in_its_order_and_others_do_not() {
+    fn proposals_beyond_the_pace_wait_in_order_and_other_sites_do_not() {
         let mut pace = ProposalPace::new();
         let [greedy, other] = [1, 2].map(NetworkHash);
-        let mut waits = |network, seq| pace.has_to_wait(NOW, network, &proposal(seq)).is_some();
+        let mut waits = |site: NetworkHash, seq| {
+            let paced = pace.offer(NOW, site, proposal(site.0, seq));
+            matches!(paced, Paced::Waits(_))
+        };
         assert_eq!(
             [1, 2, 3, 4].map(|seq| waits(greedy, seq)),
             [false, false, true, true]
@@ -147,5 +219,23 @@ mod tests {
             assert_eq!(next.seq, ClientSeq(seq));
         }
         assert_eq!(pace.next_at(NOW, greedy), None);
+        assert_eq!((pace.bytes, pace.connections.len()), (0, 0));
+    }
+
+    #[test]
+    fn many_sites_share_one_limit_and_each_releases_its_part() {
+        let mut pace = ProposalPace::new();
+        for (site, fraction) in [(1, 2), (2, 4), (3, 8)] {
+            for seq in 0..1_100 {
+                pace.offer(NOW, NetworkHash(site), proposal(site, seq));
+            }
+            let own = pace.queues[&NetworkHash(site)].bytes;
+            assert!(
+                own.abs_diff(PACED_BYTES_MAX / fraction) < 256 << 10,
+                "{own}"
+            );
+        }
+        (1..=3).for_each(|connection| pace.release(ConnectionId(connection)));
+        assert_eq!((pace.bytes, pace.queues.len()), (0, 0));
     }
 }

@@ -60,7 +60,9 @@ impl Server {
             log_index,
             reason,
         };
-        let frame = self.encode(&message)?;
+        // A copy without the encoder's spare capacity, which no queue counts: a client that does
+        // not read can have many of these frames queued for itself alone.
+        let frame = Bytes::copy_from_slice(&self.encode(&message)?);
         if let Some(id) = self.connection_of(player) {
             self.send(now, id, frame.clone());
         }

@@ -157,6 +157,12 @@ impl PlayerRegistry {
         there.count()
     }
 
+    /// How many players are at the same site as this network address.
+    pub(crate) fn count_at_site(&self, network: NetworkHash) -> usize {
+        let sites = self.players.values().map(|it| it.network.site());
+        sites.filter(|site| *site == network.site()).count()
+    }
+
     /// Adds a player who joins through `server`, or returns `None` if all player ids are used up.
     pub(crate) fn add(
         &mut self,

@@ -1,16 +1,12 @@
 //! The server's state, and the dispatch of events to the modules that handle them.
 
-use std::{
-    collections::{BTreeMap, VecDeque},
-    net::SocketAddr,
-};
+use std::{collections::BTreeMap, net::SocketAddr};
 
 use bytes::Bytes;
 use synced_consensus::Consensus;
 use synced_protocol::{
     hlc::HlcTimestamp,
     link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Output},
-    message::Change,
     replica::LeaderRequest,
     time::Micros,
 };
@@ -19,6 +15,7 @@ use synced_world::{Effect, World};
 use crate::{
     admission::TokenCheck,
     backup::Backup,
+    change_queue::ChangeQueue,
     cluster::ReplicatedLog,
     config::{NETWORK_CHANGES, NETWORK_STREAMS, ServerConfig},
     connection::{Connection, ConnectionState},
@@ -59,7 +56,7 @@ pub struct Server {
     /// The players, while this server leads.
     pub(crate) registry: PlayerRegistry,
     /// Changes that wait for the log.
-    pub(crate) append_queue: VecDeque<Change>,
+    pub(crate) append_queue: ChangeQueue,
     /// The local time of the last event.
     pub(crate) last_event_at: Micros,
     /// Whether this server takes no players any more.
@@ -110,7 +107,7 @@ impl Server {
             clock: SessionClock::new(config.clock_offset_max, config.epoch_offset.0.cast_signed()),
             is_leader: false,
             registry: PlayerRegistry::default(),
-            append_queue: VecDeque::new(),
+            append_queue: ChangeQueue::default(),
             last_event_at: Micros::ZERO,
             is_draining: false,
             stop_deadline: None,
@@ -176,6 +173,7 @@ impl Server {
             despawned: self.world.count_despawned(),
             log_index: self.world.log_index().0,
             digest: format!("{:016x}", self.world.digest()),
+            failure: self.log_failure(),
             cluster: self.cluster_stats(),
         }
     }
@@ -267,6 +265,7 @@ impl Server {
 
     /// A connection that was in this state is a player's no longer: its grace period starts.
     pub(crate) fn release(&mut self, now: Micros, id: ConnectionId, state: ConnectionState) {
+        self.pace.release(id);
         match state {
             ConnectionState::AwaitingJoin(mark) => self.sessions.abandon_join(mark, id, false),
             ConnectionState::Joining(player) | ConnectionState::Joined(player) => {

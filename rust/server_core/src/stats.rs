@@ -38,6 +38,9 @@ pub struct ServerStats {
     pub log_index: u64,
     /// The world's digest there, as 16 hexadecimal digits.
     pub digest: String,
+    /// Why the server's log has failed, as on a full disk. The server serves nobody then.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<String>,
     /// The state of the cluster, for one of its servers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster: Option<ClusterStats>,

@@ -16,6 +16,7 @@ use crate::{
 #[derive(Debug, Default)]
 pub(crate) struct Trackers {
     trackers: BTreeMap<NodeId, Tracker>,
+    /// The capacity of all stored batches.
     bytes: usize,
     tick: ChangeTick,
 }
@@ -64,9 +65,13 @@ impl Trackers {
         if checked.new_samples > 0 {
             tracker.newest = Some(checked.newest);
             tracker.tick = self.tick;
-            self.bytes -= tracker.batch.len();
-            tracker.store(arrival.sent_at, batch, POSES_BYTES_MAX - self.bytes);
-            self.bytes += tracker.batch.len();
+            self.bytes -= tracker.batch.capacity();
+            tracker.store(
+                arrival.sent_at,
+                batch,
+                POSES_BYTES_MAX.saturating_sub(self.bytes),
+            );
+            self.bytes += tracker.batch.capacity();
         }
         Ok(Ok(()))
     }
@@ -88,9 +93,13 @@ impl Trackers {
             .or_insert_with(|| Tracker::new(limits, now));
         if pose.sent_at > tracker.sent_at {
             tracker.newest = newest;
-            self.bytes -= tracker.batch.len();
-            tracker.store(pose.sent_at, &pose.batch, POSES_BYTES_MAX - self.bytes);
-            self.bytes += tracker.batch.len();
+            self.bytes -= tracker.batch.capacity();
+            tracker.store(
+                pose.sent_at,
+                &pose.batch,
+                POSES_BYTES_MAX.saturating_sub(self.bytes),
+            );
+            self.bytes += tracker.batch.capacity();
         }
         Ok(())
     }
@@ -99,7 +108,7 @@ impl Trackers {
     pub(crate) fn retain(&mut self, is_kept: impl Fn(NodeId) -> bool) {
         self.trackers.retain(|node, _| is_kept(*node));
         let stored = self.trackers.values();
-        self.bytes = stored.map(|tracker| tracker.batch.len()).sum();
+        self.bytes = stored.map(|tracker| tracker.batch.capacity()).sum();
     }
 
     /// Changes from now on belong to the next tick.
@@ -123,7 +132,7 @@ impl Trackers {
     /// Removes a node that was despawned or has a new owner.
     pub(crate) fn remove(&mut self, node: NodeId) {
         if let Some(tracker) = self.trackers.remove(&node) {
-            self.bytes -= tracker.batch.len();
+            self.bytes -= tracker.batch.capacity();
         }
     }
 }
@@ -152,6 +161,7 @@ impl Tracker {
         self.sent_at = sent_at;
         self.batch.clear();
         if batch.len() <= bytes_max {
+            self.batch.reserve_exact(batch.len());
             self.batch.extend_from_slice(batch);
         }
     }

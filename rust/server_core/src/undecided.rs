@@ -16,6 +16,8 @@ use synced_protocol::{
 #[derive(Debug, Default)]
 pub(crate) struct UndecidedProposals {
     queue: VecDeque<Undecided>,
+    /// The bytes of the frames in the queue.
+    bytes: usize,
     /// The last one received.
     received: ClientSeq,
     /// The last one submitted to this leader, over this connection.
@@ -46,6 +48,15 @@ enum UndecidedState {
     Rejected(Rejection),
 }
 
+impl UndecidedState {
+    fn bytes(&self) -> usize {
+        match self {
+            Self::Submitted(frame) => frame.len(),
+            Self::Rejected(_) => 0,
+        }
+    }
+}
+
 /// A proposal that the leader may not have received.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Resubmission {
@@ -73,6 +84,16 @@ impl UndecidedProposals {
         let is_new = seq > self.received;
         self.received = self.received.max(seq);
         is_new
+    }
+
+    /// The number of undecided proposals.
+    pub(crate) fn count(&self) -> usize {
+        self.queue.len()
+    }
+
+    /// The bytes of their frames.
+    pub(crate) const fn bytes(&self) -> usize {
+        self.bytes
     }
 
     /// The log that proposals are sent to.
@@ -115,6 +136,7 @@ impl UndecidedProposals {
 
     /// Keeps a received proposal until it is decided; returns the one that was submitted before it.
     pub(crate) fn submit(&mut self, seq: ClientSeq, frame: Bytes) -> ClientSeq {
+        self.bytes += frame.len();
         let state = UndecidedState::Submitted(frame);
         let is_copy = self.repeats_left > 0;
         self.repeats_left -= usize::from(is_copy);
@@ -130,7 +152,9 @@ impl UndecidedProposals {
     pub(crate) fn reject(&mut self, seq: ClientSeq, reason: Rejection) {
         let (state, is_copy) = (UndecidedState::Rejected(reason), false);
         match self.queue.binary_search_by_key(&seq, |entry| entry.seq) {
-            Ok(index) => self.queue[index].state = state,
+            Ok(index) => {
+                self.bytes -= std::mem::replace(&mut self.queue[index].state, state).bytes()
+            }
             Err(index) => self.queue.insert(
                 index,
                 Undecided {
@@ -158,6 +182,7 @@ impl UndecidedProposals {
     pub(crate) fn pop_skipped(&mut self, decided: ClientSeq) -> Option<(ClientSeq, Rejection)> {
         self.received = self.received.max(decided);
         let first = self.queue.pop_front_if(|entry| entry.seq <= decided)?;
+        self.bytes -= first.state.bytes();
         match first.state {
             _ if first.seq == decided => None,
             UndecidedState::Submitted(_) => Some((first.seq, Rejection::TooMany)),
@@ -245,6 +270,7 @@ mod tests {
         undecided.reject(ClientSeq(2), TOO_MANY);
         assert_eq!(resubmitted(&mut undecided), [(0, 1), (1, 4), (4, 5)]);
         undecided.pop_skipped(ClientSeq(1));
+        assert_eq!((undecided.count(), undecided.bytes()), (4, 2));
         let rejected = [undecided.pop_rejected(), undecided.pop_rejected()];
         assert_eq!(
             rejected.map(|it| it.map(|(seq, _)| seq.0)),

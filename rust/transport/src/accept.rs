@@ -6,8 +6,10 @@ use quinn::{Endpoint, Incoming};
 use tokio::{sync::mpsc, task::JoinSet, time};
 
 use crate::{
+    clock,
     connection::{self, ConnectionEvent, EstablishedConnection},
     connection_slots::{ConnectionSlot, ConnectionSlots},
+    handshake_rate::HandshakeRate,
     limits,
     sanitize::sanitize,
     stats::TransportStats,
@@ -19,6 +21,8 @@ pub(crate) struct Acceptor {
     endpoint: Endpoint,
     slots: Arc<ConnectionSlots>,
     unvalidated_max: usize,
+    /// `None` for other servers of a cluster, which retry every few milliseconds.
+    rate: Option<HandshakeRate>,
     stats: Arc<TransportStats>,
 }
 
@@ -41,8 +45,15 @@ impl Acceptor {
             endpoint,
             slots: ConnectionSlots::new(connections_max),
             unvalidated_max,
+            rate: None,
             stats,
         }
+    }
+
+    /// Limits new connections to [`SITE_HANDSHAKES`](limits::SITE_HANDSHAKES).
+    pub(crate) fn with_rate_limit(self) -> Self {
+        let rate = Some(HandshakeRate::default());
+        Self { rate, ..self }
     }
 
     pub(crate) fn endpoint(&self) -> &Endpoint {
@@ -54,37 +65,46 @@ impl Acceptor {
     }
 
     /// Runs `handshake` for each connection that is accepted, until the endpoint is closed.
-    pub(crate) async fn run<G>(self, handshake: impl Fn(Incoming, ConnectionSlot) -> G)
+    pub(crate) async fn run<G>(mut self, handshake: impl Fn(Incoming, ConnectionSlot) -> G)
     where
         G: Future<Output = ()> + Send + 'static,
     {
         let mut handshakes = JoinSet::new();
         loop {
-            tokio::select! {
+            let incoming = tokio::select! {
                 biased;
-                Some(_) = handshakes.join_next() => {}
-                incoming = self.endpoint.accept() => match incoming {
-                    Some(incoming) => self.on_incoming(incoming, &mut handshakes, &handshake),
-                    None => return,
-                },
-            }
+                Some(_) = handshakes.join_next() => continue,
+                incoming = self.endpoint.accept() => incoming,
+            };
+            let Some(incoming) = incoming else { return };
+            self.on_incoming(incoming, &mut handshakes, &handshake);
         }
     }
 
     fn on_incoming<G>(
-        &self,
+        &mut self,
         incoming: Incoming,
         handshakes: &mut JoinSet<()>,
         handshake: &impl Fn(Incoming, ConnectionSlot) -> G,
     ) where
         G: Future<Output = ()> + Send + 'static,
     {
-        let slot = match decide(
-            handshakes.len(),
-            self.unvalidated_max,
-            incoming.remote_address_validated(),
-        ) {
-            IncomingDecision::Accept => self.slots.take(incoming.remote_address().ip()),
+        let client = incoming.remote_address().ip();
+        let validated = incoming.remote_address_validated();
+        let mut decision = decide(handshakes.len(), self.unvalidated_max, validated);
+        if decision == IncomingDecision::Accept
+            && let Some(rate) = &mut self.rate
+            && !rate.admits(clock::now(), client, validated)
+        {
+            decision = if validated {
+                tracing::debug!(%client, "refused: its network connects too often");
+                IncomingDecision::Refuse
+            } else {
+                IncomingDecision::Retry
+            };
+        }
+        let slot = match decision {
+            IncomingDecision::Accept => self.slots.take(client),
             IncomingDecision::Retry => return send_retry(incoming),
             IncomingDecision::Refuse => return self.refuse(incoming),
         };

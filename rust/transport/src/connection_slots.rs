@@ -6,7 +6,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use synced_protocol::network::{Network, is_fair_share};
+use synced_protocol::network::{Network, is_fair_share, is_fair_site_share};
 
 use crate::limits::NETWORK_CONNECTIONS_MIN;
 
@@ -21,6 +21,7 @@ pub(crate) struct ConnectionSlots {
 struct TakenSlots {
     count: usize,
     by_network: HashMap<Network, usize>,
+    by_site: HashMap<Network, usize>,
     is_closed: bool,
 }
 
@@ -37,7 +38,7 @@ impl ConnectionSlots {
         Arc::new(Self { max, taken })
     }
 
-    /// A slot for a client at this address, unless all are taken or its network has more than its share.
+    /// A slot for a client at this address, unless all are taken or its network or site has more than its share.
     pub(crate) fn take(self: &Arc<Self>, client: IpAddr) -> Option<ConnectionSlot> {
         let network = Network::of(client);
         let mut taken = self.taken();
@@ -47,10 +48,14 @@ impl ConnectionSlots {
         if let Some(network) = network {
             let own = taken.by_network.get(&network).map_or(1, |own| own + 1);
             let left = self.max - taken.count - 1;
-            if !is_fair_share(own, left, NETWORK_CONNECTIONS_MIN) {
+            let of_site = taken.by_site.get(&network.site()).map_or(1, |own| own + 1);
+            if !is_fair_share(own, left, NETWORK_CONNECTIONS_MIN)
+                || !is_fair_site_share(of_site, left, NETWORK_CONNECTIONS_MIN)
+            {
                 return None;
             }
             taken.by_network.insert(network, own);
+            taken.by_site.insert(network.site(), of_site);
         }
         taken.count += 1;
         let slots = self.clone();
@@ -72,11 +77,16 @@ impl Drop for ConnectionSlot {
         let mut taken = self.slots.taken();
         taken.count -= 1;
         let Some(network) = self.network else { return };
-        if let Some(own) = taken.by_network.get_mut(&network) {
-            *own -= 1;
-            if *own == 0 {
-                taken.by_network.remove(&network);
-            }
+        decrement(&mut taken.by_network, network);
+        decrement(&mut taken.by_site, network.site());
+    }
+}
+
+fn decrement(counts: &mut HashMap<Network, usize>, network: Network) {
+    if let Some(count) = counts.get_mut(&network) {
+        *count -= 1;
+        if *count == 0 {
+            counts.remove(&network);
         }
     }
 }
@@ -100,6 +110,22 @@ mod tests {
         drop(greedy);
         assert_eq!(take_all(&slots, [192, 0, 2, 1]).len(), 500);
         assert_eq!(slots.taken().by_network, HashMap::new());
+    }
+
+    #[test]
+    fn an_ipv6_household_takes_half_and_its_site_three_quarters() {
+        let slots = ConnectionSlots::new(MAX);
+        let take_from = |subnets: std::ops::Range<u16>, step: u16| -> Vec<_> {
+            let clients = subnets.map(|n| IpAddr::from([0x2001, 0xdb8, 0, n * step, 0, 0, 0, 1]));
+            let slots = &slots;
+            let taken = clients.flat_map(|client| std::iter::from_fn(move || slots.take(client)));
+            taken.collect()
+        };
+        let (household, neighbours) = (take_from(0..8, 1), take_from(1..9, 0x100));
+        assert_eq!((household.len(), neighbours.len()), (500, 250));
+        assert_eq!(take_all(&slots, [192, 0, 2, 1]).len(), 125);
+        drop((household, neighbours));
+        assert_eq!(slots.taken().by_site, HashMap::new());
     }
 
     #[test]

@@ -112,6 +112,7 @@ mod error;
 mod files;
 mod fingerprint;
 mod framing;
+mod handshake_rate;
 mod host_port;
 mod identity;
 pub mod limits;

@@ -9,12 +9,17 @@ use std::{ops::RangeInclusive, time::Duration};
 use synced_protocol::limits::{
     MAX_DATAGRAM_BYTES, MAX_FRAME_BYTES, MAX_PEER_FRAME_BYTES, MAX_SERVERS, MAX_WORLD_BYTES,
 };
-use synced_protocol::time::Micros;
+use synced_protocol::{rate_limit::RateLimit, time::Micros};
 
 /// The default maximum of connections of one server, including those in their handshake.
 pub const CONNECTIONS_MAX: usize = 1024;
 /// As many connections a network may always have; more only if it leaves as many to all others.
 pub const NETWORK_CONNECTIONS_MIN: usize = 64;
+/// The rate of new connections of players from one IPv4 address or IPv6 /48; further ones are
+/// refused. A handshake and a join cost the server far more than they cost the client.
+pub const SITE_HANDSHAKES: RateLimit = RateLimit::new(10, 128);
+/// The most addresses whose rate of connections is counted before they are validated.
+pub const SITES_UNVALIDATED_MAX: usize = 4_096;
 /// The maximum of concurrent handshakes of one server; others are refused.
 pub const HANDSHAKES_MAX: usize = 256;
 /// From this number of concurrent handshakes on, clients must validate their address first.

@@ -197,7 +197,8 @@ impl ServerEndpoint {
             self.connections_max,
             self.handshakes_unvalidated_max,
             self.stats.clone(),
-        );
+        )
+        .with_rate_limit();
         let players =
             PlayerConnections::new(EndpointRole::Server(acceptor, self.close_code), self.stats);
         Driver::new(logic, players, peers)

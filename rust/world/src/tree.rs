@@ -339,7 +339,11 @@ impl Tree {
     ) -> Result<ParentRef, Rejection> {
         let node = self.get(id)?;
         let growth = parent.path.len().saturating_sub(node.parent().path.len());
-        if node.bytes() + growth > MAX_NODE_BYTES || self.bytes + growth > MAX_WORLD_BYTES {
+        if node.bytes() + growth > MAX_NODE_BYTES
+            || self.bytes + growth > MAX_WORLD_BYTES
+            || node.memory_bytes() + growth > MAX_NODE_MEMORY_BYTES
+            || self.memory_bytes + growth > MAX_WORLD_MEMORY_BYTES
+        {
             parent.path.clear();
         }
         let (creator, before, now) = self.set_parent(id, parent.clone())?;

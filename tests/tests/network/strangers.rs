@@ -13,6 +13,7 @@ use synced_protocol::{
     value::Value,
 };
 use synced_tests::{Outcome, folder, server::SyncedServer};
+use synced_transport::limits::SITE_HANDSHAKES;
 
 use crate::{
     bystanders::Bystanders,
@@ -63,6 +64,26 @@ async fn strangers_fill_what_they_can_and_newcomers_play_undisturbed() -> Outcom
     // They come no faster than others can receive them.
     assert!((10..2 * NODES).contains(&nodes), "{nodes} nodes");
     Ok(())
+}
+
+#[tokio::test]
+async fn an_address_that_connects_too_often_is_refused_and_others_are_not() -> Outcome {
+    let folder = folder::fresh("stranger-churn")?;
+    let server = SyncedServer::start(&folder, &server())?;
+    let (address, identity) = (server.address(), folder.join("server"));
+    // Each connection is closed at once, so that only the rate limits them.
+    let mut accepted = 0;
+    while let Ok(raw) = RawClient::connect_from(STRANGER, address, &identity).await {
+        raw.connection.close(0_u32.into(), b"");
+        accepted += 1;
+        assert!(accepted < 3 * SITE_HANDSHAKES.burst, "none is refused");
+    }
+    assert!(accepted >= SITE_HANDSHAKES.burst, "{accepted}");
+    let neighbour = Ipv4Addr::new(127, 0, 0, 3);
+    let raw = RawClient::connect_from(neighbour, address, &identity).await?;
+    let (_raw, answer) = raw.say_hello("neighbour").await?;
+    assert!(matches!(answer, ServerMessage::Welcome(_)), "{answer:?}");
+    server.stop()
 }
 
 fn large(owner: synced_protocol::id::PlayerId, counter: u32) -> Spawn {

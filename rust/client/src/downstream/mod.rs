@@ -1,6 +1,7 @@
 //! Receives other players' live datagrams.
 
 mod continuity;
+mod heap_budget;
 mod loss_meter;
 mod remote_player;
 mod sample_dedup;
@@ -22,12 +23,14 @@ use synced_protocol::{
 use synced_world::{Effect, Node, World};
 
 use self::{
+    heap_budget::HeapBudget,
     remote_player::RemotePlayer,
     tracker_streams::{SampleBatch, TrackerStreams},
 };
 use crate::{
     config::PlayoutConfig,
     event::SessionEvent,
+    limits::REMOTE_PLAYERS_MAX,
     playout::{HERMITE_SPAN_MAX, INTERPOLATION_SPAN_MAX, is_spatial},
     server_discovery::Interruption,
     stats::Counters,
@@ -44,6 +47,7 @@ type Key = (NodeId, PropertyId);
 pub(crate) struct Downstream {
     config: PlayoutConfig,
     values: BTreeMap<Key, Micros>,
+    heap: HeapBudget,
     trackers: TrackerStreams,
     remotes: BTreeMap<PlayerId, RemotePlayer>,
 }
@@ -97,6 +101,9 @@ impl Downstream {
             counters.live_foreign += 1;
             return Ok(());
         }
+        if self.remotes.len() >= REMOTE_PLAYERS_MAX && !self.remotes.contains_key(&player) {
+            self.remotes.pop_last();
+        }
         let config = self.config;
         let remote = self.remotes.entry(player);
         let remote = remote.or_insert_with(|| RemotePlayer::new(config));
@@ -146,9 +153,11 @@ impl Downstream {
             stamp,
             value,
         } = entry;
-        let newer =
-            world.accepts_live(node, property, &value) && self.advance((node, property), stamp);
-        newer.then(|| live_value((node, property), stamp, value))
+        let key = (node, property);
+        let newer = world.accepts_live(node, property, &value)
+            && self.heap.admits(key, &value)
+            && self.advance(key, stamp);
+        newer.then(|| live_value(key, stamp, value))
     }
 
     /// Emits the samples of a snapshot.
@@ -236,6 +245,7 @@ impl Downstream {
     /// The world was replaced: forgets nodes that are not in it.
     pub(crate) fn replaced(&mut self, world: &World) {
         self.values.retain(|key, _| is_live(world, *key));
+        self.heap.release(.., |key| !is_live(world, key));
         self.trackers.retain(world);
     }
 
@@ -275,7 +285,10 @@ impl Downstream {
                 let key = (node, property);
                 let before = self.values.get(&key).copied();
                 // A host or server may relay values that it should have refused.
-                if world.accepts_live(node, property, &value) && self.advance(key, stamp) {
+                if world.accepts_live(node, property, &value)
+                    && self.heap.admits(key, &value)
+                    && self.advance(key, stamp)
+                {
                     if is_spatial(&value) {
                         summary.observe_motion(before, Some(stamp), INTERPOLATION_SPAN_MAX, at);
                     }
@@ -316,6 +329,7 @@ impl Downstream {
 
     fn forget(&mut self, node: NodeId) {
         self.trackers.forget(node);
+        self.heap.release(keys_of(node), |_| true);
         while let Some((key, _)) = self.values.range(keys_of(node)).next() {
             let key = *key;
             self.values.remove(&key);

@@ -38,10 +38,12 @@ impl SampleDedup {
             return SampleOrder::Duplicate;
         }
         let is_newest = index == self.times.len();
-        self.times.insert(index, time);
-        if self.times.len() > DEDUP_TIMES_MAX {
+        // The oldest goes first, or the capacity would double.
+        let is_full = self.times.len() == DEDUP_TIMES_MAX;
+        if is_full {
             self.times.pop_front();
         }
+        self.times.insert(index - usize::from(is_full), time);
         if is_newest {
             SampleOrder::Newest
         } else {

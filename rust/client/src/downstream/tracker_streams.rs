@@ -14,7 +14,7 @@ use super::{
     continuity::{BatchTimes, Continuity},
     sample_dedup::{SampleDedup, SampleOrder},
 };
-use crate::{event::SessionEvent, stats::Counters};
+use crate::{event::SessionEvent, limits::REMOTE_TRACKERS_MAX, stats::Counters};
 
 /// The progress of each controller's streams.
 #[derive(Debug, Default)]
@@ -58,6 +58,11 @@ impl TrackerStreams {
         emit: &mut impl FnMut(SessionEvent),
     ) -> Result<ReceivedBatch, DecodeError> {
         let node = batch.node;
+        if self.samples.len() >= REMOTE_TRACKERS_MAX && !self.samples.contains_key(&node) {
+            // No game has this many controllers. Some samples are emitted twice afterwards, which
+            // a trajectory ignores; refusing the new node would let one player silence newcomers.
+            self.samples.clear();
+        }
         let SampleStream { dedup, continuity } = self.samples.entry(node).or_default();
         let newest_before = dedup.newest();
         let mut times = BatchTimes::default();
@@ -128,5 +133,36 @@ impl TrackerStreams {
     #[cfg(test)]
     pub(super) fn is_empty(&self) -> bool {
         self.samples.is_empty() && self.aims.is_empty() && self.joints.is_empty()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use synced_protocol::input::{InputFrame, Precision, encode_batch};
+
+    use super::*;
+
+    #[test]
+    fn samples_of_any_number_of_nodes_are_emitted_but_few_nodes_are_remembered() {
+        let sent_at = Micros::from_secs(100);
+        let frame = InputFrame {
+            sampled_at: sent_at,
+            ..InputFrame::default()
+        };
+        let mut bytes = Vec::new();
+        encode_batch(&[frame], Precision::Exact, sent_at, &mut bytes);
+        let (mut streams, mut emitted) = (TrackerStreams::default(), 0);
+        for node in (0..2 * REMOTE_TRACKERS_MAX as u64).map(NodeId) {
+            let batch = SampleBatch {
+                node,
+                bytes: &bytes,
+                sent_at,
+                after_gap: false,
+            };
+            let received =
+                streams.receive_batch(batch, &mut Counters::default(), &mut |_| emitted += 1);
+            assert!(received.is_ok() && streams.samples.len() <= REMOTE_TRACKERS_MAX);
+        }
+        assert_eq!(emitted, 2 * REMOTE_TRACKERS_MAX);
     }
 }

@@ -99,6 +99,20 @@ impl ValueBuffer {
         self.recent_step = 0.0;
     }
 
+    /// The memory that [`Self::keep_newest`] frees, in bytes.
+    pub(super) fn surplus_bytes(&self) -> usize {
+        let slots = usize::from(self.values.spilled()) * self.values.capacity();
+        let older = self.values.iter().rev().skip(1).map(|it| &it.value);
+        let older = older.filter(|value| value.has_variable_size());
+        slots * size_of::<TimedValue>() + older.map(Value::memory_bytes).sum::<usize>()
+    }
+
+    /// Drops all values but the newest, and frees their memory.
+    pub(super) fn keep_newest(&mut self) {
+        self.values.drain(..self.values.len().saturating_sub(1));
+        self.values.shrink_to_fit();
+    }
+
     /// The newest value and its time.
     #[must_use]
     pub fn newest(&self) -> Option<(Micros, &Value)> {

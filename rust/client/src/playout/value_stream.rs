@@ -46,6 +46,10 @@ impl ValueStream {
         value
     }
 
+    pub(super) const fn buffer_mut(&mut self) -> &mut ValueBuffer {
+        &mut self.buffer
+    }
+
     /// Forgets all values. Returns the newest, unless all has been shown.
     pub fn end(&mut self) -> Option<Value> {
         let newest = self.buffer.newest().filter(|_| self.is_playing);

@@ -5,7 +5,8 @@ use synced_protocol::{
     control::{FirstFrame, PROTOCOL_VERSION, decode},
     hlc::HlcTimestamp,
     link::{CloseCode, CloseReason, ConnectionId},
-    message::{Leader, Refusal, ServerMessage, SnapshotPart, Welcome},
+    memory::PROPERTY_BYTES,
+    message::{Leader, LiveEntry, Refusal, ServerMessage, SnapshotPart, Welcome},
 };
 use synced_world::{SnapshotReader, World};
 
@@ -14,7 +15,7 @@ use crate::{
     clock::ClockSync,
     cluster_view::LeaderUpdate,
     event::{CommitEnd, EndReason, Joined, SessionEvent},
-    limits::SNAPSHOT_BYTES_MAX,
+    limits::SNAPSHOT_LIVE_MEMORY_MAX,
     server_discovery::Interruption,
     world_diff,
 };
@@ -24,9 +25,7 @@ impl Session {
         match self.phase {
             Phase::HelloSent { .. } => self.handle_first_frame(connection, bytes),
             Phase::Joining(_) => match decode(bytes) {
-                Ok(ServerMessage::Snapshot(part)) => {
-                    self.handle_snapshot_part(connection, part, bytes.len())
-                }
+                Ok(ServerMessage::Snapshot(part)) => self.handle_snapshot_part(connection, part),
                 Ok(ServerMessage::Leader(message)) => self.redirected(connection, &message),
                 Ok(ServerMessage::Welcome(welcome)) if self.connections.welcomed(connection) => {
                     self.welcomed(connection, welcome);
@@ -116,7 +115,7 @@ impl Session {
                 reader: SnapshotReader::default(),
                 live: Vec::new(),
                 poses: Vec::new(),
-                bytes: 0,
+                live_memory_bytes: 0,
             }));
         }
     }
@@ -143,21 +142,21 @@ impl Session {
         }
     }
 
-    fn handle_snapshot_part(
-        &mut self,
-        connection: ConnectionId,
-        mut part: SnapshotPart,
-        bytes: usize,
-    ) {
+    fn handle_snapshot_part(&mut self, connection: ConnectionId, mut part: SnapshotPart) {
         let Phase::Joining(joining) = &mut self.phase else {
             return;
         };
-        joining.bytes += bytes;
         joining.deadline = self.now + self.config.handshake_timeout;
+        let values = part
+            .live
+            .iter()
+            .map(|it| size_of::<LiveEntry>() + it.value.memory_bytes());
+        let poses = part.poses.iter().map(|it| PROPERTY_BYTES + it.batch.len());
+        joining.live_memory_bytes += values.chain(poses).sum::<usize>();
         joining.live.append(&mut part.live);
         joining.poses.append(&mut part.poses);
         let hlc = part.hlc;
-        let fits = joining.bytes <= SNAPSHOT_BYTES_MAX;
+        let fits = joining.live_memory_bytes <= SNAPSHOT_LIVE_MEMORY_MAX;
         match joining.reader.add(part) {
             Ok(true) if fits => self.finish_join(connection, hlc),
             Ok(false) if fits => {}

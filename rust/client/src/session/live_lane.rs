@@ -1,7 +1,5 @@
 //! The live lane: unreliable datagrams in both directions, and pings.
 
-use std::collections::VecDeque;
-
 use bytes::Bytes;
 use synced_protocol::{
     error::DecodeError,
@@ -15,13 +13,8 @@ use synced_protocol::{
 
 use super::{Phase, Session};
 use crate::{
-    downstream::ReceivedDatagram,
-    event::SessionEvent,
-    feed::TrackerFeed,
-    limits::{QUEUED_EVENTS_LIVE_MAX, QUEUED_EVENTS_MAX},
-    stats::LiveStats,
-    teleport::TeleportMark,
-    upstream::NodeNames,
+    downstream::ReceivedDatagram, event::SessionEvent, event_queue::EventQueue, feed::TrackerFeed,
+    stats::LiveStats, teleport::TeleportMark, upstream::NodeNames,
 };
 
 impl Session {
@@ -98,7 +91,7 @@ impl Session {
         due.into_iter().flatten().min()
     }
 
-    /// A live value of a snapshot is dropped only when the queue is half full.
+    /// A live value of a snapshot is dropped only when the queue is close to its limits.
     pub(super) fn emit_live_value(&mut self, entry: LiveEntry) {
         let Some(world) = &self.replica else {
             return;
@@ -106,7 +99,7 @@ impl Session {
         let Some(event) = self.downstream.receive_entry(entry, world) else {
             return;
         };
-        if self.events.len() < QUEUED_EVENTS_MAX / 2 {
+        if self.events.takes_snapshot_live() {
             self.events.push_back(event);
         } else {
             self.meter.counters.live_unread += 1;
@@ -121,7 +114,7 @@ impl Session {
         };
         let (events, mut unread) = (&mut self.events, 0);
         let emit = |event| {
-            if events.len() < QUEUED_EVENTS_MAX / 2 {
+            if events.takes_snapshot_live() {
                 events.push_back(event);
             } else {
                 unread += 1;
@@ -205,9 +198,9 @@ impl Session {
 
 /// Queues a live event, unless the game is so far behind that later ones replace it. A playout delay is always queued, since it is not
 /// repeated.
-fn emit_live_event(events: &mut VecDeque<SessionEvent>, unread: &mut u64, event: SessionEvent) {
+fn emit_live_event(events: &mut EventQueue, unread: &mut u64, event: SessionEvent) {
     let is_delay = matches!(event, SessionEvent::PlayoutDelay { .. });
-    if is_delay || events.len() < QUEUED_EVENTS_LIVE_MAX {
+    if is_delay || events.takes_live() {
         events.push_back(event);
     } else {
         *unread += 1;

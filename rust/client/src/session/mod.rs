@@ -42,8 +42,8 @@ use crate::{
     connections::Connections,
     downstream::Downstream,
     event::{EndReason, SessionEvent},
+    event_queue::EventQueue,
     interests::Interests,
-    limits::QUEUED_EVENTS_MAX,
     proposals::Proposals,
     server_discovery::ServerDiscovery,
     stats::{SessionMeter, WorldStats},
@@ -91,7 +91,7 @@ pub struct Session {
     stats_at: Micros,
     effects: Vec<Effect>,
     outputs: VecDeque<Output>,
-    events: VecDeque<SessionEvent>,
+    events: EventQueue,
 }
 
 #[derive(Debug)]
@@ -121,7 +121,8 @@ struct Joining {
     reader: SnapshotReader,
     live: Vec<LiveEntry>,
     poses: Vec<LivePose>,
-    bytes: usize,
+    /// The memory of `live` and `poses`.
+    live_memory_bytes: usize,
 }
 
 /// The latest measurements of lost live datagrams.
@@ -178,7 +179,7 @@ impl Session {
             stats_at: Micros::ZERO,
             effects: Vec::new(),
             outputs: VecDeque::new(),
-            events: VecDeque::new(),
+            events: EventQueue::default(),
         }
     }
 
@@ -251,7 +252,7 @@ impl Session {
 
     /// Does everything that is due.
     fn tick(&mut self) {
-        if self.events.len() > QUEUED_EVENTS_MAX {
+        if self.events.has_overflowed() {
             self.give_up(
                 CloseCode::TooSlow,
                 EndReason::Closed(CloseReason::ByUs(CloseCode::TooSlow)),

@@ -19,6 +19,7 @@ mod failover_streams;
 mod hand_tracking;
 mod handshake;
 mod live_values;
+mod memory;
 mod prediction;
 mod session_channel;
 mod session_end;

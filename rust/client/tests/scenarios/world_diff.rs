@@ -5,12 +5,13 @@ use crate::common::{
     scripted::{ME, OTHER, ScriptedServer, transaction, welcome},
 };
 use proptest::prelude::*;
-use synced_client::{SessionConfig, limits::SNAPSHOT_BYTES_MAX};
+use synced_client::{SessionConfig, limits::SNAPSHOT_LIVE_MEMORY_MAX};
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId},
-    limits::MAX_WORLD_BYTES,
+    limits::MAX_NODES,
     link::{CloseCode, CloseReason},
+    memory::PROPERTY_BYTES,
     message::{
         Change, JoinKeyHash, LogEntry, NetworkHash, PlayerEntry, ServerMessage, SnapshotPart,
     },
@@ -19,10 +20,11 @@ use synced_protocol::{
 use synced_server_core::config::{LIVE_VALUES_BYTES_MAX, POSES_BYTES_MAX};
 use synced_world::{SnapshotWriter, World};
 
-// No snapshot that a server can write is refused. A live value's encoding is at most half of its
-// memory.
-const _: () =
-    assert!(MAX_WORLD_BYTES + LIVE_VALUES_BYTES_MAX / 2 + POSES_BYTES_MAX <= SNAPSHOT_BYTES_MAX);
+// No snapshot that a server can write is refused.
+const _: () = assert!(
+    LIVE_VALUES_BYTES_MAX + POSES_BYTES_MAX + MAX_NODES * PROPERTY_BYTES
+        <= SNAPSHOT_LIVE_MEMORY_MAX
+);
 
 /// A world with random changes, some of which it rejects.
 #[derive(Clone)]
@@ -245,11 +247,10 @@ fn an_endless_snapshot_is_refused() {
     let mut script = ScriptedServer::new(SessionConfig::new(crate::common::game(), "ann"));
     script.connect();
     script.send_first(&ServerMessage::Welcome(welcome(ME, 10)));
-    let entry = synced_protocol::message::LiveEntry {
+    let pose = synced_protocol::message::LivePose {
         node: NodeId(1),
-        property: crate::common::POSE,
-        stamp: ms(1),
-        value: synced_protocol::value::Value::PackedByteArray(vec![0; 500]),
+        sent_at: ms(1),
+        batch: vec![0; 500],
     };
     let part = SnapshotPart {
         log_index: LogIndex(10),
@@ -257,12 +258,12 @@ fn an_endless_snapshot_is_refused() {
         players: Vec::new(),
         nodes: Vec::new(),
         despawned: Vec::new(),
-        live: vec![entry; 120],
-        poses: Vec::new(),
+        live: Vec::new(),
+        poses: vec![pose; 120],
         last: false,
     };
     let frame = synced_protocol::control::encode(&ServerMessage::Snapshot(part)).unwrap();
-    let parts_max = SNAPSHOT_BYTES_MAX / frame.len();
+    let parts_max = SNAPSHOT_LIVE_MEMORY_MAX / (120 * (PROPERTY_BYTES + 500));
     for _ in 0..parts_max {
         script.frame(frame.clone());
     }

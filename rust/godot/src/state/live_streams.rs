@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use godot::obj::InstanceId;
-use synced_client::playout::ValueStream;
+use synced_client::playout::{StreamBudget, ValueStream};
 use synced_protocol::{
     id::{NodeId, PlayerId},
     time::Micros,
@@ -23,6 +23,7 @@ pub(crate) struct LiveStreams {
     indices: HashMap<PropertyKey, usize>,
     /// The number of streams that move a platform: most games have none.
     platforms: usize,
+    budget: StreamBudget,
 }
 
 #[derive(Debug)]
@@ -42,6 +43,8 @@ pub(crate) struct LiveStream {
 impl LiveStreams {
     /// Buffers the next value of a stream. Returns it if there is no such stream, or if it belongs to a body, which has to know of it.
     pub(crate) fn push(&mut self, at: PropertyKey, stamp: Micros, value: Value) -> Option<Value> {
+        self.budget
+            .charge(&value, &mut self.streams, |stream| &mut stream.values);
         let known = self.indices.get(&at);
         let known = known.and_then(|index| self.streams.get_mut(*index));
         match known.filter(|stream| !stream.is_of_body) {

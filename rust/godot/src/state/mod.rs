@@ -217,6 +217,8 @@ impl SessionState {
         for id in nodes {
             self.replicated.remove(*id);
             self.waiting.uninstantiated.remove(id);
+            self.references.forget(*id);
+            self.reported.forget(*id);
             self.end_streams(*id);
             if let Some(node) = self.scene.get_mut(*id) {
                 node.unbind();

@@ -1,40 +1,89 @@
 //! Properties that refer to a node that is not in the scene here yet.
 
-use synced_protocol::{id::NodeId, value::Value};
+use std::{collections::BTreeSet, ops::RangeInclusive};
+
+use synced_protocol::{
+    id::{NodeId, PropertyId},
+    value::Value,
+};
 
 use super::synced_property::PropertyKey;
 use crate::{directory::NodeDirectory, variant};
 
+const LAST_NODE: NodeId = NodeId(u64::MAX);
+
 /// References to missing nodes. A property is shown again once its node has entered the scene.
+///
+/// Only the current values of existing nodes count, so the limits of the world bound it.
 #[derive(Debug, Default)]
 pub(crate) struct NodeReferences {
-    missing: Vec<(NodeId, PropertyKey)>,
-    resolved: Vec<PropertyKey>,
+    by_missing: BTreeSet<(NodeId, PropertyKey)>,
+    by_property: BTreeSet<(PropertyKey, NodeId)>,
+    resolved: BTreeSet<PropertyKey>,
 }
 
 impl NodeReferences {
-    /// Remembers the missing nodes that a property's new value refers to.
+    /// Remembers the missing nodes that a property's new value refers to, instead of those of its
+    /// previous value.
     pub(crate) fn add(&mut self, at: PropertyKey, value: &Value, directory: &NodeDirectory) {
+        self.remove(at..=at);
         variant::missing_nodes(value, directory, &mut |missing| {
-            if !self.missing.contains(&(missing, at)) {
-                self.missing.push((missing, at));
-            }
+            self.by_missing.insert((missing, at));
+            self.by_property.insert((at, missing));
         });
+    }
+
+    /// Forgets the references of a despawned node.
+    pub(crate) fn forget(&mut self, node: NodeId) {
+        self.remove(key(node, 0)..=key(node, u8::MAX));
     }
 
     /// A node has entered the scene.
     pub(crate) fn resolve(&mut self, node: NodeId) {
-        let resolved = &mut self.resolved;
-        self.missing.retain(|(missing, at)| {
-            if *missing == node {
-                resolved.push(*at);
-            }
-            *missing != node
-        });
+        let all = (node, key(NodeId(0), 0))..=(node, key(LAST_NODE, u8::MAX));
+        for (_, at) in self.by_missing.extract_if(all, |_| true) {
+            self.by_property.remove(&(at, node));
+            self.resolved.insert(at);
+        }
     }
 
     /// The properties whose node has entered the scene since the last call.
-    pub(crate) fn take_resolved(&mut self) -> Vec<PropertyKey> {
+    pub(crate) fn take_resolved(&mut self) -> BTreeSet<PropertyKey> {
         std::mem::take(&mut self.resolved)
+    }
+
+    fn remove(&mut self, properties: RangeInclusive<PropertyKey>) {
+        let all = (*properties.start(), NodeId(0))..=(*properties.end(), LAST_NODE);
+        for (at, missing) in self.by_property.extract_if(all, |_| true) {
+            self.by_missing.remove(&(missing, at));
+        }
+    }
+}
+
+const fn key(node: NodeId, property: u8) -> PropertyKey {
+    let property = PropertyId(property);
+    PropertyKey { node, property }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_current_values_of_existing_nodes_are_remembered() {
+        let (mut references, directory) = (NodeReferences::default(), NodeDirectory::default());
+        let [kept, despawned] = [1, 2].map(|node| key(NodeId(node), 3));
+        for missing in 100..200 {
+            let value = Value::Array(vec![Value::Node(NodeId(missing)); 2]);
+            references.add(kept, &value, &directory);
+            references.add(despawned, &value, &directory);
+        }
+        references.forget(despawned.node);
+        assert_eq!(references.by_missing.len(), 1);
+        references.resolve(NodeId(100));
+        assert!(references.take_resolved().is_empty());
+        references.resolve(NodeId(199));
+        assert_eq!(references.take_resolved(), [kept].into());
+        assert!(references.by_missing.is_empty() && references.by_property.is_empty());
     }
 }

@@ -59,6 +59,11 @@ impl WaitingNodes {
 }
 
 impl ReportedErrors {
+    /// Forgets a despawned node: a server can spawn any number of them without a parent.
+    pub(crate) fn forget(&mut self, node: NodeId) {
+        self.missing_parents.remove(&node);
+    }
+
     /// Returns whether this is the first time that the node's parent is missing.
     pub(crate) fn missing_parent(&mut self, node: NodeId) -> bool {
         self.missing_parents.insert(node)

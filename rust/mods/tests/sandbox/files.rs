@@ -1,6 +1,6 @@
 //! ELF files that are damaged or forged.
 
-use synced_mods::{LoadError, MAX_PROGRAM_BYTES, Mod};
+use synced_mods::{LoadError, MAX_PROGRAM_BYTES, Mod, Verdict};
 use synced_protocol::id::mix;
 
 use crate::{guests::*, session::decide};
@@ -43,7 +43,7 @@ fn forged_headers_are_refused() {
         (segment(1, 16), CONSTANTS),     // code over constants
         (segment(1, 32), u64::MAX - 99), // a length that wraps around
         (segment(2, 40), u64::MAX),      // more memory than there is
-        (segment(2, 40), 8 << 20),
+        (segment(2, 40), 16 << 20),
         (segment(2, 40), 4), // less memory than bytes
         (32, u64::MAX),      // headers outside of the file
         (40, u64::MAX - 63),
@@ -56,6 +56,23 @@ fn forged_headers_are_refused() {
     // Code that may be written.
     assert!(forged(segment(1, 4), 7_u32.to_le_bytes()).is_err());
     assert!(forged(56, 200_u16.to_le_bytes()).is_err());
+}
+
+#[test]
+fn a_mod_may_use_16_mib_and_a_larger_one_is_told_its_size() {
+    let variables_size = 64 + 56 * 2 + 40;
+    let end = CONSTANTS + (16 << 20);
+    let write_last = [li(T0, end - 8), vec![sd(T0, T0, 0), addi(A0, ZERO, 0), RET]];
+    let mut file = elf(&write_last.concat());
+    file[variables_size..][..8].copy_from_slice(&(end - VARIABLES).to_le_bytes());
+    let mut largest = crate::load(&file).unwrap();
+    assert_eq!(decide(&mut largest, 7).verdict, Verdict::Allowed);
+    let error = forged(variables_size, (20_u64 << 20).to_le_bytes()).unwrap_err();
+    let error = error.to_string();
+    assert!(
+        error.contains("need 21 MiB") && error.contains("16 MiB"),
+        "{error}"
+    );
 }
 
 #[test]

@@ -35,14 +35,15 @@ pub(crate) struct ServerReply {
 /// Asks all servers and prints their status.
 ///
 /// # Errors
-/// When none answers, there is no leader, or a server is missing.
+/// When none answers, there is no leader, a server is missing, or the log of a standalone server
+/// has failed.
 pub(crate) fn show(options: &Status) -> Result<(), Failure> {
     let mut servers = Operated::of(&options.place)?;
     let (json, text, checked) = match &mut servers {
         Operated::Alone(_) => {
             let answer = servers.ask_leader(&json!({"do": "status"}))?;
-            let text = alone(&answer)?;
-            (answer, text, Ok(()))
+            let status = ServerStatus::deserialize(&answer).map_err(Failure::unforeseen)?;
+            (answer, alone(&status), check_alone(&status))
         }
         Operated::Cluster(cluster) => {
             let (folder, operator) = &mut **cluster;
@@ -77,8 +78,7 @@ fn print(
 }
 
 /// What a server alone has answered.
-fn alone(answer: &Value) -> Result<String, Failure> {
-    let status = ServerStatus::deserialize(answer).map_err(Failure::unforeseen)?;
+fn alone(status: &ServerStatus) -> String {
     let ServerStats {
         players,
         nodes,
@@ -86,10 +86,22 @@ fn alone(answer: &Value) -> Result<String, Failure> {
         ..
     } = status.server;
     let away = repair::remark(&status.server);
-    let bans = players::ban_table([&status].into_iter());
-    Ok(format!(
+    let bans = players::ban_table([status].into_iter());
+    format!(
         "one server alone, version {}; players: {players}; synced nodes: {nodes}; {log_index} committed\n{away}{bans}",
         status.version
+    )
+}
+
+fn check_alone(status: &ServerStatus) -> Result<(), Failure> {
+    let Some(failure) = &status.server.failure else {
+        return Ok(());
+    };
+    Err(Failure::new(
+        Exit::Storage,
+        format_args!(
+            "the server cannot write its world and serves no players: {failure}; free disk space or repair the disk, then restart the server"
+        ),
     ))
 }
 

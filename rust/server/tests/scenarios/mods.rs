@@ -76,6 +76,32 @@ fn a_server_translates_the_mods_that_its_operator_has_signed_and_interprets_all_
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn a_signed_mod_is_interpreted_with_a_warning_where_executable_memory_is_denied() {
+    /// `PR_SET_MDWE` of Linux 6.3, which systemd's `MemoryDenyWriteExecute` uses.
+    const DENY: &str = "import ctypes, os, sys\n\
+        assert ctypes.CDLL(None).prctl(65, 1, 0, 0, 0) == 0\n\
+        os.execv(sys.argv[1], sys.argv[1:])";
+    let folder = folder("no_executable_memory");
+    fs::write(folder.join("rules.elf"), prints(TEXT)).unwrap();
+    sign(&folder, "own");
+    let mut serve = synced(
+        &folder,
+        &["serve", "--game", "cups", "--listen", "127.0.0.1:0"],
+    );
+    serve.args(["--mod", "rules.elf", "--mod-key", "own/public.pem"]);
+    let mut command = crate::support::wrapped(&["python3", "-c", DENY], &serve);
+    command.stderr(fs::File::create(folder.join("log")).unwrap());
+    Server::listening(command).stop();
+    let log = fs::read_to_string(folder.join("log")).unwrap();
+    let line = log
+        .lines()
+        .find(|line| line.contains("rules.elf interpreted"));
+    let is_advice = |line: &str| line.contains("WARN") && line.contains("MemoryDenyWriteExecute");
+    assert!(line.is_some_and(is_advice), "{log}");
+}
+
+#[test]
 fn only_a_mod_is_signed_and_only_a_public_key_is_taken() {
     let folder = folder("signing_something_else");
     fs::write(folder.join("rules.c"), "int main;").unwrap();

@@ -1,6 +1,11 @@
 //! What an operator asks of a server that runs alone.
 
-use std::{fs, path::Path};
+use std::{
+    fs,
+    io::{Read as _, Write as _},
+    net::TcpStream,
+    path::Path,
+};
 
 use synced_protocol::{
     link::{CloseCode, CloseReason},
@@ -92,6 +97,70 @@ fn who_cannot_be_removed_is_named_with_what_to_do() {
     let (text, code) = ask(&folder, &["status"]);
     assert!(text.contains("does it run?"), "{text}");
     assert_eq!(code, Some(8));
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn the_status_of_a_server_that_cannot_write_its_world_is_an_error_with_the_reason() {
+    use rustix::process::{Resource, Rlimit, prlimit};
+
+    let folder = folder("a_full_disk");
+    let serve = [
+        "serve",
+        "--game",
+        "cups",
+        "--listen",
+        "127.0.0.1:0",
+        "--world-dir",
+        "world",
+    ];
+    // Without the signal, a write beyond the limit of file sizes fails as on a full disk.
+    let shell = ["sh", "-c", "trap '' XFSZ; exec \"$@\"", "sh"];
+    let server = Server::listening(crate::support::wrapped(&shell, &synced(&folder, &serve)));
+    let (_player, hears) = connect(&server.invitation, "", "");
+    assert_eq!(hears.recv(), Ok(Heard::Welcome));
+    assert_eq!(ask(&folder, &["status"]).1, Some(0));
+    let nothing = Rlimit {
+        current: Some(0),
+        maximum: Some(0),
+    };
+    prlimit(Some(server.pid()), Resource::Fsize, nothing).unwrap();
+    ask(&folder, &["kick", "1"]);
+    let mut answers = (0..500).map(|_| {
+        std::thread::sleep(std::time::Duration::from_millis(20));
+        ask(&folder, &["status"])
+    });
+    let (text, code) = answers.find(|(_, code)| *code != Some(0)).unwrap();
+    assert!(
+        text.contains("File too large") && text.contains("restart"),
+        "{text}"
+    );
+    assert_eq!(code, Some(7));
+    let (json, code) = ask(&folder, &["status", "--json"]);
+    assert!(json.contains("\"failure\"") && code == Some(7), "{json}");
+}
+
+#[test]
+fn local_users_without_the_password_do_not_keep_the_operator_out() {
+    let folder = folder("without_the_password");
+    let server = Server::start(&folder, &[]);
+    let file = fs::read_to_string(folder.join("synced-data/operator")).unwrap();
+    let (address, _) = file.split_once(' ').unwrap();
+    let begin_line = |_| {
+        let mut stream = TcpStream::connect(address).unwrap();
+        stream.write_all(b"x").unwrap();
+        stream
+    };
+    let mut strangers: Vec<_> = (0..100).map(begin_line).collect();
+    let (text, code) = ask(&folder, &["status"]);
+    assert_eq!(code, Some(0), "{text}");
+    // The oldest were closed, so that they take no thread.
+    for stranger in &mut strangers[..60] {
+        stranger.set_nonblocking(true).unwrap();
+        let read = stranger.read(&mut [0]).map_err(|error| error.kind());
+        assert_ne!(read, Err(std::io::ErrorKind::WouldBlock));
+    }
+    server.stop();
 }
 
 #[test]

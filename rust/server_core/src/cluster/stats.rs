@@ -142,6 +142,11 @@ pub struct PeerStats {
 }
 
 impl Server {
+    /// Why the session's log has failed on this server, if it has.
+    pub(crate) fn log_failure(&self) -> Option<String> {
+        self.log.consensus.status(GROUP)?.failure
+    }
+
     /// The state of this server in its cluster, if there is one.
     pub(crate) fn cluster_stats(&self) -> Option<ClusterStats> {
         let log = &self.log;

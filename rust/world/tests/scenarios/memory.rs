@@ -95,9 +95,11 @@ fn all_networks_of_a_site_together_take_half_of_the_free_memory() {
     let mut session = Session::default();
     let (neighbour, stranger) = (B, PlayerId(9));
     for (player, network) in [(A, 1 << 32 | 1), (neighbour, 2 << 32 | 1), (stranger, 2)] {
-        session
-            .join_from(NetworkHash(network), player, false)
-            .unwrap();
+        assert!(
+            session
+                .join_from(NetworkHash(network), player, false)
+                .is_ok()
+        );
     }
     for (player, quarters) in [(A, 2), (neighbour, 2), (stranger, 3)] {
         assert_eq!(
@@ -112,7 +114,7 @@ fn all_networks_of_a_site_together_take_half_of_the_free_memory() {
 #[test]
 fn a_write_that_shortens_the_encoding_cannot_exceed_the_share_of_memory() {
     let mut session = Session::default();
-    session.join_from(NetworkHash(1), A, false).unwrap();
+    assert!(session.join_from(NetworkHash(1), A, false).is_ok());
     let bytes = Value::PackedByteArray(vec![7; 7_000]);
     session.must(A, spawn_with(A, 1, vec![bytes; 2]));
     fill(&mut session, A);

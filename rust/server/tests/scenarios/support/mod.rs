@@ -34,6 +34,18 @@ pub fn synced(folder: &Path, arguments: &[&str]) -> Command {
     command
 }
 
+/// A command that `wrapper` starts: the command's program and arguments are appended to it.
+pub fn wrapped(wrapper: &[&str], command: &Command) -> Command {
+    let mut outer = Command::new(wrapper[0]);
+    outer.args(&wrapper[1..]).arg(command.get_program());
+    outer.args(command.get_args());
+    outer.current_dir(command.get_current_dir().unwrap());
+    for (removed, _) in command.get_envs() {
+        outer.env_remove(removed);
+    }
+    outer
+}
+
 /// Runs it to its end.
 pub fn run(command: &mut Command) -> Output {
     command.output().unwrap()
@@ -78,8 +90,12 @@ impl Server {
         }
     }
 
+    pub fn pid(&self) -> Pid {
+        Pid::from_child(&self.child)
+    }
+
     pub fn signal(&self, signal: Signal) {
-        kill_process(Pid::from_child(&self.child), signal).unwrap();
+        kill_process(self.pid(), signal).unwrap();
     }
 
     /// Waits for the end; returns the exit code and the remaining output.

@@ -12,7 +12,7 @@ pub mod setups;
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    net::Ipv4Addr,
+    net::{IpAddr, Ipv4Addr},
 };
 
 use bytes::Bytes;
@@ -110,11 +110,11 @@ impl TestSession {
         self.connect_from(Ipv4Addr::LOCALHOST)
     }
 
-    fn connect_from(&mut self, address: Ipv4Addr) -> ConnectionId {
+    fn connect_from(&mut self, address: impl Into<IpAddr>) -> ConnectionId {
         self.last += 1;
         let connection = ConnectionId(self.last);
         self.clients.insert(connection, Client::new(self.last));
-        let remote = (address, 4433).into();
+        let remote = (address.into(), 4433).into();
         self.handle(Event::Connected { connection, remote });
         connection
     }
@@ -125,7 +125,7 @@ impl TestSession {
     }
 
     /// A player who joins from another address.
-    pub fn join_from(&mut self, address: Ipv4Addr, name: &str) -> ConnectionId {
+    pub fn join_from(&mut self, address: impl Into<IpAddr>, name: &str) -> ConnectionId {
         let id = self.connect_from(address);
         let hello = self.client(id).hello(name);
         self.send_first(id, &ClientMessage::Hello(hello));

@@ -1,0 +1,83 @@
+//! The events that wait for the game, with the memory that they take.
+
+use std::collections::VecDeque;
+
+use synced_protocol::{
+    memory::{NODE_BYTES, PROPERTY_BYTES},
+    value::Value,
+};
+
+use crate::{
+    event::SessionEvent,
+    limits::{
+        QUEUED_EVENTS_LIVE_MAX, QUEUED_EVENTS_LIVE_MEMORY_MAX, QUEUED_EVENTS_MAX,
+        QUEUED_EVENTS_MEMORY_MAX,
+    },
+};
+
+/// Events in their order.
+#[derive(Debug, Default)]
+pub(crate) struct EventQueue {
+    events: VecDeque<SessionEvent>,
+    memory_bytes: usize,
+}
+
+impl EventQueue {
+    pub(crate) fn push_back(&mut self, event: SessionEvent) {
+        self.memory_bytes += memory_bytes(&event);
+        self.events.push_back(event);
+    }
+
+    pub(crate) fn pop_front(&mut self) -> Option<SessionEvent> {
+        let event = self.events.pop_front()?;
+        self.memory_bytes -= memory_bytes(&event);
+        Some(event)
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.events.len()
+    }
+
+    /// Whether the game is so far behind that the session has to end.
+    pub(crate) fn has_overflowed(&self) -> bool {
+        self.len() > QUEUED_EVENTS_MAX || self.memory_bytes > QUEUED_EVENTS_MEMORY_MAX
+    }
+
+    /// Whether live data of a datagram is queued. Later data replaces what is dropped.
+    pub(crate) fn takes_live(&self) -> bool {
+        self.len() < QUEUED_EVENTS_LIVE_MAX && self.memory_bytes < QUEUED_EVENTS_LIVE_MEMORY_MAX
+    }
+
+    /// Whether live data of a snapshot is queued, which follows the events of a whole world.
+    pub(crate) fn takes_snapshot_live(&self) -> bool {
+        self.len() < QUEUED_EVENTS_MAX / 2 && self.memory_bytes < QUEUED_EVENTS_MEMORY_MAX / 4 * 3
+    }
+}
+
+/// The [memory](synced_protocol::memory) that an event counts, in bytes.
+pub(crate) fn memory_bytes(event: &SessionEvent) -> usize {
+    let content = match event {
+        // Their slots are part of the event.
+        SessionEvent::PropertySet { value, .. }
+        | SessionEvent::PredictedValue { value, .. }
+        | SessionEvent::LiveValue { value, .. } => value.memory_bytes() - size_of::<Value>(),
+        SessionEvent::Spawned(spawned) => return spawned.spawn.memory_bytes(),
+        SessionEvent::Called(call) => {
+            let arguments: usize = call.arguments.iter().map(Value::memory_bytes).sum();
+            NODE_BYTES + call.method.len() + arguments
+        }
+        SessionEvent::SceneEnded { nodes } => size_of_val(nodes.as_slice()),
+        SessionEvent::Reparented { parent, .. } => PROPERTY_BYTES + parent.path.len(),
+        SessionEvent::PlayerJoined(player) => {
+            player.name.len() + size_of_val(player.roles.as_slice())
+        }
+        SessionEvent::Servers(servers) => {
+            let each = servers.iter().map(|it| PROPERTY_BYTES + it.address.len());
+            each.sum()
+        }
+        SessionEvent::Joints { joints, .. } => size_of_val(&**joints),
+        SessionEvent::Stats(stats) => size_of_val(&**stats),
+        _ => 0,
+    };
+    size_of::<SessionEvent>() + content
+}

@@ -1,0 +1,157 @@
+//! Limits the instructions that players can make a mod execute: per player, per site, and in total.
+
+use std::collections::BTreeMap;
+
+use synced_mods::FUEL;
+use synced_protocol::{id::PlayerId, message::NetworkHash, rate_limit::RateLimit, time::Micros};
+
+use crate::config::NETWORKS_COUNTED_MIN;
+
+/// Instructions are counted in thousands.
+const UNIT: u64 = 1_000;
+/// The most costly call of a mod.
+const CALL: u32 = (FUEL / UNIT) as u32;
+/// One player: a few hundredths of a core, and ten of the most costly calls at once.
+const PLAYER: RateLimit = RateLimit::new(20_000, 10 * CALL);
+/// All players of one [site](NetworkHash::site).
+const SITE: RateLimit = RateLimit::new(40_000, 10 * CALL);
+/// The part of [`SITE`] that does not depend on what other sites use.
+const GUARANTEED: RateLimit = RateLimit::new(1_000, 3 * CALL);
+/// What all sites together use beyond their guaranteed parts.
+const SHARED: RateLimit = RateLimit::new(80_000, 20 * CALL);
+
+/// The fuel that has been used recently. Players on the server's own machine have only their own
+/// limit.
+#[derive(Debug, Default)]
+pub(crate) struct ModFuel {
+    players: BTreeMap<PlayerId, Account>,
+    /// An account outlives the site's players, so that joining again does not refill it.
+    sites: BTreeMap<NetworkHash, SiteAccounts>,
+    shared: Account,
+}
+
+#[derive(Debug, Default, Clone, Copy)]
+struct SiteAccounts {
+    total: Account,
+    guaranteed: Account,
+}
+
+/// A leaky bucket, stored as the time at which it is empty. It may overflow, since the cost of a
+/// call is known only afterwards.
+#[derive(Debug, Default, Clone, Copy)]
+struct Account {
+    empty_at: Micros,
+}
+
+impl Account {
+    /// Whether there is room for a decision and for the mod's reaction to it.
+    fn allows(self, now: Micros, limit: RateLimit) -> bool {
+        self.empty_at.since(now) <= leak_time(u64::from(limit.burst - 2 * CALL), limit)
+    }
+
+    fn charge(&mut self, now: Micros, limit: RateLimit, units: u64) {
+        self.empty_at = self.empty_at.max(now) + leak_time(units, limit);
+    }
+}
+
+fn leak_time(units: u64, limit: RateLimit) -> Micros {
+    Micros(units * 1_000_000 / u64::from(limit.per_second))
+}
+
+impl ModFuel {
+    /// Whether the mod may be asked about a proposal of this player.
+    pub(crate) fn allows(&self, now: Micros, player: PlayerId, network: NetworkHash) -> bool {
+        let own = self.players.get(&player).copied().unwrap_or_default();
+        let site = self.sites.get(&network.site()).copied().unwrap_or_default();
+        own.allows(now, PLAYER)
+            && site.total.allows(now, SITE)
+            && (site.guaranteed.allows(now, GUARANTEED) || self.shared.allows(now, SHARED))
+    }
+
+    /// Counts the instructions of a call that a player has caused.
+    pub(crate) fn charge(
+        &mut self,
+        now: Micros,
+        player: PlayerId,
+        network: NetworkHash,
+        instructions: u64,
+    ) {
+        let units = instructions.div_ceil(UNIT);
+        if self.players.len() >= NETWORKS_COUNTED_MIN && !self.players.contains_key(&player) {
+            self.players.retain(|_, account| account.empty_at > now);
+            let is_used =
+                |site: &SiteAccounts| site.total.empty_at.max(site.guaranteed.empty_at) > now;
+            self.sites.retain(|_, site| is_used(site));
+        }
+        let own = self.players.entry(player).or_default();
+        own.charge(now, PLAYER, units);
+        if network == NetworkHash::UNKNOWN {
+            return;
+        }
+        let site = self.sites.entry(network.site()).or_default();
+        site.total.charge(now, SITE, units);
+        if site.guaranteed.allows(now, GUARANTEED) {
+            site.guaranteed.charge(now, GUARANTEED, units);
+        } else {
+            self.shared.charge(now, SHARED, units);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const START: Micros = Micros::from_secs(100);
+    const SECONDS: u64 = 20;
+
+    /// The instructions per second that players get who ask for the most costly call every 10 ms,
+    /// while a player of another site is never refused a cheap one.
+    fn instructions_per_second(players: u32, network_of: impl Fn(u32) -> u64) -> u64 {
+        let (mut fuel, mut total) = (ModFuel::default(), 0);
+        let (honest, elsewhere) = (PlayerId(u32::MAX), NetworkHash(9_999));
+        for step in 0..100 * SECONDS {
+            let now = START + Micros::from_millis(10 * step);
+            for number in 1..=players {
+                let (player, network) = (PlayerId(number), NetworkHash(network_of(number)));
+                if fuel.allows(now, player, network) {
+                    fuel.charge(now, player, network, FUEL);
+                    total += FUEL;
+                }
+            }
+            assert!(fuel.allows(now, honest, elsewhere));
+            fuel.charge(now, honest, elsewhere, 5_000);
+        }
+        total / SECONDS
+    }
+
+    #[test]
+    fn fuel_is_limited_per_player_per_site_and_in_total() {
+        let millions = |players, network_of: fn(u32) -> u64| {
+            instructions_per_second(players, network_of) / 1_000_000
+        };
+        assert_eq!(millions(1, |_| 1), 20);
+        assert_eq!(millions(16, |_| 1), 40);
+        assert_eq!(millions(16, |number| u64::from(number) << 32 | 1), 40);
+        assert!((96..104).contains(&millions(16, u64::from)));
+        assert!(millions(16, |_| NetworkHash::UNKNOWN.0) >= 16 * 20);
+    }
+
+    #[test]
+    fn reactions_beyond_the_limit_are_paid_for_and_idle_accounts_are_forgotten() {
+        let (mut fuel, site) = (ModFuel::default(), NetworkHash(1));
+        (0..200).for_each(|_| fuel.charge(START, PlayerId(1), site, FUEL));
+        let after = |seconds| START + Micros::from_secs(seconds);
+        assert!(!fuel.allows(after(9), PlayerId(2), site));
+        assert!(fuel.allows(after(10), PlayerId(2), site));
+        for number in 100..1_000 {
+            fuel.charge(
+                after(number),
+                PlayerId(number as u32),
+                NetworkHash(number),
+                1,
+            );
+        }
+        assert!(fuel.players.len().max(fuel.sites.len()) <= NETWORKS_COUNTED_MIN + 1);
+    }
+}

@@ -1,0 +1,84 @@
+//! Limits the rate of new connections per site, before any cryptography is done for them.
+
+use std::{collections::HashMap, net::IpAddr};
+
+use synced_protocol::{network::Network, rate_limit::TokenBucket, time::Micros};
+
+use crate::limits::{SITE_HANDSHAKES, SITES_UNVALIDATED_MAX};
+
+const BURST: usize = SITE_HANDSHAKES.burst as usize;
+/// The part of a site's burst that only validated addresses can use, so that packets with a forged
+/// source address cannot lock the site out.
+const VALIDATED_RESERVE: usize = 3 * BURST / 4;
+/// How often idle sites are forgotten.
+const PRUNE_INTERVAL: Micros = Micros::from_secs(1);
+
+/// The recent connections of each [site](Network::site).
+#[derive(Debug, Default, Clone)]
+pub(crate) struct HandshakeRate {
+    sites: HashMap<Network, TokenBucket>,
+    prune_at: Micros,
+}
+
+impl HandshakeRate {
+    /// Counts a handshake if it is within the rate. A client that is not `validated` may still be
+    /// admitted once it has proved its address.
+    pub(crate) fn admits(&mut self, now: Micros, client: IpAddr, validated: bool) -> bool {
+        let Some(site) = Network::of(client).map(Network::site) else {
+            return true;
+        };
+        if now >= self.prune_at {
+            self.prune_at = now + PRUNE_INTERVAL;
+            self.sites.retain(|_, bucket| !bucket.has(now, BURST));
+        }
+        if !validated && self.sites.len() >= SITES_UNVALIDATED_MAX {
+            return false;
+        }
+        let full = || TokenBucket::new(SITE_HANDSHAKES, now);
+        let bucket = self.sites.entry(site).or_insert_with(full);
+        (validated || bucket.has(now, VALIDATED_RESERVE + 1)) && bucket.take(now, 1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: Micros = Micros::from_secs(100);
+
+    fn admitted(rate: &mut HandshakeRate, at: Micros, client: &str, validated: bool) -> usize {
+        let client = client.parse().unwrap();
+        let attempts = 0..1_000;
+        attempts
+            .filter(|_| rate.admits(at, client, validated))
+            .count()
+    }
+
+    #[test]
+    fn a_site_gets_its_burst_and_then_its_rate_and_others_are_unaffected() {
+        let mut rate = HandshakeRate::default();
+        assert_eq!(admitted(&mut rate, NOW, "2001:db8::1", true), BURST);
+        assert_eq!(admitted(&mut rate, NOW, "2001:db8:0:ff00::1", true), 0);
+        assert_eq!(admitted(&mut rate, NOW, "2001:db8:1::1", true), BURST);
+        assert_eq!(admitted(&mut rate, NOW, "127.0.0.1", false), 1_000);
+        let later = NOW + Micros::from_secs(1);
+        let per_second = SITE_HANDSHAKES.per_second as usize;
+        assert_eq!(admitted(&mut rate, later, "2001:db8::1", true), per_second);
+    }
+
+    #[test]
+    fn forged_addresses_neither_lock_a_site_out_nor_fill_the_memory() {
+        let mut rate = HandshakeRate::default();
+        admitted(&mut rate, NOW, "192.0.2.1", false);
+        for forged in 0..2 * SITES_UNVALIDATED_MAX as u32 {
+            rate.admits(NOW, forged.to_be_bytes().into(), false);
+        }
+        assert_eq!(rate.sites.len(), SITES_UNVALIDATED_MAX);
+        assert_eq!(
+            admitted(&mut rate, NOW, "192.0.2.1", true),
+            VALIDATED_RESERVE
+        );
+        admitted(&mut rate, NOW + Micros::from_secs(60), "192.0.2.2", false);
+        assert_eq!(rate.sites.len(), 1);
+    }
+}
