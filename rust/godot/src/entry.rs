@@ -8,7 +8,7 @@ use godot::{
     prelude::*,
 };
 
-use crate::{classes::SyncedSession, tracker::openxr};
+use crate::{classes::SyncedSession, network_conditions, tracker::openxr};
 
 struct SyncedNodeExtension;
 
@@ -27,6 +27,7 @@ unsafe impl ExtensionLibrary for SyncedNodeExtension {
         }
         if stage == InitStage::Scene {
             openxr::add_setting();
+            network_conditions::add_settings();
         }
     }
 

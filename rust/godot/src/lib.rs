@@ -36,6 +36,7 @@ mod math;
 mod mods;
 mod monitors;
 mod network;
+mod network_conditions;
 mod optional;
 mod options;
 mod physics;

@@ -18,9 +18,9 @@ use synced_protocol::{
 };
 use synced_server_core::{RuleSet, Server, ServerConfig, scene_rules::SpawnAccess};
 use synced_transport::{
-    AddressError, ClientEndpoint, ClientEndpointConfig, ServerAddress, ServerEndpoint,
-    ServerEndpointConfig, ServerIdentity, TransportError, TransportStats, Trust, Waker, clock,
-    reachable_ip,
+    AddressError, ClientEndpoint, ClientEndpointConfig, NetworkConditioner, ServerAddress,
+    ServerEndpoint, ServerEndpointConfig, ServerIdentity, TransportError, TransportStats, Trust,
+    Waker, clock, reachable_ip,
 };
 
 use crate::server_log;
@@ -86,12 +86,14 @@ impl NetworkThreads {
         address: ServerAddress,
         trust: Trust,
         timeout: Duration,
+        conditioner: Option<NetworkConditioner>,
         session: SessionConfig,
         predicted: Option<Box<dyn PredictedRules>>,
     ) -> Result<Self, StartFault> {
         let mut config = ClientEndpointConfig::new(address.clone());
         config.trust = trust;
         config.connect_timeout = timeout;
+        config.conditioner = conditioner;
         let endpoint = ClientEndpoint::new(config)?;
         let waker = Waker::new();
         let wake = waker.clone();
@@ -131,7 +133,15 @@ impl NetworkThreads {
         let server = endpoint.spawn(server, Waker::new())?;
         let invite = address(reachable_ip(options.listen.ip()), port)?.pinned(fingerprint);
         let near = address(loopback(options.listen.ip()), port)?.pinned(fingerprint);
-        let mut threads = Self::connect(near, Trust::default(), CONNECT_TIME_MAX, session, None)?;
+        // No network lies between a host and its own server, so none is emulated.
+        let mut threads = Self::connect(
+            near,
+            Trust::default(),
+            CONNECT_TIME_MAX,
+            None,
+            session,
+            None,
+        )?;
         threads.host = Some(HostedServer { server, invite });
         Ok(threads)
     }
@@ -140,13 +150,15 @@ impl NetworkThreads {
     pub(crate) fn host_or_join(
         options: HostOptions,
         identity_dir: &Path,
+        conditioner: NetworkConditioner,
         session: SessionConfig,
     ) -> Result<Self, StartFault> {
         let listen = options.listen;
         match Self::host(options, identity_dir, session.clone()) {
             Err(StartFault::PortTaken(_)) => {
                 let near = address(loopback(listen.ip()), listen.port())?;
-                Self::connect(near, Trust::default(), CONNECT_TIME_MAX, session, None)
+                let (trust, conditioner) = (Trust::default(), Some(conditioner));
+                Self::connect(near, trust, CONNECT_TIME_MAX, conditioner, session, None)
             }
             started => started,
         }

@@ -88,6 +88,29 @@ impl<'a> Options<'a> {
             })
     }
 
+    /// An int or a float.
+    pub(crate) fn number(
+        &self,
+        key: &str,
+        default: f64,
+        range: RangeInclusive<f64>,
+    ) -> Result<f64, String> {
+        let Some(value) = self.value(key) else {
+            return Ok(default);
+        };
+        let integer = value.try_to::<i64>().map(|integer| integer as f64);
+        let number = integer.or_else(|_| value.try_to::<f64>()).ok();
+        number
+            .filter(|number| range.contains(number))
+            .ok_or_else(|| {
+                format!(
+                    "option \"{key}\" has to be a number from {} to {}",
+                    range.start(),
+                    range.end()
+                )
+            })
+    }
+
     fn value(&self, key: &str) -> Option<Variant> {
         self.given.get(key)
     }

@@ -9,6 +9,7 @@ use synced_protocol::link::Logic;
 
 use crate::{
     address::ServerAddress,
+    conditioner::control::NetworkConditioner,
     connect::Connector,
     connection_group::NoPeers,
     driver::Driver,
@@ -38,6 +39,8 @@ pub struct ClientEndpointConfig {
     pub segmentation_offload: bool,
     /// A network to use instead of the system's.
     pub network: Option<Arc<dyn PacketNetwork>>,
+    /// Emulates a bad network on the system's sockets.
+    pub conditioner: Option<NetworkConditioner>,
 }
 
 impl ClientEndpointConfig {
@@ -50,6 +53,7 @@ impl ClientEndpointConfig {
             connect_timeout: limits::CONNECT_TIMEOUT,
             segmentation_offload: true,
             network: None,
+            conditioner: None,
         }
     }
 }
@@ -73,6 +77,7 @@ impl ClientEndpoint {
             connect_timeout: config.connect_timeout,
             segmentation_offload: config.segmentation_offload,
             network: config.network,
+            conditioner: config.conditioner,
             attempt_count: AtomicUsize::new(0),
         };
         Ok(Self {

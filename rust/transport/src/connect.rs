@@ -17,6 +17,7 @@ use tokio::{net::lookup_host, task::JoinSet, task::spawn_blocking, time};
 
 use crate::{
     address::ServerAddress,
+    conditioner::control::NetworkConditioner,
     connection::{self, EstablishedConnection},
     host_port::HostPort,
     limits,
@@ -36,6 +37,7 @@ pub(crate) struct Connector {
     pub(crate) connect_timeout: Duration,
     pub(crate) segmentation_offload: bool,
     pub(crate) network: Option<Arc<dyn PacketNetwork>>,
+    pub(crate) conditioner: Option<NetworkConditioner>,
     /// How many connections to the configured servers have been attempted.
     pub(crate) attempt_count: AtomicUsize,
 }
@@ -148,7 +150,11 @@ impl Connector {
     /// Each attempt has a new socket, so that no state is left of a network that has changed since.
     fn endpoint_for(&self, remote: IpAddr) -> std::io::Result<Endpoint> {
         let socket = BoundSocket::to_reach(remote, self.network.as_ref())?;
-        socket.client_endpoint(quic_config::client_endpoint_config())
+        let config = quic_config::client_endpoint_config();
+        match &self.conditioner {
+            Some(conditioner) => socket.conditioned_client_endpoint(config, conditioner.clone()),
+            None => socket.client_endpoint(config),
+        }
     }
 
     fn timeout_reason(&self, targets: &[HostPort]) -> CloseReason {
@@ -249,6 +255,7 @@ mod tests {
             connect_timeout: limits::CONNECT_TIMEOUT,
             segmentation_offload: true,
             network: None,
+            conditioner: None,
             attempt_count: AtomicUsize::new(0),
         })
     }

@@ -10,6 +10,7 @@ use quinn::{AsyncUdpSocket, Endpoint, EndpointConfig, TokioRuntime};
 use socket2::{Domain, Protocol, Socket, Type};
 
 use crate::{
+    conditioner::{control::NetworkConditioner, socket::ConditionedSocket},
     limits::SOCKET_BUFFER_BYTES,
     non_gro_socket,
     packet_socket::{PacketNetwork, PacketSocket, QuicPacketSocket},
@@ -70,6 +71,18 @@ impl BoundSocket {
     pub(crate) fn client_endpoint(self, config: EndpointConfig) -> io::Result<Endpoint> {
         self.endpoint(config, None, |socket| {
             non_gro_socket::wrap(socket, &TokioRuntime)
+        })
+    }
+
+    /// Like [`client_endpoint`](Self::client_endpoint), behind an emulated network.
+    pub(crate) fn conditioned_client_endpoint(
+        self,
+        config: EndpointConfig,
+        conditioner: NetworkConditioner,
+    ) -> io::Result<Endpoint> {
+        self.endpoint(config, None, |socket| {
+            let socket = non_gro_socket::wrap(socket, &TokioRuntime)?;
+            Ok(Arc::new(ConditionedSocket::new(socket, conditioner)))
         })
     }
 

@@ -77,7 +77,9 @@ impl SyncedSession {
             config.retry.first_connect = options.boolean("retry", false)?;
             config.token = SignedToken(options.text("token", "")?.trim().to_owned());
             let predicted = GameMods::load(&options)?.into_prediction();
-            NetworkThreads::connect(address, trust(&options)?, timeout, config, predicted)
+            let conditioner = Some(session.emulated_network.begin_session()?);
+            let trust = trust(&options)?;
+            NetworkThreads::connect(address, trust, timeout, conditioner, config, predicted)
         })
     }
 
@@ -124,6 +126,7 @@ impl SyncedSession {
             NetworkThreads::host_or_join(
                 host_options(&options, &session.state)?,
                 &identity_dir(),
+                session.emulated_network.begin_session()?,
                 config,
             )
         })

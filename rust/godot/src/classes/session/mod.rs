@@ -3,12 +3,13 @@
 mod export;
 mod getters;
 mod methods;
+mod network_conditions;
 mod start;
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::time::Micros;
 
-use crate::state::SessionState;
+use crate::{network_conditions::EmulatedNetwork, state::SessionState};
 
 /// Runs `f` on the session's state. Nothing in `f` may run a script.
 pub(crate) fn with_state<R>(f: impl FnOnce(&mut SessionState) -> R) -> R {
@@ -88,6 +89,7 @@ pub(crate) struct SyncedSession {
     apply_budget_usec: i64,
 
     pub(crate) state: SessionState,
+    emulated_network: EmulatedNetwork,
     /// The nodes that run the passes of each frame.
     pub(super) drivers: Vec<Gd<Node>>,
     base: Base<Object>,

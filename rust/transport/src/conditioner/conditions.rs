@@ -1,0 +1,108 @@
+//! The properties of an emulated network, and when it has an outage.
+
+use synced_protocol::time::Micros;
+
+/// An emulated network between a client and its server. The default changes nothing.
+#[derive(Debug, Clone, Copy, PartialEq, Default)]
+pub struct NetworkConditions {
+    /// The added round-trip time. Each direction gets half of it.
+    pub round_trip: Micros,
+    /// The largest extra delay of a packet in each direction. It is uniformly distributed, so
+    /// packets can be reordered.
+    pub jitter: Micros,
+    /// The probability that a packet is lost, from 0 to 1, in each direction.
+    pub loss: f64,
+    /// The bandwidth of each direction in bits per second, with IP and UDP headers; 0 is unlimited.
+    pub bits_per_second: u64,
+    /// The length of a repeating outage, during which all packets are lost; zero for none.
+    pub outage: Micros,
+    /// How long the network works before each repeating outage.
+    pub outage_interval: Micros,
+}
+
+impl NetworkConditions {
+    /// Whether packets pass unchanged.
+    #[must_use]
+    pub fn is_perfect(&self) -> bool {
+        let ignoring_interval = Self {
+            outage_interval: Micros::ZERO,
+            ..*self
+        };
+        ignoring_interval == Self::default()
+    }
+}
+
+/// The conditions over time.
+#[derive(Debug, Default)]
+pub(super) struct Schedule {
+    conditions: NetworkConditions,
+    /// When the first interval before a repeating outage began.
+    started_at: Micros,
+    /// The end of a single outage.
+    outage_ends_at: Micros,
+}
+
+impl Schedule {
+    pub(super) const fn set(&mut self, now: Micros, conditions: NetworkConditions) {
+        self.conditions = conditions;
+        self.started_at = now;
+    }
+
+    pub(super) fn begin_outage(&mut self, now: Micros, length: Micros) {
+        self.outage_ends_at = now + length;
+    }
+
+    /// Whether no packet is affected from `now` on.
+    pub(super) fn is_idle(&self, now: Micros) -> bool {
+        self.conditions.is_perfect() && now >= self.outage_ends_at
+    }
+
+    /// The conditions for a packet at `now`. An outage is a loss of 1.
+    pub(super) fn at(&self, now: Micros) -> NetworkConditions {
+        let conditions = self.conditions;
+        let period = conditions.outage_interval + conditions.outage;
+        let phase = now.since(self.started_at).0.checked_rem(period.0);
+        let is_repeating_outage = phase.is_some_and(|phase| phase >= conditions.outage_interval.0);
+        if is_repeating_outage || now < self.outage_ends_at {
+            NetworkConditions {
+                loss: 1.0,
+                ..conditions
+            }
+        } else {
+            conditions
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn outages(schedule: &Schedule) -> Vec<u64> {
+        (100..120)
+            .filter(|now| schedule.at(Micros(*now)).loss == 1.0)
+            .collect()
+    }
+
+    #[test]
+    fn an_outage_repeats_after_each_interval() {
+        let mut schedule = Schedule::default();
+        let conditions = NetworkConditions {
+            outage: Micros(2),
+            outage_interval: Micros(7),
+            ..NetworkConditions::default()
+        };
+        schedule.set(Micros(100), conditions);
+        assert_eq!(outages(&schedule), [107, 108, 116, 117]);
+        assert!(!schedule.is_idle(Micros(100)));
+    }
+
+    #[test]
+    fn the_schedule_is_idle_after_a_single_outage() {
+        let mut schedule = Schedule::default();
+        assert!(outages(&schedule).is_empty());
+        schedule.begin_outage(Micros(100), Micros(3));
+        assert_eq!(outages(&schedule), [100, 101, 102]);
+        assert!(!schedule.is_idle(Micros(102)) && schedule.is_idle(Micros(103)));
+    }
+}

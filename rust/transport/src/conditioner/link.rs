@@ -1,0 +1,182 @@
+//! One direction of an emulated network: drops packets, or holds them until they arrive.
+
+use std::collections::BTreeMap;
+
+use synced_protocol::{id::mix, time::Micros};
+
+use super::conditions::NetworkConditions;
+use crate::limits::{CONDITIONER_BACKLOG_MAX, CONDITIONER_QUEUE_BYTES_MAX};
+
+/// The IPv4 and UDP headers of a packet.
+const HEADER_BYTES: usize = 28;
+/// The increment of SplitMix64 (Steele, Lea and Flood, 2014).
+const GOLDEN_GAMMA: u64 = 0x9e37_79b9_7f4a_7c15;
+
+/// The packets in flight in one direction. `H` is what the socket needs besides the payload.
+#[derive(Debug)]
+pub(super) struct Link<H> {
+    random_state: u64,
+    /// By arrival time, then in the order of sending.
+    packets: BTreeMap<(Micros, u64), (H, Vec<u8>)>,
+    packet_count: u64,
+    queued_bytes: usize,
+    /// When the last accepted packet has passed the bandwidth limit.
+    busy_until: Micros,
+}
+
+impl<H> Link<H> {
+    pub(super) const fn new(seed: u64) -> Self {
+        Self {
+            random_state: mix(seed),
+            packets: BTreeMap::new(),
+            packet_count: 0,
+            queued_bytes: 0,
+            busy_until: Micros::ZERO,
+        }
+    }
+
+    /// Accepts a packet, or drops it by chance or because a queue is full.
+    pub(super) fn push(
+        &mut self,
+        now: Micros,
+        conditions: &NetworkConditions,
+        header: H,
+        payload: &[u8],
+    ) {
+        let (loss_roll, jitter_roll) = (self.random(), self.random());
+        let bytes = payload.len() + HEADER_BYTES;
+        if loss_roll < conditions.loss || self.queued_bytes + bytes > CONDITIONER_QUEUE_BYTES_MAX {
+            return;
+        }
+        let Some(sent_at) = self.transmit(now, bytes, conditions.bits_per_second) else {
+            return;
+        };
+        let jitter = (conditions.jitter.0 as f64 * jitter_roll) as u64;
+        let arrives_at = sent_at + Micros(conditions.round_trip.0 / 2) + Micros(jitter);
+        self.packet_count += 1;
+        self.queued_bytes += bytes;
+        self.packets
+            .insert((arrives_at, self.packet_count), (header, payload.to_vec()));
+    }
+
+    /// When the next packet arrives; `None` if no packet is in flight.
+    pub(super) fn next_arrival(&self) -> Option<Micros> {
+        self.packets.first_key_value().map(|((at, _), _)| *at)
+    }
+
+    /// The next packet that has arrived by `now`.
+    pub(super) fn pop(&mut self, now: Micros) -> Option<(H, Vec<u8>)> {
+        let first = self.packets.first_entry()?;
+        let packet = (first.key().0 <= now).then(|| first.remove())?;
+        self.queued_bytes -= packet.1.len() + HEADER_BYTES;
+        Some(packet)
+    }
+
+    /// When a packet has passed the bandwidth limit; `None` if the backlog before it is too long.
+    fn transmit(&mut self, now: Micros, bytes: usize, bits_per_second: u64) -> Option<Micros> {
+        let Some(duration) = (bytes as u64 * 8_000_000).checked_div(bits_per_second) else {
+            return Some(now);
+        };
+        if self.busy_until.since(now) > CONDITIONER_BACKLOG_MAX {
+            return None;
+        }
+        self.busy_until = self.busy_until.max(now) + Micros(duration);
+        Some(self.busy_until)
+    }
+
+    /// A uniformly distributed number in `0.0..1.0`.
+    fn random(&mut self) -> f64 {
+        self.random_state = self.random_state.wrapping_add(GOLDEN_GAMMA);
+        (mix(self.random_state) >> 11) as f64 / (1_u64 << 53) as f64
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PAYLOAD: [u8; 1_000 - HEADER_BYTES] = [0; 1_000 - HEADER_BYTES];
+
+    /// Sends a packet of 1,000 bytes each millisecond. Returns when each packet that arrives was
+    /// sent and how long it took, in the order of arrival.
+    fn play(seed: u64, conditions: NetworkConditions, count: u64) -> Vec<(Micros, Micros)> {
+        let mut link = Link::new(seed);
+        for now in (0..count).map(Micros::from_millis) {
+            link.push(now, &conditions, now, &PAYLOAD);
+        }
+        let mut arrivals = Vec::new();
+        while let Some(at) = link.next_arrival() {
+            assert!(at == Micros::ZERO || link.pop(at - Micros(1)).is_none());
+            let (sent_at, _) = link.pop(at).unwrap();
+            arrivals.push((sent_at, at - sent_at));
+        }
+        assert_eq!(link.queued_bytes, 0);
+        arrivals
+    }
+
+    #[test]
+    fn each_direction_takes_half_of_the_round_trip() {
+        let conditions = NetworkConditions {
+            round_trip: Micros::from_millis(80),
+            ..NetworkConditions::default()
+        };
+        let expected: Vec<_> = (0..100)
+            .map(|sent| (Micros::from_millis(sent), Micros::from_millis(40)))
+            .collect();
+        assert_eq!(play(1, conditions, 100), expected);
+    }
+
+    #[test]
+    fn jitter_spreads_delays_and_reorders_packets() {
+        let conditions = NetworkConditions {
+            jitter: Micros::from_millis(20),
+            ..NetworkConditions::default()
+        };
+        let arrivals = play(1, conditions, 4_000);
+        let mut counts = [0; 4];
+        for (_, delay) in &arrivals {
+            counts[delay.0 as usize / 5_000] += 1;
+        }
+        assert!(counts.iter().all(|count| (900..1_100).contains(count)));
+        assert!(!arrivals.is_sorted());
+    }
+
+    #[test]
+    fn the_loss_rate_is_as_configured_and_repeats_for_a_seed() {
+        let losing = |loss| NetworkConditions {
+            loss,
+            ..NetworkConditions::default()
+        };
+        let arrivals = play(1, losing(0.1), 4_000);
+        assert!((3_520..3_680).contains(&arrivals.len()));
+        assert_eq!(arrivals, play(1, losing(0.1), 4_000));
+        assert_ne!(arrivals, play(2, losing(0.1), 4_000));
+        assert_eq!(play(1, losing(1.0), 4_000), []);
+    }
+
+    #[test]
+    fn traffic_above_the_bandwidth_is_delayed_and_then_dropped() {
+        // A quarter of the 8 Mbit/s that are sent.
+        let conditions = NetworkConditions {
+            bits_per_second: 2_000_000,
+            ..NetworkConditions::default()
+        };
+        let arrivals = play(1, conditions, 4_000);
+        let per_packet = Micros::from_millis(4);
+        for (number, (sent_at, delay)) in (1..).zip(&arrivals) {
+            assert_eq!(*sent_at + *delay, Micros(number * per_packet.0));
+            assert!(*delay <= CONDITIONER_BACKLOG_MAX + per_packet);
+        }
+        assert!((1_000..1_100).contains(&arrivals.len()));
+    }
+
+    #[test]
+    fn the_bytes_in_flight_are_bounded() {
+        let conditions = NetworkConditions {
+            round_trip: Micros::from_secs(100),
+            ..NetworkConditions::default()
+        };
+        let arrivals = play(1, conditions, 10_000);
+        assert_eq!(arrivals.len(), CONDITIONER_QUEUE_BYTES_MAX / 1_000);
+    }
+}
