@@ -1,7 +1,10 @@
 extends SceneTree
 ## Plays tests of a game by several players, each in a headless Godot of its own. Exit code 0 if all passed.
 ##
-##   godot --headless --path . --script res://addons/synced_node/testing/run.gd -- [--players=2] [--timeout=60] TEST...
+##   godot --headless --path . --script res://addons/synced_node/testing/run.gd -- [OPTION...] TEST...
+##
+## Options: --players=2, --timeout=60 (seconds), --fps=N, and the network of each guest: --round-trip=MSEC, --jitter=MSEC,
+## --loss=PERCENT, --bandwidth=KBPS, --outage=MSEC, --outage-interval=MSEC. See docs/testing.md.
 ##
 ## A TEST is a script that extends player_test.gd. Players are started by the program that runs this, or by the one that the
 ## environment variable GODOT names.
@@ -10,10 +13,21 @@ const PLAYER := "res://addons/synced_node/testing/player.gd"
 const Project := preload("res://addons/synced_node/testing/project.gd")
 const Verdict := preload("res://addons/synced_node/testing/verdict.gd")
 const POLL_MSEC := 50
+const INTEGER_OPTIONS := ["players", "timeout", "fps"]
+## The key of SyncedSession.set_network_conditions() for each network option.
+const NETWORK_OPTIONS := {
+	"round-trip": "round_trip_msec",
+	"jitter": "jitter_msec",
+	"loss": "loss_percent",
+	"bandwidth": "bandwidth_kbps",
+	"outage": "outage_msec",
+	"outage-interval": "outage_interval_msec",
+}
 
 var _godot := Project.godot()
 var _project := ProjectSettings.globalize_path("res://")
 var _options := {"players": "2", "timeout": "60"}
+var _network := {}
 
 
 func _initialize() -> void:
@@ -26,22 +40,34 @@ func _run() -> bool:
 	for argument in OS.get_cmdline_user_args():
 		if argument.begins_with("--"):
 			var option := argument.get_slice("=", 0).trim_prefix("--")
-			if not _options.has(option):
-				printerr("Unknown option --%s. The options are --%s." % [option, ", --".join(_options.keys())])
+			if not _set_option(option, argument.get_slice("=", 1)):
 				return false
-			_options[option] = argument.get_slice("=", 1)
 		else:
 			tests.append(argument)
-	for option: String in ["players", "timeout"]:
-		if not _options[option].is_valid_int() or int(_options[option]) < 1:
-			printerr("--%s needs a whole number of at least 1, as in --%s=3." % [option, option])
-			return false
 	if tests.is_empty() or not Project.import():
 		printerr("No test was played." if not tests.is_empty() else "Name a test: res://tests/my_test.gd")
 		return false
 	var failed := Array(tests).filter(func(test: String) -> bool: return not _passes(test))
 	print("%d of %d tests passed" % [tests.size() - failed.size(), tests.size()])
 	return failed.is_empty()
+
+
+## Returns false after printing why the option or its value is invalid.
+func _set_option(option: String, value: String) -> bool:
+	if option in NETWORK_OPTIONS:
+		if not value.is_valid_float():
+			printerr("--%s needs a number without a unit, as in --%s=5." % [option, option])
+			return false
+		_network[NETWORK_OPTIONS[option]] = float(value)
+	elif option in INTEGER_OPTIONS:
+		if not value.is_valid_int() or int(value) < 1:
+			printerr("--%s needs a whole number of at least 1, as in --%s=3." % [option, option])
+			return false
+		_options[option] = value
+	else:
+		printerr("Unknown option --%s. The options are --%s." % [option, ", --".join(INTEGER_OPTIONS + NETWORK_OPTIONS.keys())])
+		return false
+	return true
 
 
 func _passes(test: String) -> bool:
@@ -51,10 +77,14 @@ func _passes(test: String) -> bool:
 	OS.set_environment("SYNCED_TEST_FOLDER", folder.get_current_dir())
 	OS.set_environment("SYNCED_TEST_PORT", str(_free_port()))
 	OS.set_environment("SYNCED_TEST_PLAYERS", _options["players"])
+	OS.set_environment("SYNCED_TEST_NETWORK", JSON.stringify(_network))
+	var arguments := ["--headless", "--no-header", "--path", _project, "--script", PLAYER]
+	if _options.has("fps"):
+		arguments += ["--max-fps", _options["fps"]]
 	var running: Array[int] = []
 	for player in range(1, int(_options["players"]) + 1):
 		OS.set_environment("SYNCED_TEST_PLAYER", str(player))
-		running.append(OS.create_process(_godot, ["--headless", "--no-header", "--path", _project, "--script", PLAYER]))
+		running.append(OS.create_process(_godot, arguments))
 	var failure := _wait(running)
 	for process in running:
 		if process > 0 and OS.is_process_running(process):

@@ -134,6 +134,49 @@ fn a_run_that_checks_nothing_fails() -> Outcome {
     must_fail(&project, passes, &["--player=3"], "Unknown option --player")
 }
 
+/// The setting of 300 ms reaches the guest alone, and the options reach both players.
+const CONDITIONS_TEST: &str = "extends 'res://addons/synced_node/testing/player_test.gd'
+func _test():
+	await open('res://empty.tscn')
+	check('fps', Engine.max_fps == 72)
+	check('conditions', SyncedSession.get_network_conditions() == {round_trip_msec = 300.0, jitter_msec = 1.0,
+		loss_percent = 0.5, bandwidth_kbps = 9000.0, outage_msec = 2.0, outage_interval_msec = 50000.0})
+	if player == 2:
+		await until('latency', func(): return SyncedSession.get_round_trip_msec() >= 300.0, 30.0)
+	else:
+		await until('no latency', func(): return SyncedSession.get_round_trip_msec() < 300.0, 30.0)
+";
+
+#[test]
+fn options_set_the_frame_rate_and_override_the_network_settings() -> Outcome {
+    let project = empty_project("conditions")?;
+    let settings = format!(
+        "{PROJECT}[synced_node]\nnetwork_conditions/round_trip_msec=300\nnetwork_conditions/loss_percent=100\n"
+    );
+    write(&project, "project.godot", &settings)?;
+    let scene = "[gd_scene format=3]\n[node name=\"Main\" type=\"Node\"]\n";
+    write(&project, "empty.tscn", scene)?;
+    write(&project, "tests/conditions_test.gd", CONDITIONS_TEST)?;
+    let arguments = [
+        "--fps=72",
+        "--jitter=1",
+        "--loss=0.5",
+        "--bandwidth=9000",
+        "--outage=2",
+        "--outage-interval=50000",
+        "res://tests/conditions_test.gd",
+    ];
+    run(&project, &arguments, 0, "1 of 1 tests passed")?;
+    let passes = "func _test(): pass";
+    must_fail(&project, passes, &["--round-trip=80ms"], "without a unit")?;
+    must_fail(
+        &project,
+        passes,
+        &[ONE, "--round-trip=-1"],
+        "from 0 to 2000",
+    )
+}
+
 fn empty_project(name: &str) -> Outcome<PathBuf> {
     let project = folder::fresh(&format!("testing-{name}"))?.join("project");
     // With the extension listed, the runner does not import the project, which saves seconds.
