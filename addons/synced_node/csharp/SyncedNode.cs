@@ -119,6 +119,7 @@ public static class SyncedSession
     public static long GetDigest() => Native.Call("get_digest").As<long>();
     public static string GetFault() => Native.Call("get_fault").As<string>();
     public static string GetInviteUrl() => Native.Call("get_invite_url").As<string>();
+    public static Dictionary GetNetworkConditions() => Native.Call("get_network_conditions").As<Dictionary>();
     public static Node GetNodeById(long id) => Native.Call("get_node_by_id", id).As<Node>();
     public static long GetPlayerId() => Native.Call("get_player_id").As<long>();
     public static string[] GetPlayerRoles(long playerId = 0) => Native.Call("get_player_roles", playerId).As<string[]>();
@@ -135,6 +136,8 @@ public static class SyncedSession
     public static void Leave() => Native.Call("leave");
     public static Error QuickStart(Dictionary options = null) => Native.Call("quick_start", options ?? new()).As<Error>();
     public static long ResetWorld() => Native.Call("reset_world").As<long>();
+    public static Error SetNetworkConditions(Dictionary conditions) => Native.Call("set_network_conditions", conditions).As<Error>();
+    public static Error SimulateOutage(double durationMsec) => Native.Call("simulate_outage", durationMsec).As<Error>();
     public static event System.Action<long> SessionJoined { add => Native.Connect("session_joined", Callable.From(value)); remove => Native.Disconnect("session_joined", Callable.From(value)); }
     public static event System.Action<string> SessionFailed { add => Native.Connect("session_failed", Callable.From(value)); remove => Native.Disconnect("session_failed", Callable.From(value)); }
     public static event System.Action<string> SessionLost { add => Native.Connect("session_lost", Callable.From(value)); remove => Native.Disconnect("session_lost", Callable.From(value)); }
