@@ -48,7 +48,8 @@ impl TrackingPass {
             let wanted = match node.ownership() {
                 _ if !node.is_alive() => CaptureMode::Off,
                 Some(ownership) if ownership.is_owned_by(me) => CaptureMode::Streamed,
-                None if is_alone => CaptureMode::Local,
+                // Spawned nodes, also those of other players, outlast their session by a frame.
+                None if is_alone && node.spawned_with.is_none() => CaptureMode::Local,
                 _ => CaptureMode::Off,
             };
             let is_switched = tracker.mode() != wanted;
