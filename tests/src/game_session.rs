@@ -51,6 +51,18 @@ impl GameSession {
         Self::start(name, &game_server(), Conditions::current()?)
     }
 
+    /// As [`begin`](Self::begin), but always hosted.
+    ///
+    /// # Errors
+    /// As there.
+    pub fn begin_hosted(name: &str) -> Outcome<Self> {
+        let conditions = Conditions {
+            is_hosted: true,
+            ..Conditions::current()?
+        };
+        Self::start(name, &game_server(), conditions)
+    }
+
     /// As [`begin`](Self::begin), but never hosted. For scenarios that use the
     /// [`server`](Self::server), or that go on after their first player has left.
     ///

@@ -17,7 +17,10 @@ struct Conflict {
 
 impl Conflict {
     fn begin(name: &str) -> Outcome<Self> {
-        let session = GameSession::begin(name)?;
+        Self::begin_in(GameSession::begin(name)?)
+    }
+
+    fn begin_in(session: GameSession) -> Outcome<Self> {
         let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
         for (player, labels) in [(&mut ann, ["a", "a2"]), (&mut ben, ["b", "b2"])] {
             player.run(&format!(
@@ -131,4 +134,20 @@ fn a_node_reparented_below_one_that_is_freed_here_comes_back() -> Outcome {
     let mut conflict = Conflict::begin("below-freed")?;
     conflict.ben_is_first("hang(\"b\", one(\"a\"))", "one(\"a\").queue_free()")?;
     conflict.end("one(\"a\") == null and is_below(\"b\", world)")
+}
+
+#[test]
+fn a_node_whose_free_by_the_host_is_rejected_keeps_its_children() -> Outcome {
+    let mut conflict = Conflict::begin_in(GameSession::begin_hosted("free-rejected-hosted")?)?;
+    conflict.ann.run("hang(\"a\", thing(\"Cup1\"))")?;
+    conflict.ben.run("hang(\"b\", thing(\"Cup1\"))")?;
+    let has_both = "is_below(\"a\", thing(\"Cup1\")) and is_below(\"b\", thing(\"Cup1\"))";
+    for player in [&mut conflict.ann, &mut conflict.ben] {
+        player.until(has_both)?;
+    }
+    conflict.ben_is_first(
+        "synced(\"Cup1\").request_ownership(); thing(\"Cup1\").label = \"cup\"",
+        "thing(\"Cup1\").queue_free()",
+    )?;
+    conflict.end("is_below(\"a\", one(\"cup\")) and is_below(\"b\", one(\"cup\"))")
 }
