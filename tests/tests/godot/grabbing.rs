@@ -79,7 +79,11 @@ grab(\"Cup\").release()
 player.set_meta(&\"let_go_usec\", SyncedSession.get_session_time_usec())",
     )?;
     let let_go_usec: i64 = ann.get("player.get_meta(&\"let_go_usec\")")?;
-    ben.until("thing(\"Cup\").sleeping")?;
+    for player in [&mut ann, &mut ben] {
+        player.until(&format!(
+            "act(\"Flight\").shown.any(func(it): return it[0] > {let_go_usec} + {FLIGHT_USEC})"
+        ))?;
+    }
     let [flown, seen] = [&mut ann, &mut ben].map(|player| {
         let shown: Outcome<Vec<ShownPosition>> = player.get("act(\"Flight\").shown");
         shown.map(|mut shown| {
@@ -200,7 +204,8 @@ fn a_node_can_be_grabbed_again_while_its_release_is_pending() -> Outcome {
     assert_follows_the_hand(&mut ann)?;
     let owners = "journal.of(synced(\"Cup\"), \"ownership_changed\")";
     ben.until(&format!("{owners} == [[0, 1], [1, 0], [0, 1]]"))?;
-    session.end([ann, ben])
+    // Ben leaves first. He lacks the trace of Ann's hand, so starting its tracker would log an error.
+    session.end([ben, ann])
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use synced_tests::{
     Outcome,
+    conditions::Conditions,
     game_session::{GameSession, game_server, wait_for_same_tree, wait_until_alike},
     player::Player,
 };
@@ -313,7 +314,17 @@ fn a_body_that_is_scaled_keeps_its_size_in_flight() -> Outcome {
     both[0].run("synced(\"Cup\").request_ownership(); thing(\"Cup\").linear_velocity = Vector3(1, 15, 0); synced(\"Cup\").release_ownership()")?;
     both[1].until("thing(\"Cup\").position.y > 5.0")?;
     rest_alike(&mut both)?;
-    assert!(both[1].get::<bool>("thing(\"Cup\").scale.is_equal_approx(Vector3(2, 2, 2))")?);
+    // Godot Physics removes the scale of a moving body, also without a session.
+    let size = if Conditions::current()?.has_godot_physics {
+        1
+    } else {
+        2
+    };
+    for player in &mut both {
+        assert!(player.get::<bool>(&format!(
+            "thing(\"Cup\").scale.is_equal_approx(Vector3.ONE * {size})"
+        ))?);
+    }
     session.end(both)
 }
 
