@@ -15,6 +15,12 @@ namespace Godot
     public class StringName { public static implicit operator StringName(string from) => null; }
     public class NodePath { public static implicit operator NodePath(string from) => null; }
     public class ExportAttribute : Attribute { }
+    public class MultiplayerApi { public enum RpcMode : long { Disabled, AnyPeer, Authority } }
+    public class RpcAttribute : Attribute
+    {
+        public RpcAttribute(MultiplayerApi.RpcMode mode = MultiplayerApi.RpcMode.Authority) { }
+        public bool CallLocal { get; init; }
+    }
     public static class GD { public static void Print(string what) { } }
 
     public struct Variant

@@ -15,7 +15,7 @@ var display_name := ""
 ## What a bot is doing: "playing" or "resting"; empty for people.
 var activity := ""
 ## Set before the avatar enters the tree, for the own one alone: its trackers move by themselves.
-var is_synthetic := false:
+@export var is_synthetic := false:
 	set(value):
 		is_synthetic = value
 		if value:
@@ -57,6 +57,7 @@ func show_head() -> void:
 
 
 ## Called on every machine when a bot has written its report.
+@rpc("authority", "call_local", "reliable")
 func report_written() -> void:
 	bot_reported.emit(player_id)
 

@@ -31,6 +31,7 @@ func press() -> void:
 
 
 ## Called on every machine, and told to the mod.
+@rpc("any_peer", "call_local", "reliable")
 func pulled() -> void:
 	pass
 

@@ -28,6 +28,7 @@ func press() -> Cup:
 
 
 ## Called on every machine.
+@rpc("any_peer", "call_local", "reliable")
 func flash() -> void:
 	if _flash != null:
 		_flash.kill()

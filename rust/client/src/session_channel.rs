@@ -154,6 +154,14 @@ impl SessionChannel {
         self.commit.pop_front()
     }
 
+    /// Whether the last event is a part of a commit in which a player leaves, and more of it follows.
+    /// Unlike a transaction, such a commit can have an event for every node of the world.
+    #[must_use]
+    pub fn is_within_departure(&self) -> bool {
+        let before_end = self.commit.iter().rev().nth(1);
+        !self.is_commit_open && matches!(before_end, Some(SessionEvent::PlayerLeft(_)))
+    }
+
     /// Whether the network's end was dropped: no events follow after the queued ones.
     #[must_use]
     pub fn is_abandoned(&self) -> bool {

@@ -126,6 +126,7 @@ fn turn_off_unsendable(
 fn bind(id: NodeId) {
     let is_own_proposal = with_state(|state| {
         state.waiting.unbound.remove(&id);
+        state.waiting.parentless.remove(&id);
         let node = state.replicated.get(id);
         node.is_some_and(|node| !node.is_confirmed())
     });
@@ -147,7 +148,7 @@ fn bind(id: NodeId) {
     let values = match with_state(|state| confirmed_values(state, id)) {
         Ok(values) => values,
         Err(fault) => {
-            report::error_at(id, &fault);
+            report::remote_error(id, &fault);
             return;
         }
     };
@@ -157,6 +158,7 @@ fn bind(id: NodeId) {
     if is_own_proposal {
         return;
     }
+    with_state(|state| state.write_order.begin_applying(id));
     let properties = targets.into_iter().zip(values);
     for (at, (target, (value, _))) in PropertyKey::all_of(id).zip(properties) {
         if target.get() != value {
@@ -164,6 +166,7 @@ fn bind(id: NodeId) {
             with_state(|state| state.read_back(read_back));
         }
     }
+    with_state(|state| state.write_order.end_applying());
 }
 
 /// Whether the session has the node below another parent than the scene.
@@ -181,17 +184,17 @@ fn is_elsewhere(id: NodeId) -> bool {
 /// The session has the node below one that is not in the scene here, or not yet.
 fn wait_for_parent(id: NodeId) {
     let path = with_state(|state| {
-        state.waiting.unbound.insert(id);
+        state.waiting.parentless.insert(id);
         let parent = &state.replicated.get(id)?.spawn().parent;
         // The game has freed the parent, and the session is about to despawn both or to keep both.
         let is_undecided = state.proposals.has_node(parent.anchor) || state.waiting.has_changes();
-        (!is_undecided && state.reported.missing_parent(id)).then(|| parent.path.clone())
+        (!is_undecided).then(|| parent.path.escape_debug().to_string())
     });
     if let Some(path) = path {
         let message = format!(
             "the session has it below \"{path}\", which is not in this scene: it is synced once that is"
         );
-        report::error_at(id, &message);
+        report::remote_error(id, &message);
     }
 }
 
@@ -215,7 +218,7 @@ fn confirmed_values(
         let theirs: Vec<_> = synced.iter().map(|spec| spec.path.as_str()).collect();
         return Err(format!(
             "the session syncs [{}] here, which is not what this scene lists: is it the same version of the game?",
-            theirs.join(", ")
+            theirs.join(", ").escape_debug()
         ));
     }
     let mut values = Vec::with_capacity(synced.len());
@@ -259,7 +262,7 @@ fn attach(
         body.confirmed(false);
     }
     let receives_live = node.receives_live();
-    state.scene.changed();
+    state.scene.changed(id);
     if let Some(channel) = state.connection.channel().filter(|_| !receives_live) {
         channel.set_interest(id, false);
     }

@@ -5,8 +5,8 @@
 
 use godot::prelude::*;
 use synced_protocol::{
-    id::{NodeId, PropertyId},
-    mutation::{Access, Mutation},
+    id::{LogIndex, NodeId, PropertyId},
+    mutation::{Access, Guard, Mutation, Transaction},
     time::Micros,
     value::Value,
 };
@@ -17,24 +17,24 @@ use crate::{
     directory::NodeDirectory,
     engine::EngineValue,
     physics::{self, SharedBody},
-    property::{PropertyTarget, PropertyWrite},
+    property::PropertyWrite,
     report,
     state::{
         FrameTime, LiveChange, LiveProperty, Myself, OptimisticChange, PropertyKey, PropertyState,
-        Proposal, SceneNode, SessionState, SyncedProperty,
+        Proposal, SceneNode, SessionState, SyncedProperty, WatchList, WatchedProperty,
     },
     variant::{self, Unsupported},
 };
 
 /// Properties that this player may not write are read once in this many frames, to detect a script that writes them all the same.
 const TURNS: u8 = 16;
+/// How long such a property may differ from the session, beyond a round trip. An animation that runs
+/// on every machine changes it here a little before the owner's change arrives.
+const DIVERGENCE_GRACE: Micros = Micros::from_millis(250);
 
 /// The pass, with the lists that it reuses.
 #[derive(Debug, Default)]
 pub(crate) struct ChangeDetector {
-    generation: Option<u64>,
-    rechecks: Option<u64>,
-    watched: Vec<WatchedProperty>,
     /// The values of those properties that are read, in their order; `None` for a freed node.
     values: Vec<Option<EngineValue>>,
     /// Whose turn it is, below [`TURNS`].
@@ -42,20 +42,12 @@ pub(crate) struct ChangeDetector {
     found: Findings,
 }
 
-#[derive(Debug)]
-struct WatchedProperty {
-    at: PropertyKey,
-    target: PropertyTarget,
-    /// Whether the next frame has to read it.
-    is_read: bool,
-    /// Whether a script could write it unnoticed: what others move is overwritten anyway.
-    has_turns: bool,
-}
-
 /// What a comparison found. All but the last two lists are of one node at a time.
 #[derive(Debug, Default)]
 struct Findings {
     changed: Vec<(PropertyId, Value)>,
+    /// Effects that have ended here, with the version of the write that started each.
+    ended: Vec<(PropertyId, Value, LogIndex)>,
     /// With the local time of the change.
     streamed: Vec<(PropertyId, Micros, Value)>,
     settled: Vec<(PropertyId, EngineValue)>,
@@ -70,6 +62,8 @@ struct Findings {
 struct RefusedWrite {
     at: PropertyKey,
     reason: WriteRefusal,
+    /// Whether the script could not know better, so that only the signal is emitted.
+    is_excused: bool,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -87,6 +81,10 @@ struct Comparison<'a> {
     directory: &'a NodeDirectory,
     rights: WriteRights,
     frame: FrameTime,
+    /// How long a property that this player may not write keeps a local value.
+    grace: Micros,
+    /// Whether this player may have lost the node after the scripts wrote it in this frame.
+    has_just_lost: bool,
 }
 
 /// What this player may do with a node now.
@@ -109,13 +107,19 @@ struct WriteRights {
 impl ChangeDetector {
     /// Proposes confirmed properties that changed, streams live ones, and confirms live ones at rest.
     pub(crate) fn run(&mut self) {
-        self.list_properties();
+        let Some(mut list) = with_state(|state| state.watch_list.take(&mut state.scene)) else {
+            return;
+        };
         self.values.clear();
-        let read = self.watched.iter().filter(|watched| watched.is_read);
+        let read = list.all().iter().filter(|watched| watched.is_read);
         self.values
             .extend(read.map(|watched| watched.target.read()));
         let now = clock::now();
-        with_state(|state| self.compare_all(state, now));
+        with_state(|state| {
+            self.compare_all(state, &mut list, now);
+            state.watch_list.put_back(list);
+            state.write_order.end_frame();
+        });
         for write in self.found.reverts.drain(..) {
             write.apply();
         }
@@ -128,44 +132,20 @@ impl ChangeDetector {
         self.found.refused.clear();
     }
 
-    /// Lists the properties again after nodes came or went.
-    fn list_properties(&mut self) {
-        with_state(|state| {
-            let generation = Some(state.scene.generation());
-            if self.generation == generation {
-                return;
-            }
-            self.generation = generation;
-            let mut ids: Vec<_> = state.scene.iter().map(|(id, _)| id).collect();
-            ids.sort_unstable();
-            let watched = ids.into_iter().flat_map(|node| {
-                let targets = state.targets(node).into_iter();
-                targets.map(move |(property, target)| WatchedProperty {
-                    at: PropertyKey { node, property },
-                    target,
-                    is_read: true,
-                    has_turns: true,
-                })
-            });
-            self.watched = watched.collect();
-        });
-    }
-
     /// Skips the nodes of which nothing was read. These are most nodes of most games: other players', at rest or streamed.
-    fn compare_all(&mut self, state: &mut SessionState, now: Micros) {
+    fn compare_all(&mut self, state: &mut SessionState, list: &mut WatchList, now: Micros) {
         self.turn = (self.turn + 1) % TURNS;
-        let rechecks = state.scene.rechecks();
-        let all = self.rechecks.replace(rechecks) != Some(rechecks);
+        let grace = state.clock.round_trip() + DIVERGENCE_GRACE;
         let roles = state.roster.roles(state.connection.me()).to_vec();
         let me = state.connection.myself(&roles);
         let frame = state.clock.frame_time(now);
         let mut values = self.values.iter();
-        let nodes = self
-            .watched
+        let nodes = list
+            .all_mut()
             .chunk_by_mut(|one, next| one.at.node == next.at.node);
         for (properties, turn) in nodes.zip((0..TURNS).cycle()) {
             let is_turn = turn == self.turn;
-            if !all && !properties.iter().any(|watched| watched.is_read) {
+            if !properties.iter().any(|watched| watched.is_read) {
                 for watched in properties {
                     watched.is_read = is_turn && watched.has_turns;
                 }
@@ -174,12 +154,16 @@ impl ChangeDetector {
             let id = properties[0].at.node;
             let node = state.scene.get_mut(id);
             let mut compared = node.and_then(|node| {
+                let rights = WriteRights::of(node, me)?;
+                let binding = node.binding_mut()?;
                 let comparison = Comparison {
                     directory: &state.directory,
-                    rights: WriteRights::of(node, me)?,
+                    rights,
                     frame,
+                    grace,
+                    has_just_lost: std::mem::take(&mut binding.has_just_lost),
                 };
-                Some((comparison, node.binding_mut()?))
+                Some((comparison, binding))
             });
             for watched in &mut *properties {
                 let value = if watched.is_read { values.next() } else { None };
@@ -225,6 +209,7 @@ impl Comparison<'_> {
             target,
             is_read,
             has_turns,
+            ..
         } = watched;
         let WriteRights {
             may_write,
@@ -238,17 +223,34 @@ impl Comparison<'_> {
         *has_turns = !property.is_moved_by_others(is_held);
         let Some(value) = value else { return };
         let is_written = property.is_written(value);
+        let diverged_at = property.diverged_at.take().unwrap_or(self.frame.now);
+        let is_tolerated = !self.has_just_lost && self.frame.now.since(diverged_at) < self.grace;
         let mut revert = |value| {
             let target = target.clone();
             found.reverts.push(PropertyWrite { target, value });
         };
+        let refused = |reason| RefusedWrite {
+            at: *at,
+            reason,
+            is_excused: self.has_just_lost && !matches!(reason, WriteRefusal::Unsupported(_)),
+        };
         match &mut property.state {
             PropertyState::Confirmed(_) if !is_written => {}
+            PropertyState::Confirmed(_) if !may_write && target.has_ended(value) => {
+                // Setting it back would start the effect again.
+                property.read_back = Some(value.clone());
+            }
+            PropertyState::Confirmed(_) if !may_write && is_tolerated => {
+                (property.diverged_at, *is_read) = (Some(diverged_at), true);
+            }
             PropertyState::Confirmed(slot) => match self.check(value) {
+                Ok(ended) if slot.pending().is_none() && target.has_ended(value) => {
+                    found.ended.push((at.property, ended, slot.version()));
+                }
                 Ok(value) => found.changed.push((at.property, value)),
                 Err(reason) => {
                     revert(slot.shown().clone());
-                    found.refused.push(RefusedWrite { at: *at, reason });
+                    found.refused.push(refused(reason));
                 }
             },
             PropertyState::Live(live) if is_held => self.compare_live(live, *at, value, found),
@@ -258,8 +260,7 @@ impl Comparison<'_> {
                 let (value, is_moved_again) = live.set_back();
                 revert(value);
                 if is_moved_again {
-                    let reason = WriteRefusal::NotOwned;
-                    found.refused.push(RefusedWrite { at: *at, reason });
+                    found.refused.push(refused(WriteRefusal::NotOwned));
                 }
             }
             PropertyState::Live(live) if live.is_guarded() && self.rights.is_awake => {
@@ -277,10 +278,15 @@ impl Comparison<'_> {
                 }
             }
             PropertyState::Live(live) => {
-                if let Some(value) = live.overwritten(value).filter(|_| !property.is_of_body) {
-                    revert(value);
-                    let reason = WriteRefusal::NotOwned;
-                    found.refused.push(RefusedWrite { at: *at, reason });
+                match live.overwritten(value).filter(|_| !property.is_of_body) {
+                    Some(_) if is_tolerated => {
+                        (property.diverged_at, *is_read) = (Some(diverged_at), true);
+                    }
+                    Some(value) => {
+                        revert(value);
+                        found.refused.push(refused(WriteRefusal::NotOwned));
+                    }
+                    None => {}
                 }
             }
         }
@@ -317,6 +323,7 @@ impl Comparison<'_> {
                     Err(fault) => found.refused.push(RefusedWrite {
                         at,
                         reason: WriteRefusal::Unsupported(fault),
+                        is_excused: false,
                     }),
                 }
             }
@@ -342,52 +349,56 @@ impl Findings {
                 channel.set_live_marked(node, property, stamp, binding.mark(), value);
             }
         }
+        for (property, value, version) in self.ended.drain(..) {
+            // Every player who may write sees the effect end. A late one must not end the next.
+            let guard = Guard::VersionIs {
+                node,
+                property,
+                version,
+            };
+            propose(state, node, vec![(property, value)], Some(guard));
+        }
         if !self.changed.is_empty() {
-            propose(state, node, std::mem::take(&mut self.changed));
+            propose(state, node, std::mem::take(&mut self.changed), None);
         }
     }
 }
 
-/// Proposes what the game has just written to a node, before this player gives it away and may not write it any more.
-pub(crate) fn send_written(id: NodeId) {
-    let targets = with_state(|state| {
-        let roles = state.roster.roles(state.connection.me());
-        let node = state.scene.get(id)?;
-        let may_write = WriteRights::of(node, state.connection.myself(roles))?.may_write;
-        let is_confirmed =
-            |property: &SyncedProperty| matches!(property.state, PropertyState::Confirmed(_));
-        may_write.then(|| node.targets_where(is_confirmed))
-    });
-    let targets = targets.unwrap_or_default().into_iter();
-    let values: Vec<_> = targets
-        .map(|(property, target)| (property, target.get()))
-        .collect();
-    with_state(|state| {
-        let written = values.into_iter().filter_map(|(property, value)| {
-            let known = state
-                .scene
-                .property_mut(PropertyKey { node: id, property })?;
-            let value = known.is_written(&value).then_some(value)?;
-            Some((property, variant::to_value(&value, &state.directory).ok()?))
-        });
-        let written: Vec<_> = written.collect();
-        if !written.is_empty() {
-            propose(state, id, written);
-        }
-    });
+/// Whether this player may write the node's confirmed properties.
+pub(crate) fn may_write(state: &SessionState, node: NodeId) -> bool {
+    let me = state
+        .connection
+        .myself(state.roster.roles(state.connection.me()));
+    let rights = state
+        .scene
+        .get(node)
+        .and_then(|node| WriteRights::of(node, me));
+    rights.is_some_and(|rights| rights.may_write)
 }
 
-fn propose(state: &mut SessionState, node: NodeId, properties: Vec<(PropertyId, Value)>) {
+/// Proposes written values. With a `guard`, the game is not notified of the answer.
+pub(crate) fn propose(
+    state: &mut SessionState,
+    node: NodeId,
+    properties: Vec<(PropertyId, Value)>,
+    guard: Option<Guard>,
+) {
     let change = |(property, _): &(PropertyId, Value)| {
         let property = *property;
-        OptimisticChange::Property(PropertyKey { node, property })
+        let at = PropertyKey { node, property };
+        match guard {
+            Some(_) => OptimisticChange::EffectEnd(at),
+            None => OptimisticChange::Property(at),
+        }
     };
     let changes = properties.iter().map(change).collect();
-    let mutation = Mutation::SetProperties {
-        node,
-        properties: properties.clone(),
+    let transaction = Transaction {
+        guards: guard.into_iter().collect(),
+        steps: vec![Mutation::SetProperties {
+            node,
+            properties: properties.clone(),
+        }],
     };
-    let transaction = mutation.into();
     if let Some(seq) = state.propose(Proposal {
         transaction,
         changes,
@@ -396,7 +407,12 @@ fn propose(state: &mut SessionState, node: NodeId, properties: Vec<(PropertyId, 
     }
 }
 
-fn report_refused(RefusedWrite { at, reason }: RefusedWrite) {
+fn report_refused(refused: RefusedWrite) {
+    let RefusedWrite {
+        at,
+        reason,
+        is_excused,
+    } = refused;
     let (code, message) = match reason {
         WriteRefusal::NotPermitted => (
             "not_owner",
@@ -412,7 +428,9 @@ fn report_refused(RefusedWrite { at, reason }: RefusedWrite) {
         ),
         WriteRefusal::Unsupported(fault) => (fault.code(), fault.to_string()),
     };
-    report_once(at, &message);
+    if !is_excused {
+        report_once(at, &message);
+    }
     if let Some(node) = with_state(|state| state.synced_node(at.node)) {
         node.signals()
             .write_rejected()

@@ -14,8 +14,12 @@ use crate::{
 /// it already and sent both, so those go back to what they were, and are not proposed.
 pub(crate) fn set_confirmed(write: &PropertyWrite, at: PropertyKey) -> ReadBack {
     let mut others = SmallVec::<[_; 8]>::new();
-    if write.target.is_scripted() {
-        with_state(|state| others.extend(state.other_confirmed(at)));
+    let is_scripted = write.target.is_scripted();
+    if is_scripted {
+        with_state(|state| {
+            state.write_order.begin_applying(at.node);
+            others.extend(state.other_confirmed(at));
+        });
     }
     let others: SmallVec<[_; 8]> = others
         .into_iter()
@@ -32,5 +36,9 @@ pub(crate) fn set_confirmed(write: &PropertyWrite, at: PropertyKey) -> ReadBack 
             with_state(|state| state.read_back(read_back));
         }
     }
-    ReadBack::new(at, write.target.get())
+    let read_back = ReadBack::new(at, write.target.get());
+    if is_scripted {
+        with_state(|state| state.write_order.end_applying());
+    }
+    read_back
 }

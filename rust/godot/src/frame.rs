@@ -12,17 +12,15 @@ use crate::{
     classes::{SyncedSession, with_state},
     departure,
     grab::GrabPass,
-    instantiate,
     physics::{BodyList, PhysicsPass},
     playout::PlayoutPass,
+    retry::RetryPass,
     returning, server_log,
     state::{FrameCost, SessionState},
     tracking::TrackingPass,
     xr_tools::XrToolsPass,
 };
 
-/// Every so many frames, nodes whose spawner or parent was missing are tried again.
-const INSTANTIATE_FRAMES: u64 = 30;
 /// Every so many frames, what nobody has added anew after its scene had ended for the host is added by those who still have it.
 const DECLARE_FRAMES: u64 = 120;
 
@@ -41,6 +39,7 @@ pub(crate) struct LateFrame {
     xr_tools: XrToolsPass,
     changes: ChangeDetector,
     bodies: BodyList,
+    retries: RetryPass,
     frames: u64,
 }
 
@@ -97,16 +96,17 @@ impl LateFrame {
         };
         let meter = CostMeter::start();
         self.frames += 1;
-        if self.frames.is_multiple_of(INSTANTIATE_FRAMES) {
-            departure::run();
-            instantiate::instantiate_waiting();
-        }
         if self.frames.is_multiple_of(DECLARE_FRAMES) {
             with_state(SessionState::declare_ended);
         }
         departure::run();
         returning::run();
-        binding::run(BindingTime::BetweenCommits);
+        let time = with_state(|state| match state.connection.channel() {
+            Some(channel) if channel.is_within_departure() => BindingTime::WithinCommit,
+            _ => BindingTime::BetweenCommits,
+        });
+        self.retries.run(time);
+        binding::run(time);
         self.tracking.run();
         self.grabs.run();
         self.xr_tools.run();

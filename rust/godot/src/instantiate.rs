@@ -13,7 +13,7 @@ use synced_protocol::{
 use crate::{
     classes::{SpawnedPart, SyncedNode, SyncedSpawner, with_state},
     property::{PropertyTarget, PropertyWrite},
-    report,
+    report, spawn_properties,
     spawnable_scene::SceneFault,
     state::self_and_ancestors,
     variant::{self, Unsupported},
@@ -141,7 +141,7 @@ pub(crate) fn instantiate(id: NodeId) {
     };
     let instance = SceneInstance::new(&spawner, blueprint, id, spawn.owner);
     let added = instance.and_then(|instance| {
-        set_values(&instance, &spawn);
+        set_values(&spawner, &instance, &spawn);
         instance.add_to(&mut parent)?;
         Ok(instance.root)
     });
@@ -151,7 +151,7 @@ pub(crate) fn instantiate(id: NodeId) {
         Err(_) if !parent.is_instance_valid() => {
             with_state(|state| _ = state.waiting.uninstantiated.insert(id));
         }
-        Err(fault) => report::error(&spawner, &fault.to_string()),
+        Err(fault) => report::remote_error_of(&spawner, &fault.to_string()),
     }
 }
 
@@ -181,9 +181,11 @@ pub(crate) fn follow_parent(id: NodeId) -> bool {
     if root.is_ancestor_of(&parent) && !move_out_of(&root, &parent) {
         return false;
     }
+    with_state(|state| state.write_order.begin_applying(id));
     reparent_here(&mut root, &parent);
     let shown = with_state(|state| state.reparented(id));
     shown.iter().for_each(PropertyWrite::apply);
+    with_state(|state| state.write_order.end_applying());
     true
 }
 
@@ -242,14 +244,14 @@ fn find_parent(id: NodeId) -> Option<(Spawn, u16, Gd<SyncedSpawner>, Gd<Node>)> 
 
 /// Sets a spawned scene's values before it enters the tree, so that its scripts begin with them: the properties that the scene lists, and
 /// what it was spawned with beside them.
-fn set_values(instance: &SceneInstance, spawn: &Spawn) {
+fn set_values(spawner: &Gd<SyncedSpawner>, instance: &SceneInstance, spawn: &Spawn) {
     let Some((_, own)) = instance.nodes.first() else {
         return;
     };
     let listed = own.bind().config().properties;
     for (index, spec) in spawn.properties.iter().enumerate() {
         let is_settable = listed.get(index).map_or_else(
-            || is_initial(&spec.path),
+            || spawn_properties::is_allowed(spawner, &instance.root, &spec.path),
             |(path, lane)| spec.path == *path && spec.lane == *lane,
         );
         if is_settable
@@ -266,12 +268,6 @@ fn set_values(instance: &SceneInstance, spawn: &Spawn) {
 pub(crate) fn unsendable(target: &PropertyTarget) -> Option<Unsupported> {
     let value = target.read()?;
     with_state(|state| variant::to_value(&value, &state.directory)).err()
-}
-
-/// Whether a scene can be spawned with a value of this property: one of its root, and not one by which another player could change what it
-/// is.
-fn is_initial(path: &str) -> bool {
-    !path.contains(':') && !["script", "owner", "name", "multiplayer"].contains(&path)
 }
 
 /// What a scene has that the session has to know.

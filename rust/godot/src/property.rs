@@ -67,12 +67,33 @@ impl fmt::Display for PathFault {
     }
 }
 
-/// Whether a node has a property, or the property that a path begins with; may run a script's getter.
-pub(crate) fn exists(node: &Gd<Node>, path: &str) -> bool {
-    let property = PropertyPath::parse(path).property;
-    let first = property.split(':').next().unwrap_or_default();
-    node.is_instance_valid() && Declared::of(node, first).is_some()
+/// Writes a property below `root`, whatever its type; may run a script's setter. Does nothing if the
+/// node is missing or freed.
+pub(crate) fn set(root: &Gd<Node>, path: &str, value: &Variant) {
+    let path = PropertyPath::parse(path);
+    let root = Some(root).filter(|root| root.is_instance_valid());
+    let Some(mut node) = root.and_then(|root| root.get_node_or_null(path.node)) else {
+        return;
+    };
+    if path.property.contains(':') {
+        node.set_indexed(path.property, value);
+    } else {
+        NodeRef::new(&node).set(&path.property.into(), value);
+    }
 }
+
+/// The properties that start an effect, by class. The engine resets each to `false` or an empty name
+/// when the effect ends, which is at a different moment on each machine.
+const EFFECTS: [(&str, &str); 8] = [
+    ("AnimationPlayer", "current_animation"),
+    ("AudioStreamPlayer", "playing"),
+    ("AudioStreamPlayer2D", "playing"),
+    ("AudioStreamPlayer3D", "playing"),
+    ("CPUParticles2D", "emitting"),
+    ("CPUParticles3D", "emitting"),
+    ("GPUParticles2D", "emitting"),
+    ("GPUParticles3D", "emitting"),
+];
 
 /// A resolved property. Once its node is freed, reading gives null and writing does nothing.
 #[derive(Debug, Clone)]
@@ -88,6 +109,8 @@ struct Resolved {
     is_scripted: bool,
     meaning: Meaning,
     motion: NodeMotion,
+    /// Whether it is one of [`EFFECTS`].
+    is_effect: bool,
 }
 
 /// How writing a property moves its node.
@@ -138,6 +161,9 @@ impl PropertyTarget {
             property: first.to_owned(),
         })?;
         let is_scripted = node.get_script().is_some();
+        let mut effects = EFFECTS.iter();
+        let is_effect =
+            effects.any(|(class, name)| *name == path.property && node.is_class(*class));
         let is_transform = path.property == "transform" && engine::is_plain_node_3d(&node);
         let spatial = is_transform.then(|| node.instance_id());
         let motion = NodeMotion::of(&node, path.property);
@@ -153,6 +179,7 @@ impl PropertyTarget {
             is_scripted,
             meaning,
             motion,
+            is_effect,
         }));
         let present = target.get();
         let kind = match present.kind() {
@@ -179,12 +206,18 @@ impl PropertyTarget {
             is_scripted: false,
             meaning: Meaning::Plain,
             motion: NodeMotion::None,
+            is_effect: false,
         }))
     }
 
     /// Whether a script's setter may run when it is set.
     pub(crate) fn is_scripted(&self) -> bool {
         self.0.is_scripted
+    }
+
+    /// Whether the property starts an effect, and `value` means that the effect has ended.
+    pub(crate) fn has_ended(&self, value: &Variant) -> bool {
+        self.0.is_effect && !value.booleanize()
     }
 
     /// The node, if this is the `transform` of a `Node3D`.

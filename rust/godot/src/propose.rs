@@ -8,13 +8,13 @@ use synced_protocol::{
 
 use crate::{
     binding::{self, BindingTime},
-    change_detection,
     classes::{SyncedNode, with_state},
     engine::EngineValue,
     instantiate,
     property::PropertyTarget,
     report,
     state::{OptimisticChange, PropertyKey, Proposal, SessionState, self_and_ancestors},
+    written,
 };
 
 const NOT_YET_KNOWN: &str =
@@ -31,6 +31,11 @@ pub(crate) fn propose(
     if !is_known(id) {
         // It may have entered the scene in this frame.
         binding::run(BindingTime::WithinCommit);
+    }
+    written::flush(id);
+    if !node.is_instance_valid() {
+        // A getter has freed it.
+        return 0;
     }
     let sequence = with_state(|state| {
         let id = id.filter(|id| state.takes_proposals(*id))?;
@@ -67,7 +72,7 @@ pub(crate) fn release_ownership(node: &Gd<SyncedNode>) -> i64 {
 pub(crate) fn give_ownership(node: &Gd<SyncedNode>, to: PlayerId) -> i64 {
     let id = node.bind().id();
     if let Some(id) = id {
-        change_detection::send_written(id);
+        written::flush(Some(id));
         settle(id);
     }
     if !node.is_instance_valid() {
@@ -96,7 +101,13 @@ pub(crate) fn apply_authority(id: NodeId) {
 
 /// Reparents a node's root, here at once and for everyone once confirmed.
 pub(crate) fn reparent(node: &Gd<SyncedNode>, new_parent: &Gd<Node>) -> i64 {
-    let (root, id) = (node.bind().get_root(), node.bind().id());
+    let id = node.bind().id();
+    written::flush(id);
+    if !node.is_instance_valid() {
+        // A getter has freed it.
+        return 0;
+    }
+    let root = node.bind().get_root();
     let Some(mut root) = root.filter(|_| !node.bind().is_despawned()) else {
         return 0;
     };
@@ -106,7 +117,9 @@ pub(crate) fn reparent(node: &Gd<SyncedNode>, new_parent: &Gd<Node>) -> i64 {
     }
     // It would be freed with that parent, though the session may reject this.
     if !self_and_ancestors(new_parent).any(|above| above.is_queued_for_deletion()) {
+        with_state(|state| state.write_order.begin_applying(id.unwrap_or_default()));
         instantiate::reparent_here(&mut root, new_parent);
+        with_state(|state| state.write_order.end_applying());
     }
     let Some(id) = id else { return 0 };
     let values = read_all(with_state(|state| state.targets(id)));

@@ -12,13 +12,13 @@ use crate::{
     binding::{self, BindingTime},
     classes::{SyncedSpawner, with_state},
     declaration,
-    engine::NodeRef,
     instantiate::{Blueprint, FUNCTION, SceneInstance, emit_spawned},
-    property::{self, PropertyPath},
-    report,
+    property::{self, PathFault, PropertyPath, PropertyTarget},
+    report, spawn_properties,
     spawnable_scene::SceneFault,
     state::{OptimisticChange, Proposal, SessionState},
     variant::{self, Unsupported},
+    written,
 };
 
 /// Why nothing was spawned.
@@ -69,12 +69,7 @@ pub(crate) fn spawn(
     let scene = spawner.bind().scene_index(path);
     let scene = scene.ok_or(SpawnFault::NotListed)?;
     let instance = instantiate(spawner, Blueprint::Scene(scene), owned)?;
-    // From here on, scripts may free any node.
-    let root = NodeRef::new(&instance.root);
-    let initial = initial_properties(spawner, &instance, properties);
-    for (name, value) in properties.iter_shared() {
-        root.set(&StringName::from(&name.stringify()), &value);
-    }
+    let initial = set_properties(spawner, &instance, properties);
     add(spawner, instance, scene, initial)
 }
 
@@ -172,6 +167,7 @@ fn confirm(spawned: &mut SpawnedInstance) -> Result<(), SpawnFault> {
         instance,
         initial,
     } = spawned;
+    written::flush(instance.nodes.first().map(|(id, _)| *id));
     if propose(instance, *origin, std::mem::take(initial)).is_none() {
         let is_alive = instance.is_alive();
         if instance.root.is_instance_valid() {
@@ -190,9 +186,9 @@ fn confirm(spawned: &mut SpawnedInstance) -> Result<(), SpawnFault> {
     Ok(())
 }
 
-/// What the scene is spawned with beside its synced properties: the others begin with it, too, but it is not synced later. Reports what
-/// cannot be sent.
-fn initial_properties(
+/// Sets the properties that a script has passed to `spawn()`, and reports those that it may not set.
+/// Returns those that the scene does not sync: they are sent once, with the spawn.
+fn set_properties(
     spawner: &Gd<SyncedSpawner>,
     instance: &SceneInstance,
     properties: &VarDictionary,
@@ -202,29 +198,46 @@ fn initial_properties(
     };
     let listed = synced.bind().config().properties;
     let mut initial = Vec::new();
+    // A setter may free any node.
     for (name, value) in properties.iter_shared() {
         let path = PropertyPath::parse(&name.stringify().to_string()).canonical();
-        if listed.iter().any(|(listed, _)| *listed == path) {
-            continue;
-        }
-        if !property::exists(&instance.root, &path) {
-            let message = format!("spawn: the scene's root has no property \"{path}\"");
-            report::error(spawner, &message);
-            continue;
-        }
-        match with_state(|state| variant::to_value(&value, &state.directory)) {
-            Ok(value) => initial.push(PropertySpec {
-                path,
-                lane: Lane::Confirmed,
-                value,
-            }),
-            Err(fault) => {
-                let message = format!("spawn: others do not get \"{path}\": {fault}");
-                report::error(spawner, &message);
+        if !listed.iter().any(|(listed, _)| *listed == path) {
+            match initial_property(spawner, &instance.root, &path, &value) {
+                Ok(spec) => initial.push(spec),
+                Err(_) if !instance.is_alive() => break,
+                Err(fault) => {
+                    report::error_once(spawner, &format!("spawn: {fault}"));
+                    continue;
+                }
             }
         }
+        property::set(&instance.root, &path, &value);
     }
     initial
+}
+
+fn initial_property(
+    spawner: &Gd<SyncedSpawner>,
+    root: &Gd<Node>,
+    path: &str,
+    value: &Variant,
+) -> Result<PropertySpec, String> {
+    if let Err(fault @ (PathFault::Empty | PathFault::NoNode(_) | PathFault::NoProperty { .. })) =
+        PropertyTarget::resolve(root, path)
+    {
+        return Err(format!("\"{path}\" is not set: {fault}"));
+    }
+    if !spawn_properties::is_allowed(spawner, root, path) {
+        return Err(format!(
+            "\"{path}\" is not set: a spawn sets only the transform, synced properties and exported variables. Add @export to the variable, or add \"{path}\" to the spawner's spawn_properties"
+        ));
+    }
+    let value = with_state(|state| variant::to_value(value, &state.directory));
+    Ok(PropertySpec {
+        path: path.to_owned(),
+        lane: Lane::Confirmed,
+        value: value.map_err(|fault| format!("\"{path}\" is not set: {fault}"))?,
+    })
 }
 
 fn propose(instance: &SceneInstance, origin: Origin, initial: Vec<PropertySpec>) -> Option<()> {

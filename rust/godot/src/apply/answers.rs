@@ -10,6 +10,7 @@ use synced_protocol::{
 
 use super::nodes::{despawn, reset_live, restore, show_parent};
 use crate::{
+    call,
     classes::{SyncedNode, SyncedSession, with_state},
     confirmed_write::set_confirmed,
     report,
@@ -21,7 +22,7 @@ pub(super) fn confirmed(session: &Gd<SyncedSession>, end: &CommitEnd) {
     let changes = with_state(|state| state.resolve(seq));
     for change in &changes {
         match *change {
-            OptimisticChange::Property(at) => {
+            OptimisticChange::Property(at) | OptimisticChange::EffectEnd(at) => {
                 if let Some(write) = with_state(|state| state.own_write_decided(at, seq)) {
                     let read_back = set_confirmed(&write, at);
                     with_state(|state| state.read_back(read_back));
@@ -30,6 +31,9 @@ pub(super) fn confirmed(session: &Gd<SyncedSession>, end: &CommitEnd) {
             // It may have been moved back meanwhile, to make way for another change.
             OptimisticChange::Reparent(node) => show_parent(node),
             OptimisticChange::FreedBelow(node) => restore(node),
+            OptimisticChange::AuthorityCall(node, ref method) => {
+                call::check_delivered(node, method)
+            }
             _ => {}
         }
     }
@@ -91,10 +95,10 @@ pub(super) fn rejected(session: &Gd<SyncedSession>, seq: ClientSeq, reason: Reje
         .emit(seq.0.cast_signed(), &code, &message);
 }
 
-/// A reason with the paths of what it names: these nodes, or the spawners that they are from.
+/// The text of a reason, with paths in place of ids. `nodes` are those of the proposal: a reason may
+/// name their spawners.
 fn describe(reason: Rejection, nodes: &[NodeId]) -> String {
-    nodes.iter().fold(reason.to_string(), |text, node| {
-        let text = text.replace(&node.to_string(), &report::path_of(*node));
+    let text = nodes.iter().fold(reason.to_string(), |text, node| {
         let spawner = with_state(|state| state.spawner_of(*node));
         let id = spawner.as_ref().and_then(|spawner| spawner.bind().id());
         match spawner.zip(id) {
@@ -104,7 +108,8 @@ fn describe(reason: Rejection, nodes: &[NodeId]) -> String {
             }
             None => text,
         }
-    })
+    });
+    report::with_paths(&text)
 }
 
 /// Each spawner that is not for this player tells so once, since its script may try again and again.
@@ -152,11 +157,14 @@ fn declare_rejected(node: NodeId, reason: Rejection) {
     match reason {
         Rejection::NodeExists(_) => {}
         // It was despawned before this player joined.
-        Rejection::NodeDespawned(_) => despawn(node),
+        Rejection::NodeDespawned(_) => _ = despawn(node),
         // It is not declared again in this session: it would be rejected again.
         reason => {
             with_state(|state| state.forget(&[node]));
-            let message = format!("the session does not take the node: {reason}");
+            let message = format!(
+                "the session does not take the node: {}",
+                describe(reason, &[])
+            );
             report::error_at(node, &message);
         }
     }
@@ -165,13 +173,15 @@ fn declare_rejected(node: NodeId, reason: Rejection) {
 /// Reverts a change of a rejected proposal.
 fn revert(change: &OptimisticChange, seq: ClientSeq) {
     match *change {
-        OptimisticChange::Property(at) | OptimisticChange::Settle(at) => {
+        OptimisticChange::Property(at)
+        | OptimisticChange::Settle(at)
+        | OptimisticChange::EffectEnd(at) => {
             if let Some(write) = with_state(|state| state.write_rejected(at, seq)) {
                 let read_back = set_confirmed(&write, at);
                 with_state(|state| state.read_back(read_back));
             }
         }
-        OptimisticChange::Spawn(node) | OptimisticChange::Declare(node) => despawn(node),
+        OptimisticChange::Spawn(node) | OptimisticChange::Declare(node) => _ = despawn(node),
         OptimisticChange::Reparent(node) => show_parent(node),
         OptimisticChange::Ownership(node) => ownership_denied(node),
         OptimisticChange::Despawn(node) | OptimisticChange::FreedBelow(node) => restore(node),
@@ -186,6 +196,8 @@ fn revert(change: &OptimisticChange, seq: ClientSeq) {
             state.waiting.unbound.insert(node);
         }),
         OptimisticChange::Call(_)
+        | OptimisticChange::AuthorityCall(..)
+        | OptimisticChange::Step(_)
         | OptimisticChange::GiveAway(_)
         | OptimisticChange::Simulate(..) => {}
     }
@@ -210,7 +222,12 @@ fn ownership_denied(id: NodeId) {
     let owner = with_state(|state| {
         let me = state.connection.me();
         let owner = state.replicated.get(id)?.owner();
-        state.scene.get_mut(id)?.apply_authority(me);
+        state.scene.recheck(id);
+        let node = state.scene.get_mut(id)?;
+        node.apply_authority(me);
+        if let Some(binding) = node.binding_mut() {
+            binding.has_just_lost = true;
+        }
         Some(owner)
     });
     reset_live(id);

@@ -19,8 +19,14 @@ use crate::{
 
 /// The clock is read once for so many cheap events.
 const EVENTS_PER_CLOCK_READING: u32 = 16;
+/// An estimate of the time that the engine takes to free one node. It does so at the end of the frame,
+/// outside of this pass.
+const FREE_COST: Micros = Micros(5);
 
-/// Applies events until there are none or the budget is used up, but never a part of a commit. Returns how many.
+/// Applies events until there are none or the budget is used up. Returns how many.
+///
+/// A commit is applied in one frame, unless it is a player's departure: that may remove or release
+/// thousands of nodes, which do not depend on each other.
 pub(crate) fn run(session: &Gd<SyncedSession>, budget: Micros) -> u64 {
     let mut pass = ApplyPass::new(clock::now(), budget);
     // As `with_state` does it, without looking up the singleton each time.
@@ -31,6 +37,10 @@ pub(crate) fn run(session: &Gd<SyncedSession>, budget: Micros) -> u64 {
         };
         match event {
             ScriptedEvent::Confirmed(confirmed) => pass.read_back = nodes::show(&confirmed),
+            ScriptedEvent::Other(SessionEvent::Despawned { node }) => {
+                let freed = nodes::despawn_in_commit(node);
+                pass.charge_freeing(freed);
+            }
             ScriptedEvent::Other(event) => apply(session, event),
         }
     }
@@ -88,6 +98,7 @@ impl ApplyPass {
             }
             let event = state.connection.channel()?.next_event()?;
             self.count(&event);
+            self.within_commit &= !may_pause_after(&event, state);
             match script_free::apply(state, event, self.now) {
                 None => {}
                 Some(SessionEvent::PropertySet {
@@ -118,6 +129,11 @@ impl ApplyPass {
         }
     }
 
+    /// Takes the time for freeing this many engine nodes out of the budget.
+    fn charge_freeing(&mut self, nodes: usize) {
+        self.deadline = self.deadline - Micros(FREE_COST.0 * nodes as u64);
+    }
+
     fn is_over(&mut self, state: &mut SessionState) -> bool {
         if self.applied == 0 || self.within_commit {
             return false;
@@ -138,6 +154,16 @@ impl ApplyPass {
     }
 }
 
+/// Whether the rest of the event's commit may wait for the next frame.
+fn may_pause_after(event: &SessionEvent, state: &mut SessionState) -> bool {
+    use SessionEvent::{Despawned, Detached, OwnerChanged};
+    let channel = state.connection.channel();
+    matches!(
+        event,
+        Despawned { .. } | Detached { .. } | OwnerChanged { .. }
+    ) && channel.is_some_and(|channel| channel.is_within_departure())
+}
+
 fn apply(session: &Gd<SyncedSession>, event: SessionEvent) {
     match event {
         SessionEvent::Welcomed(player) => with_state(|state| state.connection.welcomed(player)),
@@ -150,9 +176,11 @@ fn apply(session: &Gd<SyncedSession>, event: SessionEvent) {
             if with_state(|state| state.connection.close_server()) => {}
         SessionEvent::Ended(reason) => session::ended(session, &reason),
         SessionEvent::PlayerJoined(player) => session::player_joined(session, player),
-        SessionEvent::PlayerLeft(player) => session::player_left(session, player),
+        SessionEvent::PlayerLeft(player) => {
+            nodes::despawn_postponed();
+            session::player_left(session, player);
+        }
         SessionEvent::Spawned(spawned) => nodes::spawn(*spawned),
-        SessionEvent::Despawned { node } => nodes::despawn(node),
         SessionEvent::SceneEnded { nodes } if nodes == [NodeId::ROOT] => nodes::reset_world(),
         SessionEvent::SceneEnded { nodes } => nodes::end_scene(&nodes),
         SessionEvent::Reparented { node, parent } | SessionEvent::Detached { node, parent } => {
@@ -170,8 +198,9 @@ fn apply(session: &Gd<SyncedSession>, event: SessionEvent) {
         SessionEvent::Rejected { seq, reason } => answers::rejected(session, seq, reason),
         SessionEvent::CommitsSkipped => session::changes_skipped(session),
         SessionEvent::OutcomeUnknown { seq } => answers::unknown(session, seq),
-        // Applied by `script_free`.
-        SessionEvent::Clock(_)
+        // Applied by `run` and `script_free`.
+        SessionEvent::Despawned { .. }
+        | SessionEvent::Clock(_)
         | SessionEvent::Servers(_)
         | SessionEvent::Stats(_)
         | SessionEvent::Input { .. }

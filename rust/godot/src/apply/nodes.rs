@@ -1,6 +1,8 @@
 //! Applies what the session does to nodes.
 
-use godot::{classes::Node, global::Error, prelude::*};
+use std::collections::HashSet;
+
+use godot::{global::Error, prelude::*};
 use synced_client::event::SpawnedNode;
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
@@ -39,7 +41,31 @@ pub(super) fn spawn(spawned: SpawnedNode) {
     binding::bind_if_possible(id, BindingTime::WithinCommit);
 }
 
-pub(super) fn despawn(top: NodeId) {
+/// Applies the session's despawn of a node. Returns the number of engine nodes that will be freed.
+///
+/// A departure despawns children first, over several frames. The parts of a spawned scene wait for
+/// its root, whose scripts would miss them.
+pub(super) fn despawn_in_commit(id: NodeId) -> usize {
+    let is_postponed = with_state(|state| {
+        let scene = state.scene.get(id).and_then(|node| node.spawned_with);
+        let is_part = scene.is_some_and(|scene| scene != id);
+        let channel = state.connection.channel();
+        is_part
+            && channel.is_some_and(|channel| channel.is_within_departure())
+            && state.waiting.postponed_parts.insert(id)
+    });
+    if is_postponed { 0 } else { despawn(id) }
+}
+
+/// Despawns the parts whose scene has outlived a departure.
+pub(super) fn despawn_postponed() {
+    while let Some(id) = with_state(|state| state.waiting.postponed_parts.pop_first()) {
+        despawn(id);
+    }
+}
+
+/// Despawns a node and all below it. Returns the number of engine nodes that will be freed.
+pub(super) fn despawn(top: NodeId) -> usize {
     let nodes = with_state(|state| state.replicated.subtree(top));
     for id in &nodes {
         if let Some(home) = with_state(|state| state.scene.get(*id)?.home.clone()) {
@@ -56,7 +82,7 @@ pub(super) fn despawn(top: NodeId) {
     if let Some((spawner, root)) = spawned {
         spawner.signals().despawned().emit(&root);
     }
-    free(&nodes);
+    free(&nodes)
 }
 
 /// Frees what was spawned in a scene that has ended. What the scene itself has is no longer in the session, and begins anew, even if it was
@@ -113,26 +139,33 @@ pub(super) fn reset_world() {
     }
 }
 
-/// Frees what is despawned, the topmost first. The scene may differ from the session: other nodes that are below these here are moved
-/// back, and these are freed wherever they are.
-fn free(nodes: &[NodeId]) {
-    let (roots, moved_here) = with_state(|state| {
-        let mut roots: Vec<Gd<Node>> = Vec::new();
-        let is_below =
-            |roots: &[Gd<Node>], node: &Gd<Node>| roots.iter().any(|it| it.is_ancestor_of(node));
-        for root in nodes.iter().filter_map(|id| state.directory.root(*id)) {
-            if !roots.contains(&root) && !is_below(&roots, &root) {
-                roots.push(root);
-            }
-        }
+/// Frees despawned nodes, which are ordered parents first. Returns the number of engine nodes in them.
+///
+/// The scene may differ from the session: these nodes are freed wherever they are, and other synced
+/// nodes that are below them here are moved back.
+fn free(nodes: &[NodeId]) -> usize {
+    let (mut roots, mut moved_here) = (Vec::new(), Vec::new());
+    let mut seen = HashSet::new();
+    with_state(|state| {
         state.forget(nodes);
-        let others = state.replicated.iter().map(|(id, _)| id);
-        let is_moved_here = |id: &NodeId| {
-            let other = state.directory.root(*id);
-            other.is_some_and(|other| is_below(&roots, &other))
-        };
-        let moved_here: Vec<_> = others.filter(is_moved_here).collect();
-        (roots, moved_here)
+        for root in nodes.iter().filter_map(|id| state.directory.root(*id)) {
+            if seen.contains(&root.instance_id()) {
+                continue;
+            }
+            let mut stack = vec![root.clone()];
+            while let Some(node) = stack.pop() {
+                if seen.insert(node.instance_id()) {
+                    let id = state.directory.id_of(node.instance_id());
+                    let is_moved = |id: &NodeId| {
+                        let other = state.directory.root(*id);
+                        state.replicated.contains(*id) && other.is_some_and(|it| it != root)
+                    };
+                    moved_here.extend(id.filter(is_moved));
+                    stack.extend(node.get_children().iter_shared());
+                }
+            }
+            roots.push(root);
+        }
     });
     for id in moved_here {
         instantiate::follow_parent(id);
@@ -140,6 +173,7 @@ fn free(nodes: &[NodeId]) {
     for mut root in roots.into_iter().filter(Gd::is_instance_valid) {
         root.queue_free();
     }
+    seen.len()
 }
 
 pub(super) fn reparent(id: NodeId, parent: ParentRef) {

@@ -128,6 +128,7 @@ pub(super) fn player_left(session: &Gd<SyncedSession>, player: PlayerId) {
     with_state(|state| {
         state.roster.remove_player(player);
         state.clock.remove_player(player);
+        state.simulators.remove(player);
     });
     session.signals().player_left().emit(i64::from(player.0));
 }

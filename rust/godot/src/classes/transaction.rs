@@ -8,11 +8,12 @@ use synced_protocol::{
 
 use super::{SyncedNode, with_state};
 use crate::{
+    call,
     optional::OptionalArray,
     property::PropertyPath,
     report,
     state::{OptimisticChange, Proposal},
-    variant,
+    variant, written,
 };
 
 /// Several changes that happen all or not at all, if their requirements are met.
@@ -121,7 +122,9 @@ impl SyncedTransaction {
         self.step(&node, |node| Mutation::Despawn { node })
     }
 
-    /// Calls a method, as [method SyncedNode.call_synced] does.
+    /// Calls a method that is marked with `@rpc`, as [method SyncedNode.call_synced] does. If this
+    /// player is not the authority at this step, an `authority` method does not run, and the other steps
+    /// still happen: add [method require_owner] to prevent that.
     #[func]
     fn call_method(
         &mut self,
@@ -129,6 +132,12 @@ impl SyncedTransaction {
         method: StringName,
         #[opt(default = &OptionalArray::default())] args: OptionalArray,
     ) -> Gd<Self> {
+        if node.is_instance_valid()
+            && let Err(refusal) = call::check_marked(&node, &method)
+        {
+            let path = report::path(&node.upcast());
+            return self.fail(format!("call_method(\"{method}\") at {path}: {refusal}"));
+        }
         match with_state(|state| variant::to_values(&args, &state.directory)) {
             Ok(arguments) => self.step(&node, |node| Mutation::Call {
                 node,
@@ -157,6 +166,7 @@ impl SyncedTransaction {
             );
             return 0;
         }
+        written::flush(proposal.transaction.first_node());
         match with_state(|state| state.propose(proposal)) {
             Some(seq) => seq.0.cast_signed(),
             None => {
@@ -178,7 +188,7 @@ impl SyncedTransaction {
     fn step(&mut self, node: &Gd<SyncedNode>, build: impl FnOnce(NodeId) -> Mutation) -> Gd<Self> {
         if let Some(id) = self.id_of(node) {
             self.proposal.transaction.steps.push(build(id));
-            self.proposal.changes.push(OptimisticChange::Call(id));
+            self.proposal.changes.push(OptimisticChange::Step(id));
         }
         self.to_gd()
     }

@@ -96,7 +96,7 @@ pub(super) fn place(id: NodeId) {
         for (at, write) in writes {
             state.rest_at(at, write.value);
         }
-        state.scene.recheck();
+        state.scene.recheck(id);
     });
 }
 

@@ -82,6 +82,7 @@ impl SessionState {
         let is_older = node.ownership().is_some_and(NodeOwnership::is_requested);
         let is_simulated = node.body().is_some_and(SharedBody::is_simulated);
         let property = node.binding_mut()?.property_mut(at.property)?;
+        property.diverged_at = None;
         if let PropertyState::Live(live) = &mut property.state
             && property.is_of_body
             && is_simulated
@@ -115,7 +116,7 @@ impl SessionState {
             value,
         });
         if is_live {
-            self.scene.recheck();
+            self.scene.recheck(at.node);
         }
         write
     }
@@ -217,6 +218,7 @@ impl SessionState {
         if let Some(binding) = node.binding_mut() {
             // It counted as this player's since the request.
             let was_held = is_mine && binding.ownership.is_requested();
+            binding.has_just_lost |= !is_mine;
             binding.ownership.set_owner(to);
             for (at, property) in PropertyKey::all_of(id).zip(&mut binding.properties) {
                 let PropertyState::Live(live) = &mut property.state else {
@@ -246,7 +248,7 @@ impl SessionState {
         if !is_still_sent && let Some(channel) = self.connection.channel() {
             channel.forget_live(id);
         }
-        self.scene.changed();
+        self.scene.changed(id);
         shown
     }
 
@@ -280,7 +282,7 @@ impl SessionState {
         let Some(node) = self.replicated.get(id) else {
             return Vec::new();
         };
-        self.scene.recheck();
+        self.scene.recheck(id);
         let confirmed = node.spawn().properties.iter();
         let mut shown = Vec::new();
         let properties = self.scene.properties_mut(id).iter_mut();

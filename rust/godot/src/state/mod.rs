@@ -15,6 +15,7 @@ mod ownership;
 mod proposals;
 mod references;
 mod replicated;
+mod reported;
 mod roster;
 mod scene;
 mod scene_node;
@@ -23,6 +24,8 @@ mod synced_property;
 mod tick_stamp;
 mod tree;
 mod waiting;
+mod watch_list;
+mod write_order;
 
 use godot::{
     classes::{Engine, Node},
@@ -55,6 +58,7 @@ pub(crate) use scene_node::SceneNode;
 pub(crate) use synced_property::{PropertyKey, PropertyState, SyncedProperty};
 pub(crate) use tick_stamp::FrameTime;
 pub(crate) use tree::{path_from_root, self_and_ancestors};
+pub(crate) use watch_list::{WatchList, WatchedProperty};
 
 use clock::SessionClock;
 use connection::SessionConnection;
@@ -63,9 +67,12 @@ use live_streams::LiveStreams;
 use proposals::PendingProposals;
 use references::NodeReferences;
 use replicated::ReplicatedNodes;
+use reported::ReportedErrors;
 use roster::SessionRoster;
 use simulators::SimulatorActivity;
-use waiting::{ReportedErrors, WaitingNodes};
+use waiting::WaitingNodes;
+use watch_list::WatchListSlot;
+use write_order::WriteOrder;
 
 /// The session as the main thread sees it, in the order in which a frame goes through the parts.
 #[derive(Debug, Default)]
@@ -78,6 +85,9 @@ pub(crate) struct SessionState {
     /// The scene's nodes, in the session or not.
     pub scene: SceneNodes,
     pub streams: LiveStreams,
+    /// Taken out while its properties are read, since a getter may call back into the session.
+    pub watch_list: WatchListSlot,
+    pub write_order: WriteOrder,
     pub directory: NodeDirectory,
     pub references: NodeReferences,
     pub waiting: WaitingNodes,
@@ -130,6 +140,15 @@ impl SessionState {
         self.scene.alive(id).map(|node| node.node.clone())
     }
 
+    /// Whether a player may call the node's `authority` methods: its owner, or the host while nobody
+    /// owns it. The server's mods always may.
+    pub(crate) fn is_authority(&self, node: NodeId, player: PlayerId) -> bool {
+        let owner = self.replicated.get(node).map(|node| node.owner());
+        player == PlayerId::SERVER
+            || owner == Some(player)
+            || (owner == Some(PlayerId::SERVER) && self.roster.is_host(player))
+    }
+
     /// The spawner that a node's scene came from, if it is in the scene here.
     pub(crate) fn spawner_of(&self, id: NodeId) -> Option<Gd<SyncedSpawner>> {
         let (spawner, _) = self.replicated.get(id)?.scene()?;
@@ -167,9 +186,14 @@ impl SessionState {
             return false;
         }
         self.end_streams(id);
+        // A rejection may still name it: of a pending proposal, or of its despawn.
+        if node.is_inside_tree() && (self.proposals.has_node(id) || self.replicated.contains(id)) {
+            self.reported.remember_path(id, node.get_path().to_string());
+        }
         let left = self.scene.remove(id);
         self.directory.remove(id);
         self.waiting.unbound.remove(&id);
+        self.waiting.parentless.remove(&id);
         if let Some(channel) = self.connection.channel() {
             channel.forget_live(id);
             channel.detach_tracker(id);
@@ -208,7 +232,7 @@ impl SessionState {
         if let Some(node) = self.scene.get_mut(id) {
             node.unbind();
             self.waiting.unbound.insert(id);
-            self.scene.changed();
+            self.scene.changed(id);
         }
     }
 
@@ -217,14 +241,15 @@ impl SessionState {
         for id in nodes {
             self.replicated.remove(*id);
             self.waiting.uninstantiated.remove(id);
+            self.waiting.postponed_parts.remove(id);
             self.references.forget(*id);
             self.reported.forget(*id);
             self.end_streams(*id);
             if let Some(node) = self.scene.get_mut(*id) {
                 node.unbind();
+                self.scene.changed(*id);
             }
         }
-        self.scene.changed();
     }
 
     /// Forgets nodes whose scene has ended for the host. Those that are still in this scene begin anew.
@@ -294,7 +319,7 @@ impl SessionState {
             match change {
                 OptimisticChange::Ownership(_) => {
                     binding.ownership.request(seq);
-                    self.scene.recheck();
+                    self.scene.recheck(change.node());
                 }
                 OptimisticChange::Simulate(_, claim) => binding.ownership.claim(seq, *claim, me),
                 _ => {}
@@ -334,7 +359,8 @@ impl SessionState {
             }
         }
         self.streams.clear();
-        self.scene.changed();
+        self.scene.all_changed();
+        self.simulators = SimulatorActivity::default();
         self.connection.end();
         self.clock.begin(Micros::ZERO);
         self.roster = SessionRoster::default();

@@ -1,6 +1,6 @@
 //! This player's proposals that the session has not answered yet, and the changes that they show already.
 
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque, hash_map::Entry};
 
 use synced_protocol::{
     id::{ClientSeq, NodeId},
@@ -16,6 +16,8 @@ pub(crate) enum OptimisticChange {
     Property(PropertyKey),
     /// A live property is confirmed where it rests.
     Settle(PropertyKey),
+    /// An effect has ended here, and its property is reset unless it has a newer value.
+    EffectEnd(PropertyKey),
     Spawn(NodeId),
     /// A node that every player's scene has is added to the session.
     Declare(NodeId),
@@ -34,6 +36,10 @@ pub(crate) enum OptimisticChange {
     /// The scene of a node has ended for this player, who hosts.
     EndScene(NodeId),
     Call(NodeId),
+    /// Other players receive a call of this method, which only the node's authority may call.
+    AuthorityCall(NodeId, Box<str>),
+    /// A step of a `SyncedTransaction`, which shows only once it is confirmed.
+    Step(NodeId),
 }
 
 impl OptimisticChange {
@@ -42,14 +48,18 @@ impl OptimisticChange {
         let is_reset = matches!(self, Self::EndScene(NodeId::ROOT));
         let is_automatic = matches!(
             self,
-            Self::Declare(_) | Self::Simulate(..) | Self::Rest(_) | Self::EndScene(_)
+            Self::Declare(_)
+                | Self::Simulate(..)
+                | Self::Rest(_)
+                | Self::EndScene(_)
+                | Self::EffectEnd(_)
         );
         is_automatic && !is_reset
     }
 
     pub(crate) const fn node(&self) -> NodeId {
         match self {
-            Self::Property(at) | Self::Settle(at) => at.node,
+            Self::Property(at) | Self::Settle(at) | Self::EffectEnd(at) => at.node,
             Self::Spawn(node)
             | Self::Declare(node)
             | Self::Ownership(node)
@@ -60,7 +70,9 @@ impl OptimisticChange {
             | Self::Despawn(node)
             | Self::FreedBelow(node)
             | Self::EndScene(node)
-            | Self::Call(node) => *node,
+            | Self::Call(node)
+            | Self::AuthorityCall(node, _)
+            | Self::Step(node) => *node,
         }
     }
 }
@@ -83,31 +95,55 @@ impl Proposal {
 
 /// Own proposals without an answer, in the order in which they will be answered.
 #[derive(Debug, Default)]
-pub(crate) struct PendingProposals(VecDeque<(ClientSeq, Vec<OptimisticChange>)>);
+pub(crate) struct PendingProposals {
+    queue: VecDeque<(ClientSeq, Vec<OptimisticChange>)>,
+    /// The number of changes of each node in the queue. Most questions are about other nodes.
+    counts: HashMap<NodeId, u32>,
+}
 
 impl PendingProposals {
     pub(crate) fn push(&mut self, seq: ClientSeq, changes: Vec<OptimisticChange>) {
-        self.0.push_back((seq, changes));
+        for change in &changes {
+            *self.counts.entry(change.node()).or_default() += 1;
+        }
+        self.queue.push_back((seq, changes));
     }
 
     /// Takes out the changes of a proposal that has its answer.
     pub(crate) fn resolve(&mut self, seq: ClientSeq) -> Vec<OptimisticChange> {
-        let index = self.0.iter().position(|(pending, _)| *pending == seq);
-        let resolved = index.and_then(|index| self.0.remove(index));
-        resolved.map(|(_, changes)| changes).unwrap_or_default()
+        let index = self.queue.binary_search_by_key(&seq, |(seq, _)| *seq).ok();
+        let resolved = index.and_then(|index| self.queue.remove(index));
+        let changes = resolved.map(|(_, changes)| changes).unwrap_or_default();
+        for change in &changes {
+            if let Entry::Occupied(mut count) = self.counts.entry(change.node()) {
+                *count.get_mut() -= 1;
+                if *count.get() == 0 {
+                    count.remove();
+                }
+            }
+        }
+        changes
     }
 
     /// Whether a proposal without an answer changes the node.
     pub(crate) fn has_node(&self, id: NodeId) -> bool {
-        self.any(|change| change.node() == id)
+        self.counts.contains_key(&id)
+    }
+
+    /// Whether a proposal without an answer may change the node's owner.
+    pub(crate) fn may_transfer(&self, id: NodeId) -> bool {
+        use OptimisticChange::{GiveAway, Ownership, Step};
+        self.any(id, |change| {
+            matches!(change, Ownership(_) | GiveAway(_) | Step(_))
+        })
     }
 
     /// Whether a proposal without an answer writes the property.
     pub(crate) fn has_write(&self, at: PropertyKey) -> bool {
-        self.any(|change| match change {
-            OptimisticChange::Property(written) | OptimisticChange::Settle(written) => {
-                *written == at
-            }
+        self.any(at.node, |change| match change {
+            OptimisticChange::Property(written)
+            | OptimisticChange::Settle(written)
+            | OptimisticChange::EffectEnd(written) => *written == at,
             OptimisticChange::Spawn(node)
             | OptimisticChange::Declare(node)
             | OptimisticChange::Rest(node) => *node == at.node,
@@ -117,7 +153,7 @@ impl PendingProposals {
 
     /// Whether a proposal without an answer makes this change.
     pub(crate) fn has(&self, wanted: &OptimisticChange) -> bool {
-        self.any(|change| change == wanted)
+        self.any(wanted.node(), |change| change == wanted)
     }
 
     /// Takes out all proposals, and returns those whose sequence number the game was given.
@@ -126,13 +162,16 @@ impl PendingProposals {
             let mut changes = changes.iter();
             changes.any(|change| !change.is_automatic())
         };
-        let pending = self.0.drain(..).filter(|(_, changes)| is_given(changes));
+        self.counts.clear();
+        let pending = self
+            .queue
+            .drain(..)
+            .filter(|(_, changes)| is_given(changes));
         pending.map(|(seq, _)| seq).collect()
     }
 
-    fn any(&self, is_wanted: impl Fn(&OptimisticChange) -> bool) -> bool {
-        self.0
-            .iter()
-            .any(|(_, changes)| changes.iter().any(&is_wanted))
+    fn any(&self, node: NodeId, is_wanted: impl Fn(&OptimisticChange) -> bool) -> bool {
+        let mut changes = self.queue.iter().flat_map(|(_, changes)| changes);
+        self.has_node(node) && changes.any(|change| change.node() == node && is_wanted(change))
     }
 }

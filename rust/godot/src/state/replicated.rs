@@ -1,10 +1,11 @@
 //! The session's nodes with their confirmed state, whether or not they are in the scene here.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use synced_client::event::SpawnedNode;
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, SpawnerId},
+    limits::MAX_TREE_DEPTH,
     mutation::{Origin, ParentRef, Spawn},
     simulation::Simulator,
     value::Value,
@@ -72,6 +73,10 @@ impl ConfirmedValue<'_> {
 #[derive(Debug, Default)]
 pub(crate) struct ReplicatedNodes {
     nodes: HashMap<NodeId, ReplicatedNode>,
+    /// Each node behind its anchor, so that a subtree costs its own size and not the world's.
+    children: BTreeSet<(NodeId, NodeId)>,
+    /// Each root of a spawned scene behind its spawner.
+    spawned: BTreeSet<(SpawnerId, NodeId)>,
     log_index: LogIndex,
 }
 
@@ -102,7 +107,7 @@ impl ReplicatedNodes {
             spawned,
             is_confirmed: true,
         };
-        self.nodes.insert(node.spawned.spawn.node, node);
+        self.insert(node);
     }
 
     /// Adds an own spawn, which shows before its answer.
@@ -116,7 +121,7 @@ impl ReplicatedNodes {
             },
             is_confirmed: false,
         };
-        self.nodes.insert(node.spawned.spawn.node, node);
+        self.insert(node);
     }
 
     /// Marks an own spawn as confirmed.
@@ -126,12 +131,29 @@ impl ReplicatedNodes {
         }
     }
 
+    fn insert(&mut self, node: ReplicatedNode) {
+        let id = node.spawn().node;
+        self.remove(id);
+        self.children.insert((node.spawn().parent.anchor, id));
+        self.spawned
+            .extend(node.scene().map(|(spawner, _)| (spawner, id)));
+        self.nodes.insert(id, node);
+    }
+
     pub(crate) fn remove(&mut self, id: NodeId) {
-        self.nodes.remove(&id);
+        let Some(node) = self.nodes.remove(&id) else {
+            return;
+        };
+        self.children.remove(&(node.spawn().parent.anchor, id));
+        if let Some((spawner, _)) = node.scene() {
+            self.spawned.remove(&(spawner, id));
+        }
     }
 
     pub(crate) fn set_parent(&mut self, id: NodeId, parent: ParentRef) {
         if let Some(node) = self.nodes.get_mut(&id) {
+            self.children.remove(&(node.spawn().parent.anchor, id));
+            self.children.insert((parent.anchor, id));
             node.spawned.spawn.parent = parent;
         }
     }
@@ -163,22 +185,40 @@ impl ReplicatedNodes {
         })
     }
 
-    /// A node and all below it, itself first.
+    /// A node and all below it, parents first. The node itself is missing if the session lacks it.
     pub(crate) fn subtree(&self, top: NodeId) -> Vec<NodeId> {
-        let is_below = |id: &NodeId| {
-            let mut current = *id;
-            loop {
-                if current == top {
-                    return true;
-                }
-                let Some(node) = self.nodes.get(&current) else {
-                    return false;
-                };
-                current = node.spawned.spawn.parent.anchor;
-            }
-        };
-        let mut nodes: Vec<_> = self.nodes.keys().copied().filter(is_below).collect();
-        nodes.sort_by_key(|id| (*id != top, *id));
+        let mut nodes = vec![top];
+        let mut next = 0;
+        while let Some(&parent) = nodes.get(next) {
+            // An unconfirmed spawn could close a cycle, which would pass through the top.
+            nodes.extend(values_of(&self.children, parent).filter(|child| *child != top));
+            next += 1;
+        }
+        if !self.contains(top) {
+            nodes.remove(0);
+        }
         nodes
     }
+
+    /// The roots of the scenes that a spawner has spawned.
+    pub(crate) fn spawned_by(&self, spawner: SpawnerId) -> impl Iterator<Item = NodeId> {
+        values_of(&self.spawned, spawner)
+    }
+
+    /// The path of a node's root as the session has it, escaped for a log.
+    pub(crate) fn path(&self, id: NodeId) -> Option<String> {
+        let anchor = |node: &&ReplicatedNode| self.get(node.spawn().parent.anchor);
+        let chain = std::iter::successors(Some(self.get(id)?), anchor).take(MAX_TREE_DEPTH);
+        let names = chain.flat_map(|node| [&*node.spawn().name, &*node.spawn().parent.path]);
+        let mut names: Vec<_> = names.filter(|name| !name.is_empty()).collect();
+        names.push("/root");
+        names.reverse();
+        Some(names.join("/").escape_debug().to_string())
+    }
+}
+
+/// The nodes that an index has under a key.
+fn values_of<K: Ord + Copy>(index: &BTreeSet<(K, NodeId)>, key: K) -> impl Iterator<Item = NodeId> {
+    let entries = index.range((key, NodeId(0))..=(key, NodeId(u64::MAX)));
+    entries.map(|(_, node)| *node)
 }

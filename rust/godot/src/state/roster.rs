@@ -14,6 +14,8 @@ pub(crate) struct SessionRoster {
     players: BTreeMap<PlayerId, PlayerEntry>,
     /// The player in whose game the server runs, if any.
     host: Option<PlayerId>,
+    /// The player whose remote call is running; [`PlayerId::SERVER`] outside of a call.
+    caller: PlayerId,
     /// The server that this player is connected to; 0 for a single server, or none.
     server: ServerId,
     /// The likeliest next leader first; empty for a single server.
@@ -42,6 +44,21 @@ impl SessionRoster {
     /// Whether the server runs in a player's game.
     pub(crate) const fn is_hosted(&self) -> bool {
         self.host.is_some()
+    }
+
+    /// Whether the server runs in this player's game.
+    pub(crate) fn is_host(&self, player: PlayerId) -> bool {
+        self.host == Some(player)
+    }
+
+    /// The player whose remote call is running; [`PlayerId::SERVER`] outside of a call.
+    pub(crate) const fn caller(&self) -> PlayerId {
+        self.caller
+    }
+
+    /// Sets the player whose remote call is running, and returns the one before.
+    pub(crate) const fn replace_caller(&mut self, caller: PlayerId) -> PlayerId {
+        std::mem::replace(&mut self.caller, caller)
     }
 
     /// All players in the order in which they simulate what nobody else does: the host first.

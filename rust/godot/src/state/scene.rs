@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
     id::{NodeId, SpawnerId},
+    limits::MAX_NODES,
     mutation::Access,
 };
 use synced_server_core::scene_rules::SpawnAccess;
@@ -27,7 +28,17 @@ pub(crate) struct SceneNodes {
     /// The nodes with a tracker: most have none.
     tracked: Vec<NodeId>,
     generation: u64,
-    rechecks: u64,
+    /// The nodes whose properties have to be listed or read again.
+    stale: StaleNodes,
+}
+
+/// The nodes whose binding or rights have changed since the change detection last looked.
+#[derive(Debug, Default)]
+pub(crate) struct StaleNodes {
+    /// May have duplicates.
+    pub nodes: Vec<NodeId>,
+    /// Whether all nodes are stale, whatever the list has.
+    pub is_all: bool,
 }
 
 impl SceneNodes {
@@ -74,16 +85,18 @@ impl SceneNodes {
     }
 
     pub(super) fn insert(&mut self, id: NodeId, node: SceneNode) {
-        self.tracked.retain(|tracked| *tracked != id);
+        self.remove(id);
         self.tracked.extend(node.tracker.is_some().then_some(id));
         self.nodes.insert(id, node);
-        self.changed();
     }
 
     pub(super) fn remove(&mut self, id: NodeId) -> Option<SceneNode> {
-        self.changed();
-        self.tracked.retain(|tracked| *tracked != id);
-        self.nodes.remove(&id)
+        self.changed(id);
+        let node = self.nodes.remove(&id)?;
+        if node.tracker.is_some() {
+            self.tracked.retain(|tracked| *tracked != id);
+        }
+        Some(node)
     }
 
     /// The properties of a node that the session knows; else none.
@@ -110,17 +123,30 @@ impl SceneNodes {
         self.generation
     }
 
-    pub(crate) const fn changed(&mut self) {
+    /// A node has come, gone, been bound or changed its owner.
+    pub(crate) fn changed(&mut self, id: NodeId) {
         self.generation += 1;
+        self.recheck(id);
     }
 
-    /// Grows when properties that were passed over may have to be read again.
-    pub(crate) const fn rechecks(&self) -> u64 {
-        self.rechecks
+    /// All nodes have changed.
+    pub(crate) const fn all_changed(&mut self) {
+        self.generation += 1;
+        self.stale.is_all = true;
     }
 
-    pub(crate) const fn recheck(&mut self) {
-        self.rechecks += 1;
+    /// The node's properties have to be read again, even those that are usually skipped.
+    pub(crate) fn recheck(&mut self, id: NodeId) {
+        // Without a session nothing empties the list.
+        self.stale.is_all |= self.stale.nodes.len() > 4 * MAX_NODES;
+        if !self.stale.is_all {
+            self.stale.nodes.push(id);
+        }
+    }
+
+    /// Exchanges the stale nodes for an empty list, whose memory is used again.
+    pub(crate) const fn swap_stale(&mut self, empty: &mut StaleNodes) {
+        std::mem::swap(&mut self.stale, empty);
     }
 
     /// The spawner, unless it was freed.

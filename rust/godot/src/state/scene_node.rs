@@ -39,6 +39,8 @@ pub(crate) struct NodeBinding {
     pub properties: Vec<SyncedProperty>,
     /// The last teleport by this player, for the values that it streams.
     mark: TeleportMark,
+    /// Whether this player may have lost the node in this frame, after a script had written it.
+    pub has_just_lost: bool,
 }
 
 impl NodeBinding {
@@ -90,6 +92,7 @@ impl SceneNode {
             ownership,
             properties,
             mark: TeleportMark::default(),
+            has_just_lost: false,
         });
     }
 

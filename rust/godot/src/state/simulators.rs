@@ -18,6 +18,11 @@ impl SimulatorActivity {
         self.heard_at.insert(player, now);
     }
 
+    /// The player has left.
+    pub(crate) fn remove(&mut self, player: PlayerId) {
+        self.heard_at.remove(&player);
+    }
+
     pub(crate) const fn applied(&mut self, now: Micros) {
         self.applied_at = now;
     }

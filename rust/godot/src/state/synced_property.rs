@@ -1,9 +1,12 @@
 //! A synced property of a node in the scene.
 
+use std::ops::RangeInclusive;
+
 use synced_client::reconcile::OptimisticValue;
 use synced_protocol::{
     id::{LogIndex, NodeId, PropertyId},
     mutation::Lane,
+    time::Micros,
 };
 
 use super::live_property::LiveProperty;
@@ -23,6 +26,15 @@ impl PropertyKey {
             .map(PropertyId)
             .map(move |property| Self { node, property })
     }
+
+    /// The range that has all keys of a node.
+    pub(crate) fn range_of(node: NodeId) -> RangeInclusive<Self> {
+        let key = |index| Self {
+            node,
+            property: PropertyId(index),
+        };
+        key(0)..=key(u8::MAX)
+    }
 }
 
 #[derive(Debug)]
@@ -33,6 +45,8 @@ pub(crate) struct SyncedProperty {
     pub state: PropertyState,
     /// What the property read after it was last set: a setter may clamp a value, an angle may come back rounded.
     pub read_back: Option<EngineValue>,
+    /// Since when it has had a local value that this player may not write, in local time.
+    pub diverged_at: Option<Micros>,
 }
 
 #[derive(Debug)]
@@ -59,6 +73,7 @@ impl SyncedProperty {
             is_of_body: lane == Lane::Body,
             state,
             read_back: None,
+            diverged_at: None,
         }
     }
 

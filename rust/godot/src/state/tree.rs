@@ -19,6 +19,12 @@ pub(crate) fn self_and_ancestors(node: &Gd<Node>) -> impl Iterator<Item = Gd<Nod
     std::iter::successors(Some(node.clone()), |node| node.get_parent())
 }
 
+/// Whether the engine takes a text as the name of a child, and not as a path with another meaning.
+fn is_node_name(name: &str) -> bool {
+    let is_special = |c: char| c.is_control() || ['.', ':', '%', '"', '\u{feff}'].contains(&c);
+    !name.is_empty() && !name.contains(is_special)
+}
+
 impl SessionState {
     /// A place in the tree as every machine can find it: a path below the nearest synced node, else below the tree's root.
     pub(crate) fn parent_ref(&self, parent: &Gd<Node>) -> ParentRef {
@@ -54,31 +60,53 @@ impl SessionState {
             self.directory.root(parent.anchor)?
         };
         if parent.path.is_empty() {
-            Some(anchor)
-        } else {
-            anchor.get_node_or_null(&parent.path)
+            return Some(anchor);
         }
+        // The path comes from the network, so it is followed one child at a time. It must not enter
+        // a spawned scene, which would have been the anchor: the session's limit on depth and its
+        // rules for despawning count only anchors.
+        parent.path.split('/').try_fold(anchor, |node, name| {
+            let child = is_node_name(name).then(|| node.get_node_or_null(name))??;
+            let id = self.directory.id_of(child.instance_id());
+            id.is_none_or(NodeId::is_derived).then_some(child)
+        })
     }
 
     /// The nodes of a spawner that are not in the scene here.
     pub(crate) fn missing_of(&self, spawner: SpawnerId) -> Vec<NodeId> {
-        let mut spawned = self.spawned_by(spawner);
-        spawned.retain(|id| !self.scene.contains(*id));
-        spawned
+        let spawned = self.replicated.spawned_by(spawner);
+        spawned.filter(|id| !self.scene.contains(*id)).collect()
     }
 
-    /// The nodes of a spawner.
-    pub(crate) fn spawned_by(&self, spawner: SpawnerId) -> Vec<NodeId> {
-        let nodes = self.replicated.iter();
-        nodes
-            .filter(|(_, node)| node.scene().is_some_and(|(by, _)| by == spawner))
-            .map(|(id, _)| id)
-            .collect()
+    /// The path of a synced node for messages: where it is in the scene, else where it was last,
+    /// else where the session has it.
+    pub(crate) fn path_of(&self, id: NodeId) -> String {
+        let node = self.synced_node(id).filter(|node| node.is_inside_tree());
+        node.map(|node| node.get_path().to_string())
+            .or_else(|| self.reported.former_path(id).map(str::to_owned))
+            .or_else(|| self.replicated.path(id))
+            .unwrap_or_else(|| "a node that is no longer in the session".to_owned())
     }
 
     /// A despawned node counts until it is freed, so that the session rejects what is put below it.
     fn anchor_at(&self, node: &Gd<Node>) -> Option<NodeId> {
         let id = self.directory.id_of(node.instance_id())?;
-        (self.replicated.contains(id) || node.is_queued_for_deletion()).then_some(id)
+        let is_known = !id.is_derived() || self.replicated.contains(id);
+        (is_known || node.is_queued_for_deletion()).then_some(id)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_node_name;
+
+    #[test]
+    fn only_plain_names_are_followed_in_a_parent_path() {
+        for name in ["Door", "Tür 2", "@Node3D@4"] {
+            assert!(is_node_name(name), "{name}");
+        }
+        for name in ["", ".", "..", "%Door", "Door:name", "\u{feff}..", "Door\0"] {
+            assert!(!is_node_name(name), "{name:?}");
+        }
     }
 }

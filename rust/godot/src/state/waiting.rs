@@ -1,10 +1,9 @@
-//! Nodes that wait to be bound or instantiated, and what was reported about them.
+//! Nodes that wait to be bound or instantiated.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use synced_protocol::id::{NodeId, SpawnerId};
+use synced_protocol::id::NodeId;
 
-use super::synced_property::PropertyKey;
 use crate::{departure::Departure, returning::HomePlace, spawn::SpawnedInstance};
 
 /// Nodes for which the scene or the session is not ready yet.
@@ -14,6 +13,10 @@ pub(crate) struct WaitingNodes {
     pub unbound: BTreeSet<NodeId>,
     /// Spawned nodes whose spawner or parent is not in the scene here yet.
     pub uninstantiated: BTreeSet<NodeId>,
+    /// `SyncedNode`s in the scene whose parent in the session is not in the scene.
+    pub parentless: BTreeSet<NodeId>,
+    /// Despawned parts of spawned scenes, which are removed with their scene's root.
+    pub postponed_parts: BTreeSet<NodeId>,
     /// Nodes whose scene has ended here, while the session still has them.
     pub ending: BTreeSet<NodeId>,
     /// Nodes whose scene has ended for the host, but not here: the newer ones, and the older ones. If nobody adds them to the session anew,
@@ -31,19 +34,6 @@ pub(crate) struct WaitingNodes {
     pub moved: BTreeSet<NodeId>,
 }
 
-/// Errors that are reported once in a session, since they would come again every frame.
-#[derive(Debug, Default)]
-pub(crate) struct ReportedErrors {
-    missing_parents: BTreeSet<NodeId>,
-    refused_properties: BTreeSet<PropertyKey>,
-    implausible_bodies: BTreeSet<NodeId>,
-    denied_requests: BTreeSet<NodeId>,
-    refused_despawns: BTreeSet<NodeId>,
-    refused_teleports: BTreeSet<NodeId>,
-    forbidden_spawners: BTreeSet<Option<SpawnerId>>,
-    has_other_settings: bool,
-}
-
 impl WaitingNodes {
     /// Whether nodes have left the tree or are about to come back, which the end of the frame sees to.
     pub(crate) fn has_changes(&self) -> bool {
@@ -55,52 +45,5 @@ impl WaitingNodes {
         let places = nodes.iter().filter_map(|id| self.away.remove(id));
         let places = places.map(|place| (place.path().to_owned(), place));
         self.returning.extend(places);
-    }
-}
-
-impl ReportedErrors {
-    /// Forgets a despawned node: a server can spawn any number of them without a parent.
-    pub(crate) fn forget(&mut self, node: NodeId) {
-        self.missing_parents.remove(&node);
-    }
-
-    /// Returns whether this is the first time that the node's parent is missing.
-    pub(crate) fn missing_parent(&mut self, node: NodeId) -> bool {
-        self.missing_parents.insert(node)
-    }
-
-    /// Returns whether this is the first time that the session has a node with other settings than the scene.
-    pub(crate) const fn other_settings(&mut self) -> bool {
-        !std::mem::replace(&mut self.has_other_settings, true)
-    }
-
-    /// Returns whether this is the first time that a body moves as none does.
-    pub(crate) fn implausible_body(&mut self, node: NodeId) -> bool {
-        self.implausible_bodies.insert(node)
-    }
-
-    /// Returns whether this is the first time that this player is denied the node.
-    pub(crate) fn denied_request(&mut self, node: NodeId) -> bool {
-        self.denied_requests.insert(node)
-    }
-
-    /// Returns whether this is the first time that this player may not despawn the node.
-    pub(crate) fn refused_despawn(&mut self, node: NodeId) -> bool {
-        self.refused_despawns.insert(node)
-    }
-
-    /// Returns whether this is the first time that this player may not teleport the node.
-    pub(crate) fn refused_teleport(&mut self, node: NodeId) -> bool {
-        self.refused_teleports.insert(node)
-    }
-
-    /// Returns whether this is the first time that this player may not spawn with it.
-    pub(crate) fn forbidden_spawner(&mut self, spawner: Option<SpawnerId>) -> bool {
-        self.forbidden_spawners.insert(spawner)
-    }
-
-    /// Returns whether this is the first time that a property, or a local write to it, is not sent.
-    pub(crate) fn refused_property(&mut self, at: PropertyKey) -> bool {
-        self.refused_properties.insert(at)
     }
 }

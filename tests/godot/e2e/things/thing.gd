@@ -11,9 +11,11 @@ var rung: Array = []
 @onready var synced: SyncedNode = $SyncedNode
 
 
+@rpc("any_peer", "call_local", "reliable")
 func ring(argument: Variant = null) -> void:
 	rung.append(argument)
 
 
+@rpc("any_peer", "call_local", "reliable")
 func ring_with(first: Variant, second: Variant, third: Variant) -> void:
 	rung.append([first, second, third])

@@ -16,6 +16,7 @@ func _ready() -> void:
 	($Body as MeshInstance3D).material_override = material
 
 
+@rpc("authority", "call_local", "reliable")
 func cheer(player_id: int) -> void:
 	print("player %d has a coin" % player_id)
 

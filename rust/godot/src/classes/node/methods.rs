@@ -51,12 +51,18 @@ impl SyncedNode {
         with_state(|state| self.known_owner(state)).map_or(0, |owner| i64::from(owner.0))
     }
 
-    /// Calls a method of the root's script for every player, including this one, once the session has ordered the call. Methods
-    /// that begin with an underscore and methods of the engine cannot be called. Returns the proposal's sequence number, `0`
-    /// without a session.
+    /// Calls a method of the root's script for every player, once and in the order of the log. Returns
+    /// the proposal's sequence number. Returns `0` without a session, and `0` with an error if the call
+    /// is refused.
     ///
-    /// If `immediate` is `true`, this player's game calls the method at once, without a session, too, and only the others wait for the
-    /// order. Use it for what must not wait, such as the sound of a shot:
+    /// The method has to be marked with `@rpc` (`[Rpc]` in C#). With `"authority"`, the default, only
+    /// the node's owner may call it, or the host while nobody owns the node. With `"any_peer"` every
+    /// player may, and [method SyncedSession.get_remote_sender_id] returns the caller. With
+    /// `"call_local"` the method also runs in the caller's game. The call is reliable whatever transfer
+    /// mode is set. Confirmed properties that were written before the call arrive before it.
+    ///
+    /// If `immediate` is `true`, the caller's game runs the method at once, even without a session or
+    /// `"call_local"`. Use it for effects that must not wait, such as the sound of a shot:
     /// ```gdscript
     /// $SyncedNode.call_synced("play_shot", [], true)
     /// ```

@@ -66,7 +66,8 @@ pub(crate) struct SyncedNode {
     #[export(enum = (Owner, Anyone, Server, Role))]
     write_access: i64,
 
-    /// Who can use [method call_synced].
+    /// Who can use [method call_synced]. The server checks this, and each receiver then checks the
+    /// method's `@rpc` annotation.
     #[export(enum = (Owner, Anyone, Server, Role))]
     #[init(val = 1)]
     call_access: i64,

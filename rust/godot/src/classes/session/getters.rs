@@ -52,6 +52,15 @@ impl SyncedSession {
         i64::from(self.state.connection.me().0)
     }
 
+    /// Returns the id of the player whose call is running, in a method that was called by
+    /// [method SyncedNode.call_synced]. The server names the caller, so a player cannot forge the id.
+    ///
+    /// Returns `0` outside of such a call, after an `await`, and in a call by a mod.
+    #[func]
+    fn get_remote_sender_id(&self) -> i64 {
+        i64::from(self.state.roster.caller().0)
+    }
+
     /// Returns the names of the players in the session, by player id.
     #[func]
     fn get_players(&self) -> VarDictionary {

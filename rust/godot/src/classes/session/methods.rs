@@ -20,7 +20,7 @@ use crate::{
     optional::OptionalDictionary,
     options::Options,
     state::SessionState,
-    tracker,
+    tracker, written,
 };
 
 const HOST_OPTIONS: [&str; 6] = [
@@ -150,6 +150,7 @@ impl SyncedSession {
     /// error for who does not host.
     #[func(gd_self)]
     fn reset_world(_this: Gd<Self>) -> i64 {
+        written::flush(None);
         let sequence = with_state(|state| {
             let is_host = state.connection.is_hosting();
             is_host.then(|| state.propose_end(&[NodeId::ROOT]))
@@ -170,9 +171,10 @@ impl SyncedSession {
 
     /// Leaves the session. Spawned nodes are removed from the scene, and nodes of the scene itself stay. [signal session_left]
     /// follows.
-    #[func]
-    fn leave(&mut self) {
-        if let Some(channel) = self.state.connection.channel() {
+    #[func(gd_self)]
+    fn leave(mut this: Gd<Self>) {
+        written::flush(None);
+        if let Some(channel) = this.bind_mut().state.connection.channel() {
             channel.leave();
             channel.flush();
         }

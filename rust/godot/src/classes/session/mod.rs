@@ -83,7 +83,8 @@ pub(crate) struct SyncedSession {
     standby_connections: i64,
 
     /// How long a frame may apply events of the session, in microseconds. The remaining events are applied in the next frame. A
-    /// commit is never split.
+    /// transaction is never split. The nodes of a player who leaves are removed over several frames if
+    /// necessary.
     #[var]
     #[init(val = 2000)]
     apply_budget_usec: i64,

@@ -15,13 +15,19 @@ use crate::{
     propose, report,
     spawn::{self, SpawnFault},
     state::path_from_root,
+    written,
 };
 
 #[godot_api(secondary)]
 impl SyncedSpawner {
-    /// Spawns a scene of the list for every player. Returns its instance, which is in the tree at once. `properties` are set on its
-    /// root before that. The instance belongs to this player if `owned` is `true`, else to nobody. Returns `null` without a session
-    /// or if the scene cannot be spawned.
+    /// Spawns a scene of the list for every player. Returns its instance, which is in the tree at once,
+    /// or `null` without a session or if the scene cannot be spawned. The instance belongs to this
+    /// player if `owned` is `true`, else to nobody.
+    ///
+    /// `properties` are set for every player before the instance enters the tree. The keys can be the
+    /// scene's synced properties, the exported variables of its root's script, its root's transform
+    /// (`position`, `rotation` and so on), and the [member spawn_properties]. Another key is ignored
+    /// with an error.
     #[func(gd_self)]
     fn spawn(
         this: Gd<Self>,
@@ -50,11 +56,14 @@ impl SyncedSpawner {
 
     /// Despawns all that this spawner has spawned, for every player: for a new round, or a new level. The player who hosts can do that;
     /// other players despawn what they own.
-    #[func]
-    fn despawn_all(&self) {
-        let Some(spawner) = self.id else { return };
+    #[func(gd_self)]
+    fn despawn_all(this: Gd<Self>) {
+        let Some(spawner) = this.bind().id else {
+            return;
+        };
+        written::flush(None);
         with_state(|state| {
-            let spawned = state.spawned_by(spawner);
+            let spawned: Vec<_> = state.replicated.spawned_by(spawner).collect();
             if state.connection.is_hosting() {
                 state.propose_end(&spawned);
                 return;
@@ -70,14 +79,17 @@ impl SyncedSpawner {
 
     #[func(gd_self, rename = _instantiate_waiting)]
     fn instantiate_waiting(this: Gd<Self>) {
+        let (id, is_spawned) = (this.bind().id, this.bind().spawned.is_some());
         // A scene that is opened again has lost what was spawned in it.
-        let id = this.bind().id;
-        with_state(|state| {
-            let missing = id.map(|id| state.missing_of(id)).unwrap_or_default();
-            state.waiting.uninstantiated.extend(missing);
-        });
+        let missing = with_state(|state| id.map(|id| state.missing_of(id)).unwrap_or_default());
+        if is_spawned && missing.is_empty() {
+            return;
+        }
         departure::run();
-        instantiate::instantiate_waiting();
+        missing.into_iter().for_each(instantiate::instantiate);
+        if !is_spawned {
+            instantiate::instantiate_waiting();
+        }
     }
 
     fn entered_tree(&mut self) {

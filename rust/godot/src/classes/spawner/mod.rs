@@ -27,6 +27,14 @@ pub(crate) struct SyncedSpawner {
     #[var(hint = TYPE_STRING, hint_string = "4/13:*.tscn,*.scn")]
     spawnable_scenes: PackedStringArray,
 
+    /// Further properties that [method spawn] may set, such as `linear_velocity` or `Child/Path:property`.
+    ///
+    /// A spawn may always set the scene's synced properties, the exported variables of its root's
+    /// script, and its root's transform. Receivers ignore all other properties. Every player who may
+    /// spawn can set a listed property to any value of its type, so list only harmless ones.
+    #[export]
+    spawn_properties: PackedStringArray,
+
     /// The node that spawned scenes are added to as children.
     #[export]
     #[init(val = NodePath::from(".."))]
@@ -138,6 +146,11 @@ impl SyncedSpawner {
         built
             .filter(|node| node.get_parent().is_none() && !node.is_inside_tree())
             .ok_or(SceneFault::NoNode)
+    }
+
+    /// The paths in `spawn_properties`.
+    pub(crate) fn listed_properties(&self) -> &[GString] {
+        self.spawn_properties.as_slice()
     }
 
     /// The files of the scenes in its list.

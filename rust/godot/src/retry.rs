@@ -1,0 +1,61 @@
+//! Retries the nodes whose parent or spawner was not in the scene.
+//!
+//! Godot has no signal for a path that begins to exist, so this polls. Another player can create
+//! thousands of such nodes, so each frame tries only a few, in turn.
+
+use std::{collections::BTreeSet, ops::Bound};
+
+use synced_protocol::{id::NodeId, time::Micros};
+use synced_transport::clock;
+
+use crate::{
+    binding::{self, BindingTime},
+    classes::with_state,
+    instantiate,
+};
+
+/// How long a frame may retry nodes of each kind.
+const TIME_MAX: Micros = Micros(250);
+
+/// The pass, with the last node of each kind that it has tried.
+#[derive(Debug, Default)]
+pub(crate) struct RetryPass {
+    uninstantiated: NodeId,
+    parentless: NodeId,
+}
+
+impl RetryPass {
+    /// Departures must have been processed before.
+    pub(crate) fn run(&mut self, time: BindingTime) {
+        in_turn(
+            &mut self.uninstantiated,
+            |last| with_state(|state| take_next(&mut state.waiting.uninstantiated, last)),
+            instantiate::instantiate,
+        );
+        in_turn(
+            &mut self.parentless,
+            |last| with_state(|state| take_next(&mut state.waiting.parentless, last)),
+            |id| binding::bind_if_possible(id, time),
+        );
+    }
+}
+
+/// Tries the nodes after `last` until the time is over or all have had their turn.
+fn in_turn(last: &mut NodeId, next: impl Fn(NodeId) -> Option<NodeId>, retry: impl Fn(NodeId)) {
+    let deadline = clock::now() + TIME_MAX;
+    while let Some(id) = next(*last) {
+        *last = id;
+        retry(id);
+        if clock::now() > deadline {
+            return;
+        }
+    }
+    *last = NodeId::ROOT;
+}
+
+/// A node that still has to wait is put back by whoever tries it.
+fn take_next(waiting: &mut BTreeSet<NodeId>, last: NodeId) -> Option<NodeId> {
+    let mut later = waiting.range((Bound::Excluded(last), Bound::Unbounded));
+    let id = *later.next()?;
+    waiting.take(&id)
+}

@@ -1,0 +1,123 @@
+//! Remembers which errors were reported, so that each appears once.
+
+use std::{
+    collections::{BTreeSet, HashSet, VecDeque},
+    hash::{BuildHasher, Hash},
+};
+
+use synced_protocol::id::{NodeId, SpawnerId};
+
+use super::synced_property::PropertyKey;
+
+/// The most messages that are remembered. Beyond that, each may appear again.
+const MESSAGES_MAX: usize = 4_096;
+/// The most errors in one session that data from the network causes.
+const REMOTE_ERRORS_MAX: usize = 64;
+/// The most paths of removed nodes that are kept for answers that arrive later.
+const FORMER_PATHS_MAX: usize = 256;
+
+/// Errors that are reported once in a session, since they would come again every frame.
+#[derive(Debug, Default)]
+pub(crate) struct ReportedErrors {
+    refused_properties: BTreeSet<PropertyKey>,
+    implausible_bodies: BTreeSet<NodeId>,
+    denied_requests: BTreeSet<NodeId>,
+    refused_despawns: BTreeSet<NodeId>,
+    refused_teleports: BTreeSet<NodeId>,
+    forbidden_spawners: BTreeSet<Option<SpawnerId>>,
+    has_other_settings: bool,
+    /// The hashes of messages with their nodes.
+    messages: HashSet<u64>,
+    remote_errors: HashSet<u64>,
+    former_paths: VecDeque<(NodeId, String)>,
+}
+
+impl ReportedErrors {
+    /// Returns whether this is the first time for a message, which `key` identifies.
+    pub(crate) fn message(&mut self, key: impl Hash) -> bool {
+        if self.messages.len() == MESSAGES_MAX {
+            self.messages.clear();
+        }
+        self.messages.insert(self.messages.hasher().hash_one(key))
+    }
+
+    /// Counts an error that data from the network has caused. Returns how many more may follow, or
+    /// `None` if this one is not to be reported.
+    pub(crate) fn remote_error(&mut self, key: impl Hash) -> Option<usize> {
+        let remaining = REMOTE_ERRORS_MAX.checked_sub(self.remote_errors.len() + 1)?;
+        let hash = self.remote_errors.hasher().hash_one(key);
+        self.remote_errors.insert(hash).then_some(remaining)
+    }
+
+    /// Returns whether this is the first time that the session has a node with other settings than the scene.
+    pub(crate) const fn other_settings(&mut self) -> bool {
+        !std::mem::replace(&mut self.has_other_settings, true)
+    }
+
+    /// Returns whether this is the first time that a body moves as none does.
+    pub(crate) fn implausible_body(&mut self, node: NodeId) -> bool {
+        self.implausible_bodies.insert(node)
+    }
+
+    /// Returns whether this is the first time that this player is denied the node.
+    pub(crate) fn denied_request(&mut self, node: NodeId) -> bool {
+        self.denied_requests.insert(node)
+    }
+
+    /// Returns whether this is the first time that this player may not despawn the node.
+    pub(crate) fn refused_despawn(&mut self, node: NodeId) -> bool {
+        self.refused_despawns.insert(node)
+    }
+
+    /// Returns whether this is the first time that this player may not teleport the node.
+    pub(crate) fn refused_teleport(&mut self, node: NodeId) -> bool {
+        self.refused_teleports.insert(node)
+    }
+
+    /// Returns whether this is the first time that this player may not spawn with it.
+    pub(crate) fn forbidden_spawner(&mut self, spawner: Option<SpawnerId>) -> bool {
+        self.forbidden_spawners.insert(spawner)
+    }
+
+    /// Returns whether this is the first time that a property, or a local write to it, is not sent.
+    pub(crate) fn refused_property(&mut self, at: PropertyKey) -> bool {
+        self.refused_properties.insert(at)
+    }
+
+    /// Keeps the path of a node that leaves the tree.
+    pub(crate) fn remember_path(&mut self, node: NodeId, path: String) {
+        self.former_paths.truncate(FORMER_PATHS_MAX - 1);
+        self.former_paths.push_front((node, path));
+    }
+
+    /// The path that a node had when it last left the tree, if that was recently.
+    pub(crate) fn former_path(&self, node: NodeId) -> Option<&str> {
+        let mut paths = self.former_paths.iter();
+        paths.find_map(|(id, path)| (*id == node).then_some(path.as_str()))
+    }
+
+    /// Releases the entries of a despawned node.
+    pub(crate) fn forget(&mut self, node: NodeId) {
+        self.implausible_bodies.remove(&node);
+        self.denied_requests.remove(&node);
+        self.refused_despawns.remove(&node);
+        self.refused_teleports.remove(&node);
+        let properties = PropertyKey::range_of(node);
+        self.refused_properties
+            .extract_if(properties, |_| true)
+            .for_each(drop);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn errors_from_the_network_are_reported_once_and_up_to_a_limit() {
+        let mut reported = ReportedErrors::default();
+        let keys = (0..10 * REMOTE_ERRORS_MAX).flat_map(|key| [key, key]);
+        let remaining: Vec<_> = keys.filter_map(|key| reported.remote_error(key)).collect();
+        assert_eq!(remaining, Vec::from_iter((0..REMOTE_ERRORS_MAX).rev()));
+    }
+}

@@ -1,0 +1,71 @@
+//! Sends a script's writes before its next call, spawn or other operation.
+//!
+//! Godot does not signal that a property was written, so writes are found by reading. The change
+//! detection does that at the end of the frame, which is too late for an operation in between.
+
+use synced_protocol::id::NodeId;
+
+use crate::{
+    change_detection,
+    classes::with_state,
+    engine::EngineValue,
+    state::{PropertyKey, SessionState, WatchList, WatchedProperty},
+    variant,
+};
+
+/// Proposes the confirmed properties that scripts have written since they were last read. `subject`
+/// is the node of the operation that follows. Runs getters, which may free any node.
+pub(crate) fn flush(subject: Option<NodeId>) {
+    let taken = with_state(|state| {
+        if !state.connection.is_joined() {
+            return None;
+        }
+        let order = &mut state.write_order;
+        subject.into_iter().for_each(|node| order.touched(node));
+        let nodes: Option<Vec<_>> = order.limited_to().map(Iterator::collect);
+        Some((state.watch_list.take(&mut state.scene)?, nodes))
+    });
+    let Some((list, nodes)) = taken else { return };
+    let values = read(&list, nodes.as_deref());
+    with_state(|state| {
+        state.write_order.searched(values.len(), list.all().len());
+        state.watch_list.put_back(list);
+        for values in values.chunk_by(|(one, _), (next, _)| one.node == next.node) {
+            propose_written(state, values);
+        }
+    });
+}
+
+/// Reads the confirmed properties that this player may have written: of `nodes`, or of all nodes.
+fn read(list: &WatchList, nodes: Option<&[NodeId]>) -> Vec<(PropertyKey, EngineValue)> {
+    let read = |watched: &WatchedProperty| {
+        let is_wanted = watched.is_read && watched.is_confirmed;
+        Some((watched.at, is_wanted.then(|| watched.target.read())??))
+    };
+    match nodes {
+        Some(nodes) => {
+            let properties = nodes.iter().flat_map(|node| list.of(*node));
+            properties.filter_map(read).collect()
+        }
+        None => list.all().iter().filter_map(read).collect(),
+    }
+}
+
+/// Proposes those values of one node that are new. The change detection reports refused writes.
+fn propose_written(state: &mut SessionState, values: &[(PropertyKey, EngineValue)]) {
+    let written = values.iter().filter_map(|(at, value)| {
+        let property = state.scene.property_mut(*at)?;
+        let value = property.is_written(value).then_some(value)?;
+        let value = variant::to_value(value, &state.directory);
+        Some((at.property, value.ok()?))
+    });
+    let written: Vec<_> = written.collect();
+    let node = values[0].0.node;
+    if !written.is_empty()
+        && !state.write_order.is_applying(node)
+        && change_detection::may_write(state, node)
+    {
+        state.write_order.touched(node);
+        change_detection::propose(state, node, written, None);
+    }
+}
