@@ -78,12 +78,14 @@ fn what_the_operator_repairs_is_repaired_on_every_server_and_for_every_player() 
     let ann = Player::join_at(&mut net, "Ann", follower);
     Player::spawn(&mut net, ann, 1);
     let door = NodeId::derived(NodeId::ROOT, "Main/Door");
-    let declared = Mutation::Spawn(Spawn {
+    let mut declared = Spawn {
         node: door,
         origin: Origin::Authored,
         owner: PlayerId::SERVER,
         ..instance(PlayerId::SERVER, 1)
-    });
+    };
+    declared.policy.players_can_despawn = true;
+    let declared = Mutation::Spawn(declared);
     let me = net.players[ann].id;
     for step in [declared.clone(), give(door, me), despawn(door)] {
         Player::propose(&mut net, ann, step);

@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 
 use crate::{
     common::{TestSession, letters::Letters, messages::*},
-    scene_rules::{declared, join_guest, node, session},
+    scene_rules::{declared, join_guest, node, session_with},
 };
 use serde_json::{Value, json};
 use synced_protocol::{
@@ -48,11 +48,11 @@ fn declare(session: &mut TestSession, by: ConnectionId, path: &str) {
 #[test]
 fn what_a_stranger_despawned_of_a_scene_comes_back_below_a_path_or_everywhere() {
     const BELL: &str = "Main/Bell/SyncedNode";
-    const LAMP: &str = "Main/Lamp/SyncedNode";
-    let mut session = session();
+    const CHIME: &str = "Main/Chime/SyncedNode";
+    let mut session = session_with(true);
     let [stranger, ann] = ["Stranger", "Ann"].map(|name| session.join(name));
     let is_there = |session: &TestSession, path| session.server.world().node(node(path)).is_some();
-    for path in [BELL, LAMP] {
+    for path in [BELL, CHIME] {
         declare(&mut session, stranger, path);
         let of = session.player(stranger);
         session.propose(stranger, give(node(path), of));
@@ -68,13 +68,13 @@ fn what_a_stranger_despawned_of_a_scene_comes_back_below_a_path_or_everywhere() 
     // The rules of the scenes know that it is below.
     let answer = respawn(&mut session, Some("/root/Main/Bell/"));
     assert_eq!(answer, json!({"ok": {"nodes": 1}}));
-    for path in [BELL, LAMP] {
+    for path in [BELL, CHIME] {
         declare(&mut session, ann, path);
     }
-    assert!(is_there(&session, BELL) && !is_there(&session, LAMP));
+    assert!(is_there(&session, BELL) && !is_there(&session, CHIME));
     assert_eq!(respawn(&mut session, None), json!({"ok": {"nodes": 1}}));
-    declare(&mut session, ann, LAMP);
-    assert!(is_there(&session, BELL) && is_there(&session, LAMP));
+    declare(&mut session, ann, CHIME);
+    assert!(is_there(&session, BELL) && is_there(&session, CHIME));
     assert_eq!(session.stats().despawned, 0);
     session.assert_same_world(&[stranger, ann]);
     assert!(respawn(&mut session, None)["error"].is_string());

@@ -25,14 +25,19 @@ const OPEN_TO_ALL: Policy = Policy {
     players_can_despawn: true,
 };
 
-/// A session whose main scene has a locked door in a room, a bell, and three spawners of coins with a face: for everybody, for guests and for the
+/// A session whose main scene has a locked door in a room, a bell, a chime, and three spawners of coins with a face: for everybody, for guests and for the
 /// server. The first one spawns guns, too, with a spawner of coins for guests in each.
 pub(crate) fn session() -> TestSession {
+    session_with(false)
+}
+
+/// The same session, in which players may or may not despawn the nodes of the scene.
+pub(crate) fn session_with(players_can_despawn: bool) -> TestSession {
     let node = |path: &str, root: &str, write: &str, value: &str| {
         json!({
             "path": path,
             "root": root,
-            "policy": {"write": write, "call": "Anyone", "transfer": "WhenFree", "on_owner_left": "Release", "has_own_shard": false, "players_can_despawn": false},
+            "policy": {"write": write, "call": "Anyone", "transfer": "WhenFree", "on_owner_left": "Release", "has_own_shard": false, "players_can_despawn": players_can_despawn},
             "properties": [{"path": "state", "lane": "Confirmed", "value": value}],
         })
     };
@@ -41,6 +46,7 @@ pub(crate) fn session() -> TestSession {
             node("Room/SyncedNode", "Room", "Server", "00"),
             node("Room/Door/SyncedNode", "Room/Door", "Server", "0101"),
             node("Bell/SyncedNode", "Bell", "Anyone", "0101"),
+            node("Chime/SyncedNode", "Chime", "Anyone", "0101"),
         ],
         "spawners": [
             {"path": "Spawner", "access": "Anyone", "scenes": ["res://coin.tscn", "res://gun.tscn"]},
