@@ -124,6 +124,7 @@ public static class SyncedSession
     public static long GetPlayerId() => Native.Call("get_player_id").As<long>();
     public static string[] GetPlayerRoles(long playerId = 0) => Native.Call("get_player_roles", playerId).As<string[]>();
     public static Dictionary GetPlayers() => Native.Call("get_players").As<Dictionary>();
+    public static long GetRemoteSenderId() => Native.Call("get_remote_sender_id").As<long>();
     public static double GetRoundTripMsec() => Native.Call("get_round_trip_msec").As<double>();
     public static long GetServerId() => Native.Call("get_server_id").As<long>();
     public static Dictionary GetServers() => Native.Call("get_servers").As<Dictionary>();
@@ -157,6 +158,7 @@ public sealed record SyncedSpawner(Node Native)
 {
     public SyncedSpawner() : this(ClassDB.Instantiate("SyncedSpawner").As<Node>()) { }
     public string[] SpawnableScenes { get => Native.Get("spawnable_scenes").As<string[]>(); set => Native.Set("spawnable_scenes", value); }
+    public string[] SpawnProperties { get => Native.Get("spawn_properties").As<string[]>(); set => Native.Set("spawn_properties", value); }
     public NodePath SpawnPath { get => Native.Get("spawn_path").As<NodePath>(); set => Native.Set("spawn_path", value); }
     public long SpawnAccess { get => Native.Get("spawn_access").As<long>(); set => Native.Set("spawn_access", value); }
     public string RequiredRole { get => Native.Get("required_role").As<string>(); set => Native.Set("required_role", value); }

@@ -16,6 +16,7 @@ use crate::{
     classes::with_state,
     directory::NodeDirectory,
     engine::EngineValue,
+    jumps,
     physics::{self, SharedBody},
     property::PropertyWrite,
     report,
@@ -42,7 +43,7 @@ pub(crate) struct ChangeDetector {
     found: Findings,
 }
 
-/// What a comparison found. All but the last two lists are of one node at a time.
+/// What a comparison found. The first four lists are of one node at a time.
 #[derive(Debug, Default)]
 struct Findings {
     changed: Vec<(PropertyId, Value)>,
@@ -51,6 +52,8 @@ struct Findings {
     /// With the local time of the change.
     streamed: Vec<(PropertyId, Micros, Value)>,
     settled: Vec<(PropertyId, EngineValue)>,
+    /// Confirmed values, which are proposed once the jumps of their nodes are read.
+    written: Vec<(NodeId, Vec<(PropertyId, Value)>)>,
     reverts: Vec<PropertyWrite>,
     /// Transforms of sleeping bodies, as they were confirmed.
     exact: Vec<(NodeId, PropertyWrite)>,
@@ -115,8 +118,12 @@ impl ChangeDetector {
         self.values
             .extend(read.map(|watched| watched.target.read()));
         let now = clock::now();
+        with_state(|state| self.compare_all(state, &mut list, now));
+        for (node, mut written) in self.found.written.drain(..) {
+            jumps::append(node, &mut written, now);
+            with_state(|state| propose(state, node, written, None));
+        }
         with_state(|state| {
-            self.compare_all(state, &mut list, now);
             state.watch_list.put_back(list);
             state.write_order.end_frame();
         });
@@ -359,7 +366,7 @@ impl Findings {
             propose(state, node, vec![(property, value)], Some(guard));
         }
         if !self.changed.is_empty() {
-            propose(state, node, std::mem::take(&mut self.changed), None);
+            self.written.push((node, std::mem::take(&mut self.changed)));
         }
     }
 }

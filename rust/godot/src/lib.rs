@@ -32,6 +32,7 @@ mod entry;
 mod frame;
 mod grab;
 mod instantiate;
+mod jumps;
 mod math;
 mod mods;
 mod monitors;

@@ -3,12 +3,17 @@
 //! Godot does not signal that a property was written, so writes are found by reading. The change
 //! detection does that at the end of the frame, which is too late for an operation in between.
 
-use synced_protocol::id::NodeId;
+use synced_protocol::{
+    id::{NodeId, PropertyId},
+    value::Value,
+};
+use synced_transport::clock;
 
 use crate::{
     change_detection,
     classes::with_state,
     engine::EngineValue,
+    jumps,
     state::{PropertyKey, SessionState, WatchList, WatchedProperty},
     variant,
 };
@@ -27,13 +32,17 @@ pub(crate) fn flush(subject: Option<NodeId>) {
     });
     let Some((list, nodes)) = taken else { return };
     let values = read(&list, nodes.as_deref());
-    with_state(|state| {
+    let written: Vec<_> = with_state(|state| {
         state.write_order.searched(values.len(), list.all().len());
-        state.watch_list.put_back(list);
-        for values in values.chunk_by(|(one, _), (next, _)| one.node == next.node) {
-            propose_written(state, values);
-        }
+        let nodes = values.chunk_by(|(one, _), (next, _)| one.node == next.node);
+        nodes.filter_map(|values| written(state, values)).collect()
     });
+    for (node, mut values) in written {
+        jumps::append(node, &mut values, clock::now());
+        with_state(|state| change_detection::propose(state, node, values, None));
+    }
+    // Only now, so that a getter which makes a call does not begin another search.
+    with_state(|state| state.watch_list.put_back(list));
 }
 
 /// Reads the confirmed properties that this player may have written: of `nodes`, or of all nodes.
@@ -51,8 +60,11 @@ fn read(list: &WatchList, nodes: Option<&[NodeId]>) -> Vec<(PropertyKey, EngineV
     }
 }
 
-/// Proposes those values of one node that are new. The change detection reports refused writes.
-fn propose_written(state: &mut SessionState, values: &[(PropertyKey, EngineValue)]) {
+/// Returns those values of one node that are new. The change detection reports refused writes.
+fn written(
+    state: &mut SessionState,
+    values: &[(PropertyKey, EngineValue)],
+) -> Option<(NodeId, Vec<(PropertyId, Value)>)> {
     let written = values.iter().filter_map(|(at, value)| {
         let property = state.scene.property_mut(*at)?;
         let value = property.is_written(value).then_some(value)?;
@@ -66,6 +78,7 @@ fn propose_written(state: &mut SessionState, values: &[(PropertyKey, EngineValue
         && change_detection::may_write(state, node)
     {
         state.write_order.touched(node);
-        change_detection::propose(state, node, written, None);
+        return Some((node, written));
     }
+    None
 }

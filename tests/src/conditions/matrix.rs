@@ -14,6 +14,7 @@ pub const MODULES: &[(&str, &str)] = &[
     ("godot", "grabbing"),
     ("godot", "leaving"),
     ("godot", "live"),
+    ("godot", "motion"),
     ("godot", "own_ways"),
     ("godot", "scenes"),
     ("godot", "setters"),

@@ -23,6 +23,7 @@ mod live;
 mod many_players;
 mod mods;
 mod monitors;
+mod motion;
 mod network_conditions;
 mod own_ways;
 mod recording;

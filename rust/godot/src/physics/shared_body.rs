@@ -247,6 +247,19 @@ impl SharedBody {
         self.last_state = None;
     }
 
+    /// Whether a script has moved the node since the last physics tick.
+    pub(crate) fn was_moved_by_script(&self) -> bool {
+        let moved = |before| BodyOffset::between(before, &self.body.state());
+        let before = self.last_state.as_ref();
+        before.is_some_and(|before| !moved(before).is_unnoticed())
+    }
+
+    /// Another player's jump was confirmed. The body stays there until that player's stream goes on.
+    pub(crate) fn jump_confirmed(&mut self) {
+        self.correction.clear();
+        self.resting = Resting::Due(ATTEMPTS_MAX);
+    }
+
     /// The mark for the states that this player sends.
     pub(super) const fn mark(&self) -> TeleportMark {
         self.mark

@@ -81,6 +81,9 @@ impl SessionState {
         // What the former owner wrote last is older than what this player has written since the request.
         let is_older = node.ownership().is_some_and(NodeOwnership::is_requested);
         let is_simulated = node.body().is_some_and(SharedBody::is_simulated);
+        // A rest is confirmed by itself, a jump together with the writes of its frame.
+        let is_jump =
+            is_simulated && !is_own_write && !is_held && node.binding()?.was_written_by(version);
         let property = node.binding_mut()?.property_mut(at.property)?;
         property.diverged_at = None;
         if let PropertyState::Live(live) = &mut property.state
@@ -92,10 +95,16 @@ impl SessionState {
                 // Else it would be shown once something here takes the body out of a snap zone.
                 self.streams.end(at);
             }
-            if let Some(body) = node.body_mut() {
-                body.confirmed(is_own_write);
+            let write = is_jump.then(|| PropertyWrite {
+                target: property.target.clone(),
+                value: shown,
+            });
+            let body = node.body_mut()?;
+            body.confirmed(is_own_write);
+            if is_jump {
+                body.jump_confirmed();
             }
-            return None;
+            return write;
         }
         let shown = match &mut property.state {
             PropertyState::Confirmed(slot) if is_other => {

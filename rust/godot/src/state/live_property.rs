@@ -34,6 +34,27 @@ pub(crate) struct LiveProperty {
     was_set_back: bool,
     version: LogIndex,
     stamp: TickStamp,
+    /// When the owner last saw it unchanged, in local time.
+    unchanged_at: Micros,
+    last_step: Option<Step>,
+}
+
+/// A change of the value by its owner.
+#[derive(Debug)]
+struct Step {
+    from: EngineValue,
+    /// When it was read, in local time.
+    at: Micros,
+    timing: StepTiming,
+}
+
+/// The time between two changes of a live property.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct StepTiming {
+    /// The time since the change before.
+    pub span: Micros,
+    /// The part of it in which the property was seen unchanged. A long frame is no rest.
+    pub rest: Micros,
 }
 
 /// What the owner of a live property has to do after reading it.
@@ -60,6 +81,8 @@ impl LiveProperty {
             was_set_back: false,
             version,
             stamp: TickStamp::default(),
+            unchanged_at: Micros::ZERO,
+            last_step: None,
         }
     }
 
@@ -126,18 +149,49 @@ impl LiveProperty {
         let (now, has_changed) = (frame.now, self.seen != *value);
         let stamp = self.stamp.observe(has_changed, frame);
         if has_changed {
-            self.seen = variant::detached(value, EngineValue::default).into_owned();
+            let seen = variant::detached(value, EngineValue::default).into_owned();
+            self.last_step = Some(Step {
+                from: std::mem::replace(&mut self.seen, seen),
+                at: now,
+                timing: self.timing(now),
+            });
             self.unsettle(now);
             self.has_streamed = true;
             self.has_streamed_since_proposal = true;
             return LiveChange::Changed(stamp);
         }
+        self.unchanged_at = now;
         let is_at_rest = rest_time.is_some_and(|rest_time| now - self.changed_at >= rest_time);
         if self.settled || !is_at_rest {
             return LiveChange::None;
         }
         self.settled = true;
         LiveChange::Settled
+    }
+
+    /// If the property has changed to `value` in this frame, returns the value before and the
+    /// timing. After the frame's [`Self::read`], `now` must be the time of that call.
+    pub(crate) fn step_to(
+        &self,
+        value: &EngineValue,
+        now: Micros,
+    ) -> Option<(&EngineValue, StepTiming)> {
+        if self.seen != *value {
+            return Some((&self.seen, self.timing(now)));
+        }
+        let step = self.last_step.as_ref().filter(|step| step.at == now)?;
+        Some((&step.from, step.timing))
+    }
+
+    fn timing(&self, now: Micros) -> StepTiming {
+        let span = now.since(self.changed_at);
+        // A settled property may not have been read for a while: it had another owner.
+        let rest = if self.settled {
+            span
+        } else {
+            self.unchanged_at.since(self.changed_at)
+        };
+        StepTiming { span, rest }
     }
 
     /// The value was proposed.

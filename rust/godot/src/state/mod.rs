@@ -50,7 +50,7 @@ use crate::{
 pub(crate) use confirm::{ConfirmedProperty, ReadBack};
 pub(crate) use connection::ConnectionState;
 pub(crate) use frame_stats::FrameCost;
-pub(crate) use live_property::{LiveChange, LiveProperty};
+pub(crate) use live_property::{LiveChange, LiveProperty, StepTiming};
 pub(crate) use ownership::{BodyRole, Myself, NodeOwnership};
 pub(crate) use proposals::{OptimisticChange, Proposal};
 pub(crate) use scene::SceneNodes;

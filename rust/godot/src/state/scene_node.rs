@@ -1,8 +1,11 @@
 //! A `SyncedNode` in the scene tree of this game.
 
-use godot::{classes::Node, prelude::*};
+use godot::{
+    classes::{Engine, Node},
+    prelude::*,
+};
 use synced_client::teleport::TeleportMark;
-use synced_protocol::id::{NodeId, PlayerId, PropertyId};
+use synced_protocol::id::{LogIndex, NodeId, PlayerId, PropertyId};
 
 use super::{
     ownership::{BodyRole, NodeOwnership},
@@ -41,9 +44,23 @@ pub(crate) struct NodeBinding {
     mark: TeleportMark,
     /// Whether this player may have lost the node in this frame, after a script had written it.
     pub has_just_lost: bool,
+    /// The number of the frame of that teleport.
+    teleported_in: Option<u64>,
 }
 
 impl NodeBinding {
+    /// Whether this player has teleported the node in the frame with this number.
+    pub(crate) fn was_teleported_in(&self, frame: u64) -> bool {
+        self.teleported_in == Some(frame)
+    }
+
+    /// Whether the commit at this log index has written a property of the confirmed lane.
+    pub(crate) fn was_written_by(&self, version: LogIndex) -> bool {
+        self.properties.iter().any(|property| {
+            matches!(property.state, PropertyState::Confirmed(_)) && property.version() == version
+        })
+    }
+
     pub(crate) const fn mark(&self) -> TeleportMark {
         self.mark
     }
@@ -93,6 +110,7 @@ impl SceneNode {
             properties,
             mark: TeleportMark::default(),
             has_just_lost: false,
+            teleported_in: None,
         });
     }
 
@@ -188,6 +206,7 @@ impl SceneNode {
     pub(crate) fn teleported(&mut self) {
         if let Some(binding) = &mut self.binding {
             binding.mark = binding.mark.next();
+            binding.teleported_in = Some(Engine::singleton().get_process_frames());
         }
         self.body.iter_mut().for_each(SharedBody::teleported);
         self.tracker.iter().for_each(Tracker::teleported);
