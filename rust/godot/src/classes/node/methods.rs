@@ -101,7 +101,7 @@ impl SyncedNode {
     /// Makes the other players jump to the node's live values of this frame instead of moving there smoothly. Call it
     /// after moving the root:
     /// ```gdscript
-    /// position = Vector3(0, 1, 0)
+    /// $SyncedNode.get_root().position = Vector3(0, 1, 0)
     /// $SyncedNode.teleport()
     /// ```
     /// It applies to live properties, physics bodies and trackers, and calls [method Node.reset_physics_interpolation] on the
