@@ -103,11 +103,11 @@ suites_run_measurements() {
 # this function reports the result.
 suites_measure() {
   local output reason
-  if output=$(suites_run "binary_id($1) and test(=$2)" 2>&1); then
+  if output=$(suites_run "binary_id($1) and test(=$2)" --color never 2>&1); then
     say "    PASS $1 $2"
     return
   fi
-  reason=$(sed -n 's/^ *Error: INCONCLUSIVE: //p' <<<"$output")
+  reason=$(sed -n '/INCONCLUSIVE: /{s/.*INCONCLUSIVE: //p;q}' <<<"$output")
   if [ -z "$reason" ]; then
     say "$output"
     fail "$1 $2 failed (see above)"
