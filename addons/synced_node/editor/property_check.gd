@@ -40,24 +40,53 @@ static func problem(synced: SyncedNode, path: String) -> String:
 	if root == null:
 		return "Root Path leads to no node."
 	var node := node_of(root, path)
+	var found := _find_property(root, path)
+	if not found.is_empty():
+		return "" if _is_syncable(found) else "A value of type %s cannot cross the network." % type_string(found["type"])
+	for meant in _other_spellings(path):
+		if not _find_property(root, meant).is_empty():
+			return "This is not a valid property path. Write “%s”." % meant
 	if node == null:
 		return "There is no node here."
-	return _property_problem(node, property_of(path))
+	return "%s has no property “%s”." % [node.name, property_of(path).get_slice(":", 0)]
 
 
-static func _property_problem(node: Node, property: String) -> String:
-	var found := _find_property(node, property)
-	if found.is_empty():
-		return "%s has no property “%s”." % [node.name, property]
-	var type: Variant.Type = found["type"]
-	if not (type in SYNCABLE_TYPES or type == TYPE_NIL):
-		return "A value of type %s cannot cross the network." % type_string(type)
-	return ""
+## The paths that a common mistake may stand for: ".:rotation:y" for "rotation:y" and "rotation.y",
+## and "Lid:rotation:y" for "Lid/rotation:y".
+static func _other_spellings(path: String) -> PackedStringArray:
+	var node := path.get_slice(":", 0) if ":" in path else ""
+	var spellings := PackedStringArray()
+	if node not in ["", "."]:
+		spellings.append("%s:%s:%s" % [node.get_base_dir() if "/" in node else ".", node.get_file(), property_of(path)])
+	if "." in property_of(path):
+		spellings.append("%s:%s" % [node if node else ".", property_of(path).replace(".", ":")])
+	return spellings
 
 
-## TYPE_NIL stands for a property that takes any type.
-static func _find_property(node: Node, property: String) -> Dictionary:
-	for candidate in node.get_property_list():
-		if candidate["name"] == property and not candidate["usage"] & PROPERTY_USAGE_CATEGORY:
-			return candidate
+## TYPE_NIL stands for a property that takes any type. Of objects, only nodes can be synced.
+static func _is_syncable(property: Dictionary) -> bool:
+	if property["type"] != TYPE_OBJECT:
+		return property["type"] in SYNCABLE_TYPES or property["type"] == TYPE_NIL
+	var type := (property["class_name"] as String).get_slice(",", 0)
+	return not ClassDB.class_exists(type) or ClassDB.is_parent_class(type, "Node")
+
+
+## The description of the property that [param path] names; empty if there is none. The type of a
+## subproperty such as "rotation:y" is not checked.
+static func _find_property(root: Node, path: String) -> Dictionary:
+	var node := node_of(root, path)
+	if node == null:
+		return {}
+	var candidates := node.get_property_list()
+	# In the editor a node has only the exported variables of its script, unless that is a tool script.
+	var script := node.get_script() as Script
+	var is_placeholder := script != null and not script.is_tool()
+	if is_placeholder:
+		candidates.append_array(script.get_script_property_list())
+	var names := property_of(path).split(":")
+	for candidate in candidates:
+		if candidate["name"] == names[0] and not candidate["usage"] & PROPERTY_USAGE_CATEGORY:
+			return candidate if names.size() == 1 else {"type": TYPE_NIL}
+	if is_placeholder and script.get_script_method_list().any(func(method: Dictionary) -> bool: return method["name"] == "_get"):
+		return {"type": TYPE_NIL}
 	return {}

@@ -11,6 +11,7 @@ const LANE_TOOLTIP := "Confirmed: every change arrives, in order, and is never t
 	+ "Live: the newest value wins; for what moves all the time."
 
 var path: String
+var path_label := Label.new()
 var lane_button := OptionButton.new()
 var remove_button := Button.new()
 var warning_label := Label.new()
@@ -18,8 +19,11 @@ var warning_label := Label.new()
 
 func _init(property_path: String, lane: String, icon: Texture2D, problem: String) -> void:
 	path = property_path
-	add_child(_build_line(icon, lane))
+	add_theme_constant_override(&"separation", 0)
+	add_child(_build_path(icon))
 	add_child(_build_warning(problem))
+	add_child(_build_buttons(lane))
+	add_child(HSeparator.new())
 
 
 ## Whether nothing can be changed here.
@@ -34,26 +38,26 @@ func _notification(what: int) -> void:
 		warning_label.add_theme_color_override(&"font_color", get_theme_color(&"warning_color", &"Editor"))
 
 
-func _build_line(icon: Texture2D, lane: String) -> HBoxContainer:
-	var line := HBoxContainer.new()
+## The path has a line of its own, since the default dock is too narrow for it beside the buttons.
+func _build_path(icon: Texture2D) -> HBoxContainer:
 	var picture := TextureRect.new()
 	picture.texture = icon
 	picture.stretch_mode = TextureRect.STRETCH_KEEP_CENTERED
+	path_label.text = path
+	path_label.size_flags_horizontal = SIZE_EXPAND_FILL
+	path_label.autowrap_mode = TextServer.AUTOWRAP_WORD_SMART
+	var line := HBoxContainer.new()
 	line.add_child(picture)
-	line.add_child(_build_name())
-	line.add_child(_build_lane_button(lane))
-	line.add_child(_build_remove_button())
+	line.add_child(path_label)
 	return line
 
 
-func _build_name() -> Label:
-	var label := Label.new()
-	label.text = path
-	label.tooltip_text = path
-	label.mouse_filter = Control.MOUSE_FILTER_STOP
-	label.size_flags_horizontal = SIZE_EXPAND_FILL
-	label.text_overrun_behavior = TextServer.OVERRUN_TRIM_ELLIPSIS
-	return label
+func _build_buttons(lane: String) -> HBoxContainer:
+	var line := HBoxContainer.new()
+	line.alignment = ALIGNMENT_END
+	line.add_child(_build_lane_button(lane))
+	line.add_child(_build_remove_button())
+	return line
 
 
 func _build_lane_button(lane: String) -> OptionButton:

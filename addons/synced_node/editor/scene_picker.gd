@@ -89,7 +89,7 @@ func _build_name(path: String) -> Label:
 	scene_label.tooltip_text = path
 	scene_label.mouse_filter = Control.MOUSE_FILTER_STOP
 	scene_label.size_flags_horizontal = SIZE_EXPAND_FILL
-	scene_label.text_overrun_behavior = TextServer.OVERRUN_TRIM_ELLIPSIS
+	scene_label.autowrap_mode = TextServer.AUTOWRAP_WORD_SMART
 	if not ResourceLoader.exists(path, "PackedScene"):
 		scene_label.text += "  (missing)"
 		scene_label.add_theme_color_override(&"font_color", get_theme_color(&"warning_color", &"Editor"))

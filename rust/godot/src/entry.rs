@@ -8,7 +8,11 @@ use godot::{
     prelude::*,
 };
 
-use crate::{classes::SyncedSession, network_conditions, tracker::openxr};
+use crate::{
+    classes::{SyncedNode, SyncedSession},
+    network_conditions,
+    tracker::openxr,
+};
 
 struct SyncedNodeExtension;
 
@@ -28,6 +32,8 @@ unsafe impl ExtensionLibrary for SyncedNodeExtension {
         if stage == InitStage::Scene {
             openxr::add_setting();
             network_conditions::add_settings();
+            SyncedNode::register_enums();
+            SyncedSession::register_enums();
         }
     }
 

@@ -29,6 +29,7 @@ mod digest;
 mod directory;
 mod engine;
 mod entry;
+mod enums;
 mod frame;
 mod grab;
 mod instantiate;

@@ -38,6 +38,18 @@ impl<'a> PropertyPath<'a> {
             format!("{}:{}", self.node, self.property)
         }
     }
+
+    /// The paths that a common mistake may stand for: `.:rotation:y` for `rotation:y` and
+    /// `rotation.y`, and `Lid:rotation:y` for `Lid/rotation:y`.
+    fn other_spellings(&self) -> impl Iterator<Item = String> + use<> {
+        let Self { node, property } = *self;
+        let (parent, last) = node.rsplit_once('/').unwrap_or((".", node));
+        let node_is_property = (node != ".").then(|| format!("{parent}:{last}:{property}"));
+        let dot_is_colon = property
+            .contains('.')
+            .then(|| format!("{node}:{}", property.replace('.', ":")));
+        node_is_property.into_iter().chain(dot_is_colon)
+    }
 }
 
 /// Why a property's path cannot be resolved.
@@ -45,8 +57,21 @@ impl<'a> PropertyPath<'a> {
 pub(crate) enum PathFault {
     Empty,
     NoNode(String),
-    NoProperty { node: String, property: String },
-    Type { property: String, kind: String },
+    NoProperty {
+        node: String,
+        property: String,
+    },
+    /// The path leads nowhere, but another spelling of it does.
+    Misspelled {
+        given: String,
+        meant: String,
+    },
+    /// The editor does not create the variable, though the running game will: not a fault of the path.
+    OnlyAtRunTime,
+    Type {
+        property: String,
+        kind: String,
+    },
 }
 
 impl fmt::Display for PathFault {
@@ -57,6 +82,13 @@ impl fmt::Display for PathFault {
             Self::NoProperty { node, property } => {
                 write!(f, "node \"{node}\" has no property \"{property}\"")
             }
+            Self::Misspelled { given, meant } => {
+                write!(
+                    f,
+                    "\"{given}\" is not a valid property path: write \"{meant}\""
+                )
+            }
+            Self::OnlyAtRunTime => f.write_str("the property exists only in the running game"),
             Self::Type { property, kind } => {
                 write!(
                     f,
@@ -146,6 +178,25 @@ enum PropertyAccess {
 impl PropertyTarget {
     /// Finds the property below `root`; may run a script's getter.
     pub(crate) fn resolve(root: &Gd<Node>, path: &str) -> Result<Self, PathFault> {
+        Self::find(root, path).map_err(|fault| match fault {
+            PathFault::NoNode(_) | PathFault::NoProperty { .. } => {
+                let mut spellings = PropertyPath::parse(path).other_spellings();
+                let meant = spellings.find(|other| {
+                    matches!(
+                        Self::find(root, other),
+                        Ok(_) | Err(PathFault::OnlyAtRunTime)
+                    )
+                });
+                meant.map_or(fault, |meant| PathFault::Misspelled {
+                    given: path.to_owned(),
+                    meant,
+                })
+            }
+            fault => fault,
+        })
+    }
+
+    fn find(root: &Gd<Node>, path: &str) -> Result<Self, PathFault> {
         let path = PropertyPath::parse(path);
         if path.property.is_empty() {
             return Err(PathFault::Empty);
@@ -156,6 +207,8 @@ impl PropertyTarget {
             .ok_or_else(|| PathFault::NoNode(path.node.to_owned()))?;
         let first = path.property.split(':').next().unwrap_or_default();
         let declared = Declared::of(&node, first).filter(|_| node.is_instance_valid());
+        let is_absent = declared.is_none();
+        let declared = declared.or_else(|| Declared::by_script_in_editor(&node, first));
         let mut declared = declared.ok_or_else(|| PathFault::NoProperty {
             node: path.node.to_owned(),
             property: first.to_owned(),
@@ -194,6 +247,9 @@ impl PropertyTarget {
                 property: path.property.to_owned(),
                 kind: declared.name(kind),
             });
+        }
+        if is_absent {
+            return Err(PathFault::OnlyAtRunTime);
         }
         Ok(target)
     }
@@ -303,25 +359,45 @@ struct Declared {
 impl Declared {
     /// `None` when the node has no such property, or its getter frees the node.
     fn of(node: &Gd<Node>, name: &str) -> Option<Self> {
-        let mut declared = Self {
+        if !node.get(name).is_nil() {
+            return Some(Self::untyped());
+        }
+        if !node.is_instance_valid() {
+            return None;
+        }
+        Self::listed(&node.get_property_list(), name)
+    }
+
+    fn untyped() -> Self {
+        Self {
             kind: VariantType::NIL,
             class: StringName::default(),
-        };
-        if node.get(name).is_nil() {
-            if !node.is_instance_valid() {
-                return None;
-            }
-            let wanted = name.to_variant();
-            let properties = node.get_property_list();
-            let entry = properties
-                .iter_shared()
-                .find(|entry| entry.get("name") == Some(wanted.clone()))?;
-            let text = |key: &str| entry.get(key).map(|value| value.stringify());
-            let kind = entry.get("type").and_then(|kind| kind.try_to().ok());
-            declared.kind = VariantType::from_ord(kind.unwrap_or(0));
-            declared.class = StringName::from(&text("class_name").unwrap_or_default());
         }
-        Some(declared)
+    }
+
+    fn listed(entries: &Array<VarDictionary>, name: &str) -> Option<Self> {
+        let wanted = name.to_variant();
+        let entry = entries
+            .iter_shared()
+            .find(|entry| entry.get("name") == Some(wanted.clone()))?;
+        let kind = entry.get("type").and_then(|kind| kind.try_to().ok());
+        let class = entry.get("class_name").map(|class| class.stringify());
+        Some(Self {
+            kind: VariantType::from_ord(kind.unwrap_or(0)),
+            class: StringName::from(&class.unwrap_or_default()),
+        })
+    }
+
+    /// In the editor a node has only the exported variables of its script, unless that is a tool
+    /// script. The script itself lists all, except those that its `_get()` provides.
+    fn by_script_in_editor(node: &Gd<Node>, name: &str) -> Option<Self> {
+        if !godot::init::is_editor_hint() || !node.is_instance_valid() {
+            return None;
+        }
+        let script = node.get_script().filter(|script| !script.is_tool())?;
+        Self::listed(&script.get_script_property_list(), name).or_else(|| {
+            Self::listed(&script.get_script_method_list(), "_get").map(|_| Self::untyped())
+        })
     }
 
     /// The property has an object, whose class says more than the declared one.

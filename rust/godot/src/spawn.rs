@@ -222,8 +222,12 @@ fn initial_property(
     path: &str,
     value: &Variant,
 ) -> Result<PropertySpec, String> {
-    if let Err(fault @ (PathFault::Empty | PathFault::NoNode(_) | PathFault::NoProperty { .. })) =
-        PropertyTarget::resolve(root, path)
+    if let Err(
+        fault @ (PathFault::Empty
+        | PathFault::NoNode(_)
+        | PathFault::NoProperty { .. }
+        | PathFault::Misspelled { .. }),
+    ) = PropertyTarget::resolve(root, path)
     {
         return Err(format!("\"{path}\" is not set: {fault}"));
     }

@@ -72,6 +72,18 @@ fn a_misspelt_property_is_told_of_once() -> Outcome {
 }
 
 #[test]
+fn a_subproperty_without_its_node_gets_the_right_path_as_a_hint() -> Outcome {
+    let session = GameSession::begin("own-subproperty")?;
+    let [mut ann] = session.join_all(["ann"], "nothing")?;
+    ann.run(
+        "add_synced(\"Colon\", Node3D.new(), {live_properties = [\"rotation:y\"]}); \
+         add_synced(\"Dot\", Node3D.new(), {live_properties = [\"scale.x\"]}); await seconds(0.5)",
+    )?;
+    ann.quit_expecting(&["write \".:rotation:y\"", "write \".:scale:x\""])?;
+    session.end([])
+}
+
+#[test]
 fn a_spawnable_scene_that_is_added_by_add_child_is_told_of() -> Outcome {
     let session = GameSession::begin("own-add")?;
     let [mut ann, ben] = session.join_all(["ann", "ben"], "things")?;

@@ -25,7 +25,7 @@ static func classes() -> String:
 
 
 static func _is_wrapped(name: String) -> bool:
-	return name.begins_with("Synced") and name not in INTERNAL
+	return name.begins_with("Synced") and "." not in name and name not in INTERNAL
 
 
 static func _class(name: String) -> String:
@@ -103,6 +103,8 @@ static func _event(event: Dictionary) -> String:
 
 ## As Godot has it for C#, which does not know the extension's classes.
 static func _type(value: Dictionary) -> String:
+	if value.class_name.begins_with("Synced") and value.usage & PROPERTY_USAGE_CLASS_IS_ENUM:
+		return "long"
 	if _is_wrapped(value.class_name):
 		return ClassDB.get_parent_class(value.class_name)
 	if not value.class_name.is_empty():

@@ -10,8 +10,9 @@ const Tests: Array[GDScript] = [
 	preload("grab_warnings_tests.gd"),
 	preload("change_type_tests.gd"),
 	preload("scene_rules_tests.gd"),
+	preload("help_tests.gd"),
 ]
-const TIMEOUT_SEC := 60.0
+const TIMEOUT_SEC := 150.0
 
 
 func _enter_tree() -> void:

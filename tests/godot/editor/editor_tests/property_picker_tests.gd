@@ -124,6 +124,20 @@ func test_choices_are_written_as_words() -> void:
 	check_equal("When Free" in choices and "XR" in choices and "WhenFree" not in choices, true, ", ".join(choices))
 
 
+func test_long_paths_are_shown_whole_in_the_default_dock() -> void:
+	var width := picker.size.x
+	var paths := ["InputSynchronizer:shoot_target", "Model/Skeleton/RightHand/Weapon/Muzzle/Flash:light_volumetric_fog_energy"]
+	for path: String in paths:
+		picker.add_property(path)
+	await settle()
+	check_equal(picker.size.x <= maxf(width, 300.0), true, "the dock keeps its width")
+	for path: String in paths:
+		var label := row(path).path_label
+		var last := label.get_character_bounds(path.length() - 1)
+		check_equal(last.has_area() and Rect2(Vector2.ZERO, label.size).has_point(last.get_center()), true, "the end of %s is visible" % path)
+	check_equal(row(paths[1]).path_label.size.x > 0.75 * picker.rows.size.x, true, "the path has the row's width")
+
+
 func shown() -> PackedStringArray:
 	var paths := PackedStringArray()
 	for shown_row: PropertyPicker.PropertyRow in picker.rows.get_children():

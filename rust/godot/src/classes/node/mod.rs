@@ -1,5 +1,6 @@
-//! `SyncedNode`: its properties, signals and constants.
+//! `SyncedNode`: its properties and signals.
 
+mod enums;
 mod methods;
 mod recording;
 mod registration;
@@ -19,6 +20,8 @@ use crate::{
     replication_config::ReplicationConfig,
     tracker::TrackerSettings,
 };
+pub(crate) use enums::AccessValue;
+use enums::{PrecisionValue, ShardValue, SourceValue, TransferValue};
 
 /// Synchronizes properties of its parent node with all players in the session.
 ///
@@ -40,7 +43,8 @@ pub(crate) struct SyncedNode {
     #[init(val = NodePath::from(".."))]
     root_path: NodePath,
 
-    /// Properties that go through the log, written as `property` or `Child/Path:property`.
+    /// Properties that go through the log, written as `property` or `Child/Path:property`. A part of
+    /// a property needs the node's path too, as in `.:rotation:y`. Script variables need no `@export`.
     #[export]
     confirmed_properties: PackedStringArray,
 
@@ -64,18 +68,21 @@ pub(crate) struct SyncedNode {
     /// Who can set properties, reparent and despawn the node. See also [member players_can_despawn].
     #[export_group(name = "Ownership")]
     #[export(enum = (Owner, Anyone, Server, Role))]
-    write_access: i64,
+    #[var(get)]
+    write_access: AccessValue,
 
     /// Who can use [method call_synced]. The server checks this, and each receiver then checks the
     /// method's `@rpc` annotation.
     #[export(enum = (Owner, Anyone, Server, Role))]
-    #[init(val = 1)]
-    call_access: i64,
+    #[var(get)]
+    #[init(val = AccessValue(access::ANYONE))]
+    call_access: AccessValue,
 
     /// When [method request_ownership] is granted: while nobody owns the node, always, only if the owner gives it, or always to players
     /// with the [member required_role].
     #[export(enum = (WhenFree, Always, ByOwner, Role))]
-    ownership_transfer: i64,
+    #[var(get)]
+    ownership_transfer: TransferValue,
 
     /// The role that a player needs where [member write_access], [member call_access] or [member ownership_transfer] is Role: see
     /// [method SyncedSession.get_player_roles]. The player who hosts has every role.
@@ -103,7 +110,8 @@ pub(crate) struct SyncedNode {
     /// at 1 kHz from an OpenXR session. Synthetic: a generated trajectory at 1 kHz. Trace: a recorded one. Gamepad and Mouse: a
     /// hand in front of the camera, with a sample for each input event.
     #[export(enum = (Auto, Xr, Synthetic, Trace, Gamepad, Mouse))]
-    tracker_source: i64,
+    #[var(get)]
+    tracker_source: SourceValue,
 
     /// The trace to play if [member tracker_source] is Trace.
     #[export(file = "*.trace")]
@@ -112,8 +120,9 @@ pub(crate) struct SyncedNode {
     /// The precision of the samples that are sent. Exact: 0.05 mm and 0.01°. Fine: 0.1 mm and 0.04°. Coarse: 1 mm and 0.2°, for
     /// many players at once. A higher precision takes more bytes.
     #[export(enum = (Exact, Fine, Coarse))]
-    #[init(val = 1)]
-    tracker_precision: i64,
+    #[var(get)]
+    #[init(val = PrecisionValue(SyncedNode::PRECISION_FINE))]
+    tracker_precision: PrecisionValue,
 
     /// Which server of a cluster writes the changes of the root and of all nodes below it. Automatic: the same as for the nodes above,
     /// until so much changes here that the cluster splits it off. Own: another server than the leader, from the start; meant for the topmost
@@ -121,7 +130,8 @@ pub(crate) struct SyncedNode {
     /// before the node first comes into a world, and [member write_access] to Server, so that no player can move the room.
     #[export_group(name = "Cluster")]
     #[export(enum = (Automatic, Own))]
-    shard: i64,
+    #[var(get)]
+    shard: ShardValue,
 
     /// Set before the node enters the tree if it is part of a spawned scene.
     spawned: Option<SpawnedPart>,
@@ -176,72 +186,41 @@ impl SyncedNode {
     #[signal]
     pub(crate) fn despawned();
 
-    /// Only the owner.
-    #[constant]
-    pub const ACCESS_OWNER: i64 = access::OWNER;
-    /// Every player.
-    #[constant]
-    pub const ACCESS_ANYONE: i64 = access::ANYONE;
-    /// The server, and the player who hosts it.
-    #[constant]
-    pub const ACCESS_SERVER: i64 = access::SERVER;
-    /// Players with the [member required_role], and the player who hosts.
-    #[constant]
-    pub const ACCESS_ROLE: i64 = access::ROLE;
-    /// Ownership is granted to whoever requests it while nobody owns the node.
-    #[constant]
-    pub const TRANSFER_WHEN_FREE: i64 = 0;
-    /// Ownership is granted to whoever requests it.
-    #[constant]
-    pub const TRANSFER_ALWAYS: i64 = 1;
-    /// Ownership changes only when the owner gives it.
-    #[constant]
-    pub const TRANSFER_BY_OWNER: i64 = 2;
-    /// Ownership is granted to whoever requests it and has the [member required_role].
-    #[constant]
-    pub const TRANSFER_ROLE: i64 = 3;
-    /// The XR tracker if there is one, else the root's own movement.
-    #[constant]
-    pub const SOURCE_AUTO: i64 = 0;
-    /// The XR tracker.
-    #[constant]
-    pub const SOURCE_XR: i64 = 1;
-    /// A generated trajectory at 1 kHz.
-    #[constant]
-    pub const SOURCE_SYNTHETIC: i64 = 2;
-    /// A recorded trajectory.
-    #[constant]
-    pub const SOURCE_TRACE: i64 = 3;
-    /// A hand in front of the camera, moved by the gamepad's stick on its side. The trigger and shoulder button of that side are its
-    /// trigger and grip.
-    #[constant]
-    pub const SOURCE_GAMEPAD: i64 = 4;
-    /// A hand in front of the camera, moved by the mouse, and by its wheel forth and back. The left button is its trigger, the right
-    /// button its grip.
-    #[constant]
-    pub const SOURCE_MOUSE: i64 = 5;
-
-    /// Samples are sent with a precision of 0.05 mm and 0.01°.
-    #[constant]
-    pub const PRECISION_EXACT: i64 = 0;
-    /// Samples are sent with a precision of 0.1 mm and 0.04°.
-    #[constant]
-    pub const PRECISION_FINE: i64 = 1;
-    /// Samples are sent with a precision of 1 mm and 0.2°.
-    #[constant]
-    pub const PRECISION_COARSE: i64 = 2;
-
-    /// The cluster decides which server writes the changes of this subtree.
-    #[constant]
-    pub const SHARD_AUTOMATIC: i64 = 0;
-    /// This subtree is split off from the leader's log.
-    #[constant]
-    pub const SHARD_OWN: i64 = 1;
-
     /// Returns the node whose properties are synchronized.
     #[func]
     pub(crate) fn get_root(&self) -> Option<Gd<Node>> {
         self.base().get_node_or_null(&self.root_path)
+    }
+
+    // Generated getters return `int`, which the help would show in place of the enum.
+    #[func]
+    fn get_write_access(&self) -> AccessValue {
+        self.write_access
+    }
+
+    #[func]
+    fn get_call_access(&self) -> AccessValue {
+        self.call_access
+    }
+
+    #[func]
+    fn get_ownership_transfer(&self) -> TransferValue {
+        self.ownership_transfer
+    }
+
+    #[func]
+    fn get_tracker_source(&self) -> SourceValue {
+        self.tracker_source
+    }
+
+    #[func]
+    fn get_tracker_precision(&self) -> PrecisionValue {
+        self.tracker_precision
+    }
+
+    #[func]
+    fn get_shard(&self) -> ShardValue {
+        self.shard
     }
 
     // Here since the setter of a property has to be in this block.
@@ -264,7 +243,7 @@ impl SyncedNode {
         let mut node = Self::new_alloc();
         node.set_name("SyncedNode");
         node.bind_mut().confirmed_properties = [GString::from(property)].into();
-        node.bind_mut().write_access = Self::ACCESS_ANYONE;
+        node.bind_mut().write_access.0 = Self::ACCESS_ANYONE;
         node
     }
 
@@ -308,9 +287,9 @@ impl SyncedNode {
     fn policy(&self) -> Policy {
         let access = |number| access(number, &self.required_role);
         Policy {
-            write: access(self.write_access),
-            call: access(self.call_access),
-            transfer: match self.ownership_transfer {
+            write: access(self.write_access.0),
+            call: access(self.call_access.0),
+            transfer: match self.ownership_transfer.0 {
                 Self::TRANSFER_ALWAYS => Transfer::Always,
                 Self::TRANSFER_BY_OWNER => Transfer::ByOwner,
                 Self::TRANSFER_ROLE => Transfer::Role(Role::new(&self.required_role.to_string())),
@@ -321,26 +300,26 @@ impl SyncedNode {
             } else {
                 OnOwnerLeft::Release
             },
-            has_own_shard: self.shard == Self::SHARD_OWN,
+            has_own_shard: self.shard.0 == Self::SHARD_OWN,
             players_can_despawn: self.players_can_despawn,
         }
     }
 
     /// What is wrong with the role, if one is needed.
     fn role_fault(&self) -> Option<String> {
-        let needs_role = [self.write_access, self.call_access].contains(&Self::ACCESS_ROLE)
-            || self.ownership_transfer == Self::TRANSFER_ROLE;
+        let needs_role = [self.write_access.0, self.call_access.0].contains(&Self::ACCESS_ROLE)
+            || self.ownership_transfer.0 == Self::TRANSFER_ROLE;
         needs_role
             .then(|| role_fault(&self.required_role))
             .flatten()
     }
 
     fn tracker_settings<'a>(&self, tracker: &'a str, trace_file: &'a str) -> TrackerSettings<'a> {
-        let plays_trace = self.tracker_source == Self::SOURCE_TRACE;
+        let plays_trace = self.tracker_source.0 == Self::SOURCE_TRACE;
         TrackerSettings {
             tracker,
             trace_file: plays_trace.then_some(trace_file),
-            precision: match self.tracker_precision {
+            precision: match self.tracker_precision.0 {
                 Self::PRECISION_EXACT => Some(Precision::Exact),
                 Self::PRECISION_FINE => Some(Precision::Fine),
                 Self::PRECISION_COARSE => Some(Precision::Coarse),

@@ -11,7 +11,7 @@ use crate::{
     change_type,
     classes::with_state,
     departure,
-    property::PropertyTarget,
+    property::{PathFault, PropertyTarget},
     replication_config::ReplicationConfig,
     report,
     state::{SceneNode, path_from_root},
@@ -141,7 +141,7 @@ impl SyncedNode {
             report::error(&self.to_gd(), &format!("{fault}. The tracker is off."));
         }
         let target = TrackerTarget::parse(&name).filter(|_| faults.is_empty())?;
-        let source = TrackerSource::from_number(self.tracker_source, &self.trace_file);
+        let source = TrackerSource::from_number(self.tracker_source.0, &self.trace_file);
         Some(Tracker::new(target, source, settings.precision?))
     }
 
@@ -159,17 +159,18 @@ impl SyncedNode {
             properties
                 .iter()
                 .filter_map(|(path, _)| PropertyTarget::resolve(&root, path).err())
+                .filter(|fault| *fault != PathFault::OnlyAtRunTime)
                 .map(|fault| fault.to_string()),
         );
         warnings.extend(self.role_fault());
-        if properties.is_empty() && self.tracker.is_empty() && self.shard != Self::SHARD_OWN {
+        if properties.is_empty() && self.tracker.is_empty() && self.shard.0 != Self::SHARD_OWN {
             warnings.push("Nothing is synced yet: add properties, or set a tracker.".to_owned());
         }
         let (name, trace_file) = (self.tracker.to_string(), self.trace_file.to_string());
         let tracker = self.tracker_settings(&name, &trace_file);
         warnings.extend(tracker.faults(&root));
         warnings.extend(tracker.warnings(properties.iter().map(|(path, _)| path.as_str())));
-        let is_device = [Self::SOURCE_GAMEPAD, Self::SOURCE_MOUSE].contains(&self.tracker_source);
+        let is_device = [Self::SOURCE_GAMEPAD, Self::SOURCE_MOUSE].contains(&self.tracker_source.0);
         if is_device && self.tracker == "head" {
             warnings.push("Mouse and gamepad move hands: choose left_hand or right_hand as the tracker, or another source.".to_owned());
         }

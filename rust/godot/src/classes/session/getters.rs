@@ -7,20 +7,20 @@ use godot::{
 use synced_protocol::id::NodeId;
 use synced_transport::clock;
 
-use super::SyncedSession;
+use super::{SyncedSession, enums::StateValue};
 use crate::{classes::driver, digest, state::ConnectionState, statistics};
 
 #[godot_api(secondary)]
 impl SyncedSession {
-    /// Returns the state of the connection, one of the `STATE_` constants.
+    /// Returns the state of the connection.
     #[func]
-    fn get_state(&self) -> i64 {
-        match self.state.connection.state() {
+    fn get_state(&self) -> StateValue {
+        StateValue(match self.state.connection.state() {
             ConnectionState::Offline => Self::STATE_OFFLINE,
             ConnectionState::Connecting => Self::STATE_CONNECTING,
             ConnectionState::Joined => Self::STATE_JOINED,
             ConnectionState::Reconnecting => Self::STATE_RECONNECTING,
-        }
+        })
     }
 
     /// Returns a code for why the connection was last lost or refused, to act on in [signal session_lost] and [signal session_failed],

@@ -1,5 +1,6 @@
 //! `SyncedSession`: its properties, signals and constants.
 
+mod enums;
 mod export;
 mod getters;
 mod methods;
@@ -158,19 +159,6 @@ impl SyncedSession {
     /// session, nodes with a [member SyncedNode.tracker] follow the remaining sources once per frame.
     #[signal]
     pub(crate) fn capture_lost(reason: GString);
-
-    /// No session.
-    #[constant]
-    pub const STATE_OFFLINE: i64 = 0;
-    /// Connecting to a session.
-    #[constant]
-    pub const STATE_CONNECTING: i64 = 1;
-    /// In a session.
-    #[constant]
-    pub const STATE_JOINED: i64 = 2;
-    /// In a session whose connection is lost and being resumed.
-    #[constant]
-    pub const STATE_RECONNECTING: i64 = 3;
 
     /// How long a frame may apply events.
     pub(crate) fn apply_budget(&self) -> Micros {

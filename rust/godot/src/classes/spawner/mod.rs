@@ -10,6 +10,7 @@ use godot::{
 };
 use synced_protocol::{id::SpawnerId, mutation::Access};
 
+use super::node::AccessValue;
 use crate::{
     access::{self, access, role_fault},
     spawnable_scene::{self, SceneFault},
@@ -46,8 +47,9 @@ pub(crate) struct SyncedSpawner {
     /// of the scenes. Others who spawn are rejected: what they have spawned is taken away again, and [signal SyncedSession.mutation_rejected]
     /// says why.
     #[export(enum = (Anyone = 1, Server = 2, Role = 3))]
-    #[init(val = 1)]
-    spawn_access: i64,
+    #[var(get)]
+    #[init(val = AccessValue(access::ANYONE))]
+    spawn_access: AccessValue,
 
     /// The role that a player needs where [member spawn_access] is Role: see [method SyncedSession.get_player_roles]. The player who hosts has
     /// every role.
@@ -99,14 +101,20 @@ impl SyncedSpawner {
         self.spawned = Some(id);
     }
 
+    // Generated getters return `int`, which the help would show in place of the enum.
+    #[func]
+    fn get_spawn_access(&self) -> AccessValue {
+        self.spawn_access
+    }
+
     /// Who may spawn with it.
     pub(crate) fn access(&self) -> Access {
-        access(self.spawn_access, &self.required_role)
+        access(self.spawn_access.0, &self.required_role)
     }
 
     /// What is wrong with the role, if one is needed.
     fn role_fault(&self) -> Option<String> {
-        let needs_role = self.spawn_access == access::ROLE;
+        let needs_role = self.spawn_access.0 == access::ROLE;
         needs_role
             .then(|| role_fault(&self.required_role))
             .flatten()

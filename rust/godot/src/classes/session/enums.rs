@@ -1,0 +1,21 @@
+//! The enums of `SyncedSession`.
+
+use godot::prelude::*;
+
+use super::SyncedSession;
+use crate::enums::class_enums;
+
+class_enums! {
+    SyncedSession {
+        State as StateValue {
+            /// No session.
+            STATE_OFFLINE = 0,
+            /// Connecting to a session.
+            STATE_CONNECTING = 1,
+            /// In a session.
+            STATE_JOINED = 2,
+            /// In a session whose connection is lost and being resumed.
+            STATE_RECONNECTING = 3,
+        }
+    }
+}
