@@ -9,10 +9,13 @@ use crate::{
     confirmed_write::set_confirmed,
     declaration,
     engine::EngineValue,
-    instantiate,
+    instantiate, pool,
     property::{PropertyTarget, PropertyWrite},
     report,
-    state::{ConnectionState, NodeOwnership, PropertyKey, SessionState, SyncedProperty},
+    state::{
+        ConnectionState, NodeOwnership, PropertyKey, SessionState, SyncedProperty,
+        self_and_ancestors,
+    },
     variant,
 };
 
@@ -38,6 +41,7 @@ enum BindingAction {
 
 /// Binds the nodes that can be bound, and declares to the session those that only the scene has.
 pub(crate) fn run(time: BindingTime) {
+    pool::propose_returned();
     let unbound = with_state(|state| {
         if state.connection.is_offline() {
             Vec::new()
@@ -79,7 +83,14 @@ fn next_action(state: &SessionState, id: NodeId, time: BindingTime) -> BindingAc
         return BindingAction::Wait;
     }
     if state.replicated.contains(id) {
-        return BindingAction::Bind;
+        // Joints and scripts that become ready later take their start from the pose in the file.
+        let is_opening = node.spawned_with.is_none()
+            && self_and_ancestors(&node.root).any(|above| !above.is_node_ready());
+        return if is_opening {
+            BindingAction::Wait
+        } else {
+            BindingAction::Bind
+        };
     }
     let is_confirmed = |scene: NodeId| {
         let root = state.replicated.get(scene);

@@ -1,14 +1,17 @@
-//! What the game itself does with synced nodes: `queue_free()`, `free()`, `remove_child()` and `reparent()`.
+//! What the game itself does with synced nodes: `queue_free()`, `free()`, `remove_child()`, `reparent()` and `replace_by()`.
 //!
 //! When a node leaves the tree, nobody can tell yet which of these it is. So departures are looked at once a frame, after the game's
 //! scripts.
+
+use std::collections::HashSet;
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::id::{NodeId, PlayerId};
 
 use crate::{
+    carried::Cargo,
     classes::{SyncedNode, with_state},
-    propose, report, returning,
+    pool, propose, report, returning,
     state::{OptimisticChange, SessionState},
 };
 
@@ -30,6 +33,12 @@ pub(crate) struct Departure {
     may_write: bool,
     /// Whether it is a node of the scene that only the host may despawn, and this player is a guest.
     is_protected: bool,
+    /// Whether its root is that of a scene that a script has opened, such as a level.
+    is_opened_scene: bool,
+    /// The number of its synced properties.
+    listed: usize,
+    /// Present for a node of the scene that the session has reparented.
+    cargo: Option<Cargo>,
 }
 
 /// Why a node left the tree.
@@ -38,13 +47,33 @@ enum DepartureCause {
     Freed,
     /// The node is back in the tree, maybe elsewhere.
     Moved,
+    /// The game keeps the node outside of the tree.
+    Removed,
     /// The scene that it was in has ended.
     SceneEnded,
     Other,
 }
 
-/// A `SyncedNode` is leaving the tree.
-pub(crate) fn left_tree(id: NodeId, node: &Gd<SyncedNode>, root: Option<Gd<Node>>) {
+/// A `SyncedNode` is leaving the tree. `carried_from` is the parent that a node of the scene had before
+/// the session reparented it.
+pub(crate) fn left_tree(
+    id: NodeId,
+    node: &Gd<SyncedNode>,
+    root: Option<Gd<Node>>,
+    carried_from: Option<InstanceId>,
+) {
+    let cargo = carried_from.zip(root.as_ref()).map(|(home, root)| {
+        let cargo = Cargo::new(root.clone());
+        cargo.unload_before_deletion(home, move || {
+            with_state(|state| state.waiting.departed.retain(|other| other.id != id));
+        });
+        cargo
+    });
+    let is_opened_scene = !id.is_part()
+        && id.is_derived()
+        && root.as_ref().is_some_and(|root| {
+            root.get_owner().is_none() && !root.get_scene_file_path().is_empty()
+        });
     let path = node.get_path().to_string();
     let in_tree = |root: &&Gd<Node>| root.is_instance_valid() && root.is_inside_tree();
     let root_path = root.as_ref().filter(in_tree).map(|root| root.get_path());
@@ -62,6 +91,9 @@ pub(crate) fn left_tree(id: NodeId, node: &Gd<SyncedNode>, root: Option<Gd<Node>
             root_path,
             home: left.and_then(|(left, _)| left.home.clone()),
             root,
+            is_opened_scene,
+            listed: left.map_or(0, |(left, _)| left.config.properties.len()),
+            cargo,
             is_let_go: left
                 .is_some_and(|(left, _)| left.spawned_with.is_none() && left.is_held_by(me)),
             may_write: left.is_some_and(|(left, ownership)| {
@@ -83,9 +115,14 @@ pub(crate) fn left_tree(id: NodeId, node: &Gd<SyncedNode>, root: Option<Gd<Node>
 pub(crate) fn run() {
     let mut departed = with_state(|state| std::mem::take(&mut state.waiting.departed));
     // Each is followed by those that were below it.
-    departed.sort_by(|one, other| one.root_path.cmp(&other.root_path));
+    departed.sort_by(|one, other| one.order().cmp(&other.order()));
     let mut ended = Vec::new();
+    // The nodes whose fate a despawn decides: the session despawns or detaches them.
+    let mut decided = HashSet::new();
     for (index, departure) in departed.iter().enumerate() {
+        if decided.contains(&departure.id) {
+            continue;
+        }
         let below = departed[index + 1..]
             .iter()
             .take_while(|other| other.root_path.starts_with(&departure.root_path));
@@ -95,10 +132,16 @@ pub(crate) fn run() {
                 for (id, home) in freed.filter_map(|it| Some((it.id, it.home.clone()?))) {
                     returning::remember(id, home);
                 }
-                departure.despawn(below);
+                decided.extend(departure.despawn(below));
             }
-            DepartureCause::Moved => {
-                with_state(|state| _ = state.waiting.moved.insert(departure.id))
+            DepartureCause::Moved => departure.moved(),
+            DepartureCause::Removed if departure.may_write && !departure.id.is_derived() => {
+                decided.extend(departure.despawn(below.clone()));
+                departure.pool(below);
+            }
+            DepartureCause::Removed => {
+                departure.report_removal();
+                departure.let_go();
             }
             DepartureCause::SceneEnded if with_state(|state| state.connection.is_hosting()) => {
                 ended.push(departure.id);
@@ -106,16 +149,18 @@ pub(crate) fn run() {
             DepartureCause::SceneEnded if with_state(|state| departure.is_own_spawn(state)) => {
                 departure.despawn(below);
             }
-            DepartureCause::SceneEnded | DepartureCause::Other if departure.is_let_go => {
-                with_state(|state| state.propose(propose::give(departure.id, PlayerId::SERVER)));
-            }
-            DepartureCause::SceneEnded | DepartureCause::Other => {}
+            DepartureCause::SceneEnded | DepartureCause::Other => departure.let_go(),
         }
     }
     with_state(|state| _ = state.propose_end(&ended));
 }
 
 impl Departure {
+    /// The root of a spawned scene comes before the other `SyncedNode`s of the same root.
+    fn order(&self) -> (&str, bool) {
+        (&self.root_path, self.id.is_derived())
+    }
+
     fn cause(&self) -> DepartureCause {
         let is_there = |node: &Gd<Node>| node.is_instance_valid() && node.is_inside_tree();
         let is_back = |state: &mut SessionState| {
@@ -134,6 +179,8 @@ impl Departure {
             .is_none_or(|root| !root.is_instance_valid() || root.is_queued_for_deletion())
         {
             DepartureCause::Freed
+        } else if !self.root.as_ref().is_some_and(is_there) {
+            DepartureCause::Removed
         } else {
             DepartureCause::Other
         }
@@ -147,15 +194,80 @@ impl Departure {
         is_own_spawn && state.roster.is_hosted()
     }
 
-    /// The node is taken away for everyone, if this player may do that.
-    fn despawn<'a>(&self, below: impl Iterator<Item = &'a Self>) {
+    fn let_go(&self) {
+        if self.is_let_go {
+            with_state(|state| state.propose(propose::give(self.id, PlayerId::SERVER)));
+        }
+    }
+
+    fn moved(&self) {
+        let root = with_state(|state| {
+            state.waiting.moved.insert(self.id);
+            state.directory.root(self.id)
+        });
+        // The former root may have been freed.
+        let former = self.root.as_ref().map(Gd::instance_id_unchecked);
+        if root.is_some_and(|root| Some(root.instance_id()) != former) {
+            let message = "its root was replaced, but only here: other players keep the old one. To replace a node for everyone, despawn it and spawn another";
+            report::error_in(&self.path, message);
+        }
+    }
+
+    fn report_removal(&self) {
+        let advice = if self.is_opened_scene {
+            // Every player opens and closes such scenes for themselves.
+            return;
+        } else if self.id.is_derived() {
+            "Only spawned scenes can be removed for everyone and added again. Call despawn(), or sync visible and hide it"
+        } else {
+            "Call request_ownership() first, or choose another write_access"
+        };
+        let message = format!("it was removed from the tree, but only here. {advice}");
+        report::error_in(&self.path, &message);
+    }
+
+    /// Keeps a spawned scene for its return, with the player's own scenes below it. The nodes that it
+    /// only carried stay in the game.
+    fn pool<'a>(&'a self, below: impl Iterator<Item = &'a Self>) {
+        for departure in std::iter::once(self).chain(below) {
+            let root = departure
+                .root
+                .clone()
+                .filter(|root| root.is_instance_valid() && !root.is_inside_tree());
+            let Some(mut root) = root else { continue };
+            if let Some((cargo, parent)) = departure.cargo.as_ref().zip(self.parent.as_ref()) {
+                cargo.unload(parent);
+            } else if !departure.id.is_derived() {
+                let id = departure.id;
+                let is_kept = id == self.id
+                    || with_state(|state| {
+                        let node = state.replicated.get(id);
+                        node.is_some_and(|node| node.owner() == state.connection.me())
+                    });
+                if is_kept {
+                    pool::keep(id, &root, departure.listed);
+                } else {
+                    // It is instantiated again if the session detaches it.
+                    root.queue_free();
+                }
+            }
+        }
+    }
+
+    /// Despawns the node for everyone, if this player may do that. Returns the node and its
+    /// descendants in the session if so.
+    fn despawn<'a>(&self, below: impl Iterator<Item = &'a Self>) -> Vec<NodeId> {
         if self.may_write && !self.is_protected {
             let mut proposal = propose::despawn(self.id);
             let below = below.filter(|other| matches!(other.cause(), DepartureCause::SceneEnded));
             let below = below.map(|other| OptimisticChange::FreedBelow(other.id));
             proposal.changes.extend(below);
-            with_state(|state| state.propose(proposal));
-        } else if with_state(|state| state.replicated.contains(self.id)) {
+            return with_state(|state| {
+                state.propose(proposal);
+                state.replicated.subtree(self.id)
+            });
+        }
+        if with_state(|state| state.replicated.contains(self.id)) {
             let advice = match (self.is_protected, self.may_write) {
                 (true, true) => "It is a node of the scene: enable players_can_despawn",
                 (true, false) => {
@@ -168,5 +280,6 @@ impl Departure {
             );
             report::error_in(&self.path, &message);
         }
+        Vec::new()
     }
 }

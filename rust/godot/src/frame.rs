@@ -8,8 +8,9 @@ use crate::{
     alloc_count::allocations,
     apply,
     binding::{self, BindingTime},
+    carried,
     change_detection::ChangeDetector,
-    classes::{SyncedSession, with_state},
+    classes::{SyncedSession, as_shared_code, with_state},
     departure,
     grab::GrabPass,
     physics::{BodyList, PhysicsPass},
@@ -53,7 +54,8 @@ impl EarlyFrame {
         }
         let meter = CostMeter::start();
         let budget = session.bind().apply_budget();
-        let updates = apply::run(session, budget);
+        let updates = as_shared_code(|| apply::run(session, budget));
+        carried::run();
         with_state(SessionState::begin_frame);
         self.playout.run();
         with_state(|state| state.frame_stats.early_done(meter.cost(updates)));

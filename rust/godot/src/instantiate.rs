@@ -6,14 +6,15 @@ use godot::{
 };
 use synced_protocol::{
     id::{NodeId, PlayerId, SpawnerId},
-    mutation::Spawn,
+    mutation::{Lane, PropertySpec, Spawn},
     value::Value,
 };
 
 use crate::{
-    classes::{SpawnedPart, SyncedNode, SyncedSpawner, with_state},
+    classes::{SpawnedPart, SyncedNode, SyncedSpawner, as_shared_code, with_state},
+    pool, pose,
     property::{PropertyTarget, PropertyWrite},
-    report, spawn_properties,
+    report, spawn_pose, spawn_properties,
     spawnable_scene::SceneFault,
     state::self_and_ancestors,
     variant::{self, Unsupported},
@@ -66,34 +67,66 @@ impl SceneInstance {
         };
         let name = instance_name(&root, id);
         root.set_name(&name);
-        let SyncedParts {
-            nodes,
-            has_own,
-            spawners,
-        } = SyncedParts::of(&root);
-        if !has_own {
+        let parts = SyncedParts::of(&root);
+        if !parts.has_own {
             root.free();
             return Err(SceneFault::NoSyncedRoot(described));
         }
-        for mut spawner in spawners {
-            let path = root.get_path_to(&spawner).to_string();
-            spawner.bind_mut().assign(SpawnerId::part(id, &file, &path));
-        }
-        let nodes = nodes.into_iter().enumerate().map(|(index, mut node)| {
-            let scene = id;
-            let id = if index == 0 {
-                scene
-            } else {
-                NodeId::derived(scene, &root.get_path_to(&node).to_string())
-            };
-            node.bind_mut().assign(SpawnedPart { id, scene, owner });
-            (id, node)
+        Ok(Self::assign(root, parts, id, owner, &file))
+    }
+
+    /// Gives an instance of `file` that was spawned as `former` the id `id`, before its `SyncedNode`s
+    /// enter the tree again. Other spawned scenes below it keep their ids.
+    pub(crate) fn renew(
+        root: Gd<Node>,
+        (former, id): (NodeId, NodeId),
+        owner: PlayerId,
+        file: &str,
+    ) -> Self {
+        let mut parts = SyncedParts::of(&root);
+        parts
+            .nodes
+            .retain(|node| node.bind().spawned_with() == Some(former));
+        parts.spawners.retain(|spawner| {
+            spawner
+                .bind()
+                .assigned_id()
+                .is_some_and(|id| id.within == former)
         });
-        Ok(Self {
+        Self::assign(root, parts, id, owner, file)
+    }
+
+    fn assign(
+        root: Gd<Node>,
+        parts: SyncedParts,
+        scene: NodeId,
+        owner: PlayerId,
+        file: &str,
+    ) -> Self {
+        for mut spawner in parts.spawners {
+            let path = root.get_path_to(&spawner).to_string();
+            spawner
+                .bind_mut()
+                .assign(SpawnerId::part(scene, file, &path));
+        }
+        let nodes = parts
+            .nodes
+            .into_iter()
+            .enumerate()
+            .map(|(index, mut node)| {
+                let id = if index == 0 {
+                    scene
+                } else {
+                    NodeId::derived(scene, &root.get_path_to(&node).to_string())
+                };
+                node.bind_mut().assign(SpawnedPart { id, scene, owner });
+                (id, node)
+            });
+        Self {
             nodes: nodes.collect(),
             root,
             owner,
-        })
+        }
     }
 
     /// Adds it to the tree, unless its scripts have freed a part that it needs, or the parent. Then the rest is freed, too.
@@ -122,7 +155,7 @@ impl SceneInstance {
 /// Tells the game that a scene is in the tree, unless a script has freed it there.
 pub(crate) fn emit_spawned(spawner: &Gd<SyncedSpawner>, root: &Gd<Node>) {
     if spawner.is_instance_valid() && root.is_instance_valid() {
-        spawner.signals().spawned().emit(root);
+        as_shared_code(|| spawner.signals().spawned().emit(root));
     }
 }
 
@@ -141,8 +174,14 @@ pub(crate) fn instantiate(id: NodeId) {
     };
     let instance = SceneInstance::new(&spawner, blueprint, id, spawn.owner);
     let added = instance.and_then(|instance| {
-        set_values(&spawner, &instance, &spawn);
+        pool::restore_name(&instance.root, &spawn.name, &parent);
+        let present_pose = set_values(&spawner, &instance, &spawn);
         instance.add_to(&mut parent)?;
+        for spec in present_pose {
+            if instance.root.is_instance_valid() && instance.root.is_inside_tree() {
+                set_value(&instance.root, spec);
+            }
+        }
         Ok(instance.root)
     });
     match added {
@@ -242,25 +281,49 @@ fn find_parent(id: NodeId) -> Option<(Spawn, u16, Gd<SyncedSpawner>, Gd<Node>)> 
     })
 }
 
-/// Sets a spawned scene's values before it enters the tree, so that its scripts begin with them: the properties that the scene lists, and
-/// what it was spawned with beside them.
-fn set_values(spawner: &Gd<SyncedSpawner>, instance: &SceneInstance, spawn: &Spawn) {
-    let Some((_, own)) = instance.nodes.first() else {
-        return;
+/// Sets a spawned scene's values before it enters the tree, so that its scripts begin with them: the
+/// properties that the scene lists, and those that it was spawned with. Returns the listed properties
+/// of its present pose, which have to [wait until it is in the tree](spawn_pose).
+fn set_values<'a>(
+    spawner: &Gd<SyncedSpawner>,
+    instance: &SceneInstance,
+    spawn: &'a Spawn,
+) -> Vec<&'a PropertySpec> {
+    let mut present_pose = Vec::new();
+    let Some((_, own)) = instance.nodes.first().filter(|_| instance.is_alive()) else {
+        return present_pose;
     };
-    let listed = own.bind().config().properties;
+    let (root, listed) = (&instance.root, own.bind().config().properties);
+    let is_body = listed.iter().any(|(_, lane)| *lane == Lane::Body);
     for (index, spec) in spawn.properties.iter().enumerate() {
-        let is_settable = listed.get(index).map_or_else(
-            || spawn_properties::is_allowed(spawner, &instance.root, &spec.path),
-            |(path, lane)| spec.path == *path && spec.lane == *lane,
-        );
-        if is_settable
-            && let Ok(target) = PropertyTarget::resolve(&instance.root, &spec.path)
-            && (spec.value != Value::Nil || unsendable(&target).is_none())
-        {
-            let value = with_state(|state| variant::to_engine(&spec.value, &state.directory));
-            target.set(&value);
+        let is_pose = pose::is_pose(&spec.path);
+        let is_settable = match listed.get(index) {
+            Some((path, lane)) if spec.path != *path || spec.lane != *lane => false,
+            Some(_) if is_pose => {
+                present_pose.push(spec);
+                false
+            }
+            Some(_) => true,
+            None if spawn_pose::is_converted(root, &spec.path) => false,
+            None if is_pose && is_body && !spec.value.can_place_body() => false,
+            None if is_pose && listed.iter().any(|(path, _)| *path == spec.path) => {
+                !pose::is_global(&spec.path)
+            }
+            None => spawn_properties::is_allowed(spawner, root, &spec.path),
+        };
+        if is_settable {
+            set_value(root, spec);
         }
+    }
+    present_pose
+}
+
+fn set_value(root: &Gd<Node>, spec: &PropertySpec) {
+    if let Ok(target) = PropertyTarget::resolve(root, &spec.path)
+        && (spec.value != Value::Nil || unsendable(&target).is_none())
+    {
+        let value = with_state(|state| variant::to_engine(&spec.value, &state.directory));
+        target.set(&value);
     }
 }
 

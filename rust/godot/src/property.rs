@@ -11,7 +11,9 @@ use synced_client::playout::Meaning;
 
 use crate::{
     engine::{self, EngineValue, NodeRef},
-    physics_interpolation, property_meaning, variant,
+    physics_interpolation, property_meaning,
+    value_check::ValueCheck,
+    variant,
 };
 
 /// A property's path, as `SceneReplicationConfig` writes it: `property`, `.:property` or `Child/Path:property:subname`.
@@ -141,6 +143,8 @@ struct Resolved {
     is_scripted: bool,
     meaning: Meaning,
     motion: NodeMotion,
+    /// `None` if the property cannot be synced.
+    check: Option<ValueCheck>,
     /// Whether it is one of [`EFFECTS`].
     is_effect: bool,
 }
@@ -173,6 +177,18 @@ enum PropertyAccess {
     Indexed(Gd<Node>, NodePath),
     /// The property cannot be synced.
     Off,
+}
+
+impl PropertyAccess {
+    fn read(&self) -> Option<EngineValue> {
+        match self {
+            Self::Plain(node, name) => node.get(name),
+            Self::Indexed(node, path) => node
+                .is_instance_valid()
+                .then(|| node.get_indexed(path).into()),
+            Self::Off => None,
+        }
+    }
 }
 
 impl PropertyTarget {
@@ -224,17 +240,9 @@ impl PropertyTarget {
         let access = if first == path.property {
             PropertyAccess::Plain(NodeRef::new(&node), first.into())
         } else {
-            PropertyAccess::Indexed(node, path.property.into())
+            PropertyAccess::Indexed(node.clone(), path.property.into())
         };
-        let target = Self(Rc::new(Resolved {
-            access,
-            spatial,
-            is_scripted,
-            meaning,
-            motion,
-            is_effect,
-        }));
-        let present = target.get();
+        let present = access.read().unwrap_or_default();
         let kind = match present.kind() {
             VariantType::NIL => declared.kind,
             kind => kind,
@@ -251,7 +259,15 @@ impl PropertyTarget {
         if is_absent {
             return Err(PathFault::OnlyAtRunTime);
         }
-        Ok(target)
+        Ok(Self(Rc::new(Resolved {
+            access,
+            spatial,
+            is_scripted,
+            meaning,
+            motion,
+            check: Some(ValueCheck::new(node, path.property, present.kind())),
+            is_effect,
+        })))
     }
 
     /// Stands for a property that cannot be synced: reads null, and ignores what is written.
@@ -262,6 +278,7 @@ impl PropertyTarget {
             is_scripted: false,
             meaning: Meaning::Plain,
             motion: NodeMotion::None,
+            check: None,
             is_effect: false,
         }))
     }
@@ -298,16 +315,10 @@ impl PropertyTarget {
 
     /// Reads the property, unless its node is freed; may run a script's getter.
     pub(crate) fn read(&self) -> Option<EngineValue> {
-        match &self.0.access {
-            PropertyAccess::Plain(node, name) => node.get(name),
-            PropertyAccess::Indexed(node, path) => node
-                .is_instance_valid()
-                .then(|| node.get_indexed(path).into()),
-            PropertyAccess::Off => None,
-        }
+        self.0.access.read()
     }
 
-    /// Writes the property; may run a script's setter.
+    /// Writes the property, unless the value [does not fit it](ValueCheck); may run a script's setter.
     pub(crate) fn set(&self, value: &EngineValue) {
         self.write(value);
         if let NodeMotion::Immediate(node) = &self.0.motion {
@@ -320,6 +331,14 @@ impl PropertyTarget {
             && value.kind() == VariantType::TRANSFORM3D
         {
             engine::set_transform(node, &value.to());
+            return;
+        }
+        if !self
+            .0
+            .check
+            .as_ref()
+            .is_some_and(|check| check.passes(value))
+        {
             return;
         }
         let value = variant::detached(value, || self.get());

@@ -13,8 +13,9 @@ use crate::{
     classes::{SyncedSpawner, with_state},
     declaration,
     instantiate::{Blueprint, FUNCTION, SceneInstance, emit_spawned},
+    pool, pose,
     property::{self, PathFault, PropertyPath, PropertyTarget},
-    report, spawn_properties,
+    report, spawn_pose, spawn_properties,
     spawnable_scene::SceneFault,
     state::{OptimisticChange, Proposal, SessionState},
     variant::{self, Unsupported},
@@ -27,6 +28,7 @@ pub(crate) enum SpawnFault {
     NoSession,
     NotListed,
     NoParent,
+    NoSpawner,
     Scene(SceneFault),
     Data(Unsupported),
     Unreadable,
@@ -50,6 +52,7 @@ impl fmt::Display for SpawnFault {
             }
             Self::NotListed => f.write_str("the scene is not in spawnable_scenes"),
             Self::NoParent => f.write_str("spawn_path leads to no node"),
+            Self::NoSpawner => f.write_str("its SyncedSpawner is no longer in the tree"),
             Self::Scene(fault) => fault.fmt(f),
             Self::Data(fault) => write!(f, "the data is refused: {fault}"),
             Self::Unreadable => {
@@ -95,6 +98,7 @@ fn instantiate(
     blueprint: Blueprint,
     owned: bool,
 ) -> Result<SceneInstance, SpawnFault> {
+    pool::propose_returned();
     let id = with_state(|state| {
         let connection = &mut state.connection;
         let is_joined = connection.is_joined();
@@ -141,7 +145,38 @@ fn add(
         instance,
         initial,
     };
-    let all = std::iter::once(spawned).chain(inner.into_iter().flatten());
+    confirm_in_order(spawned, inner.unwrap_or_default())?;
+    Ok(root)
+}
+
+/// Proposes an instance that the game has added to the tree itself.
+pub(crate) fn propose_added(
+    spawner: Gd<SyncedSpawner>,
+    instance: SceneInstance,
+    scene: u16,
+    initial: Vec<PropertySpec>,
+) -> Result<(), SpawnFault> {
+    let id = spawner.is_instance_valid().then(|| spawner.bind().id());
+    let origin = Origin::Scene {
+        spawner: id.flatten().ok_or(SpawnFault::NoSpawner)?,
+        scene,
+    };
+    let spawned = SpawnedInstance {
+        spawner,
+        origin,
+        instance,
+        initial,
+    };
+    confirm_in_order(spawned, Vec::new())
+}
+
+/// Proposes an instance and the `inner` ones that it has spawned, after any scene that is still
+/// entering the tree.
+fn confirm_in_order(
+    spawned: SpawnedInstance,
+    inner: Vec<SpawnedInstance>,
+) -> Result<(), SpawnFault> {
+    let all = std::iter::once(spawned).chain(inner);
     let due = with_state(|state| match &mut state.waiting.spawned_within {
         Some(outer) => {
             outer.extend(all);
@@ -156,7 +191,7 @@ fn add(
             report::error(&spawned.spawner, &format!("spawn: {fault}"));
         }
     }
-    Ok(root)
+    Ok(())
 }
 
 /// Proposes what is in the tree.
@@ -187,7 +222,7 @@ fn confirm(spawned: &mut SpawnedInstance) -> Result<(), SpawnFault> {
 }
 
 /// Sets the properties that a script has passed to `spawn()`, and reports those that it may not set.
-/// Returns those that the scene does not sync: they are sent once, with the spawn.
+/// Returns the pose, and those that the scene does not sync: they are sent once, with the spawn.
 fn set_properties(
     spawner: &Gd<SyncedSpawner>,
     instance: &SceneInstance,
@@ -197,11 +232,25 @@ fn set_properties(
         return Vec::new();
     };
     let listed = synced.bind().config().properties;
+    let parent = spawner
+        .is_instance_valid()
+        .then(|| spawner.bind().spawn_parent())
+        .flatten();
     let mut initial = Vec::new();
     // A setter may free any node.
     for (name, value) in properties.iter_shared() {
         let path = PropertyPath::parse(&name.stringify().to_string()).canonical();
-        if !listed.iter().any(|(listed, _)| *listed == path) {
+        let is_listed = listed.iter().any(|(listed, _)| *listed == path);
+        if (is_listed && pose::is_pose(&path)) || spawn_pose::is_converted(&instance.root, &path) {
+            initial.extend(spawn_pose::set(
+                &instance.root,
+                parent.as_ref(),
+                &path,
+                &value,
+            ));
+            continue;
+        }
+        if !is_listed {
             match initial_property(spawner, &instance.root, &path, &value) {
                 Ok(spec) => initial.push(spec),
                 Err(_) if !instance.is_alive() => break,

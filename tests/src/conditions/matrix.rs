@@ -9,6 +9,7 @@ use super::Conditions;
 pub const MODULES: &[(&str, &str)] = &[
     ("godot", "bodies"),
     ("godot", "calls"),
+    ("godot", "carrying"),
     ("godot", "freeing"),
     ("godot", "freeing_by_scripts"),
     ("godot", "grabbing"),
@@ -19,6 +20,7 @@ pub const MODULES: &[(&str, &str)] = &[
     ("godot", "scenes"),
     ("godot", "setters"),
     ("godot", "shared_physics"),
+    ("godot", "spawn_poses"),
     ("godot", "transactions"),
     ("godot", "tree_conflicts"),
     ("xr_tools", "hands"),

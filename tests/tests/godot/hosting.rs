@@ -237,3 +237,14 @@ fn host_with(player: &mut Player, options: &str) -> Outcome<u16> {
     player.until("SyncedSession.is_joined()")?;
     player.get("SyncedSession.get_invite_url().get_slice(\"#\", 0).get_slice(\":\", 2).to_int()")
 }
+
+#[test]
+fn a_guest_cannot_despawn_a_node_of_a_scene_that_the_host_opens_later() -> Outcome {
+    let [mut ann, mut ben] = host_and_guest("despawned-in-advance")?;
+    ben.run("add_synced(\"Door\", Node.new(), {players_can_despawn = true, write_access = 1}); synced(\"Door\").despawn()")?;
+    ben.until("not has_thing(\"Door\")")?;
+    ann.run("add_synced(\"Door\", Node3D.new(), {confirmed_properties = [\"visible\"]})")?;
+    ann.until("synced(\"Door\").get_property_version(\"visible\") > 0")?;
+    ben.quit()?;
+    ann.quit()
+}

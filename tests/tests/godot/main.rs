@@ -6,6 +6,7 @@
 mod apply;
 mod bodies;
 mod calls;
+mod carrying;
 mod csharp;
 mod devices;
 mod docs;
@@ -33,6 +34,7 @@ mod scene_rules;
 mod scenes;
 mod setters;
 mod shared_physics;
+mod spawn_poses;
 mod testing;
 mod tokens;
 mod tracker;

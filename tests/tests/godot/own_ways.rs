@@ -104,3 +104,75 @@ fn who_moves_a_live_node_without_owning_it_is_told_and_it_goes_back() -> Outcome
     ann.quit_expecting(&["only the node's owner moves it. Call request_ownership() first"])?;
     session.end([ben])
 }
+
+#[test]
+fn a_pooled_scene_disappears_for_everyone_and_returns_with_its_name() -> Outcome {
+    let session = GameSession::begin("own-pool")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cargo")?;
+    ben.run(
+        "var it := spawner().spawn(\"res://things/carrier.tscn\", {label = \"new\"}); player.set_meta(\"it\", it)",
+    )?;
+    let it = "var it: Thing = player.get_meta(\"it\"); var deck := world.get_node(\"Deck\")";
+    ann.until("has_thing(\"Deck/Carrier_2_1\")")?;
+    ben.run(&format!("{it}; deck.remove_child(it)"))?;
+    ann.until("not has_thing(\"Deck/Carrier_2_1\")")?;
+    // The spawn in the same frame has a later id.
+    ben.run(&format!(
+        "{it}; it.label = \"back\"; deck.add_child(it); spawner().spawn(\"res://things/thing.tscn\", {{label = \"next\"}})"
+    ))?;
+    ann.until(
+        "one(\"next\") != null and one(\"back\") != null and one(\"back\").name == \"Carrier_2_1\"",
+    )?;
+    // It returns before the session has answered.
+    ben.run(&format!(
+        "{it}; deck.remove_child(it); await player.get_tree().process_frame; await player.get_tree().process_frame; \
+         deck.add_child(it); it.label = \"again\"; it.get_node(\"Holster\").color = Color.RED"
+    ))?;
+    let late = session.join("late", "cargo")?;
+    let mut all = [ann, ben, late];
+    for player in &mut all {
+        player.until("one(\"again\") != null and one(\"again\").name == \"Carrier_2_1\" and one(\"again\").get_node(\"Holster\").color == Color.RED")?;
+    }
+    wait_for_same_tree(&mut all)?;
+    session.end(all.into_iter().rev())
+}
+
+#[test]
+fn each_change_of_the_tree_that_stays_local_gives_one_error() -> Outcome {
+    let session = GameSession::begin("own-local")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
+    // Code that runs on every machine may rename nodes.
+    for player in [&mut ann, &mut ben] {
+        player.run("spawner().spawned.connect(func(it: Node) -> void: it.name = \"Named\")")?;
+    }
+    ann.run("spawner().spawn(\"res://things/thing.tscn\")")?;
+    ben.until("has_thing(\"Named\") and is_settled()")?;
+    let errors = [
+        (
+            "world.get_node(\"Left\").add_child(world.get_node(\"Room1\").duplicate(), true)",
+            "Left/Room1/Lamp/SyncedNode: it is a copy",
+        ),
+        (
+            "thing(\"Cup1\").name = \"Mug\"",
+            "Mug/SyncedNode: its root was renamed",
+        ),
+        (
+            "var it := thing(\"Cup2\"); world.remove_child(it); await seconds(0.1); it.free()",
+            "Cup2/SyncedNode: it was removed from the tree",
+        ),
+        (
+            "var it := thing(\"Named\"); world.remove_child(it); await seconds(0.1); it.free()",
+            "Named/SyncedNode: it was removed from the tree",
+        ),
+        (
+            "var it := thing(\"Cup3\"); var other := scripted(Node3D.new(), \"extends Node3D\\nvar color\\nvar label\\nvar value\"); other.name = it.name; it.replace_by(other); it.free()",
+            "Cup3/SyncedNode: its root was replaced",
+        ),
+    ];
+    for (change, _) in errors {
+        ben.run(&format!("{change}; await seconds(0.1)"))?;
+    }
+    assert_eq!(ben.count_in_log("ERROR: "), errors.len());
+    ben.quit_expecting(&errors.map(|(_, error)| error))?;
+    session.end([ann])
+}

@@ -71,3 +71,38 @@ fn a_call_runs_once_on_every_machine_with_all_its_arguments() -> Outcome {
     assert_eq!(orders[0], orders[1]);
     session.end([ann, ben])
 }
+
+#[test]
+fn a_value_of_another_type_or_an_infinite_one_does_not_reach_the_engine() -> Outcome {
+    let session = GameSession::begin("wrong-values")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "nothing")?;
+    let lists = "{confirmed_properties = [\"scale\", \"visible\", \"count\", \"best\", \"anything\"], live_properties = [\"position\"]}";
+    // Ann's game was changed: all its variables take any value.
+    ann.run(&format!(
+        "add_synced(\"It\", scripted(Node.new(), \"extends Node\\nvar scale = Vector3.ONE\\nvar visible = true\\nvar count = 1\\n\
+         var best = 0.0\\nvar anything = 0\\nvar position = Vector3.ONE\"), {lists}); synced(\"It\").request_ownership()"
+    ))?;
+    ann.until("synced(\"It\").is_owner()")?;
+    ben.run(&format!(
+        "add_synced(\"It\", scripted(Node3D.new(), \"extends Node3D\\nvar count: int\\nvar best: float\\nvar anything = 0\"), {lists})"
+    ))?;
+    let it = "world.get_node(\"It\")";
+    ben.until(&format!("{it}.position == Vector3.ONE"))?;
+    ann.run(&format!(
+        "var it := {it}; it.scale = Vector3.INF; it.visible = null; it.count = \"7\"; it.position = \"far\"; \
+         await seconds(0.1); it.position = Vector3.INF; await seconds(0.5); it.best = INF; it.anything = \"text\""
+    ))?;
+    ben.until(&format!("{it}.best == INF and {it}.anything is String"))?;
+    assert!(ben.get::<bool>(&format!(
+        "{it}.scale == Vector3.ONE and {it}.visible and {it}.count == 1 and {it}.position == Vector3.ONE"
+    ))?);
+    ann.run(&format!("{it}.position = Vector3.UP; {it}.count = 2.0"))?;
+    ben.until(&format!("{it}.position == Vector3.UP and {it}.count == 2"))?;
+    ben.quit_expecting(&[
+        "\"scale\" keeps its value, since it cannot take a number that is not finite",
+        "\"visible\" keeps its value",
+        "\"count\" keeps its value",
+        "\"position\" keeps its value",
+    ])?;
+    session.end([ann])
+}

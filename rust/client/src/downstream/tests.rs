@@ -341,3 +341,19 @@ fn nothing_is_kept_of_removed_nodes_and_players() {
     } = &other.downstream;
     assert!(values.is_empty() && trackers.is_empty() && remotes.is_empty());
 }
+
+#[test]
+fn a_live_value_that_no_server_should_relay_is_dropped() {
+    let mut test = DownstreamTest::new();
+    let mut events = |sequence, value| {
+        let stamp = NOW + Micros(u64::from(sequence) + 1);
+        let events = test.receive(ANN, sequence, |writer| {
+            let _ = writer.value(CUP, POSE, stamp, &value);
+        });
+        let is_value = |event: &&SessionEvent| matches!(event, SessionEvent::LiveValue { .. });
+        events.iter().filter(is_value).count()
+    };
+    assert_eq!(events(0_u32, Value::Vector3([f32::NAN; 3])), 0);
+    assert_eq!(events(1, Value::Transform3D([f32::INFINITY; 12])), 0);
+    assert_eq!(events(2, Value::Vector3([1.0; 3])), 1);
+}

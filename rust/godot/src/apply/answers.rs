@@ -156,6 +156,14 @@ pub(super) fn unknown(session: &Gd<SyncedSession>, seq: ClientSeq) {
 fn declare_rejected(node: NodeId, reason: Rejection) {
     match reason {
         Rejection::NodeExists(_) => {}
+        // A guest has declared it with other settings, and despawned it before the host opened it.
+        Rejection::NodeDespawned(_) if with_state(|state| is_wrongly_despawned(state, node)) => {
+            with_state(|state| {
+                state.forget(&[node]);
+                state.waiting.unbound.insert(node);
+                state.propose_end(&[node]);
+            });
+        }
         // It was despawned before this player joined.
         Rejection::NodeDespawned(_) => _ = despawn(node),
         // It is not declared again in this session: it would be rejected again.
@@ -168,6 +176,14 @@ fn declare_rejected(node: NodeId, reason: Rejection) {
             report::error_at(node, &message);
         }
     }
+}
+
+/// Whether this player hosts, and has not seen the despawn of a node that only the host may despawn.
+fn is_wrongly_despawned(state: &SessionState, id: NodeId) -> bool {
+    let node = state.scene.get(id);
+    node.is_some_and(|node| !node.config.policy.players_can_despawn)
+        && state.connection.is_hosting()
+        && !state.waiting.away.contains_key(&id)
 }
 
 /// Reverts a change of a rejected proposal.

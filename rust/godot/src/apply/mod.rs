@@ -12,7 +12,7 @@ use synced_transport::clock;
 
 pub(crate) use self::session::show_joined;
 use crate::{
-    call,
+    call, carried,
     classes::{SyncedSession, with_state},
     state::{ConfirmedProperty, PropertyKey, ReadBack, SessionState},
 };
@@ -183,8 +183,9 @@ fn apply(session: &Gd<SyncedSession>, event: SessionEvent) {
         SessionEvent::Spawned(spawned) => nodes::spawn(*spawned),
         SessionEvent::SceneEnded { nodes } if nodes == [NodeId::ROOT] => nodes::reset_world(),
         SessionEvent::SceneEnded { nodes } => nodes::end_scene(&nodes),
-        SessionEvent::Reparented { node, parent } | SessionEvent::Detached { node, parent } => {
-            nodes::reparent(node, *parent)
+        SessionEvent::Reparented { node, parent } => nodes::reparent(node, *parent),
+        SessionEvent::Detached { node, parent } => {
+            carried::detach(node, || nodes::reparent(node, *parent));
         }
         SessionEvent::OwnerChanged { node, from, to } => nodes::change_owner(node, from, to),
         SessionEvent::Called(called) => call::run(&called),

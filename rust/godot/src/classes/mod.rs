@@ -13,6 +13,7 @@ mod transaction;
 mod xr_tools;
 
 pub(crate) use grab::SyncedGrab;
+pub(crate) use node::as_shared_code;
 pub(crate) use node::{SpawnedPart, SyncedNode};
 pub(crate) use session::{SyncedSession, with_state};
 pub(crate) use snap_zone::SyncedSnapZone;

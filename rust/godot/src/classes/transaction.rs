@@ -116,7 +116,7 @@ impl SyncedTransaction {
         self.step(&node, |node| Mutation::Reparent { node, parent })
     }
 
-    /// Removes the node and all nodes below it.
+    /// Removes the node, as [method SyncedNode.despawn] does.
     #[func]
     fn despawn(&mut self, node: Gd<SyncedNode>) -> Gd<Self> {
         self.step(&node, |node| Mutation::Despawn { node })

@@ -25,6 +25,8 @@ pub(crate) struct SceneNodes {
     spawn_access: SpawnAccess,
     /// The node that is being reparented. What leaves and enters the tree below it stays registered.
     moving: Option<Gd<Node>>,
+    /// Whether the scripts that run now do the same for every player.
+    runs_shared_code: bool,
     /// The nodes with a tracker: most have none.
     tracked: Vec<NodeId>,
     generation: u64,
@@ -185,6 +187,15 @@ impl SceneNodes {
         let moving = self.moving.as_ref();
         let moving = moving.filter(|moving| moving.is_instance_valid());
         moving.is_some_and(|moving| moving == node || moving.is_ancestor_of(node))
+    }
+
+    pub(crate) const fn runs_shared_code(&self) -> bool {
+        self.runs_shared_code
+    }
+
+    /// Returns the previous value.
+    pub(crate) const fn set_runs_shared_code(&mut self, is_shared: bool) -> bool {
+        std::mem::replace(&mut self.runs_shared_code, is_shared)
     }
 
     /// Sets the node that is being reparented, and returns the one before.

@@ -4,7 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use synced_protocol::id::NodeId;
 
-use crate::{departure::Departure, returning::HomePlace, spawn::SpawnedInstance};
+use crate::{
+    carried::DetachedNodes, departure::Departure, pool::ReturnedScene, returning::HomePlace,
+    spawn::SpawnedInstance,
+};
 
 /// Nodes for which the scene or the session is not ready yet.
 #[derive(Debug, Default)]
@@ -32,6 +35,10 @@ pub(crate) struct WaitingNodes {
     pub spawned_within: Option<Vec<SpawnedInstance>>,
     /// Nodes that have left the tree and come back.
     pub moved: BTreeSet<NodeId>,
+    /// Pooled scenes that are in the tree again, and have to be proposed.
+    pub returned: Vec<ReturnedScene>,
+    /// Nodes that have lost their carrier, and wait for their new transform.
+    pub detached: DetachedNodes,
 }
 
 impl WaitingNodes {

@@ -111,7 +111,9 @@ impl SyncedNode {
         teleport::teleport(&this);
     }
 
-    /// Removes the node and all nodes below it for every player. Returns the proposal's sequence number, `0` without a session.
+    /// Removes the node and the nodes below it for every player. Nodes of the scene and other players'
+    /// nodes that were reparented below it move to its parent instead. A node of the scene needs
+    /// [member players_can_despawn], unless this player hosts. Returns the proposal's sequence number, `0` without a session.
     #[func(gd_self)]
     fn despawn(this: Gd<Self>) -> i64 {
         propose::propose(&this, "despawn", |node, _| propose::despawn(node))

@@ -1,6 +1,7 @@
 //! `SyncedNode`: its properties and signals.
 
 mod enums;
+mod local_changes;
 mod methods;
 mod recording;
 mod registration;
@@ -15,6 +16,7 @@ use synced_protocol::{
     time::Micros,
 };
 
+pub(crate) use self::local_changes::as_shared_code;
 use crate::{
     access::{self, access, role_fault},
     replication_config::ReplicationConfig,
@@ -139,6 +141,12 @@ pub(crate) struct SyncedNode {
     is_despawned: bool,
     /// The id of a node that every player's scene has, and where its root was then.
     home: Option<(NodeId, String)>,
+    /// The parent that the root of such a node had then.
+    home_parent: Option<InstanceId>,
+    /// Whether the session has moved the root of such a node away from that parent.
+    is_carried: bool,
+    /// The name that the root had when it entered the tree, or was last renamed.
+    root_name: StringName,
     /// Present while the node is in the tree.
     id: Option<NodeId>,
     base: Base<Node>,
@@ -262,6 +270,11 @@ impl SyncedNode {
     /// Sets what the node has when it enters the tree as part of a spawned scene.
     pub(crate) const fn assign(&mut self, spawned: SpawnedPart) {
         self.spawned = Some(spawned);
+    }
+
+    /// The root of the spawned scene that the node is part of.
+    pub(crate) fn spawned_with(&self) -> Option<NodeId> {
+        self.spawned.map(|spawned| spawned.scene)
     }
 
     pub(crate) const fn mark_despawned(&mut self) {

@@ -25,6 +25,7 @@ impl INode for SyncedNode {
         match what {
             NodeNotification::ENTER_TREE => self.entered_tree(),
             NodeNotification::EXIT_TREE => self.left_tree(),
+            NodeNotification::PATH_RENAMED => self.path_renamed(),
             NodeNotification::PREDELETE => self.freed(),
             _ => {}
         }
@@ -43,10 +44,14 @@ impl INode for SyncedNode {
 
 impl SyncedNode {
     fn entered_tree(&mut self) {
-        if !godot::init::is_editor_hint()
-            && !self.is_moving()
-            && let Err(fault) = self.register()
-        {
+        if godot::init::is_editor_hint() {
+            return;
+        }
+        if self.is_moving() {
+            let parent = self.get_root().and_then(|root| root.get_parent());
+            let parent = parent.map(|parent| parent.instance_id());
+            self.is_carried = self.home_parent.is_some() && parent != self.home_parent;
+        } else if let Err(fault) = self.register() {
             report::error(&self.to_gd(), &format!("{fault}. The node is not synced."));
         }
     }
@@ -60,7 +65,8 @@ impl SyncedNode {
         if self.is_despawned {
             with_state(|state| state.unregister(id, &this));
         } else {
-            departure::left_tree(id, &this, self.get_root());
+            let carried_from = self.home_parent.filter(|_| self.is_carried);
+            departure::left_tree(id, &this, self.get_root(), carried_from);
         }
     }
 
@@ -93,7 +99,9 @@ impl SyncedNode {
             Some(spawned) => spawned.id,
             None => self.home_id(&root)?,
         };
+        let is_copy = self.take_copy_mark() && self.spawned.is_none();
         if self.spawned.is_none()
+            && !self.is_carried
             && let Some(spawner) = with_state(|state| state.spawner_for(&root))
         {
             let message = format!(
@@ -101,7 +109,10 @@ impl SyncedNode {
                 spawner.get_path()
             );
             report::error(&self.to_gd(), &message);
+        } else if is_copy {
+            self.report_copy();
         }
+        self.root_name = root.get_name();
         let tracker = self.create_tracker(&root);
         let mut node = SceneNode::new(self.to_gd(), root, config, self.receive_live);
         node.spawned_with = self.spawned.map(|spawned| spawned.scene);
@@ -129,6 +140,8 @@ impl SyncedNode {
         }
         let id = NodeId::derived(NodeId::ROOT, &path);
         self.home = Some((id, path_from_root(root)));
+        self.home_parent = root.get_parent().map(|parent| parent.instance_id());
+        self.is_carried = false;
         Ok(id)
     }
 

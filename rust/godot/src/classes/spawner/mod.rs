@@ -101,6 +101,11 @@ impl SyncedSpawner {
         self.spawned = Some(id);
     }
 
+    /// The id that it has as part of a spawned scene, also outside of the tree.
+    pub(crate) const fn assigned_id(&self) -> Option<SpawnerId> {
+        self.spawned
+    }
+
     // Generated getters return `int`, which the help would show in place of the enum.
     #[func]
     fn get_spawn_access(&self) -> AccessValue {

@@ -1,0 +1,64 @@
+//! `SyncedNode`: reports `duplicate()` and renames, which change the tree of one player only.
+
+use godot::{classes::Engine, prelude::*};
+
+use super::SyncedNode;
+use crate::{classes::with_state, report};
+
+/// The metadata that holds a `SyncedNode`'s own instance id. `duplicate()` copies it unchanged.
+const ORIGINAL: &str = "_synced_original";
+
+impl SyncedNode {
+    /// Marks the node as an original, and returns whether it was a copy of another one until now.
+    pub(super) fn take_copy_mark(&mut self) -> bool {
+        let this = self.to_gd();
+        let marked = this.has_meta(ORIGINAL).then(|| this.get_meta(ORIGINAL));
+        let own = this.instance_id().to_variant();
+        self.base_mut().set_meta(ORIGINAL, &own);
+        marked.is_some_and(|marked| marked != own)
+    }
+
+    /// Reports a copy that enters the tree during a session, once for all nodes that came with it.
+    pub(super) fn report_copy(&self) {
+        let frame = Engine::singleton().get_process_frames();
+        let is_reported = with_state(|state| {
+            state.connection.is_joined()
+                && !state.scene.runs_shared_code()
+                && state.reported.message(("copy", frame))
+        });
+        if is_reported {
+            let message = "it is a copy made by duplicate(), so it is synced only if every player adds one of this name here. To add it for everyone, list its scene in a SyncedSpawner and call spawn()";
+            report::error(&self.to_gd(), message);
+        }
+    }
+
+    /// The node or one of its ancestors has a new name.
+    pub(super) fn path_renamed(&mut self) {
+        let Some((id, root)) = self.id.zip(self.get_root()) else {
+            return;
+        };
+        let former = std::mem::replace(&mut self.root_name, root.get_name());
+        let is_local = former != self.root_name
+            && with_state(|state| {
+                let node = state.scene.get(id).filter(|node| node.binding().is_some());
+                node.is_some_and(|node| node.property_id("name").is_none())
+                    && !state.scene.runs_shared_code()
+                    && state.reported.message(("rename", root.instance_id()))
+            });
+        if is_local {
+            let message = format!(
+                "its root was renamed, but only here: other players still call it \"{former}\". Add \"name\" to confirmed_properties, or rename it in code that every player runs, such as a synced call"
+            );
+            report::error(&self.to_gd(), &message);
+        }
+    }
+}
+
+/// Runs game code that every player runs alike: synced calls, and handlers of the session's events.
+/// Its changes of the tree are not reported as local.
+pub(crate) fn as_shared_code<T>(run: impl FnOnce() -> T) -> T {
+    let before = with_state(|state| state.scene.set_runs_shared_code(true));
+    let result = run();
+    with_state(|state| state.scene.set_runs_shared_code(before));
+    result
+}

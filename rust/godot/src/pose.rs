@@ -1,0 +1,132 @@
+//! The properties that place a node, and its global transform.
+
+use godot::{
+    classes::{Node, Node2D, Node3D},
+    prelude::*,
+};
+
+/// The properties of `Node3D` and `Node2D` that are relative to the parent. Most have a global
+/// counterpart, whose name begins with `global_`.
+const LOCAL: [&str; 8] = [
+    "transform",
+    "position",
+    "rotation",
+    "rotation_degrees",
+    "quaternion",
+    "basis",
+    "scale",
+    "skew",
+];
+
+/// The node and the property of a canonical path, without subnames.
+fn split(path: &str) -> (&str, &str) {
+    let mut names = path.split(':');
+    let first = names.next().unwrap_or_default();
+    names.next().map_or((".", first), |second| (first, second))
+}
+
+/// Whether a canonical path leads to the root's transform relative to its parent, or to a part of it.
+pub(crate) fn is_local_of_root(path: &str) -> bool {
+    let (node, property) = split(path);
+    node == "." && LOCAL.contains(&property)
+}
+
+/// Whether a canonical path leads to a global transform, or to a part of it. The engine prints an
+/// error if such a property is used outside of the tree.
+pub(crate) fn is_global(path: &str) -> bool {
+    let local = split(path).1.strip_prefix("global_");
+    local.is_some_and(|local| LOCAL.contains(&local))
+}
+
+/// Whether a canonical path leads to the local or global transform of any node, or to a part of it.
+pub(crate) fn is_pose(path: &str) -> bool {
+    LOCAL.contains(&split(path).1) || is_global(path)
+}
+
+/// The global transform of a node.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum GlobalPose {
+    Spatial(Transform3D),
+    Planar(Transform2D),
+}
+
+impl GlobalPose {
+    /// `None` if the node has no transform or is not in the tree.
+    pub(crate) fn of(node: &Gd<Node>) -> Option<Self> {
+        if !node.is_instance_valid() || !node.is_inside_tree() {
+            return None;
+        }
+        match node.clone().try_cast::<Node3D>() {
+            Ok(node) => Some(Self::Spatial(node.get_global_transform())),
+            Err(node) => {
+                let node = node.try_cast::<Node2D>().ok()?;
+                Some(Self::Planar(node.get_global_transform()))
+            }
+        }
+    }
+
+    /// Moves a node there, if the node is in the tree.
+    pub(crate) fn apply(self, node: &Gd<Node>) {
+        if !node.is_instance_valid() || !node.is_inside_tree() {
+            return;
+        }
+        let transform = match self {
+            Self::Spatial(transform) => transform.to_variant(),
+            Self::Planar(transform) => transform.to_variant(),
+        };
+        node.clone().set("global_transform", &transform);
+    }
+}
+
+/// Sets a global property of a node that is not in the tree yet, as if the node were below `parent`.
+/// `set_local` sets the local counterpart.
+pub(crate) fn set_global(node: &Gd<Node>, parent: &Gd<Node>, set_local: impl FnOnce()) {
+    let is_top_level = node.get("top_level").booleanize();
+    let above = GlobalPose::of(parent).filter(|_| !is_top_level);
+    if let Ok(mut node) = node.clone().try_cast::<Node3D>() {
+        let above = match above {
+            Some(GlobalPose::Spatial(above)) => above,
+            _ => Transform3D::IDENTITY,
+        };
+        let global = above * node.get_transform();
+        node.set_transform(global);
+        set_local();
+        if node.is_instance_valid() {
+            let local = above.affine_inverse() * node.get_transform();
+            node.set_transform(local);
+        }
+    } else if let Ok(mut node) = node.clone().try_cast::<Node2D>() {
+        let above = match above {
+            Some(GlobalPose::Planar(above)) => above,
+            _ => Transform2D::IDENTITY,
+        };
+        let global = above * node.get_transform();
+        node.set_transform(global);
+        set_local();
+        if node.is_instance_valid() {
+            let local = above.affine_inverse() * node.get_transform();
+            node.set_transform(local);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paths_are_classified_by_their_node_and_property() {
+        for (path, of_root, global, pose) in [
+            ("position", true, false, true),
+            (".:rotation:y", true, false, true),
+            ("Lid:transform", false, false, true),
+            ("Lid:global_position:x", false, true, true),
+            ("global_transform", false, true, true),
+            ("global_score", false, false, false),
+            ("position:visible", false, false, false),
+        ] {
+            let found = (is_local_of_root(path), is_global(path), is_pose(path));
+            assert_eq!(found, (of_root, global, pose), "{path}");
+        }
+    }
+}
