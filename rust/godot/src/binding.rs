@@ -9,7 +9,7 @@ use crate::{
     confirmed_write::set_confirmed,
     declaration,
     engine::EngineValue,
-    instantiate, pool,
+    instantiate,
     property::{PropertyTarget, PropertyWrite},
     report,
     state::{
@@ -41,7 +41,6 @@ enum BindingAction {
 
 /// Binds the nodes that can be bound, and declares to the session those that only the scene has.
 pub(crate) fn run(time: BindingTime) {
-    pool::propose_returned();
     let unbound = with_state(|state| {
         if state.connection.is_offline() {
             Vec::new()

@@ -16,7 +16,7 @@ use crate::{
     physics::{BodyList, PhysicsPass},
     playout::PlayoutPass,
     retry::RetryPass,
-    returning, server_log,
+    returning, server_log, spawn,
     state::{FrameCost, SessionState},
     tracking::TrackingPass,
     xr_tools::XrToolsPass,
@@ -103,6 +103,7 @@ impl LateFrame {
         }
         departure::run();
         returning::run();
+        spawn::propose_returned();
         let time = with_state(|state| match state.connection.channel() {
             Some(channel) if channel.is_within_departure() => BindingTime::WithinCommit,
             _ => BindingTime::BetweenCommits,

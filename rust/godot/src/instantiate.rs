@@ -12,7 +12,7 @@ use synced_protocol::{
 
 use crate::{
     classes::{SpawnedPart, SyncedNode, SyncedSpawner, as_shared_code, with_state},
-    pool, pose,
+    pool_name, pose,
     property::{PropertyTarget, PropertyWrite},
     report, spawn_pose, spawn_properties,
     spawnable_scene::SceneFault,
@@ -174,7 +174,7 @@ pub(crate) fn instantiate(id: NodeId) {
     };
     let instance = SceneInstance::new(&spawner, blueprint, id, spawn.owner);
     let added = instance.and_then(|instance| {
-        pool::restore_name(&instance.root, &spawn.name, &parent);
+        pool_name::restore(&instance.root, &spawn.name, &parent);
         let present_pose = set_values(&spawner, &instance, &spawn);
         instance.add_to(&mut parent)?;
         for spec in present_pose {

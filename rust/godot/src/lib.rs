@@ -46,6 +46,7 @@ mod physics;
 mod physics_interpolation;
 mod playout;
 mod pool;
+mod pool_name;
 mod pose;
 mod property;
 mod property_meaning;

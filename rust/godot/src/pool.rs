@@ -15,7 +15,7 @@ use synced_protocol::{
 use crate::{
     classes::{SyncedNode, SyncedSpawner, with_state},
     instantiate::{SceneInstance, SyncedParts},
-    report, spawn, spawn_pose,
+    pool_name, report, spawn_pose,
     state::{OptimisticChange, self_and_ancestors},
 };
 
@@ -110,9 +110,11 @@ impl PooledScene {
     }
 }
 
-/// Proposes the scenes that have returned. Must run before a later spawn is proposed, since the
-/// session requires growing ids.
-pub(crate) fn propose_returned() {
+/// Calls `propose` for each scene that has returned, with its spawner, its index in the spawner's
+/// list and the properties that are set once.
+pub(crate) fn take_returned(
+    propose: impl Fn(Gd<SyncedSpawner>, SceneInstance, u16, Vec<PropertySpec>),
+) {
     let returned = with_state(|state| std::mem::take(&mut state.waiting.returned));
     for ReturnedScene { pooled, instance } in returned {
         let Some(&(id, _)) = instance.nodes.first().filter(|_| instance.is_alive()) else {
@@ -136,71 +138,14 @@ pub(crate) fn propose_returned() {
             continue;
         }
         let PooledScene {
-            mut root,
+            root,
             spawner,
             scene,
             mut initial,
             ..
         } = pooled;
-        let former = root.get_name().to_string();
-        let base = former.rsplitn(3, '_').last().unwrap_or_default();
-        let player = id.spawner().unwrap_or_default().0;
-        let usual = format!("{base}_{player}_{}", id.counter());
-        if !is_earlier_name(&former, &usual) {
-            root.set_name(&usual);
-        }
+        pool_name::adapt(&root, id);
         spawn_pose::replace(&root, &mut initial);
-        if let Err(fault) = spawn::propose_added(spawner, instance, scene, initial) {
-            report::error(&root, &format!("it is not spawned again: {fault}"));
-        }
-    }
-}
-
-/// Gives a new instance below `parent` the name that it had before it was pooled, if `name` is one.
-pub(crate) fn restore_name(root: &Gd<Node>, name: &str, parent: &Gd<Node>) {
-    let is_valid = root.is_instance_valid() && parent.is_instance_valid();
-    if !is_valid || !is_earlier_name(name, &root.get_name().to_string()) {
-        return;
-    }
-    // The despawned instance keeps its name until it is freed.
-    if let Some(mut former) = parent.get_node_or_null(name) {
-        let is_in_session = with_state(|state| {
-            let id = state.directory.id_of(former.instance_id());
-            id.is_none_or(|id| state.replicated.contains(id))
-        });
-        if is_in_session {
-            return;
-        }
-        former.set_name(&format!("{name}_despawned"));
-    }
-    if root.is_instance_valid() {
-        root.clone().set_name(name);
-    }
-}
-
-/// Whether `name`, which may come from the network, is the `usual` name with a lower counter. Other
-/// names could occupy the name of another node.
-fn is_earlier_name(name: &str, usual: &str) -> bool {
-    fn split(name: &str) -> Option<(&str, u32)> {
-        let (prefix, digits) = name.rsplit_once('_')?;
-        let counter: u32 = digits.parse().ok()?;
-        (counter.to_string() == digits).then_some((prefix, counter))
-    }
-    let both = split(name).zip(split(usual));
-    both.is_some_and(|(name, usual)| name.0 == usual.0 && name.1 < usual.1)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::is_earlier_name;
-
-    #[test]
-    fn only_an_earlier_name_of_the_same_scene_and_player_is_kept() {
-        assert!(is_earlier_name("Box_2_3", "Box_2_7"));
-        for name in [
-            "Box_2_7", "Box_2_8", "Box_1_3", "Door_2_3", "Box_2_+3", "Main",
-        ] {
-            assert!(!is_earlier_name(name, "Box_2_7"), "{name}");
-        }
+        propose(spawner, instance, scene, initial);
     }
 }

@@ -12,7 +12,7 @@ use crate::{
     engine::EngineValue,
     instantiate,
     property::PropertyTarget,
-    report,
+    report, spawn,
     state::{OptimisticChange, PropertyKey, Proposal, SessionState, self_and_ancestors},
     written,
 };
@@ -30,6 +30,7 @@ pub(crate) fn propose(
     let id = node.bind().id();
     if !is_known(id) {
         // It may have entered the scene in this frame.
+        spawn::propose_returned();
         binding::run(BindingTime::WithinCommit);
     }
     written::flush(id);

@@ -98,7 +98,7 @@ fn instantiate(
     blueprint: Blueprint,
     owned: bool,
 ) -> Result<SceneInstance, SpawnFault> {
-    pool::propose_returned();
+    propose_returned();
     let id = with_state(|state| {
         let connection = &mut state.connection;
         let is_joined = connection.is_joined();
@@ -149,8 +149,19 @@ fn add(
     Ok(root)
 }
 
+/// Proposes the pooled scenes that have returned. Must run before a later spawn is proposed, since
+/// the session requires growing ids.
+pub(crate) fn propose_returned() {
+    pool::take_returned(|spawner, instance, scene, initial| {
+        let root = instance.root.clone();
+        if let Err(fault) = propose_added(spawner, instance, scene, initial) {
+            report::error(&root, &format!("it is not spawned again: {fault}"));
+        }
+    });
+}
+
 /// Proposes an instance that the game has added to the tree itself.
-pub(crate) fn propose_added(
+fn propose_added(
     spawner: Gd<SyncedSpawner>,
     instance: SceneInstance,
     scene: u16,

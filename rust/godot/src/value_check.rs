@@ -3,7 +3,10 @@
 //! The engine converts any Variant to the type of a built-in property without an error: a text
 //! becomes the identity transform. An infinite position breaks the physics and rendering servers.
 
-use std::cell::Cell;
+use std::{
+    cell::{Cell, RefCell},
+    collections::HashSet,
+};
 
 use godot::{
     classes::{ClassDb, Node},
@@ -11,7 +14,15 @@ use godot::{
     prelude::*,
 };
 
-use crate::{engine::EngineValue, report};
+use crate::engine::EngineValue;
+
+/// The most errors that are printed, so that a peer cannot fill the log.
+const ERRORS_MAX: usize = 64;
+
+thread_local! {
+    /// The properties that have reported an error. A property may be resolved many times.
+    static REPORTED: RefCell<HashSet<(InstanceId, Box<str>)>> = RefCell::default();
+}
 
 /// Decides which values one property takes.
 #[derive(Debug)]
@@ -54,12 +65,27 @@ impl ValueCheck {
         } else {
             return true;
         };
-        let message = format!(
-            "property \"{}\" keeps its value, since it cannot take {fault}. Check that all players run the same version of the game",
+        self.report(&fault);
+        false
+    }
+
+    fn report(&self, fault: &str) {
+        let key = (self.node.instance_id_unchecked(), self.property.clone());
+        let is_first = REPORTED
+            .with_borrow_mut(|reported| reported.len() < ERRORS_MAX && reported.insert(key));
+        if !is_first || !self.node.is_instance_valid() {
+            return;
+        }
+        let path = if self.node.is_inside_tree() {
+            self.node.get_path().to_string()
+        } else {
+            format!("{} (outside the tree)", self.node.get_name())
+        };
+        godot_error!(
+            "{} at {path}: property \"{}\" keeps its value, since it cannot take {fault}. Check that all players run the same version of the game",
+            self.node.get_class(),
             self.property
         );
-        report::remote_error_of(&self.node, &message);
-        false
     }
 
     fn name(&self) -> &str {
