@@ -242,7 +242,11 @@ impl Comparison<'_> {
             is_excused: self.has_just_lost && !matches!(reason, WriteRefusal::Unsupported(_)),
         };
         match &mut property.state {
-            PropertyState::Confirmed(_) if !is_written => {}
+            PropertyState::Confirmed(slot) if !is_written => {
+                // A setter may take effect late, as the one that stops an animation. The value that
+                // was read back before that must count as a write again.
+                property.read_back.take_if(|_| slot.shown() == value);
+            }
             PropertyState::Confirmed(_) if !may_write && target.has_ended(value) => {
                 // Setting it back would start the effect again.
                 property.read_back = Some(value.clone());

@@ -155,6 +155,23 @@ pub(crate) fn run() {
     with_state(|state| _ = state.propose_end(&ended));
 }
 
+/// As [`run`] in the middle of a frame, if all nodes that left the tree are freed: nothing that a script
+/// does later in the frame can change their fate.
+pub(crate) fn run_if_freed() {
+    let is_freed = |it: &Departure| {
+        it.root
+            .as_ref()
+            .is_none_or(|root| !root.is_instance_valid())
+    };
+    let is_due = with_state(|state| {
+        let departed = &state.waiting.departed;
+        !departed.is_empty() && departed.iter().rev().all(is_freed)
+    });
+    if is_due {
+        run();
+    }
+}
+
 impl Departure {
     /// The root of a spawned scene comes before the other `SyncedNode`s of the same root.
     fn order(&self) -> (&str, bool) {

@@ -12,15 +12,18 @@ use synced_transport::clock;
 use crate::{
     change_detection,
     classes::with_state,
+    departure,
     engine::EngineValue,
     jumps,
     state::{PropertyKey, SessionState, WatchList, WatchedProperty},
     variant,
 };
 
-/// Proposes the confirmed properties that scripts have written since they were last read. `subject`
-/// is the node of the operation that follows. Runs getters, which may free any node.
+/// Proposes the despawns of freed nodes, and the confirmed properties that scripts have written since
+/// they were last read. `subject` is the node of the operation that follows. Runs getters, which may
+/// free any node.
 pub(crate) fn flush(subject: Option<NodeId>) {
+    departure::run_if_freed();
     let taken = with_state(|state| {
         if !state.connection.is_joined() {
             return None;

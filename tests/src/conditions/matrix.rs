@@ -16,6 +16,7 @@ pub const MODULES: &[(&str, &str)] = &[
     ("godot", "leaving"),
     ("godot", "live"),
     ("godot", "motion"),
+    ("godot", "ordering"),
     ("godot", "own_ways"),
     ("godot", "scenes"),
     ("godot", "setters"),

@@ -53,3 +53,69 @@ fn an_immediate_call_runs_here_at_once_and_only_once() -> Outcome {
     );
     session.end([ann, ben])
 }
+
+#[test]
+fn only_marked_methods_are_called_and_the_caller_gets_one_error() -> Outcome {
+    let session = GameSession::begin("call-marks")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
+    let sequences: Vec<u64> = ben.get(
+        "[\"spend\", \"spend\", \"_wipe\", \"queue_free\", \"@coins_setter\", \"fine\", \"fine\"]\
+         .map(func(method): return synced(\"First\").call_synced(method, [], true))",
+    )?;
+    assert_eq!(sequences, [0; 7]);
+    ben.run("SyncedTransaction.new().call_method(synced(\"First\"), \"spend\").commit()")?;
+    ben.run("synced(\"First\").call_synced(\"_underscored\"); synced(\"First\").call_synced(\"greet_twice\")")?;
+    // Each player runs `greet_twice`, greets itself at once within it, and greets the other.
+    ann.until("purse(\"First\").calls == [[\"_underscored\", 2], [\"greet\", 1], [\"greet_twice\", 2], [\"greet\", 2]]")?;
+    ben.until("purse(\"First\").calls == [[\"_underscored\", 2], [\"greet\", 2], [\"greet_twice\", 2], [\"greet\", 1]]")?;
+    for player in [&mut ann, &mut ben] {
+        assert!(
+            player.get::<bool>(
+                "Purse.breaches == [] and SyncedSession.get_remote_sender_id() == 0"
+            )?
+        );
+    }
+    assert_eq!(
+        ben.count_in_log("First/SyncedNode: call_synced(\"spend\")"),
+        1
+    );
+    assert_eq!(ben.count_in_log("call_synced(\"fine\")"), 1);
+    ben.quit_expecting(&["Add @rpc(", "only the node's authority may call"])?;
+    session.end([ann])
+}
+
+#[test]
+fn the_authority_is_the_owner_or_else_the_host() -> Outcome {
+    let session = GameSession::begin("call-authority")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
+    let is_called: bool = ann.get("synced(\"Second\").call_synced(\"fine\") > 0")?;
+    assert_eq!(is_called, session.is_hosted());
+    if is_called {
+        ben.until("purse(\"Second\").calls == [[\"fine\", 1]]")?;
+    }
+
+    // The first call follows the request, and the last two follow the release.
+    ben.run(
+        "var node := synced(\"First\"); node.request_ownership(); node.call_synced(\"fine\"); \
+         node.call_synced(\"notify_others\"); node.release_ownership(); node.call_synced(\"fine\"); \
+         node.call_synced_to(1, \"notify_others\"); node.call_synced(\"greet\")",
+    )?;
+    ann.until("purse(\"First\").calls == [[\"fine\", 2], [\"notify_others\", 2], [\"greet\", 2]]")?;
+    ben.until("purse(\"First\").calls == [[\"fine\", 2], [\"greet\", 2]]")?;
+    assert_eq!(
+        ben.get::<u32>("journal.of(synced(\"First\"), \"write_rejected\").size()")?,
+        2
+    );
+    assert_eq!(
+        ben.get::<u64>("synced(\"First\").call_synced_to(me, \"notify_others\")")?,
+        0
+    );
+    ben.quit_expecting(&[
+        "call_synced(\"fine\"): only the node's authority",
+        "call_synced(\"notify_others\"): only the node's authority",
+        "Add \"call_local\"",
+    ])?;
+    let denied = ["Second/SyncedNode: call_synced(\"fine\"): only the node's authority"];
+    ann.quit_expecting(if is_called { &[] } else { &denied })?;
+    session.end([])
+}

@@ -41,17 +41,22 @@ fn a_node_that_is_moved_by_reparent_goes_back_and_the_game_is_told_how() -> Outc
 }
 
 #[test]
-fn a_scene_is_spawned_with_properties_that_are_not_synced() -> Outcome {
+fn a_spawn_sets_the_transform_exported_variables_and_listed_properties() -> Outcome {
     let session = GameSession::begin("own-spawn")?;
-    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
-    ann.run(
-        "spawner().spawn(\"res://things/thing.tscn\", {label = \"new\", scale = Vector3(2, 2, 2), rung = [7]})",
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
+    let name: String = ben.get(
+        "spawner().spawn(\"res://things/purse.tscn\", {scale = Vector3(2, 2, 2), exported = 3, listed = 4, is_admin = true}).name",
     )?;
-    let [mut late] = session.join_all(["late"], "things")?;
+    let [mut late] = session.join_all(["late"], "purses")?;
     for player in [&mut ann, &mut ben, &mut late] {
-        player.until("labelled(\"new\").size() == 1 and labelled(\"new\")[0].scale.x == 2.0 and labelled(\"new\")[0].rung == [7]")?;
+        player.until(&format!("has_thing({name:?})"))?;
+        let seen: (f32, u32, u32, bool) = player.get(&format!(
+            "[purse({name:?}).scale.x, purse({name:?}).exported, purse({name:?}).listed, purse({name:?}).is_admin]"
+        ))?;
+        assert_eq!(seen, (2.0, 3, 4, false));
     }
-    session.end([ann, ben, late])
+    ben.quit_expecting(&["add \"is_admin\" to the spawner's spawn_properties"])?;
+    session.end([ann, late])
 }
 
 #[test]
@@ -64,10 +69,7 @@ fn a_misspelt_property_is_told_of_once() -> Outcome {
          spawner().spawn(\"res://things/thing.tscn\", {label = \"new\", postion = Vector3.ONE}); await seconds(2.0)",
     )?;
     ann.until("labelled(\"new\").size() == 1")?;
-    ann.quit_expecting(&[
-        "has no property \"scoer\"",
-        "spawn: the scene's root has no property \"postion\"",
-    ])?;
+    ann.quit_expecting(&["has no property \"scoer\"", "spawn: \"postion\" is not set"])?;
     session.end([])
 }
 

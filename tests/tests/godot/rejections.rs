@@ -165,25 +165,6 @@ fn a_transaction_past_its_size_is_rejected_as_too_large() -> Outcome {
     session.end([ann])
 }
 
-#[test]
-fn a_call_never_reaches_a_method_that_the_game_did_not_write() -> Outcome {
-    let session = GameSession::begin("calls-refused")?;
-    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
-    ann.run("for method in [\"queue_free\", \"set_script\", \"_process\"]: synced(\"Cup1\").call_synced(method)")?;
-    ann.run("synced(\"Cup1\").call_synced(\"ring\", [1])")?;
-    for player in [&mut ann, &mut ben] {
-        player.until("thing(\"Cup1\").rung == [1]")?;
-    }
-    for player in [ann, ben] {
-        player.quit_expecting(&[
-            "call_synced(\"queue_free\")",
-            "call_synced(\"set_script\")",
-            "call_synced(\"_process\")",
-        ])?;
-    }
-    session.end([])
-}
-
 fn assert_rejected(player: &mut Player, attempt: &str, code: &str) -> Outcome {
     player.run("journal.all(\"mutation_rejected\").clear()")?;
     player.run(attempt)?;

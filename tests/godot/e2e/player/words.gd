@@ -227,3 +227,7 @@ func tree() -> Dictionary[String, String]:
 			parts.append("%s %s" % [path, var_to_str(root.get_indexed(NodePath(path)))])
 		texts[str(node.get_synced_id())] = ", ".join(parts)
 	return texts
+
+
+func purse(path: NodePath) -> Purse:
+	return world.get_node(path)

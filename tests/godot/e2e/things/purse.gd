@@ -1,0 +1,68 @@
+class_name Purse
+extends Node3D
+## A node with each kind of method and variable that a remote call or a spawn may or may not reach.
+
+## Every forbidden thing that has happened in this process.
+static var breaches: Array[String] = []
+
+@export var exported := 0
+var listed := 0
+var is_admin := false:
+	set(value):
+		is_admin = value
+		breaches.append("is_admin was set")
+var coins := 100:
+	set(value):
+		coins = value
+## For each call: the method, the caller, and what the method saw.
+var calls: Array = []
+
+@onready var synced: SyncedNode = $SyncedNode
+
+
+func spend() -> void:
+	breaches.append("spend ran")
+
+
+func _wipe() -> void:
+	breaches.append("_wipe ran")
+
+
+@rpc("any_peer", "call_local")
+func greet(..._arguments: Array) -> void:
+	_record("greet")
+
+
+@rpc("any_peer", "call_local")
+func _underscored() -> void:
+	_record("_underscored")
+
+
+@rpc("authority", "call_local")
+func fine() -> void:
+	_record("fine")
+
+
+@rpc
+func notify_others() -> void:
+	_record("notify_others")
+
+
+@rpc("any_peer", "call_local")
+func greet_twice() -> void:
+	synced.call_synced("greet", [], true)
+	_record("greet_twice")
+
+
+## Records the coins of every purse, and which of them are there.
+@rpc("any_peer", "call_local")
+func count() -> void:
+	var purses := get_parent().get_children().filter(func(node: Node) -> bool:
+		return node is Purse and not node.is_queued_for_deletion())
+	calls.append(purses.map(func(purse: Purse) -> int: return purse.coins))
+
+
+func _record(method: String) -> void:
+	# A hostile server calls without end.
+	if calls.size() < 100:
+		calls.append([method, SyncedSession.get_remote_sender_id()])
