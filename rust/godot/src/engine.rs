@@ -10,11 +10,12 @@ use std::{mem::ManuallyDrop, ops::Deref, sync::OnceLock};
 
 use godot::{
     builtin::{VariantOperator, VariantType},
-    classes::{ClassDb, Node, class_db::ApiType},
+    classes::{ClassDb, Engine, Node, class_db::ApiType},
     obj::{EngineEnum, InstanceId},
     prelude::*,
     sys,
 };
+use synced_protocol::time::Micros;
 
 /// The hash of the signature of `Object.has_connections`, by which all versions of the engine find the method.
 const HAS_CONNECTIONS: i64 = 2_619_796_661;
@@ -164,6 +165,12 @@ pub(crate) fn is_plain_node_3d(node: &Gd<Node>) -> bool {
         kind == ApiType::CORE
     };
     node.is_class("Node3D") && !node.has_method("_set") && is_of_engine()
+}
+
+/// The real time between two physics ticks, which `Engine.time_scale` does not change.
+pub(crate) fn tick_length() -> Micros {
+    let ticks_per_second = Engine::singleton().get_physics_ticks_per_second();
+    Micros(1_000_000 / u64::from(ticks_per_second.max(1).unsigned_abs()))
 }
 
 /// How many nodes are fetched from memory at the same time.

@@ -112,27 +112,32 @@ fn a_getter_can_free_nodes_that_change_hands_or_parents() -> Outcome {
     let mut players = session.join_all(["ann", "ben"], "stages")?;
     let board = "thing(\"Board\")";
     let leave_stage = format!("trap.reparent({board}); {FREE_STAGE}");
+    let to_board = "trap.synced.reparent_synced(thing(\"Board\"))";
+    // Reparenting reads the label twice: for earlier writes, and after the move.
     let calls = [
-        (FREE_SYNCED_NODE, "trap.synced.release_ownership()"),
-        (
-            FREE_SYNCED_NODE,
-            "trap.synced.reparent_synced(thing(\"Board\"))",
-        ),
-        (&leave_stage, "trap.synced.reparent_synced(stage)"),
-        ("trap.get_node(\"SyncedGrab\").free()", "grab.release()"),
-        (FREE_SYNCED_NODE, "grab.release()"),
+        (1, FREE_SYNCED_NODE, "trap.synced.release_ownership()"),
+        (1, FREE_SYNCED_NODE, to_board),
+        (2, FREE_SYNCED_NODE, to_board),
+        (1, &leave_stage, "trap.synced.reparent_synced(stage)"),
+        (2, &leave_stage, "trap.synced.reparent_synced(stage)"),
+        (1, "trap.get_node(\"SyncedGrab\").free()", "grab.release()"),
+        (1, FREE_SYNCED_NODE, "grab.release()"),
     ];
-    for (stage, (what, call)) in (1..).zip(calls) {
+    for (stage, (read, what, call)) in (1..).zip(calls) {
         let statements = format!(
             "var trap: Trap = spawner.spawn({TRAP}); var hand: Trap = spawner.spawn({TRAP}); var grab: SyncedGrab = trap.get_node(\"SyncedGrab\"); \
-             await seconds(0.2); grab.grab(hand.synced); await seconds(0.2); {}; {call}; await seconds(0.2)",
-            at("get", what)
+             await seconds(0.2); grab.grab(hand.synced); await seconds(0.2); \
+             trap.at_reads.assign([(func() -> void: pass), (func() -> void: {what})].slice(-{read})); {call}; await seconds(0.2)"
         );
         run_at(&mut players[0], stage, &statements)?;
     }
     check_board(&mut players)?;
     let [ann, ben] = players;
-    let expected = ["it was moved in the tree", "which is not in this scene"];
+    let expected = [
+        "the new parent was freed",
+        "it was moved in the tree",
+        "which is not in this scene",
+    ];
     ann.quit_expecting(&expected)?;
     session.end([ben])
 }

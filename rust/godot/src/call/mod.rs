@@ -27,21 +27,21 @@ use crate::{
 /// Why a call is refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum CallRefusal {
-    NotMarked,
+    Unmarked,
     NotAuthority,
-    NotLocal,
+    RemoteOnly,
 }
 
 impl fmt::Display for CallRefusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::NotMarked => {
+            Self::Unmarked => {
                 "the root's script has no such method that is marked as an RPC. Add @rpc(\"authority\", \"call_local\") or @rpc(\"any_peer\", \"call_local\") above the method ([Rpc] in C#)"
             }
             Self::NotAuthority => {
                 "only the node's authority may call this method: its owner, or the host while nobody owns it. Call request_ownership() first, or add \"any_peer\" to the method's @rpc"
             }
-            Self::NotLocal => {
+            Self::RemoteOnly => {
                 "the method does not run in the caller's own game. Add \"call_local\" to its @rpc"
             }
         })
@@ -102,7 +102,7 @@ pub(crate) fn one_player(
 /// Checks that a method of the node's root is marked as an RPC.
 ///
 /// # Errors
-/// [`CallRefusal::NotMarked`].
+/// [`CallRefusal::Unmarked`].
 pub(crate) fn check_marked(node: &Gd<SyncedNode>, method: &StringName) -> Result<(), CallRefusal> {
     find(node, method).map(drop)
 }
@@ -200,7 +200,7 @@ impl OutgoingCall {
 fn find(node: &Gd<SyncedNode>, method: &StringName) -> Result<RpcMethod, CallRefusal> {
     let root = node.bind().get_root();
     root.and_then(|root| RpcMethod::find(&root, &method.to_string()))
-        .ok_or(CallRefusal::NotMarked)
+        .ok_or(CallRefusal::Unmarked)
 }
 
 fn check(
@@ -212,7 +212,7 @@ fn check(
     let id = node.bind().id();
     with_state(|state| {
         if receivers == Receivers::Player(state.connection.me()) && !rpc.is_call_local {
-            Err(CallRefusal::NotLocal)
+            Err(CallRefusal::RemoteOnly)
         } else if !rpc.is_any_peer && id.is_some_and(|id| lacks_authority(state, id)) {
             Err(CallRefusal::NotAuthority)
         } else {
@@ -250,7 +250,7 @@ fn report_unmarked(called: &MethodCall) {
         PlayerId::SERVER => "the server".to_owned(),
         player => player.to_string(),
     };
-    let refusal = CallRefusal::NotMarked;
+    let refusal = CallRefusal::Unmarked;
     let message = format!("a call of \"{method}\" by {caller} was ignored: {refusal}");
     report::remote_error(called.node, &message);
 }

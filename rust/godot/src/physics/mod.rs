@@ -12,6 +12,6 @@ mod touch;
 
 pub(crate) use body::RigidBody;
 pub(crate) use body_list::BodyList;
-pub(crate) use pass::{PhysicsPass, tick_length};
+pub(crate) use pass::PhysicsPass;
 pub(crate) use rest::show_exactly;
 pub(crate) use shared_body::SharedBody;

@@ -1,6 +1,5 @@
 //! Simulates, streams and corrects the shared bodies, in each physics tick.
 
-use godot::{classes::Engine, obj::Singleton};
 use synced_client::physics::{BodyOffset, SendQueue, TickClock, takes_over};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
@@ -20,6 +19,7 @@ use super::{
 };
 use crate::{
     classes::with_state,
+    engine::tick_length,
     report,
     state::{BodyRole, OptimisticChange, Proposal, SceneNode, SessionState},
 };
@@ -47,12 +47,6 @@ pub(crate) struct PhysicsPass {
     implausible: Vec<NodeId>,
     /// Bodies that jump instead of being corrected smoothly.
     jumps: Vec<(RigidBody, BodyOffset)>,
-}
-
-/// The real time between two physics ticks, which `Engine.time_scale` does not change.
-pub(crate) fn tick_length() -> Micros {
-    let ticks_per_second = Engine::singleton().get_physics_ticks_per_second();
-    Micros(1_000_000 / u64::from(ticks_per_second.max(1).unsigned_abs()))
 }
 
 impl PhysicsPass {

@@ -41,8 +41,8 @@ use synced_transport::clock as process_clock;
 use crate::{
     classes::{SyncedNode, SyncedSpawner},
     directory::NodeDirectory,
+    engine::tick_length,
     grab::Grabs,
-    physics,
     tracker::DeviceEvents,
     xr_tools::XrTools,
 };
@@ -107,7 +107,7 @@ pub(crate) struct SessionState {
 impl SessionState {
     pub(crate) fn begin_frame(&mut self) {
         let (engine, now) = (Engine::singleton(), process_clock::now());
-        let length = physics::tick_length();
+        let length = tick_length();
         let since_tick = engine.get_physics_interpolation_fraction() * length.0 as f64;
         let due_at = now - Micros(since_tick as u64);
         self.clock

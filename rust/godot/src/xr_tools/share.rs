@@ -15,6 +15,7 @@ use super::{
 use crate::{
     classes::{SyncedNode, SyncedSnapZone, with_state},
     report,
+    state::self_and_ancestors,
 };
 
 /// The properties that say where a handle has moved a node.
@@ -93,6 +94,14 @@ fn share_pickable(pickable: Gd<Node3D>) {
     }
 }
 
+/// Whether the node is a part of a spawned scene, so that players may despawn it like the other parts.
+fn is_in_spawned_scene(node: &Gd<Node>) -> bool {
+    with_state(|state| {
+        let mut ids = self_and_ancestors(node).map(|it| state.directory.id_of(it.instance_id()));
+        ids.any(|id| id.is_some_and(|id| id.spawner().is_some()))
+    })
+}
+
 /// The `SyncedNode` that shares what a handle moves.
 fn synced_driven(driven: &Gd<Node>) -> Option<Gd<SyncedNode>> {
     let has = |name: &&str| !script::get(driven, name).is_nil();
@@ -109,7 +118,8 @@ fn synced_node(root: &Gd<Node>, wanted: &[&str], accepted: &[&str]) -> Option<Gd
         .filter_map(|child| child.try_cast::<SyncedNode>().ok())
         .find(|synced| synced.bind().get_root().as_ref() == Some(root));
     let Some(authored) = authored else {
-        return Some(add_to(root, &SyncedNode::for_live(wanted)));
+        let synced = SyncedNode::for_live(wanted, is_in_spawned_scene(root));
+        return Some(add_to(root, &synced));
     };
     if accepted.is_empty() || authored.bind().streams_any(accepted) {
         return Some(authored);

@@ -5,12 +5,17 @@ extends Node3D
 ## What the next spawned trap does at each of these moments, once: `set` and `get` of its label, and `ready`.
 static var prepared: Dictionary[StringName, Callable] = {}
 
+## What this trap alone does at the next reads of its label, one action for each read.
+var at_reads: Array[Callable] = []
+
 var label := "":
 	set(text):
 		label = text
 		_spring(&"set")
 	get:
 		_spring(&"get")
+		if not at_reads.is_empty():
+			at_reads.pop_front().call()
 		return label
 
 var synced: SyncedNode:

@@ -239,8 +239,9 @@ impl SyncedNode {
     }
 
     /// One that shares live properties of its parent, which belongs to whoever requests it first.
-    pub(crate) fn for_live(properties: &[&str]) -> Gd<Self> {
+    pub(crate) fn for_live(properties: &[&str], players_can_despawn: bool) -> Gd<Self> {
         let mut node = Self::new_alloc();
+        node.bind_mut().players_can_despawn = players_can_despawn;
         node.set_name("SyncedNode");
         node.bind_mut().live_properties = properties.iter().copied().map(GString::from).collect();
         node
