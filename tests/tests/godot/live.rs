@@ -22,7 +22,11 @@ fn movement_is_interpolated_and_ends_where_the_owner_left_it() -> Outcome {
     ben.run("Watcher.begin(player, thing(\"Cup1\"))")?;
     ann.run("thing(\"Cup1\").position = Vector3(0, 1, 0); Mover.begin(player, [thing(\"Cup1\")] as Array[Node3D], 3.0)")?;
     ann.until("act(\"Mover\").is_done and is_settled()")?;
-    ann.run("await seconds(0.5)")?;
+    let rest: String = ann.get("var_to_bytes(thing(\"Cup1\").position).hex_encode()")?;
+    ben.until(&format!(
+        "var_to_bytes(thing(\"Cup1\").position).hex_encode() == {rest:?}"
+    ))?;
+    ben.run("await seconds(0.3)")?;
     let sent: Vec<Point> = ann.get("as_numbers(act(\"Mover\").positions)")?;
     let seen: Vec<Point> = ben.get("as_numbers(act(\"Watcher\").positions)")?;
 
