@@ -218,7 +218,8 @@ impl SharedBody {
     /// The game's scripts run next in this tick, and may push the body.
     pub(super) fn watch_pushes(&mut self) {
         let is_unowned = matches!(self.role, BodyRole::Free | BodyRole::Simulated(_));
-        if is_unowned && self.is_simulated && !self.is_seated {
+        // A vehicle's wheels apply impulses in every tick, which would look like a script's push.
+        if is_unowned && self.is_simulated && !self.is_seated && !self.is_vehicle {
             self.watch.begin(&self.body);
         } else {
             self.watch = PushWatch::Off;
