@@ -426,9 +426,8 @@ impl SharedBody {
             return BodyUpdate::None;
         }
         let mut is_asleep = self.body.is_sleeping();
-        if is_asleep && self.is_vehicle && (tick.is_held || self.resting == Resting::No) {
-            // Neither its engine nor a released brake would wake it. A parked vehicle without a
-            // driver stays asleep: in Godot Physics it would drop onto its springs at each waking.
+        if is_asleep && self.is_vehicle {
+            // Neither its engine nor a released brake would wake it.
             self.body.set_sleeping(false);
             is_asleep = false;
         }
