@@ -209,8 +209,10 @@ world.watch_ticks("Time", func(): return (SyncedSession.get_session_time_usec() 
 world.watch_ticks("Lift", func(): return stage.get_node("Lift").position.y / 0.02)
 world.watch_ticks("Raft", func(): return stage.get_node("Raft").position.x / 2.0)"#,
     )?;
-    ben.until("world.seen.Time.size() > 120")?;
+    ben.until("world.seen.Time.size() > 300")?;
     for (name, values) in seen(&mut ben)? {
+        // The playout delay adapts during the first second.
+        let values = values[60..].to_vec();
         let changes = values.windows(3);
         let changes = changes.map(|it| (it[2] - 2.0 * it[1] + it[0]).abs());
         // At 72 frames a second, the time of the frame would make two of five steps uneven.
