@@ -11,8 +11,8 @@ use synced_protocol::id::{NodeId, PlayerId};
 use crate::{
     carried::Cargo,
     classes::{SyncedNode, with_state},
-    pool, propose, report, returning,
-    state::{OptimisticChange, SessionState},
+    pool, report, returning,
+    state::{OptimisticChange, Proposal, SessionState},
 };
 
 /// A `SyncedNode` that left the tree in this frame.
@@ -213,7 +213,7 @@ impl Departure {
 
     fn let_go(&self) {
         if self.is_let_go {
-            with_state(|state| state.propose(propose::give(self.id, PlayerId::SERVER)));
+            with_state(|state| state.propose(Proposal::give(self.id, PlayerId::SERVER)));
         }
     }
 
@@ -275,7 +275,7 @@ impl Departure {
     /// descendants in the session if so.
     fn despawn<'a>(&self, below: impl Iterator<Item = &'a Self>) -> Vec<NodeId> {
         if self.may_write && !self.is_protected {
-            let mut proposal = propose::despawn(self.id);
+            let mut proposal = Proposal::despawn(self.id);
             let below = below.filter(|other| matches!(other.cause(), DepartureCause::SceneEnded));
             let below = below.map(|other| OptimisticChange::FreedBelow(other.id));
             proposal.changes.extend(below);

@@ -80,14 +80,7 @@ pub(crate) fn give_ownership(node: &Gd<SyncedNode>, to: PlayerId) -> i64 {
         // A getter has freed it.
         return 0;
     }
-    propose(node, "give_ownership", |node, _| give(node, to))
-}
-
-pub(crate) fn give(node: NodeId, to: PlayerId) -> Proposal {
-    Proposal::new(
-        Mutation::TransferOwnership { node, to },
-        OptimisticChange::GiveAway(node),
-    )
+    propose(node, "give_ownership", |node, _| Proposal::give(node, to))
 }
 
 /// Freezes or unfreezes the node's body, by its present ownership.
@@ -126,10 +119,6 @@ pub(crate) fn reparent(node: &Gd<SyncedNode>, new_parent: &Gd<Node>) -> i64 {
     let values = read_all(with_state(|state| state.targets(id)));
     with_state(|state| propose_reparent(state, id, new_parent, values))
         .map_or(0, |seq| seq.0.cast_signed())
-}
-
-pub(crate) fn despawn(node: NodeId) -> Proposal {
-    Proposal::new(Mutation::Despawn { node }, OptimisticChange::Despawn(node))
 }
 
 /// Whether the session knows the node, or there is none.

@@ -3,7 +3,7 @@
 use std::collections::{HashMap, VecDeque, hash_map::Entry};
 
 use synced_protocol::{
-    id::{ClientSeq, NodeId},
+    id::{ClientSeq, NodeId, PlayerId},
     mutation::{Mutation, Transaction},
     simulation::SimulationClaim,
 };
@@ -90,6 +90,16 @@ impl Proposal {
             transaction: mutation.into(),
             changes: vec![change],
         }
+    }
+
+    /// Gives a node to another player, or to nobody.
+    pub(crate) fn give(node: NodeId, to: PlayerId) -> Self {
+        let transfer = Mutation::TransferOwnership { node, to };
+        Self::new(transfer, OptimisticChange::GiveAway(node))
+    }
+
+    pub(crate) fn despawn(node: NodeId) -> Self {
+        Self::new(Mutation::Despawn { node }, OptimisticChange::Despawn(node))
     }
 }
 

@@ -5,8 +5,13 @@ use synced_protocol::id::PlayerId;
 
 use super::SyncedNode;
 use crate::{
-    call, classes::with_state, optional::OptionalArray, property::PropertyPath, propose, report,
-    state::SessionState, teleport,
+    call,
+    classes::with_state,
+    optional::OptionalArray,
+    property::PropertyPath,
+    propose, report,
+    state::{Proposal, SessionState},
+    teleport,
 };
 
 #[godot_api(secondary)]
@@ -116,7 +121,7 @@ impl SyncedNode {
     /// [member players_can_despawn], unless this player hosts. Returns the proposal's sequence number, `0` without a session.
     #[func(gd_self)]
     fn despawn(this: Gd<Self>) -> i64 {
-        propose::propose(&this, "despawn", |node, _| propose::despawn(node))
+        propose::propose(&this, "despawn", |node, _| Proposal::despawn(node))
     }
 
     /// Returns `true` if a change that this player made to the node has no answer yet.

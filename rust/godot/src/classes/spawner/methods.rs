@@ -12,9 +12,9 @@ use crate::{
     classes::with_state,
     departure, instantiate,
     optional::OptionalDictionary,
-    propose, report,
+    report,
     spawn::{self, SpawnFault},
-    state::path_from_root,
+    state::{Proposal, path_from_root},
     written,
 };
 
@@ -71,7 +71,7 @@ impl SyncedSpawner {
             for id in spawned {
                 let node = state.replicated.get(id);
                 if node.is_some_and(|node| state.connection.is_mine(node.owner())) {
-                    state.propose(propose::despawn(id));
+                    state.propose(Proposal::despawn(id));
                 }
             }
         });

@@ -11,7 +11,8 @@ use synced_protocol::id::PlayerId;
 use super::{HANDS, SyncedXrTools};
 use crate::{
     classes::{SyncedSession, SyncedSpawner, driver, with_state},
-    propose, report, spawn,
+    report, spawn,
+    state::Proposal,
     tracker::TrackerTarget,
     xr_tools,
 };
@@ -63,7 +64,7 @@ impl SyncedXrTools {
         if let Some(shown) = self.shown.take() {
             with_state(|state| {
                 if state.replicated.contains(shown) {
-                    state.propose(propose::despawn(shown));
+                    state.propose(Proposal::despawn(shown));
                 }
             });
         }
