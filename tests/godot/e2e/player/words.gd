@@ -229,5 +229,6 @@ func tree() -> Dictionary[String, String]:
 	return texts
 
 
-func purse(path: NodePath) -> Purse:
+## Not typed as Purse, since the other test projects share this script and lack that class.
+func purse(path: NodePath) -> Node3D:
 	return world.get_node(path)
