@@ -271,18 +271,20 @@ impl Departure {
         }
     }
 
-    /// Despawns the node for everyone, if this player may do that. Returns the node and its
-    /// descendants in the session if so.
+    /// Despawns the node for everyone, if this player may do that. If so, returns the node and its
+    /// descendants, both in the session and here: another player may have just moved one out.
     fn despawn<'a>(&self, below: impl Iterator<Item = &'a Self>) -> Vec<NodeId> {
         if self.may_write && !self.is_protected {
             let mut proposal = Proposal::despawn(self.id);
             let below = below.filter(|other| matches!(other.cause(), DepartureCause::SceneEnded));
-            let below = below.map(|other| OptimisticChange::FreedBelow(other.id));
-            proposal.changes.extend(below);
-            return with_state(|state| {
+            let mut decided: Vec<_> = below.map(|other| other.id).collect();
+            let freed = decided.iter().copied().map(OptimisticChange::FreedBelow);
+            proposal.changes.extend(freed);
+            with_state(|state| {
                 state.propose(proposal);
-                state.replicated.subtree(self.id)
+                decided.extend(state.replicated.subtree(self.id));
             });
+            return decided;
         }
         if with_state(|state| state.replicated.contains(self.id)) {
             let advice = match (self.is_protected, self.may_write) {

@@ -25,6 +25,11 @@ fn split(path: &str) -> (&str, &str) {
     names.next().map_or((".", first), |second| (first, second))
 }
 
+/// Whether a property's name is that of a local or global transform, or of a part of it.
+pub(crate) fn is_part(name: &str) -> bool {
+    LOCAL.contains(&name.strip_prefix("global_").unwrap_or(name))
+}
+
 /// Whether a canonical path leads to the root's transform relative to its parent, or to a part of it.
 pub(crate) fn is_local_of_root(path: &str) -> bool {
     let (node, property) = split(path);
@@ -40,7 +45,7 @@ pub(crate) fn is_global(path: &str) -> bool {
 
 /// Whether a canonical path leads to the local or global transform of any node, or to a part of it.
 pub(crate) fn is_pose(path: &str) -> bool {
-    LOCAL.contains(&split(path).1) || is_global(path)
+    is_part(split(path).1)
 }
 
 /// The global transform of a node.

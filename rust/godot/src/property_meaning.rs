@@ -3,17 +3,7 @@
 use godot::{classes::Node, prelude::*};
 use synced_client::playout::{EulerOrder, Meaning};
 
-/// The parts of a node's transform, without the prefix `global_`.
-const TRANSFORM_PARTS: [&str; 8] = [
-    "transform",
-    "position",
-    "rotation",
-    "rotation_degrees",
-    "quaternion",
-    "basis",
-    "scale",
-    "skew",
-];
+use crate::pose;
 
 /// The meaning of a property of `node`, given with its subnames, such as `rotation:y`.
 pub(crate) fn meaning(node: &Gd<Node>, property: &str) -> Meaning {
@@ -28,8 +18,7 @@ pub(crate) fn meaning(node: &Gd<Node>, property: &str) -> Meaning {
 pub(crate) fn moves(node: &Gd<Node>, property: &str) -> bool {
     let first = property.split(':').next().unwrap_or_default();
     let is_on_path = || node.is_class("PathFollow3D") || node.is_class("PathFollow2D");
-    TRANSFORM_PARTS.contains(&first.trim_start_matches("global_"))
-        || (first.starts_with("progress") && is_on_path())
+    pose::is_part(first) || (first.starts_with("progress") && is_on_path())
 }
 
 fn meaning_by_name(property: &str, order: impl FnOnce() -> EulerOrder) -> Meaning {

@@ -7,26 +7,7 @@ use godot::{
     register::info::PropertyUsageFlags,
 };
 
-use crate::{classes::SyncedSpawner, property::PropertyPath};
-
-/// The properties that hold the transform of a `Node3D`, `Node2D` or `Control`, or a part of it.
-const TRANSFORM: [&str; 15] = [
-    "transform",
-    "position",
-    "rotation",
-    "rotation_degrees",
-    "quaternion",
-    "basis",
-    "scale",
-    "skew",
-    "global_transform",
-    "global_position",
-    "global_rotation",
-    "global_rotation_degrees",
-    "global_basis",
-    "global_scale",
-    "global_skew",
-];
+use crate::{classes::SyncedSpawner, pose, property::PropertyPath};
 
 /// Whether a spawn may set a property of the scene with this root: the root's transform, an
 /// exported variable of its script, or a property that the spawner lists.
@@ -51,7 +32,7 @@ fn is_transform(root: &Gd<Node>, path: &str) -> bool {
         let getter = ClassDb::singleton().class_get_property_getter(class, path);
         root.is_class(class) && !getter.is_empty()
     };
-    TRANSFORM.contains(&path) && is_of_class()
+    pose::is_part(path) && is_of_class()
 }
 
 fn is_listed(spawner: &Gd<SyncedSpawner>, path: &str) -> bool {

@@ -10,7 +10,7 @@ use synced_protocol::{
 use crate::{
     classes::{SyncedNode, with_state},
     report,
-    state::{OptimisticChange, Proposal, SessionState},
+    state::{NodeError, OptimisticChange, Proposal, SessionState},
 };
 
 /// Marks the present frame's changes of a node as a teleport. Reports an error once if this player
@@ -21,7 +21,9 @@ pub(crate) fn teleport(node: &Gd<SyncedNode>) {
         root.reset_physics_interpolation();
     }
     let Some(id) = id else { return };
-    if with_state(|state| !mark(state, id) && state.reported.refused_teleport(id)) {
+    if with_state(|state| {
+        !mark(state, id) && state.reported.node_error(id, NodeError::RefusedTeleport)
+    }) {
         let message = "teleport: this player does not own the node. Call request_ownership() first";
         report::error_at(id, message);
     }

@@ -1,8 +1,11 @@
-//! Plays Godot scenarios under the conditions of the matrix, one at a time.
+//! Plays Godot scenarios under the conditions of the matrix.
 
 use std::{
+    num::NonZeroUsize,
     path::{Path, PathBuf},
     process::{Command, ExitCode},
+    sync::atomic::{AtomicUsize, Ordering},
+    thread,
     time::{Instant, SystemTime},
 };
 
@@ -25,6 +28,9 @@ struct Arguments {
     /// Play only this many cells. The default is all of them.
     #[arg(long)]
     cells: Option<usize>,
+    /// Play this many cells at the same time.
+    #[arg(long, default_value = "1")]
+    jobs: NonZeroUsize,
     /// Play under these conditions instead of those of the matrix, such as `lag,72fps,hosted`.
     #[arg(long)]
     conditions: Vec<Conditions>,
@@ -71,20 +77,38 @@ fn run(arguments: &Arguments) -> Outcome {
     println!(
         "seed {seed}: {count} of {total} cells (replay: scripts/test-conditions --seed {seed} --cells {count})"
     );
-    let mut failed = Vec::new();
-    for (scenario, conditions) in cells {
-        if !play(scenario, conditions)? {
-            let name = &scenario.name;
-            failed.push(format!(
-                "scripts/test-conditions --conditions {conditions} {name}"
-            ));
-        }
-    }
+    let failed = play_all(&cells, arguments.jobs)?;
     if failed.is_empty() {
         return Ok(());
     }
     let text = format!("{} of {count} cells failed with seed {seed}", failed.len());
     Err(Failure::new(text).with("to play them again", &failed.join("\n")))
+}
+
+/// Plays the cells on `jobs` threads. Returns the commands that replay the failed cells.
+fn play_all(cells: &[(&Scenario<'_>, Conditions)], jobs: NonZeroUsize) -> Outcome<Vec<String>> {
+    let next = AtomicUsize::new(0);
+    let work = || -> Outcome<Vec<String>> {
+        let mut failed = Vec::new();
+        while let Some((scenario, conditions)) = cells.get(next.fetch_add(1, Ordering::Relaxed)) {
+            if !play(scenario, *conditions)? {
+                let name = &scenario.name;
+                failed.push(format!(
+                    "scripts/test-conditions --conditions {conditions} {name}"
+                ));
+            }
+        }
+        Ok(failed)
+    };
+    thread::scope(|scope| {
+        let workers: Vec<_> = (0..jobs.get()).map(|_| scope.spawn(work)).collect();
+        let mut failed = Vec::new();
+        for worker in workers {
+            let result = worker.join();
+            failed.extend(result.map_err(|_| Failure::new("a worker thread panicked"))??);
+        }
+        Ok(failed)
+    })
 }
 
 /// The tests of a program that are in a module of the matrix.
@@ -124,10 +148,11 @@ fn play(scenario: &Scenario<'_>, conditions: Conditions) -> Outcome<bool> {
     let has_passed = output.status.success();
     let result = if has_passed { "ok" } else { "FAILED" };
     let seconds = started.elapsed().as_secs();
-    println!("{result:6} {seconds:3} s  {name} [{conditions}]");
+    let mut report = format!("{result:6} {seconds:3} s  {name} [{conditions}]\n");
     if !has_passed {
-        print!("{}", String::from_utf8_lossy(&output.stdout));
-        print!("{}", String::from_utf8_lossy(&output.stderr));
+        report += &String::from_utf8_lossy(&output.stdout);
+        report += &String::from_utf8_lossy(&output.stderr);
     }
+    print!("{report}");
     Ok(has_passed)
 }

@@ -85,6 +85,25 @@ fn only_marked_methods_are_called_and_the_caller_gets_one_error() -> Outcome {
 }
 
 #[test]
+fn calls_with_wrong_arguments_give_each_player_one_error() -> Outcome {
+    let session = GameSession::begin("call-arguments")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
+    ben.run(
+        "for arguments in [[], [\"text\"], [1, 2], [null], [7]]: synced(\"First\").call_synced(\"pay\", arguments)",
+    )?;
+    for player in [&mut ann, &mut ben] {
+        player.until("purse(\"First\").calls == [[\"pay 7\", 2]]")?;
+    }
+    let error =
+        "First/SyncedNode: a call of \"pay\" by player 2 was ignored: the number or the types";
+    for player in [ben, ann] {
+        assert_eq!(player.count_in_log(error), 1);
+        player.quit_expecting(&[error])?;
+    }
+    session.end([])
+}
+
+#[test]
 fn the_authority_is_the_owner_or_else_the_host() -> Outcome {
     let session = GameSession::begin("call-authority")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;

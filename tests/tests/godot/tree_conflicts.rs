@@ -118,6 +118,17 @@ fn what_another_player_took_out_of_a_freed_node_comes_back() -> Outcome {
 }
 
 #[test]
+fn a_node_that_was_taken_out_of_a_node_that_the_host_frees_stays_in_the_session() -> Outcome {
+    let mut conflict = Conflict::begin_in(GameSession::begin_hosted("out-of-freed-by-host")?)?;
+    conflict
+        .ben
+        .run("hang(\"b\", one(\"a\")); hang(\"b2\", one(\"b\"))")?;
+    conflict.ann.until("is_below(\"b2\", one(\"b\"))")?;
+    conflict.ben_is_first("hang(\"b\", world)", "one(\"a\").queue_free()")?;
+    conflict.end("one(\"a\") == null and is_below(\"b\", world) and is_below(\"b2\", one(\"b\"))")
+}
+
+#[test]
 fn a_freed_node_whose_despawn_is_rejected_comes_back_with_its_children() -> Outcome {
     let mut conflict = Conflict::begin("free-rejected")?;
     conflict.ann.run("hang(\"a\", thing(\"Cup1\"))")?;

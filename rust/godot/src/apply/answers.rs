@@ -14,7 +14,7 @@ use crate::{
     classes::{SyncedNode, SyncedSession, with_state},
     confirmed_write::set_confirmed,
     report,
-    state::{OptimisticChange, PropertyKey, SceneNode, SessionState},
+    state::{NodeError, OptimisticChange, PropertyKey, SceneNode, SessionState},
 };
 
 pub(super) fn confirmed(session: &Gd<SyncedSession>, end: &CommitEnd) {
@@ -73,7 +73,7 @@ pub(super) fn rejected(session: &Gd<SyncedSession>, seq: ClientSeq, reason: Reje
     let described = describe(reason, &nodes);
     let message = GString::from(&described);
     if let Rejection::NotDespawnable(node) = reason
-        && with_state(|state| state.reported.refused_despawn(node))
+        && with_state(|state| state.reported.node_error(node, NodeError::RefusedDespawn))
     {
         let message = "it was not despawned: by default only the host can despawn a node of the scene. Enable players_can_despawn to let other players do so";
         report::error_at(node, message);
@@ -224,8 +224,9 @@ fn warn_of_denial(id: NodeId, node: &Gd<SyncedNode>, owner: PlayerId) {
     let is_heard = !node
         .get_signal_connection_list("ownership_denied")
         .is_empty();
-    let is_first =
-        |state: &mut SessionState| !state.grabs.are_used() && state.reported.denied_request(id);
+    let is_first = |state: &mut SessionState| {
+        !state.grabs.are_used() && state.reported.node_error(id, NodeError::DeniedRequest)
+    };
     if !is_heard && with_state(is_first) {
         let message = format!(
             "request_ownership() was denied: {owner} owns it. To let players take it from each other, set ownership_transfer to Always"

@@ -234,22 +234,35 @@ fn invoke(node: NodeId, method: &StringName, arguments: &[Value], caller: Player
         let root = state.directory.root(node)?;
         let arguments = arguments.iter();
         let arguments = arguments.map(|value| variant::to_variant(value, &state.directory));
-        let arguments: VarArray = arguments.collect();
+        let arguments: Vec<_> = arguments.collect();
         Some((root, arguments, state.roster.replace_caller(caller)))
     });
-    if let Some((mut root, arguments, outer)) = found {
-        root.callv(method, &arguments);
-        with_state(|state| state.roster.replace_caller(outer));
+    let Some((mut root, arguments, outer)) = found else {
+        return;
+    };
+    // With `callv` the engine would print an error for each call, and a peer could fill the log.
+    let has_run = root.try_call(method, &arguments).is_ok();
+    with_state(|state| state.roster.replace_caller(outer));
+    if !has_run {
+        let message = format!(
+            "a call of \"{method}\" by {} was ignored: the number or the types of its arguments do not match the method's parameters",
+            name_of(caller)
+        );
+        report::remote_error(node, &message);
+    }
+}
+
+fn name_of(caller: PlayerId) -> String {
+    match caller {
+        PlayerId::SERVER => "the server".to_owned(),
+        player => player.to_string(),
     }
 }
 
 /// Only a mod, another version of the game or an attacker calls an unmarked method.
 fn report_unmarked(called: &MethodCall) {
     let method = called.method.escape_debug();
-    let caller = match called.caller {
-        PlayerId::SERVER => "the server".to_owned(),
-        player => player.to_string(),
-    };
+    let caller = name_of(called.caller);
     let refusal = CallRefusal::Unmarked;
     let message = format!("a call of \"{method}\" by {caller} was ignored: {refusal}");
     report::remote_error(called.node, &message);

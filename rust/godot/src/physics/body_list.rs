@@ -1,4 +1,4 @@
-//! The shared bodies that the session knows, and the detection of pushes on all of them.
+//! The shared bodies of the scene, and the detection of pushes on all of them.
 
 use synced_client::physics::PushContext;
 use synced_protocol::{id::NodeId, time::Micros};
@@ -6,7 +6,7 @@ use synced_protocol::{id::NodeId, time::Micros};
 use super::SharedBody;
 use crate::state::{BodyRole, NodeOwnership, SessionState};
 
-/// The ids of the shared bodies, in ascending order.
+/// A copy of the ids of the shared bodies, so that a pass can change the scene's nodes.
 #[derive(Debug, Default)]
 pub(crate) struct BodyList {
     generation: Option<u64>,
@@ -25,11 +25,8 @@ impl BodyList {
             return false;
         }
         self.generation = generation;
-        let bodies = state.scene.iter();
-        let bodies = bodies.filter(|(_, node)| node.body().is_some() && node.binding().is_some());
         self.ids.clear();
-        self.ids.extend(bodies.map(|(id, _)| id));
-        self.ids.sort_unstable();
+        self.ids.extend(state.scene.bodies());
         true
     }
 
@@ -48,7 +45,7 @@ impl BodyList {
         });
     }
 
-    /// Calls `visit` with each listed body that still exists.
+    /// Calls `visit` with each listed body that still exists and that the session knows.
     pub(super) fn for_each(
         &self,
         state: &mut SessionState,

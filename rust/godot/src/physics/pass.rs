@@ -21,7 +21,7 @@ use crate::{
     classes::with_state,
     engine::tick_length,
     report,
-    state::{BodyRole, OptimisticChange, Proposal, SceneNode, SessionState},
+    state::{BodyRole, NodeError, OptimisticChange, Proposal, SceneNode, SessionState},
 };
 
 /// So often, bodies at rest are put to sleep if physics does not do it, as for a vehicle on its springs.
@@ -72,7 +72,7 @@ impl PhysicsPass {
         self.misplaced.drain(..).for_each(rest::place);
         with_state(|state| self.bodies.for_each(state, |body, _| body.watch_pushes()));
         for id in self.implausible.drain(..) {
-            if !with_state(|state| state.reported.implausible_body(id)) {
+            if !with_state(|state| state.reported.node_error(id, NodeError::ImplausibleMotion)) {
                 continue;
             }
             let message = format!(

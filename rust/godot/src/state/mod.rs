@@ -53,6 +53,7 @@ pub(crate) use frame_stats::FrameCost;
 pub(crate) use live_property::{LiveChange, LiveProperty, StepTiming};
 pub(crate) use ownership::{BodyRole, Myself, NodeOwnership};
 pub(crate) use proposals::{OptimisticChange, Proposal};
+pub(crate) use reported::NodeError;
 pub(crate) use scene::SceneNodes;
 pub(crate) use scene_node::SceneNode;
 pub(crate) use synced_property::{PropertyKey, PropertyState, SyncedProperty};

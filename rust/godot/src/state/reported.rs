@@ -16,14 +16,24 @@ const REMOTE_ERRORS_MAX: usize = 64;
 /// The most paths of removed nodes that are kept for answers that arrive later.
 const FORMER_PATHS_MAX: usize = 256;
 
+/// An error that is reported once for each node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum NodeError {
+    /// The body moves faster than the protocol allows.
+    ImplausibleMotion,
+    /// This player's request for ownership was denied.
+    DeniedRequest,
+    /// This player may not despawn the node.
+    RefusedDespawn,
+    /// This player may not teleport the node.
+    RefusedTeleport,
+}
+
 /// Errors that are reported once in a session, since they would come again every frame.
 #[derive(Debug, Default)]
 pub(crate) struct ReportedErrors {
     refused_properties: BTreeSet<PropertyKey>,
-    implausible_bodies: BTreeSet<NodeId>,
-    denied_requests: BTreeSet<NodeId>,
-    refused_despawns: BTreeSet<NodeId>,
-    refused_teleports: BTreeSet<NodeId>,
+    node_errors: BTreeSet<(NodeId, NodeError)>,
     forbidden_spawners: BTreeSet<Option<SpawnerId>>,
     has_other_settings: bool,
     /// The hashes of messages with their nodes.
@@ -54,24 +64,9 @@ impl ReportedErrors {
         !std::mem::replace(&mut self.has_other_settings, true)
     }
 
-    /// Returns whether this is the first time that a body moves as none does.
-    pub(crate) fn implausible_body(&mut self, node: NodeId) -> bool {
-        self.implausible_bodies.insert(node)
-    }
-
-    /// Returns whether this is the first time that this player is denied the node.
-    pub(crate) fn denied_request(&mut self, node: NodeId) -> bool {
-        self.denied_requests.insert(node)
-    }
-
-    /// Returns whether this is the first time that this player may not despawn the node.
-    pub(crate) fn refused_despawn(&mut self, node: NodeId) -> bool {
-        self.refused_despawns.insert(node)
-    }
-
-    /// Returns whether this is the first time that this player may not teleport the node.
-    pub(crate) fn refused_teleport(&mut self, node: NodeId) -> bool {
-        self.refused_teleports.insert(node)
+    /// Returns whether this is the first time that the node has this error.
+    pub(crate) fn node_error(&mut self, node: NodeId, error: NodeError) -> bool {
+        self.node_errors.insert((node, error))
     }
 
     /// Returns whether this is the first time that this player may not spawn with it.
@@ -98,10 +93,8 @@ impl ReportedErrors {
 
     /// Releases the entries of a despawned node.
     pub(crate) fn forget(&mut self, node: NodeId) {
-        self.implausible_bodies.remove(&node);
-        self.denied_requests.remove(&node);
-        self.refused_despawns.remove(&node);
-        self.refused_teleports.remove(&node);
+        let errors = (node, NodeError::ImplausibleMotion)..=(node, NodeError::RefusedTeleport);
+        self.node_errors.extract_if(errors, |_| true).for_each(drop);
         let properties = PropertyKey::range_of(node);
         self.refused_properties
             .extract_if(properties, |_| true)

@@ -1,6 +1,6 @@
 //! The `SyncedNode`s and `SyncedSpawner`s in the scene tree of this game.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
@@ -29,6 +29,8 @@ pub(crate) struct SceneNodes {
     runs_shared_code: bool,
     /// The nodes with a tracker: most have none.
     tracked: Vec<NodeId>,
+    /// The nodes with a shared body.
+    bodies: BTreeSet<NodeId>,
     generation: u64,
     /// The nodes whose properties have to be listed or read again.
     stale: StaleNodes,
@@ -86,8 +88,14 @@ impl SceneNodes {
         }
     }
 
+    /// The nodes with a shared body, in ascending order.
+    pub(crate) fn bodies(&self) -> impl Iterator<Item = NodeId> {
+        self.bodies.iter().copied()
+    }
+
     pub(super) fn insert(&mut self, id: NodeId, node: SceneNode) {
         self.remove(id);
+        self.bodies.extend(node.body().is_some().then_some(id));
         self.tracked.extend(node.tracker.is_some().then_some(id));
         self.nodes.insert(id, node);
     }
@@ -95,6 +103,7 @@ impl SceneNodes {
     pub(super) fn remove(&mut self, id: NodeId) -> Option<SceneNode> {
         self.changed(id);
         let node = self.nodes.remove(&id)?;
+        self.bodies.remove(&id);
         if node.tracker.is_some() {
             self.tracked.retain(|tracked| *tracked != id);
         }

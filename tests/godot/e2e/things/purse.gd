@@ -43,6 +43,11 @@ func fine() -> void:
 	_record("fine")
 
 
+@rpc("any_peer", "call_local")
+func pay(amount: int) -> void:
+	_record("pay %d" % amount)
+
+
 @rpc
 func notify_others() -> void:
 	_record("notify_others")
