@@ -19,9 +19,22 @@ static func root_of(synced: SyncedNode) -> Node:
 	return synced.get_node_or_null(synced.root_path) if synced.is_inside_tree() else null
 
 
-## The path of a node's property as [SyncedNode] writes it: "property" or "Child/Path:property".
+## The path of a node's property as [SyncedNode] writes it: "property", ".:property:part" or
+## "Child/Path:property".
 static func path_to(root: Node, node: Node, property: String) -> String:
-	return property if node == root else "%s:%s" % [root.get_path_to(node), property]
+	return property if node == root and ":" not in property else "%s:%s" % [root.get_path_to(node), property]
+
+
+## The variables of the node's script that can be synced but have no [code]@export[/code].
+static func unexported_variables(node: Node) -> PackedStringArray:
+	var names := PackedStringArray()
+	var script := node.get_script() as Script
+	for property: Dictionary in script.get_script_property_list() if script != null else []:
+		var usage: int = property["usage"]
+		var is_hidden := usage & PROPERTY_USAGE_SCRIPT_VARIABLE and not usage & PROPERTY_USAGE_EDITOR
+		if is_hidden and _is_syncable(property):
+			names.append(property["name"])
+	return names
 
 
 ## The node that [param path] names; null if it is not there.

@@ -1,12 +1,12 @@
 @tool
 extends PopupMenu
 ## Asks for a property of a node, or of one below it. What is synced most comes first; the rest is found by the editor's own dialogs,
-## which do not offer [code]transform[/code].
+## which offer neither [code]transform[/code] nor variables without [code]@export[/code].
 
 signal property_found(path: String)
 signal node_refused(reason: String)
 
-enum { SPATIAL, OTHER_PROPERTY, OTHER_NODE }
+enum { LISTED, OTHER_PROPERTY, OTHER_NODE }
 
 const PropertyCheck := preload("property_check.gd")
 const SPATIAL_PROPERTIES: Dictionary[String, String] = {
@@ -35,8 +35,14 @@ func _ask_for_property(node: Node) -> void:
 	clear()
 	if node is Node2D or node is Node3D:
 		for text in SPATIAL_PROPERTIES:
-			add_item(text, SPATIAL)
+			add_item(text, LISTED)
 			set_item_metadata(-1, SPATIAL_PROPERTIES[text])
+		add_separator()
+	var variables := PropertyCheck.unexported_variables(node)
+	for variable in variables:
+		add_item(variable, LISTED)
+		set_item_metadata(-1, variable)
+	if not variables.is_empty():
 		add_separator()
 	add_item("Other property…", OTHER_PROPERTY)
 	if node == _root and node.get_child_count() > 1:  # More than the SyncedNode.
@@ -54,7 +60,7 @@ func _open_property_dialog() -> void:
 
 func _on_index_pressed(index: int) -> void:
 	match get_item_id(index):
-		SPATIAL: _on_property_selected(NodePath(get_item_metadata(index) as String))
+		LISTED: _on_property_selected(NodePath(get_item_metadata(index) as String))
 		OTHER_PROPERTY: _open_property_dialog()
 		OTHER_NODE: EditorInterface.popup_node_selector(_on_node_selected, [], _root)
 

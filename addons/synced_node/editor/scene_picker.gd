@@ -85,7 +85,7 @@ func _build_row(index: int) -> HBoxContainer:
 
 func _build_name(path: String) -> Label:
 	var scene_label := Label.new()
-	scene_label.text = path.trim_prefix("res://")
+	scene_label.text = ResourceUID.ensure_path(path).trim_prefix("res://")
 	scene_label.tooltip_text = path
 	scene_label.mouse_filter = Control.MOUSE_FILTER_STOP
 	scene_label.size_flags_horizontal = SIZE_EXPAND_FILL

@@ -29,7 +29,7 @@ func _ready() -> void:
 
 
 func _test() -> void:
-	check("the script overrides _test()", false)
+	check("the test script has no _test() method: add one", false)
 
 
 ## Opens a scene, and waits until all players are in one session. Starts it if the scene does not. For a menu, in which players start or join

@@ -61,7 +61,7 @@ func _set_option(option: String, value: String) -> bool:
 		_network[NETWORK_OPTIONS[option]] = float(value)
 	elif option in INTEGER_OPTIONS:
 		if not value.is_valid_int() or int(value) < 1:
-			printerr("--%s needs a whole number of at least 1, as in --%s=3." % [option, option])
+			printerr("--%s needs a whole number of at least 1, as in --%s=%d." % [option, option, 3 if option == "players" else 90])
 			return false
 		_options[option] = value
 	else:
@@ -116,7 +116,8 @@ func _wait(processes: Array[int]) -> String:
 		if ended == processes.size():
 			return ""
 		OS.delay_msec(POLL_MSEC)
-	return "timed out after %s s" % _options["timeout"]
+	var unfinished := range(1, processes.size() + 1).filter(func(player: int) -> bool: return not Verdict.has_completed(player))
+	return "timed out after %s s; players %s have not finished. Check that all of them reach each meet()" % [_options["timeout"], unfinished]
 
 
 func _free_port() -> int:

@@ -2,6 +2,8 @@
 
 use godot::{classes::Resource, prelude::*};
 
+use crate::property::PropertyPath;
+
 /// `SceneReplicationConfig.REPLICATION_MODE_NEVER`. The bindings do not have this class.
 const NEVER: i64 = 0;
 /// `SceneReplicationConfig.REPLICATION_MODE_ALWAYS`.
@@ -38,7 +40,7 @@ pub(crate) fn synced_properties(
         }
         let is_streamed = mode == ALWAYS.to_variant();
         let path = path.to_string();
-        lists[usize::from(is_streamed)].push(path.strip_prefix(".:").unwrap_or(&path));
+        lists[usize::from(is_streamed)].push(&PropertyPath::parse(&path).canonical());
     }
     Some(lists)
 }

@@ -128,7 +128,12 @@ fn a_timeout_fails_the_run() -> Outcome {
 #[test]
 fn a_run_that_checks_nothing_fails() -> Outcome {
     let project = empty_project("nothing")?;
-    must_fail(&project, "func _tset(): pass", &[ONE], "overrides _test()")?;
+    must_fail(
+        &project,
+        "func _tset(): pass",
+        &[ONE],
+        "has no _test() method",
+    )?;
     let passes = "func _test(): pass";
     must_fail(&project, passes, &["--players=0"], "at least 1")?;
     must_fail(&project, passes, &["--player=3"], "Unknown option --player")

@@ -98,6 +98,22 @@ func test_the_menu_and_the_dialogs_lead_to_a_property_of_a_child() -> void:
 	check_equal(node.confirmed_properties, PackedStringArray(["visible", "Bulb:light_color"]), "confirmed")
 
 
+func test_a_part_of_the_roots_property_gets_a_valid_path() -> void:
+	picker.add_button.pressed.emit()
+	await choose_item(-2)
+	await choose(&"PropertySelector", "rotation:y")
+	check_equal(node.confirmed_properties, PackedStringArray(["visible", ".:rotation:y"]), "confirmed")
+
+
+func test_a_variable_without_export_is_offered_if_it_can_be_synced() -> void:
+	scene_node(^"Lamp").set_script(load("res://lamp.gd"))
+	picker.add_button.pressed.emit()
+	var items := range(picker.menu.item_count).map(picker.menu.get_item_text)
+	check_equal("area" in items, false, "a Rect2 is offered")
+	await choose_item(items.find("fuel"))
+	check_equal(node.confirmed_properties, PackedStringArray(["visible", "fuel"]), "confirmed")
+
+
 func test_a_node_outside_the_root_is_refused() -> void:
 	picker.add_button.pressed.emit()
 	await choose_item(-1)
