@@ -62,6 +62,11 @@ impl<'a> Proposer<'a> {
         if !self.hosts && is_protected(node) {
             return Err(Rejection::NotDespawnable(node.id()));
         }
+        // The player could take the node first, and a coin should not need that extra step.
+        let is_free = node.origin() == Origin::Authored && node.owner() == PlayerId::SERVER;
+        if is_free && self.may_come_to_write(node.policy()) {
+            return Ok(());
+        }
         self.may_write(node)
     }
 
@@ -116,9 +121,16 @@ impl<'a> Proposer<'a> {
         let free = node.owner() == PlayerId::SERVER;
         let may = self.owns(node)
             || match node.policy().transfer {
-                Transfer::WhenFree => takes && free,
+                // An owner is the authority of RPCs, so the default must not hand out a node
+                // that is reserved for the server or for a role.
+                Transfer::WhenFree if takes && free => {
+                    return match node.policy().write {
+                        Access::Owner => Ok(()),
+                        write => self.may_use(write, node.id()),
+                    };
+                }
+                Transfer::WhenFree | Transfer::ByOwner => false,
                 Transfer::Always => takes,
-                Transfer::ByOwner => false,
                 Transfer::Role(role) if !self.has_role(role) => {
                     let node = node.id();
                     return Err(Rejection::RoleMissing { node, role });

@@ -180,14 +180,13 @@ impl TransactionExecutor<'_> {
             if !self.proposer.hosts {
                 return Err(Rejection::ServerOnly(id));
             }
-            if is_all {
-                self.tree.clear_tombstones()?;
-            } else if self.tree.clear_tombstone(id) {
-                continue;
-            } else if id.spawner().is_some() {
-                self.remove(id, Tombstones::Omit)?;
+            if !is_all {
+                if !self.tree.clear_tombstone(id) {
+                    self.remove(id, Tombstones::Omit)?;
+                }
                 continue;
             }
+            self.tree.clear_tombstones()?;
             let ended = self.tree.subtree(id)?.nodes.into_iter().rev();
             for node in ended.filter(|node| *node != NodeId::ROOT) {
                 self.tree.remove(node);

@@ -232,14 +232,13 @@ impl Tree {
         Ok(())
     }
 
-    /// Checks that `anchor` exists, is no descendant of `node`, and that the tree does not become too deep. Descendants
-    /// are only visited when they get deeper.
+    /// Checks that `anchor` exists, is no descendant of `node`, and that the tree does not become
+    /// too deep. The descendants count as touched, because every client's engine has to move them.
     pub(crate) fn check_parent(&mut self, node: NodeId, anchor: NodeId) -> Result<(), Rejection> {
         let depth = self.depth(node, anchor)?;
-        let before = self.node(node).map(|node| node.parent().anchor);
-        let height = match before {
-            Some(before) if self.depth(node, before)? < depth => self.subtree(node)?.height,
-            _ => 1,
+        let height = match self.node(node) {
+            Some(_) => self.subtree(node)?.height,
+            None => 1,
         };
         if depth + height > MAX_TREE_DEPTH + 1 {
             return Err(Rejection::TooLarge(Limit::TreeDepth));

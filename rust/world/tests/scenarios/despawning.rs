@@ -56,13 +56,15 @@ fn by_default_only_the_host_and_the_server_despawn_a_node_of_the_scene() {
 }
 
 #[test]
-fn a_despawnable_node_needs_write_access_and_takes_its_scene_children_along() {
+fn a_despawnable_node_must_not_be_another_players_and_takes_its_scene_children_along() {
     let mut session = Session::with_players();
     let chest = add(&mut session, A, spawn(authored("Chest"), OWNED));
     let lid = spawn(authored("Chest/Lid"), Policy::default());
     let lid = add_below(&mut session, A, chest, lid);
+    session.must(B, give(chest, B));
     assert!(session.propose(A, despawn(chest)).is_err());
-    session.must(A, steps([give(chest, A), despawn(chest)]));
+    session.must(B, give(chest, SERVER));
+    session.must(A, despawn(chest));
     assert!(session.world.is_despawned(chest) && session.world.is_despawned(lid));
 }
 
@@ -79,6 +81,20 @@ fn a_protected_node_is_released_instead_of_despawned_with_a_guest() {
     assert_eq!(session.leave(A), Ok(Applied));
     assert_eq!(session.owner(door), SERVER);
     assert!(session.world.is_despawned(coin));
+}
+
+#[test]
+fn another_players_avatar_survives_the_end_of_the_scene_that_carries_it() {
+    let mut session = Session::with_players();
+    let boat = add(&mut session, HOST, spawn(authored("Boat"), OPEN));
+    let stowaway = add_below(&mut session, A, boat, instance(A, 1, AVATAR));
+    let rider = add(&mut session, A, instance(A, 2, AVATAR));
+    session.must(A, reparent(rider, boat));
+    let nodes = vec![boat];
+    session.must(HOST, Mutation::EndScene { nodes });
+    assert_eq!(anchor(&session, rider), Some(NodeId::ROOT));
+    assert_eq!(anchor(&session, stowaway), None);
+    assert!(!session.world.is_despawned(boat));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
-    mutation::{Access, Lane, Mutation, Policy, PropertySpec, Rejection, Spawn},
+    mutation::{Access, Lane, Mutation, Policy, PropertySpec, Rejection, Spawn, Transfer},
     simulation::{SimulationClaim, Simulator},
     value::Value,
 };
@@ -133,7 +133,10 @@ fn who_threw_a_body_last_takes_what_it_hits() {
 
 #[test]
 fn a_simulator_may_set_nothing_but_where_the_body_rests() {
-    let (mut session, node) = with_crate(OWNED);
+    let (mut session, node) = with_crate(Policy {
+        transfer: Transfer::ByOwner,
+        ..OWNED
+    });
     session.must(A, simulate(node));
     let refused = Err(Rejection::NotOwner {
         node,

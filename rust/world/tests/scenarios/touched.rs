@@ -77,14 +77,13 @@ fn a_transaction_stops_at_the_limit_of_touched_nodes() {
 }
 
 #[test]
-fn descendants_that_get_no_deeper_are_not_touched() {
+fn every_reparenting_touches_the_descendants() {
     let (mut session, top, table) = with_level(9_000);
-    session.must(B, reparent(top, table));
     let other = authored("Other");
     session.must(B, Mutation::Spawn(spawn(other, OPEN)));
-    for anchor in [other, table, NodeId::ROOT] {
+    for anchor in [table, other, NodeId::ROOT] {
         session.must(B, reparent(top, anchor));
-        assert_eq!(session.world.touched(), 0);
+        assert_eq!(session.world.touched(), 8_999);
     }
 }
 
@@ -132,7 +131,7 @@ fn visiting_ancestors_counts_too() {
     let leaf = anchor;
     let stays = reparent(leaf, session.world.node(leaf).unwrap().parent().anchor);
     session.must(A, steps(vec![stays; MAX_TRANSACTION_STEPS]));
-    assert_eq!(session.world.touched(), 2 * 7 * MAX_TRANSACTION_STEPS);
+    assert_eq!(session.world.touched(), 7 * MAX_TRANSACTION_STEPS);
     assert_eq!(client(&session).digest(), session.world.digest());
 }
 
