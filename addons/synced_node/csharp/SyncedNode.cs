@@ -77,6 +77,7 @@ public sealed record SyncedNode(Node Native)
     public long GetSyncedId() => Native.Call("get_synced_id").As<long>();
     public SyncedTrajectory GetTrajectory(long fromUsec, long toUsec) => Native.Call("get_trajectory", fromUsec, toUsec).As<RefCounted>() is { } native ? new(native) : null;
     public long GiveOwnership(long playerId) => Native.Call("give_ownership", playerId).As<long>();
+    public bool IsAuthority() => Native.Call("is_authority").As<bool>();
     public bool IsOwner() => Native.Call("is_owner").As<bool>();
     public bool IsPending() => Native.Call("is_pending").As<bool>();
     public bool IsRecording() => Native.Call("is_recording").As<bool>();

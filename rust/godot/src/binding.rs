@@ -9,7 +9,8 @@ use crate::{
     confirmed_write::set_confirmed,
     declaration,
     engine::EngineValue,
-    instantiate,
+    host_check, instantiate,
+    pose::GlobalPose,
     property::{PropertyTarget, PropertyWrite},
     report,
     state::{
@@ -140,7 +141,7 @@ fn bind(id: NodeId) {
         let node = state.replicated.get(id);
         node.is_some_and(|node| !node.is_confirmed())
     });
-    if !is_own_proposal && declaration::reclaim(id) {
+    if !is_own_proposal && host_check::replaces(id) {
         return;
     }
     declaration::warn_of_other_settings(id);
@@ -148,8 +149,9 @@ fn bind(id: NodeId) {
         let message = "it was moved in the tree without the session, which sets it back. Use reparent_synced() instead of reparent()";
         report::error_at(id, message);
     }
-    if !is_own_proposal && !instantiate::follow_parent(id) {
-        wait_for_parent(id);
+    if is_own_proposal || instantiate::follow_parent(id) {
+        with_state(|state| state.waiting.unloaded.remove(&id));
+    } else if waits_for_parent(id) {
         return;
     }
     let Some(mut targets) = declaration::resolve(id) else {
@@ -168,7 +170,13 @@ fn bind(id: NodeId) {
     if is_own_proposal {
         return;
     }
-    with_state(|state| state.write_order.begin_applying(id));
+    let root = with_state(|state| {
+        state.write_order.begin_applying(id);
+        let is_unloaded = state.waiting.unloaded.contains(&id);
+        state.directory.root(id).filter(|_| is_unloaded)
+    });
+    // The confirmed transform of an unloaded node is relative to its former carrier.
+    let kept = root.and_then(|root| Some((GlobalPose::of(&root)?, root)));
     let properties = targets.into_iter().zip(values);
     for (at, (target, (value, _))) in PropertyKey::all_of(id).zip(properties) {
         if target.get() != value {
@@ -177,6 +185,11 @@ fn bind(id: NodeId) {
         }
     }
     with_state(|state| state.write_order.end_applying());
+    if let Some((pose, root)) = kept
+        && with_state(|state| state.rehomes(id))
+    {
+        pose.apply(&root);
+    }
 }
 
 /// Whether the session has the node below another parent than the scene.
@@ -191,21 +204,28 @@ fn is_elsewhere(id: NodeId) -> bool {
     })
 }
 
-/// The session has the node below one that is not in the scene here, or not yet.
-fn wait_for_parent(id: NodeId) {
-    let path = with_state(|state| {
+/// The session has the node below one that is not in the scene here. Returns whether the node stays
+/// unbound. Otherwise it is synced where it is, so that a path which exists for one player alone
+/// cannot cut the node off for the others.
+fn waits_for_parent(id: NodeId) -> bool {
+    let found = with_state(|state| {
         state.waiting.parentless.insert(id);
         let parent = &state.replicated.get(id)?.spawn().parent;
         // The game has freed the parent, and the session is about to despawn both or to keep both.
         let is_undecided = state.proposals.has_node(parent.anchor) || state.waiting.has_changes();
-        (!is_undecided).then(|| parent.path.escape_debug().to_string())
+        let path = parent.path.escape_debug().to_string();
+        (!is_undecided).then(|| (path, state.waiting.unloaded.contains(&id)))
     });
-    if let Some(path) = path {
+    let Some((path, is_unloaded)) = found else {
+        return true;
+    };
+    if !is_unloaded {
         let message = format!(
-            "the session has it below \"{path}\", which is not in this scene: it is synced once that is"
+            "its parent in the session, \"{path}\", is not in this scene. It stays below its present parent until that node exists"
         );
         report::remote_error(id, &message);
     }
+    false
 }
 
 /// The confirmed values as Variants, if the scene lists the same properties as the session.

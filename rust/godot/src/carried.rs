@@ -12,7 +12,7 @@ use godot::{
 };
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
-    mutation::{Access, Guard, Mutation, Transaction, Transfer},
+    mutation::{Guard, Mutation, Transaction},
     time::Micros,
     value::Value,
 };
@@ -140,7 +140,7 @@ impl DetachedNode {
                 return false;
             }
             if !self.has_proposed
-                && (is_due || is_first_choice(state, node))
+                && (is_due || state.is_first_choice(node))
                 && let Some(transaction) = self.transaction(state, node)
             {
                 self.has_proposed = true;
@@ -178,15 +178,10 @@ impl DetachedNode {
         }
         let set = Mutation::SetProperties { node, properties };
         let myself = state.connection.myself(state.roster.roles(me));
-        let may_take = matches!(policy.transfer, Transfer::WhenFree | Transfer::Always);
-        let steps = if state
-            .scene
-            .get(node)?
-            .ownership()?
-            .may_write(policy.write, myself)
-        {
+        let ownership = state.scene.get(node)?.ownership()?;
+        let steps = if ownership.may_write(policy.write, myself) {
             vec![set]
-        } else if policy.write == Access::Owner && may_take {
+        } else if ownership.could_take_and_write(policy) {
             let give = |to| Mutation::TransferOwnership { node, to };
             vec![give(me), set, give(PlayerId::SERVER)]
         } else {
@@ -212,16 +207,8 @@ fn version(state: &SessionState, at: PropertyKey) -> Option<LogIndex> {
     versions.get(usize::from(at.property.0)).copied()
 }
 
-/// Whether this player proposes the transform at once: its owner, or else the host or the player who
-/// joined first.
-fn is_first_choice(state: &SessionState, node: NodeId) -> bool {
-    let owner = state.replicated.get(node).map(|node| node.owner());
-    let owner = owner.filter(|owner| *owner != PlayerId::SERVER);
-    owner.or_else(|| state.roster.simulators().next()) == Some(state.connection.me())
-}
-
-/// A node of the scene that the session has reparented, and that leaves the tree with its carrier.
-/// No spawner could instantiate it again, so it must not be freed with the carrier.
+/// A node that the session has reparented, and that leaves the tree with its carrier. It must not be
+/// freed with the carrier.
 #[derive(Debug, Clone)]
 pub(crate) struct Cargo {
     root: Gd<Node>,

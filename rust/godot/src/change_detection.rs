@@ -6,6 +6,7 @@
 use godot::prelude::*;
 use synced_protocol::{
     id::{LogIndex, NodeId, PropertyId},
+    limits::MAX_TREE_DEPTH,
     mutation::{Access, Guard, Mutation, Transaction},
     time::Micros,
     value::Value,
@@ -119,9 +120,8 @@ impl ChangeDetector {
             .extend(read.map(|watched| watched.target.read()));
         let now = clock::now();
         with_state(|state| self.compare_all(state, &mut list, now));
-        for (node, mut written) in self.found.written.drain(..) {
-            jumps::append(node, &mut written, now);
-            with_state(|state| propose(state, node, written, None));
+        for (node, written) in self.found.written.drain(..) {
+            propose_with_jumps(node, written, now);
         }
         with_state(|state| {
             state.watch_list.put_back(list);
@@ -225,7 +225,8 @@ impl Comparison<'_> {
             is_frozen,
             ..
         } = self.rights;
-        let is_held = is_held && !(property.is_of_body && is_simulated);
+        // A script may have frozen the body since the last physics tick.
+        let is_held = is_held && !(property.is_of_body && is_simulated && !is_frozen);
         *is_read = property.is_watched(may_write, is_held);
         *has_turns = !property.is_moved_by_others(is_held);
         let Some(value) = value else { return };
@@ -247,7 +248,9 @@ impl Comparison<'_> {
                 // was read back before that must count as a write again.
                 property.read_back.take_if(|_| slot.shown() == value);
             }
-            PropertyState::Confirmed(_) if !may_write && target.has_ended(value) => {
+            PropertyState::Confirmed(slot)
+                if !may_write && target.has_ended(slot.shown(), value) =>
+            {
                 // Setting it back would start the effect again.
                 property.read_back = Some(value.clone());
             }
@@ -255,7 +258,7 @@ impl Comparison<'_> {
                 (property.diverged_at, *is_read) = (Some(diverged_at), true);
             }
             PropertyState::Confirmed(slot) => match self.check(value) {
-                Ok(ended) if slot.pending().is_none() && target.has_ended(value) => {
+                Ok(ended) if slot.pending().is_none() && target.has_ended(slot.shown(), value) => {
                     found.ended.push((at.property, ended, slot.version()));
                 }
                 Ok(value) => found.changed.push((at.property, value)),
@@ -274,7 +277,11 @@ impl Comparison<'_> {
                     found.refused.push(refused(WriteRefusal::NotOwned));
                 }
             }
-            PropertyState::Live(live) if live.is_guarded() && self.rights.is_awake => {
+            PropertyState::Live(live)
+                if live.is_guarded()
+                    && (self.rights.is_awake
+                        || (self.rights.is_held && live.is_moved_to(value))) =>
+            {
                 live.left_to_others();
             }
             PropertyState::Live(live) if live.is_guarded() => {
@@ -387,8 +394,30 @@ pub(crate) fn may_write(state: &SessionState, node: NodeId) -> bool {
     rights.is_some_and(|rights| rights.may_write)
 }
 
+/// Proposes a node's written values after the jumps of its ancestors, and together with its own.
+/// Runs getters, which may free any node.
+pub(crate) fn propose_with_jumps(node: NodeId, mut written: Vec<(PropertyId, Value)>, now: Micros) {
+    let above = |id: &NodeId| with_state(|state| jumps::held_ancestor(state, *id));
+    for ancestor in std::iter::successors(above(&node), above).take(MAX_TREE_DEPTH) {
+        let mut jumped = Vec::new();
+        jumps::append(ancestor, &mut jumped, now);
+        with_state(|state| {
+            if !jumped.is_empty()
+                && may_write(state, ancestor)
+                && state.write_order.is_first_jump(ancestor)
+            {
+                propose(state, ancestor, jumped, None);
+            }
+        });
+    }
+    jumps::append(node, &mut written, now);
+    if !written.is_empty() {
+        with_state(|state| propose(state, node, written, None));
+    }
+}
+
 /// Proposes written values. With a `guard`, the game is not notified of the answer.
-pub(crate) fn propose(
+fn propose(
     state: &mut SessionState,
     node: NodeId,
     properties: Vec<(PropertyId, Value)>,

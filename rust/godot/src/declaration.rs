@@ -2,7 +2,7 @@
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
-    mutation::{Mutation, Origin, ParentRef, PropertySpec, Spawn, Transaction},
+    mutation::{Mutation, Origin, ParentRef, PropertySpec, Spawn},
     value::Value,
 };
 
@@ -25,28 +25,18 @@ pub(crate) fn propose_declared(id: NodeId) -> Option<Spawn> {
     })
 }
 
-/// Where this player hosts, its scene says who may do what: declares a node anew that another player has declared with other rules, or
-/// properties. Returns whether it does.
-pub(crate) fn reclaim(id: NodeId) -> bool {
-    if !with_state(|state| differs(state, id)) {
-        return false;
-    }
-    let Some(properties) = read_properties(id) else {
-        return false;
-    };
-    let proposed = with_state(|state| {
-        let spawn = authored_spawn(state, id, properties)?;
-        let nodes = vec![id];
-        state.waiting.ending.insert(id);
-        state.propose(Proposal {
-            transaction: Transaction {
-                guards: Vec::new(),
-                steps: vec![Mutation::EndScene { nodes }, Mutation::Spawn(spawn)],
-            },
-            changes: vec![OptimisticChange::EndScene(id)],
-        })
+/// If the host has just reloaded the node's scene, declares the new node directly after the end of
+/// its predecessor, so that a proposal from `_ready()` finds it.
+pub(crate) fn declare_if_reloaded(id: NodeId) {
+    let is_reloaded = with_state(|state| {
+        let node = state.scene.alive(id);
+        node.is_some_and(|node| node.spawned_with.is_none() && node.binding().is_none())
+            && state.waiting.ending.contains(&id)
+            && !state.proposals.has(&OptimisticChange::Declare(id))
     });
-    proposed.is_some()
+    if is_reloaded {
+        propose_declared(id);
+    }
 }
 
 /// Warns of the first node of the scene whose settings have no effect, since the session has it with others.
@@ -86,22 +76,6 @@ pub(crate) fn warn_of_other_settings(id: NodeId) {
     report::warning(&node, &message);
 }
 
-fn differs(state: &SessionState, id: NodeId) -> bool {
-    let (Some(own), Some(known)) = (state.scene.get(id), state.replicated.get(id)) else {
-        return false;
-    };
-    let is_declared = own.spawned_with.is_none() && known.is_confirmed();
-    let theirs = known.spawn();
-    let properties = theirs.properties.iter();
-    let is_same = theirs.policy == own.config.policy
-        && properties.map(|spec| (&spec.path, spec.lane)).eq(own
-            .config
-            .properties
-            .iter()
-            .map(|(path, lane)| (path, *lane)));
-    state.connection.is_hosting() && is_declared && !is_same
-}
-
 /// The properties of a node that is in the scene but not in the session yet, with their present values: null for what cannot be sent.
 pub(crate) fn read_properties(id: NodeId) -> Option<Vec<PropertySpec>> {
     let targets = resolve(id)?;
@@ -119,7 +93,8 @@ pub(crate) fn read_properties(id: NodeId) -> Option<Vec<PropertySpec>> {
     })
 }
 
-fn authored_spawn(
+/// The spawn that declares a node of the scene, as it is here.
+pub(crate) fn authored_spawn(
     state: &SessionState,
     id: NodeId,
     properties: Vec<PropertySpec>,

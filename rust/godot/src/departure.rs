@@ -12,7 +12,7 @@ use crate::{
     carried::Cargo,
     classes::{SyncedNode, with_state},
     pool, report, returning,
-    state::{OptimisticChange, Proposal, SessionState},
+    state::{OptimisticChange, Proposal, SessionState, self_and_ancestors},
 };
 
 /// A `SyncedNode` that left the tree in this frame.
@@ -54,7 +54,7 @@ enum DepartureCause {
     Other,
 }
 
-/// A `SyncedNode` is leaving the tree. `carried_from` is the parent that a node of the scene had before
+/// A `SyncedNode` is leaving the tree. `carried_from` is the parent that its root had before
 /// the session reparented it.
 pub(crate) fn left_tree(
     id: NodeId,
@@ -62,12 +62,18 @@ pub(crate) fn left_tree(
     root: Option<Gd<Node>>,
     carried_from: Option<InstanceId>,
 ) {
-    let cargo = carried_from.zip(root.as_ref()).map(|(home, root)| {
+    let cargo = carried_from.zip(root.as_ref()).and_then(|(home, root)| {
         let cargo = Cargo::new(root.clone());
-        cargo.unload_before_deletion(home, move || {
-            with_state(|state| state.waiting.departed.retain(|other| other.id != id));
-        });
-        cargo
+        // The session decides whether a spawned scene goes with a despawned carrier.
+        if id.is_derived() || !is_below_despawn(root) {
+            cargo.unload_before_deletion(home, move || {
+                with_state(|state| {
+                    state.waiting.departed.retain(|other| other.id != id);
+                    state.waiting.unloaded.insert(id);
+                });
+            });
+        }
+        id.is_derived().then_some(cargo)
     });
     let is_opened_scene = !id.is_part()
         && id.is_derived()
@@ -98,7 +104,11 @@ pub(crate) fn left_tree(
                 .is_some_and(|(left, _)| left.spawned_with.is_none() && left.is_held_by(me)),
             may_write: left.is_some_and(|(left, ownership)| {
                 let myself = state.connection.myself(roles);
-                ownership.may_write(left.config.policy.write, myself)
+                let policy = left.config.policy;
+                let is_collectible = left.spawned_with.is_none()
+                    && policy.players_can_despawn
+                    && ownership.could_take_and_write(policy);
+                is_collectible || ownership.may_write(policy.write, myself)
             }),
             is_protected: left.is_some_and(|(left, _)| {
                 left.spawned_with.is_none() && !left.config.policy.players_can_despawn
@@ -109,6 +119,12 @@ pub(crate) fn left_tree(
             state.waiting.departed.push(departure);
         }
     });
+}
+
+/// Whether the root of a synced node at or above `root` is queued for deletion.
+fn is_below_despawn(root: &Gd<Node>) -> bool {
+    let mut queued = self_and_ancestors(root).filter(|node| node.is_queued_for_deletion());
+    queued.any(|node| with_state(|state| state.directory.id_of(node.instance_id()).is_some()))
 }
 
 /// Tells the session what became of the nodes that left the tree.
@@ -155,17 +171,25 @@ pub(crate) fn run() {
     with_state(|state| _ = state.propose_end(&ended));
 }
 
-/// As [`run`] in the middle of a frame, if all nodes that left the tree are freed: nothing that a script
-/// does later in the frame can change their fate.
-pub(crate) fn run_if_freed() {
-    let is_freed = |it: &Departure| {
-        it.root
-            .as_ref()
-            .is_none_or(|root| !root.is_instance_valid())
-    };
+/// As [`run`] in the middle of a frame, if each node that left the tree is freed, or is in a spawned
+/// scene that was removed from its parent. A removed scene that comes back is spawned again.
+pub(crate) fn run_if_final() {
     let is_due = with_state(|state| {
         let departed = &state.waiting.departed;
-        !departed.is_empty() && departed.iter().rev().all(is_freed)
+        let is_removed = |top: Gd<Node>| {
+            let is_top = |it: &Departure| {
+                !it.id.is_derived() && {
+                    let root = it.root.as_ref().map(Gd::instance_id_unchecked);
+                    root == Some(top.instance_id())
+                }
+            };
+            !top.is_inside_tree() && departed.iter().rev().any(is_top)
+        };
+        let is_final = |it: &Departure| {
+            let root = it.root.as_ref().filter(|root| root.is_instance_valid());
+            root.is_none_or(|root| self_and_ancestors(root).last().is_some_and(is_removed))
+        };
+        !departed.is_empty() && departed.iter().rev().all(is_final)
     });
     if is_due {
         run();

@@ -117,6 +117,29 @@ impl NodeRef {
         }
     }
 
+    /// Calls a method. Returns false, without an error message, if the node is freed or the method
+    /// does not take these arguments. gdext's `try_call` would format the arguments, and aborts the
+    /// process on a typed dictionary.
+    pub(crate) fn call(&self, method: &StringName, arguments: &[Variant]) -> bool {
+        let pointers: Vec<_> = arguments.iter().map(Variant::var_sys).collect();
+        let mut error = sys::default_call_error();
+        // SAFETY: all values live during the call, and the engine always writes a result. The
+        // Variant itself is not changed, since it is an object.
+        drop(unsafe {
+            Variant::new_with_var_uninit(|result| {
+                (interface().variant_call)(
+                    sys::SysPtr::force_mut(self.0.var_sys()),
+                    method.string_sys(),
+                    pointers.as_ptr(),
+                    pointers.len() as i64,
+                    result,
+                    &raw mut error,
+                );
+            })
+        });
+        error.error == sys::GDEXTENSION_CALL_OK
+    }
+
     /// Reads a property, if the node lives and has it; may run a script's getter.
     pub(crate) fn get(&self, name: &StringName) -> Option<EngineValue> {
         let mut is_valid = sys::GDExtensionBool::default();

@@ -217,6 +217,10 @@ pub(crate) fn follow_parent(id: NodeId) -> bool {
     if root == parent || root.get_parent().as_ref() == Some(&parent) {
         return true;
     }
+    // Only a modified game asks for this. The engine would lose its current scene.
+    if id.is_derived() && !id.is_part() && is_top_level(&root) {
+        return true;
+    }
     if root.is_ancestor_of(&parent) && !move_out_of(&root, &parent) {
         return false;
     }
@@ -252,6 +256,12 @@ pub(crate) fn reparent_here(root: &mut Gd<Node>, parent: &Gd<Node>) {
     let before = with_state(|state| state.scene.set_moving(moving));
     root.reparent(parent);
     with_state(|state| state.scene.set_moving(before));
+}
+
+/// Whether the node is a child of the tree's root, as the current scene and autoloads are.
+pub(crate) fn is_top_level(node: &Gd<Node>) -> bool {
+    let parent = node.get_parent().filter(|_| node.is_inside_tree());
+    parent.is_some_and(|parent| parent.get_parent().is_none())
 }
 
 /// The root node of the scene tree.

@@ -145,8 +145,8 @@ struct Resolved {
     motion: NodeMotion,
     /// `None` if the property cannot be synced.
     check: Option<ValueCheck>,
-    /// Whether it is one of [`EFFECTS`].
-    is_effect: bool,
+    /// The node, if the property is one of [`EFFECTS`].
+    effect: Option<Gd<Node>>,
 }
 
 /// How writing a property moves its node.
@@ -265,8 +265,8 @@ impl PropertyTarget {
             is_scripted,
             meaning,
             motion,
+            effect: is_effect.then(|| node.clone()),
             check: Some(ValueCheck::new(node, path.property, present.kind())),
-            is_effect,
         })))
     }
 
@@ -279,7 +279,7 @@ impl PropertyTarget {
             meaning: Meaning::Plain,
             motion: NodeMotion::None,
             check: None,
-            is_effect: false,
+            effect: None,
         }))
     }
 
@@ -288,9 +288,18 @@ impl PropertyTarget {
         self.0.is_scripted
     }
 
-    /// Whether the property starts an effect, and `value` means that the effect has ended.
-    pub(crate) fn has_ended(&self, value: &Variant) -> bool {
-        self.0.is_effect && !value.booleanize()
+    /// Whether the property starts an effect, and its change from `before` to `value` means that
+    /// the effect has ended. An animation may end by starting its successor.
+    pub(crate) fn has_ended(&self, before: &Variant, value: &Variant) -> bool {
+        let Some(node) = self.0.effect.as_ref().filter(|it| it.is_instance_valid()) else {
+            return false;
+        };
+        let is_successor = || {
+            let before = [before.stringify().to_variant()];
+            let next = node.clone().call("animation_get_next", &before);
+            next.stringify() == value.stringify()
+        };
+        !value.booleanize() || (node.is_class("AnimationPlayer") && is_successor())
     }
 
     /// The node, if this is the `transform` of a `Node3D`.

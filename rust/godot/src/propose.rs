@@ -9,6 +9,7 @@ use synced_protocol::{
 use crate::{
     binding::{self, BindingTime},
     classes::{SyncedNode, with_state},
+    declaration,
     engine::EngineValue,
     instantiate,
     property::PropertyTarget,
@@ -28,9 +29,9 @@ pub(crate) fn propose(
     build: impl FnOnce(NodeId, &mut SessionState) -> Proposal,
 ) -> i64 {
     let id = node.bind().id();
+    spawn::propose_returned();
     if !is_known(id) {
         // It may have entered the scene in this frame.
-        spawn::propose_returned();
         binding::run(BindingTime::WithinCommit);
     }
     written::flush(id);
@@ -38,6 +39,7 @@ pub(crate) fn propose(
         // A getter has freed it.
         return 0;
     }
+    id.into_iter().for_each(declaration::declare_if_reloaded);
     let sequence = with_state(|state| {
         let id = id.filter(|id| state.takes_proposals(*id))?;
         let proposal = build(id, state);
@@ -144,6 +146,8 @@ fn reparent_fault(
         Some("the new parent was freed")
     } else if root == new_parent || root.is_ancestor_of(new_parent) {
         Some("a node cannot hang below itself")
+    } else if node.bind().spawned_with().is_none() && instantiate::is_top_level(root) {
+        Some("the current scene and autoloads cannot be reparented")
     } else if !new_parent.is_inside_tree() {
         Some("the new parent is not in the tree")
     } else if !is_known(node.bind().id()) {

@@ -11,7 +11,7 @@ use synced_transport::clock;
 use crate::{
     binding::{self, BindingTime},
     classes::with_state,
-    instantiate,
+    instantiate, propose,
 };
 
 /// How long a frame may retry nodes of each kind.
@@ -35,8 +35,34 @@ impl RetryPass {
         in_turn(
             &mut self.parentless,
             |last| with_state(|state| take_next(&mut state.waiting.parentless, last)),
-            |id| binding::bind_if_possible(id, time),
+            |id| retry_parent(id, time),
         );
+    }
+}
+
+fn retry_parent(id: NodeId, time: BindingTime) {
+    let Some(tree_root) = instantiate::tree_root() else {
+        return;
+    };
+    let bound = with_state(|state| {
+        let node = state.scene.alive(id).filter(|it| it.binding().is_some())?;
+        let wanted = &state.replicated.get(id)?.spawn().parent;
+        let wanted = state.resolve_parent(wanted, &tree_root);
+        let rehomes = state.rehomes(id);
+        Some((node.node.clone(), node.root.get_parent()?, wanted, rehomes))
+    });
+    let Some((node, present, wanted, rehomes)) = bound else {
+        binding::bind_if_possible(id, time);
+        return;
+    };
+    with_state(|state| match wanted {
+        None if !rehomes => _ = state.waiting.parentless.insert(id),
+        // Binding it again moves it, and sets its values for that parent.
+        Some(wanted) if wanted != present => state.unbind(id),
+        _ => _ = state.waiting.unloaded.remove(&id),
+    });
+    if rehomes && !with_state(|state| state.waiting.unloaded.contains(&id)) {
+        propose::reparent(&node, &present);
     }
 }
 

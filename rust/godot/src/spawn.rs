@@ -271,7 +271,14 @@ fn set_properties(
                 }
             }
         }
-        property::set(&instance.root, &path, &value);
+        // The engine may convert a synced value, which is read back. Any other value is set as the
+        // receivers will set it.
+        let is_container =
+            [VariantType::ARRAY, VariantType::DICTIONARY].contains(&value.get_type());
+        match PropertyTarget::resolve(&instance.root, &path) {
+            Ok(target) if !is_listed || is_container => target.set(&value.into()),
+            _ => property::set(&instance.root, &path, &value),
+        }
     }
     initial
 }

@@ -44,6 +44,7 @@ fn mark(state: &mut SessionState, id: NodeId) -> bool {
         return false;
     }
     node.teleported();
+    state.write_order.teleported(id);
     if is_claimed {
         let since = state.replicated.log_index();
         let (nodes, claim) = (vec![id], SimulationClaim::Touch { since });

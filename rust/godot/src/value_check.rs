@@ -14,7 +14,7 @@ use godot::{
     prelude::*,
 };
 
-use crate::engine::EngineValue;
+use crate::{engine::EngineValue, typed};
 
 /// The most errors that are printed, so that a peer cannot fill the log.
 const ERRORS_MAX: usize = 64;
@@ -52,7 +52,8 @@ impl ValueCheck {
     pub(crate) fn passes(&self, value: &EngineValue) -> bool {
         let kind = value.kind();
         let is_finite = is_finite(value, kind);
-        if kind == self.usual && is_finite {
+        let is_container = [VariantType::ARRAY, VariantType::DICTIONARY].contains(&kind);
+        if kind == self.usual && is_finite && !is_container {
             return true;
         }
         if !self.node.is_instance_valid() {
@@ -62,11 +63,18 @@ impl ValueCheck {
             "a number that is not finite".to_owned()
         } else if kind != self.usual && !self.converts(kind) {
             format!("a value of type {kind:?}")
+        } else if is_container && !self.accepts_items(value) {
+            "an item of another type".to_owned()
         } else {
             return true;
         };
         self.report(&fault);
         false
+    }
+
+    fn accepts_items(&self, value: &Variant) -> bool {
+        self.node.is_instance_valid()
+            && typed::accepts(&self.node.get_indexed(&*self.property), value)
     }
 
     fn report(&self, fault: &str) {
@@ -82,7 +90,7 @@ impl ValueCheck {
             format!("{} (outside the tree)", self.node.get_name())
         };
         godot_error!(
-            "{} at {path}: property \"{}\" keeps its value, since it cannot take {fault}. Check that all players run the same version of the game",
+            "{} at {path}: property \"{}\" keeps its value, since it cannot take {fault}. Check the type of the value, and that all players run the same version of the game",
             self.node.get_class(),
             self.property
         );

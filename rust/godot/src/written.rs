@@ -14,16 +14,16 @@ use crate::{
     classes::with_state,
     departure,
     engine::EngineValue,
-    jumps,
     state::{PropertyKey, SessionState, WatchList, WatchedProperty},
     variant,
 };
 
-/// Proposes the despawns of freed nodes, and the confirmed properties that scripts have written since
-/// they were last read. `subject` is the node of the operation that follows. Runs getters, which may
+/// Proposes the despawns of freed and pooled nodes, teleports, and the confirmed properties that
+/// scripts have written since they were last read.
+/// `subject` is the node of the operation that follows. Runs getters, which may
 /// free any node.
 pub(crate) fn flush(subject: Option<NodeId>) {
-    departure::run_if_freed();
+    departure::run_if_final();
     let taken = with_state(|state| {
         if !state.connection.is_joined() {
             return None;
@@ -38,11 +38,17 @@ pub(crate) fn flush(subject: Option<NodeId>) {
     let written: Vec<_> = with_state(|state| {
         state.write_order.searched(values.len(), list.all().len());
         let nodes = values.chunk_by(|(one, _), (next, _)| one.node == next.node);
-        nodes.filter_map(|values| written(state, values)).collect()
+        let mut written: Vec<_> = nodes.filter_map(|values| written(state, values)).collect();
+        for node in state.write_order.take_teleported() {
+            let is_listed = written.iter().any(|(other, _)| *other == node);
+            if !is_listed && change_detection::may_write(state, node) {
+                written.push((node, Vec::new()));
+            }
+        }
+        written
     });
-    for (node, mut values) in written {
-        jumps::append(node, &mut values, clock::now());
-        with_state(|state| change_detection::propose(state, node, values, None));
+    for (node, values) in written {
+        change_detection::propose_with_jumps(node, values, clock::now());
     }
     // Only now, so that a getter which makes a call does not begin another search.
     with_state(|state| state.watch_list.put_back(list));

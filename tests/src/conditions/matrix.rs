@@ -18,6 +18,7 @@ pub const MODULES: &[(&str, &str)] = &[
     ("godot", "motion"),
     ("godot", "ordering"),
     ("godot", "own_ways"),
+    ("godot", "reloading"),
     ("godot", "scenes"),
     ("godot", "setters"),
     ("godot", "shared_physics"),

@@ -104,6 +104,29 @@ fn calls_with_wrong_arguments_give_each_player_one_error() -> Outcome {
 }
 
 #[test]
+fn arrays_and_dictionaries_get_the_types_of_the_receiving_script() -> Outcome {
+    let session = GameSession::begin("call-typed")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
+    ben.run(
+        r#"for arguments in [[["x"], {}, [], []], [[], {}, [thing("Door")], []], [[1, 2], {"a": 1}, [purse("Second")], [3]]]:
+	synced("First").call_synced("share", arguments)
+spawner().spawn("res://things/purse.tscn", {tags = ["gold"]})"#,
+    )?;
+    for player in [&mut ann, &mut ben] {
+        player.until("purse(\"First\").calls.size() == 1")?;
+        let call: String = player.get("purse(\"First\").calls[0][0]")?;
+        assert_eq!(call, r#"share [1, 2] { "a": 1.0 } ["Second"] [3]"#);
+        player.until(
+            "world.get_children().any(func(it): return it is Purse and it.tags == [\"gold\"])",
+        )?;
+    }
+    for player in [ben, ann] {
+        player.quit_expecting(&["a call of \"share\" by player 2 was ignored"])?;
+    }
+    session.end([])
+}
+
+#[test]
 fn the_authority_is_the_owner_or_else_the_host() -> Outcome {
     let session = GameSession::begin("call-authority")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;

@@ -231,6 +231,19 @@ fn a_node_without_physics_stays_where_it_is_released() -> Outcome {
 }
 
 #[test]
+fn a_node_that_grows_in_a_hand_keeps_its_new_scale() -> Outcome {
+    let session = GameSession::begin("grab-scale")?;
+    let mut ann = session.join("ann", "cups")?;
+    spawn_hand(&mut ann)?;
+    ann.run(
+        r#"grab("Lantern").grab(own_hand().synced); await seconds(0.1)
+thing("Lantern").scale = Vector3(2, 3, 4); await seconds(0.2)"#,
+    )?;
+    assert!(ann.get::<bool>(r#"thing("Lantern").scale.distance_to(Vector3(2, 3, 4)) < 0.001"#)?);
+    session.end([ann])
+}
+
+#[test]
 fn closing_the_grip_near_a_cup_grabs_it_and_opening_it_throws() -> Outcome {
     let session = GameSession::begin("grab-by-grip")?;
     let mut ann = session.join("ann", "cups")?;

@@ -67,11 +67,11 @@ fn a_node_that_is_moved_and_shown_in_one_frame_appears_at_its_new_position() -> 
     let [mut ann, mut ben] = stage(
         &session,
         r#"var settings := {confirmed_properties = PackedStringArray(["visible", "process_priority"])}
-for path in ["Resting", "Flying", "Called", "Runner"]: world.add(path, Node3D.new(), ["position"], settings)
+for path in ["Resting", "Flying", "Called", "Runner", "Car"]: world.add(path, Node3D.new(), ["position"], settings)
 world.add("Ball", world.drifting(RigidBody3D.new()), ["transform"], settings)
 world.set_meta("steps", {"Resting": 0.2, "Flying": 8.0, "Ball": 0.9, "Called": 0.1})"#,
     )?;
-    ann.run(r#"await world.take(["Resting", "Flying", "Called", "Runner", "Ball"])"#)?;
+    ann.run(r#"await world.take(["Resting", "Flying", "Called", "Runner", "Car", "Ball"])"#)?;
     // The priority numbers the uses of a pooled node, each of which is one step further on.
     ben.run(
         r#"for path in ["Resting", "Flying", "Called", "Ball"]:
@@ -79,13 +79,16 @@ world.set_meta("steps", {"Resting": 0.2, "Flying": 8.0, "Ball": 0.9, "Called": 0
 	var step: float = world.get_meta("steps")[path]
 	world.watch(path, func(): return node.process_priority * step - node.position.x)"#,
     )?;
-    let version = r#"synced("Runner").get_property_version("position")"#;
-    let before: u64 = ann.get(version)?;
     ann.run(
         r#"world.get_node("Ball").linear_velocity = Vector3.UP
+var versions := func() -> Array: return ["Runner", "Car"].map(func(it): return synced(it).get_property_version("position"))
 for frame in range(1, 101):
 	await player.get_tree().process_frame
 	for path in ["Flying", "Called", "Runner"]: world.get_node(path).position.y += 0.02
+	world.get_node("Car").position.y = Time.get_ticks_usec() * 30e-6
+	if frame > 5: world.get_node("Car").process_priority = frame
+	# The confirmation of the initial rest may still be on its way before that.
+	if frame == 40: world.set_meta("before", versions.call())
 	world.get_node("Runner").visible = frame < 5 or frame % 2 == 0
 	if frame % 20 > 0: continue
 	for path in ["Resting", "Flying", "Ball", "Called"]:
@@ -95,13 +98,65 @@ for frame in range(1, 101):
 		node.visible = not node.visible
 	synced("Called").teleport()
 	synced("Called").request_ownership()
-world.set_meta("version", synced("Runner").get_property_version("position"))"#,
+world.set_meta("after", versions.call())"#,
     )?;
-    let after: u64 = ann.get(r#"world.get_meta("version")"#)?;
+    let [before, after]: [Vec<u64>; 2] =
+        ann.get(r#"[world.get_meta("before"), world.get_meta("after")]"#)?;
     assert_eq!(after, before, "steady motion went through the log");
     ben.until(r#"world.get_node("Called").process_priority == 5"#)?;
     for (name, behind) in seen(&mut ben)? {
         assert!(largest(&behind) < 0.01, "{name} was behind: {behind:?}");
+    }
+    session.end([ann, ben])
+}
+
+#[test]
+fn a_child_that_is_shown_while_its_parent_jumps_appears_at_the_new_position() -> Outcome {
+    let session = GameSession::begin("motion-child")?;
+    let [mut ann, mut ben] = stage(
+        &session,
+        r#"world.add("Pawn", Node3D.new(), ["position"])
+var model := Node3D.new(); var settings := SyncedNode.new()
+model.name = "Model"; settings.name = "SyncedNode"; settings.confirmed_properties = ["process_priority"]
+model.add_child(settings); world.get_node("Pawn").add_child(model)"#,
+    )?;
+    ann.run(r#"await world.take(["Pawn", "Pawn/Model"])"#)?;
+    ben.run(
+        r#"var model := world.get_node("Pawn/Model")
+world.watch("Model", func(): return model.process_priority * 20 - model.global_position.x)"#,
+    )?;
+    ann.run(
+        r#"for use in range(1, 4):
+	await seconds(0.2)
+	world.get_node("Pawn/Model").process_priority = use
+	world.get_node("Pawn").position.x = use * 20"#,
+    )?;
+    ben.until(r#"world.get_node("Pawn/Model").process_priority == 3"#)?;
+    let behind = &seen(&mut ben)?["Model"];
+    assert!(largest(behind) < 0.01, "{behind:?}");
+    session.end([ann, ben])
+}
+
+#[test]
+fn a_body_that_its_owner_freezes_and_moves_just_after_its_rest_stays_there() -> Outcome {
+    let session = GameSession::begin("motion-freeze")?;
+    let [mut ann, mut ben] = stage(
+        &session,
+        r#"for index in 8: world.add("Ball%d" % index, world.drifting(RigidBody3D.new()), ["transform"])"#,
+    )?;
+    // One ball after the other, so that some are moved while their place of rest is still guarded.
+    ann.run(
+        r#"var names := range(8).map(func(index): return "Ball%d" % index)
+await world.take(names)
+for ball in names: world.get_node(ball).position.x = 1
+await synced("Ball0").property_confirmed
+for ball in names:
+	await seconds(0.15)
+	world.get_node(ball).freeze = true
+	world.get_node(ball).position.y = 3"#,
+    )?;
+    for player in [&mut ann, &mut ben] {
+        player.until("world.get_children().all(func(ball): return ball.position.y == 3)")?;
     }
     session.end([ann, ben])
 }

@@ -1,6 +1,6 @@
 //! Every player sees writes, calls, spawns and ownership changes in the order of the script.
 
-use synced_tests::{Outcome, game_session::GameSession, player::Player};
+use synced_tests::{Failure, Outcome, game_session::GameSession, player::Player};
 
 const PURSE: &str = "\"res://things/purse.tscn\"";
 
@@ -99,6 +99,40 @@ await seconds(0.2)",
 }
 
 #[test]
+fn an_animation_that_ends_late_by_starting_its_successor_does_not_stop_the_next_one() -> Outcome {
+    let session = GameSession::begin("order-successor")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "nothing")?;
+    let animation = r#"world.get_node("Actor/AnimationPlayer")"#;
+    for player in [&mut ann, &mut ben] {
+        player.run(&format!(
+            r#"add_synced("Actor", animated(Node3D.new(), ["attack", "idle", "jump"]), {{
+	confirmed_properties = ["AnimationPlayer:current_animation"], write_access = SyncedNode.ACCESS_ANYONE}})
+{animation}.animation_set_next("attack", "idle"); await seconds(0.1)"#
+        ))?;
+        player.until("is_settled()")?;
+    }
+    ann.run(&format!(r#"{animation}.play("attack")"#))?;
+    ben.until(&format!(r#"{animation}.current_animation == "attack""#))?;
+    // The attack ends for Ben in a frame that began before Ann's jump was confirmed.
+    let file = session.folder().join("ann-has-jumped");
+    ben.run(&format!(
+        r#"var stall := func() -> void:
+	while not FileAccess.file_exists({file:?}): OS.delay_msec(5)
+	{animation}.advance(11.0)
+var hook := Timer.new(); hook.timeout.connect(stall, CONNECT_ONE_SHOT); world.add_child(hook); hook.start(0.001)"#
+    ))?;
+    ann.run(&format!(r#"{animation}.play("jump"); await seconds(0.1)"#))?;
+    ann.until("is_settled()")?;
+    std::fs::write(&file, "").map_err(Failure::of(file.display()))?;
+    ben.run("await seconds(0.1)")?;
+    ben.until("is_settled()")?;
+    for player in [&mut ben, &mut ann] {
+        player.until(&format!(r#"{animation}.current_animation == "jump""#))?;
+    }
+    session.end([ann, ben])
+}
+
+#[test]
 fn a_write_just_before_another_player_takes_the_node_is_no_error() -> Outcome {
     let session = GameSession::begin("order-snatch")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
@@ -130,4 +164,27 @@ fn wait_for_end(player: &mut Player, turn: u32) -> Outcome {
     ))?;
     player.run("await seconds(0.2)")?;
     player.until("is_settled()")
+}
+
+#[test]
+fn a_call_follows_the_pooling_and_the_teleport_before_it() -> Outcome {
+    let session = GameSession::begin("order-pool")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
+    ann.run(
+        "var door := thing(\"Door\"); var first := purse(\"First\")
+synced(\"Second\").ownership_changed.connect(func(_from, _to): first.calls.append([door.position.x as int]))",
+    )?;
+    ben.run(&format!(
+        "var count := func() -> void: synced(\"First\").call_synced(\"count\")
+synced(\"Door\").request_ownership()
+var pooled: Purse = spawner().spawn({PURSE}, {{coins = 4}}); await seconds(0.3)
+world.remove_child(pooled); count.call(); await seconds(0.3)
+world.add_child(pooled); pooled.coins = 5; count.call()
+thing(\"Door\").position.x = 50; synced(\"Door\").teleport(); synced(\"Second\").request_ownership()"
+    ))?;
+    ann.until("purse(\"First\").calls.size() == 3")?;
+    let seen: Vec<Vec<u32>> = ann.get("purse(\"First\").calls")?;
+    let expected: [&[u32]; 3] = [&[100, 100], &[100, 100, 5], &[50]];
+    assert_eq!(seen, expected);
+    session.end([ann, ben])
 }

@@ -6,7 +6,7 @@ use synced_tests::{
 };
 
 #[test]
-fn a_node_of_the_scene_is_freed_for_everyone_by_its_owner_alone() -> Outcome {
+fn a_node_of_the_scene_is_freed_for_everyone_unless_another_player_owns_it() -> Outcome {
     let session = GameSession::begin("own-free")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("synced(\"Cup1\").request_ownership(); thing(\"Cup1\").queue_free()")?;
@@ -14,8 +14,12 @@ fn a_node_of_the_scene_is_freed_for_everyone_by_its_owner_alone() -> Outcome {
     ben.until("not has_thing(\"Cup1\") and not has_thing(\"Cup2\")")?;
     let [mut late] = session.join_all(["late"], "things")?;
     late.until("not has_thing(\"Cup1\") and not has_thing(\"Cup2\")")?;
-    ben.run("thing(\"Cup3\").free()")?;
-    ann.run("synced(\"Cup3\").request_ownership(); thing(\"Cup3\").label = \"here\"")?;
+    ben.run("thing(\"Cup4\").queue_free()")?;
+    ann.until("not has_thing(\"Cup4\")")?;
+    ann.run("synced(\"Cup3\").request_ownership()")?;
+    ben.until("synced(\"Cup3\").get_owner_id() == 1")?;
+    ben.run("thing(\"Cup3\").free(); await seconds(0.1)")?;
+    ann.run("thing(\"Cup3\").label = \"here\"")?;
     late.until("thing(\"Cup3\").label == \"here\"")?;
     for player in [ann, late] {
         player.quit()?;

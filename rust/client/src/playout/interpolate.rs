@@ -14,6 +14,7 @@ const NEAR_MAX: f32 = 0.25;
 /// for two different types.
 ///
 /// At 0 and 1, and beyond, it is exactly `a` or `b`. A basis whose axes are not orthogonal is interpolated axis by axis.
+/// A basis that becomes its mirror image changes in one step, at 1.
 #[must_use]
 pub fn interpolate(a: &Value, b: &Value, t: f32) -> Option<Value> {
     let inner = between(a, b, t.clamp(0.0, 1.0))?;
@@ -91,6 +92,11 @@ fn mix_basis(a: &[f32; 9], b: &[f32; 9], t: f32) -> [f32; 9] {
     }
     if let Some(near) = mix_near(a, b, t) {
         return near;
+    }
+    let is_mirrored = |basis| Mat3::from_cols_array(basis).determinant() < 0.0;
+    if is_mirrored(a) != is_mirrored(b) {
+        // No rotation leads to a mirror image: a flipped sprite would tumble.
+        return *a;
     }
     let parts = RotationScale::of(a).zip(RotationScale::of(b));
     parts.map_or_else(|| lerp(a, b, t), |(a, b)| a.mix(&b, t).basis())
@@ -209,7 +215,12 @@ impl RotationScale {
 /// The x axis rotates the shorter way and the y axis keeps its angle to it, as in Godot.
 fn mix_2d(a: &[f32; 6], b: &[f32; 6], t: f32) -> [f32; 6] {
     let [a_polar, b_polar] = [a, b].map(|[xx, xy, yx, yy, ..]| Axes2::of([*xx, *xy], [*yx, *yy]));
-    let [x, y] = a_polar.mix(&b_polar, t).axes();
+    let is_flipped = a_polar.to_y * b_polar.to_y < 0.0;
+    let [x, y] = if is_flipped {
+        [[a[0], a[1]], [a[2], a[3]]]
+    } else {
+        a_polar.mix(&b_polar, t).axes()
+    };
     let origin = lerp(&[a[4], a[5]], &[b[4], b[5]], t);
     [x[0], x[1], y[0], y[1], origin[0], origin[1]]
 }
@@ -361,6 +372,18 @@ mod tests {
             .zip([eighth, eighth, -eighth, eighth, 5.0, 0.0])
         {
             assert!((actual - expected).abs() < 1e-5, "{mixed:?}");
+        }
+    }
+
+    #[test]
+    fn a_flip_is_one_step_while_the_position_moves_on() {
+        let flat = |x: f32, at: f32| Value::Transform2D([x, 0.0, 0.0, 1.0, at, 0.0]);
+        let solid = |x: f32, at: f32| {
+            Value::Transform3D([x, 0.0, 0.0, 0.0, 1.0, 0.0, 0.0, 0.0, 1.0, at, 0.0, 0.0])
+        };
+        for value in [flat, solid] {
+            let halfway = interpolate(&value(1.0, 0.0), &value(-1.0, 2.0), 0.5);
+            assert_eq!(halfway, Some(value(1.0, 1.0)));
         }
     }
 

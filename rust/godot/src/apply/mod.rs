@@ -41,6 +41,16 @@ pub(crate) fn run(session: &Gd<SyncedSession>, budget: Micros) -> u64 {
                 let freed = nodes::despawn_in_commit(node);
                 pass.charge_freeing(freed);
             }
+            // The engine's cost grows with the subtree, which the server cannot see. So a
+            // transaction must not multiply it.
+            ScriptedEvent::Other(SessionEvent::Reparented { node, parent }) => {
+                if pass.reparented.contains(&node) {
+                    nodes::reparent_later(node, *parent);
+                } else {
+                    pass.reparented.push(node);
+                    nodes::reparent(node, *parent);
+                }
+            }
             ScriptedEvent::Other(event) => apply(session, event),
         }
     }
@@ -64,6 +74,8 @@ struct ApplyPass {
     signal: StringName,
     /// Of the property that was set last; stored with the next event.
     read_back: Option<ReadBack>,
+    /// The nodes that the present commit has reparented.
+    reparented: Vec<NodeId>,
 }
 
 /// What may run a script, and is applied while nothing is borrowed.
@@ -84,6 +96,7 @@ impl ApplyPass {
             within_commit: false,
             signal: StringName::from("property_confirmed"),
             read_back: None,
+            reparented: Vec::new(),
         }
     }
 
@@ -125,6 +138,7 @@ impl ApplyPass {
         self.since_reading += 1;
         self.within_commit = event.is_part_of_commit();
         if matches!(event, SessionEvent::CommitEnd(_)) {
+            self.reparented.clear();
             self.read_clock();
         }
     }
@@ -183,7 +197,6 @@ fn apply(session: &Gd<SyncedSession>, event: SessionEvent) {
         SessionEvent::Spawned(spawned) => nodes::spawn(*spawned),
         SessionEvent::SceneEnded { nodes } if nodes == [NodeId::ROOT] => nodes::reset_world(),
         SessionEvent::SceneEnded { nodes } => nodes::end_scene(&nodes),
-        SessionEvent::Reparented { node, parent } => nodes::reparent(node, *parent),
         SessionEvent::Detached { node, parent } => {
             carried::detach(node, || nodes::reparent(node, *parent));
         }
@@ -201,6 +214,7 @@ fn apply(session: &Gd<SyncedSession>, event: SessionEvent) {
         SessionEvent::OutcomeUnknown { seq } => answers::unknown(session, seq),
         // Applied by `run` and `script_free`.
         SessionEvent::Despawned { .. }
+        | SessionEvent::Reparented { .. }
         | SessionEvent::Clock(_)
         | SessionEvent::Servers(_)
         | SessionEvent::Stats(_)

@@ -14,7 +14,7 @@ use crate::{
     binding::{self, BindingTime},
     classes::with_state,
     confirmed_write::set_confirmed,
-    instantiate,
+    host_check, instantiate,
     property::PropertyWrite,
     returning,
     state::{ConfirmedProperty, OptimisticChange, PropertyKey, ReadBack, SessionState},
@@ -22,11 +22,18 @@ use crate::{
 
 pub(super) fn spawn(spawned: SpawnedNode) {
     let id = spawned.spawn.node;
-    if with_state(|state| state.replicated.contains(id)) {
+    let is_own = |state: &mut SessionState| {
+        state.replicated.contains(id) && !host_check::has_overtaken(state, &spawned.spawn)
+    };
+    if with_state(is_own) {
         confirm_own(spawned);
         return;
     }
     let is_missing = with_state(|state| {
+        host_check::note(state, &spawned.spawn);
+        if state.replicated.contains(id) {
+            state.unbind(id);
+        }
         state.replicated.add_confirmed(spawned);
         let is_here = state.scene.contains(id);
         if is_here {
@@ -181,14 +188,32 @@ pub(super) fn reparent(id: NodeId, parent: ParentRef) {
     show_parent(id);
 }
 
+/// As [`reparent`], but the node moves when it is bound again, at the end of the frame.
+pub(super) fn reparent_later(id: NodeId, parent: ParentRef) {
+    with_state(|state| {
+        state.replicated.set_parent(id, parent);
+        state.unbind(id);
+    });
+}
+
 /// Shows a node below its confirmed parent, unless a reparenting of this player has no answer yet.
 pub(super) fn show_parent(id: NodeId) {
     let is_due = with_state(|state| {
         state.replicated.contains(id) && !state.proposals.has(&OptimisticChange::Reparent(id))
     });
     if is_due && !instantiate::follow_parent(id) {
-        // It waits for its parent as a new node does.
-        with_state(|state| state.unbind(id));
+        with_state(|state| {
+            // It waits for its parent as a new node does.
+            state.unbind(id);
+            // A spawned scene may have been freed here with its carrier.
+            let is_lost = !state.scene.contains(id)
+                && state.spawner_of(id).is_some()
+                && !state.proposals.has_node(id)
+                && !state.waiting.has_changes();
+            if is_lost {
+                state.waiting.uninstantiated.insert(id);
+            }
+        });
     }
 }
 

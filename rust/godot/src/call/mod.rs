@@ -18,10 +18,11 @@ use synced_protocol::{
 use self::rpc::RpcMethod;
 use crate::{
     classes::{SyncedNode, with_state},
+    engine::NodeRef,
     optional::OptionalArray,
     propose, report,
     state::{OptimisticChange, Proposal, SessionState},
-    variant,
+    typed, variant,
 };
 
 /// Why a call is refused.
@@ -237,11 +238,12 @@ fn invoke(node: NodeId, method: &StringName, arguments: &[Value], caller: Player
         let arguments: Vec<_> = arguments.collect();
         Some((root, arguments, state.roster.replace_caller(caller)))
     });
-    let Some((mut root, arguments, outer)) = found else {
+    let Some((root, mut arguments, outer)) = found else {
         return;
     };
+    typed::convert_arguments(&root, method, &mut arguments);
     // With `callv` the engine would print an error for each call, and a peer could fill the log.
-    let has_run = root.try_call(method, &arguments).is_ok();
+    let has_run = NodeRef::new(&root).call(method, &arguments);
     with_state(|state| state.roster.replace_caller(outer));
     if !has_run {
         let message = format!(

@@ -98,6 +98,18 @@ impl Hold {
         })
     }
 
+    /// Keeps the scale that a script or an animation has given to the root: a hand only moves it.
+    pub(super) fn adopt_scale(&mut self) {
+        let held = self.offset.basis.get_scale();
+        let present = self.root.get_global_transform().basis.get_scale();
+        let factor = present / held;
+        // A scale of zero would lose the rotation.
+        let is_usable = factor.is_finite() && factor.x * factor.y * factor.z != 0.0;
+        if is_usable && factor.distance_to(Vector3::ONE) > 1e-4 {
+            self.offset.basis = self.offset.basis * Basis::from_scale(factor.abs());
+        }
+    }
+
     /// Records where the hand is, for a throw.
     pub(crate) fn record(&mut self, now: Micros) {
         let (hand, parent) = (self.hand_transform(), self.parent_transform());

@@ -109,6 +109,7 @@ impl GrabPass {
     fn follow_hands(&mut self, state: &mut SessionState, now: Micros) {
         for hold in state.grabs.holds.iter_mut().filter(|hold| hold.is_alive()) {
             hold.record(now);
+            hold.adopt_scale();
             self.moved
                 .push((hold.root.clone(), hold.hand_transform() * hold.offset));
         }

@@ -25,6 +25,9 @@ const UNCONFIRMED: Micros = Micros::from_millis(500);
 const PUSHED: Micros = Micros::from_millis(200);
 /// In metres a second.
 const SLOW: f32 = 0.5;
+/// Metres. If datagrams are lost while a body is thrown, it starts its flight behind the thrower's.
+/// Beyond this distance it jumps, since a smooth correction would last for the whole flight.
+const THROW_LAG_MAX: f32 = 0.1;
 /// A body that others keep from its place is put there after so many attempts to go there smoothly.
 const ATTEMPTS_MAX: u32 = 2;
 
@@ -484,8 +487,14 @@ impl SharedBody {
                 self.is_simulated = false;
             }
             Some(BodyMotion::Simulated(there)) => {
+                let was_held = self.is_frozen_here;
                 let here = self.begin_to_follow(&there, tick);
-                if !self.pushes.is_undecided() && !nearly_rests_alike(&here, &there) {
+                let offset = BodyOffset::between(&here, &there);
+                if was_held && self.is_simulated && offset.distance.length() > THROW_LAG_MAX {
+                    self.correction.clear();
+                    self.body.set_velocities(&there);
+                    self.jump = Some(offset);
+                } else if !self.pushes.is_undecided() && !nearly_rests_alike(&here, &there) {
                     self.correction.aim(&here, &there);
                     self.body.set_velocities(&there);
                 }

@@ -37,6 +37,7 @@ pub(crate) struct LiveProperty {
     /// When the owner last saw it unchanged, in local time.
     unchanged_at: Micros,
     last_step: Option<Step>,
+    step_before: Option<Step>,
 }
 
 /// A change of the value by its owner.
@@ -47,6 +48,15 @@ struct Step {
     at: Micros,
     timing: StepTiming,
 }
+
+impl Step {
+    const fn start(&self) -> StepStart<'_> {
+        (&self.from, self.timing)
+    }
+}
+
+/// The value before a change, and the timing of the change.
+type StepStart<'a> = (&'a EngineValue, StepTiming);
 
 /// The time between two changes of a live property.
 #[derive(Debug, Clone, Copy)]
@@ -83,6 +93,7 @@ impl LiveProperty {
             stamp: TickStamp::default(),
             unchanged_at: Micros::ZERO,
             last_step: None,
+            step_before: None,
         }
     }
 
@@ -150,11 +161,12 @@ impl LiveProperty {
         let stamp = self.stamp.observe(has_changed, frame);
         if has_changed {
             let seen = variant::detached(value, EngineValue::default).into_owned();
-            self.last_step = Some(Step {
+            let step = Step {
                 from: std::mem::replace(&mut self.seen, seen),
                 at: now,
                 timing: self.timing(now),
-            });
+            };
+            self.step_before = self.last_step.replace(step);
             self.unsettle(now);
             self.has_streamed = true;
             self.has_streamed_since_proposal = true;
@@ -169,18 +181,19 @@ impl LiveProperty {
         LiveChange::Settled
     }
 
-    /// If the property has changed to `value` in this frame, returns the value before and the
-    /// timing. After the frame's [`Self::read`], `now` must be the time of that call.
-    pub(crate) fn step_to(
+    /// If the property has changed to `value` in this frame, returns that step and the one before
+    /// it. After the frame's [`Self::read`], `now` must be the time of that call.
+    pub(crate) fn steps_to(
         &self,
         value: &EngineValue,
         now: Micros,
-    ) -> Option<(&EngineValue, StepTiming)> {
+    ) -> Option<(StepStart<'_>, Option<StepStart<'_>>)> {
+        let last = self.last_step.as_ref();
         if self.seen != *value {
-            return Some((&self.seen, self.timing(now)));
+            return Some(((&self.seen, self.timing(now)), last.map(Step::start)));
         }
-        let step = self.last_step.as_ref().filter(|step| step.at == now)?;
-        Some((&step.from, step.timing))
+        let step = last.filter(|step| step.at == now)?;
+        Some((step.start(), self.step_before.as_ref().map(Step::start)))
     }
 
     fn timing(&self, now: Micros) -> StepTiming {

@@ -31,7 +31,7 @@ use godot::{
     classes::{Engine, Node},
     prelude::*,
 };
-use synced_client::stats::ClientStats;
+use synced_client::{event::ClockEstimate, stats::ClientStats};
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
     time::Micros,
@@ -106,6 +106,16 @@ pub(crate) struct SessionState {
 }
 
 impl SessionState {
+    /// Session time begins as the system's time, so that it hardly jumps when a session starts.
+    pub(crate) fn new() -> Self {
+        let mut state = Self::default();
+        state.clock.set_estimate(ClockEstimate {
+            offset_us: process_clock::unix_now().offset_from(process_clock::now()),
+            ..ClockEstimate::default()
+        });
+        state
+    }
+
     pub(crate) fn begin_frame(&mut self) {
         let (engine, now) = (Engine::singleton(), process_clock::now());
         let length = tick_length();
@@ -243,6 +253,8 @@ impl SessionState {
             self.replicated.remove(*id);
             self.waiting.uninstantiated.remove(id);
             self.waiting.postponed_parts.remove(id);
+            self.waiting.unloaded.remove(id);
+            self.waiting.unchecked.remove(id);
             self.references.forget(*id);
             self.reported.forget(*id);
             self.end_streams(*id);

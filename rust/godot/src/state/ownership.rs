@@ -2,7 +2,7 @@
 
 use synced_protocol::{
     id::{ClientSeq, LogIndex, PlayerId},
-    mutation::Access,
+    mutation::{Access, Policy, Transfer},
     short_text::Role,
     simulation::{SimulationClaim, Simulator},
 };
@@ -129,6 +129,13 @@ impl NodeOwnership {
     pub(crate) fn resolve(&mut self, seq: ClientSeq) {
         self.requested.take_if(|requested| *requested == seq);
         self.claimed.take_if(|(claimed, _)| *claimed == seq);
+    }
+
+    /// Whether any player could take the node now, and would then be allowed to write it.
+    pub(crate) fn could_take_and_write(&self, policy: Policy) -> bool {
+        self.owner == PlayerId::SERVER
+            && policy.write == Access::Owner
+            && matches!(policy.transfer, Transfer::WhenFree | Transfer::Always)
     }
 
     /// Whether a node's policy lets this player write it.

@@ -2,7 +2,7 @@
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
-    id::{NodeId, SpawnerId},
+    id::{NodeId, PlayerId, SpawnerId},
     mutation::ParentRef,
 };
 
@@ -72,6 +72,25 @@ impl SessionState {
         })
     }
 
+    /// Whether this player acts for a node first: as its owner, or else as the host or the player
+    /// who joined first.
+    pub(crate) fn is_first_choice(&self, node: NodeId) -> bool {
+        let owner = self.replicated.get(node).map(|node| node.owner());
+        let owner = owner.filter(|owner| *owner != PlayerId::SERVER);
+        owner.or_else(|| self.roster.simulators().next()) == Some(self.connection.me())
+    }
+
+    /// Whether this player proposes the new parent of a bound node whose carrier the game has freed.
+    pub(crate) fn rehomes(&self, id: NodeId) -> bool {
+        let me = self.connection.me();
+        let myself = self.connection.myself(self.roster.roles(me));
+        let may_write = self.scene.get(id).is_some_and(|node| {
+            let ownership = node.ownership();
+            ownership.is_some_and(|it| it.may_write(node.config.policy.write, myself))
+        });
+        self.waiting.unloaded.contains(&id) && self.is_first_choice(id) && may_write
+    }
+
     /// The nodes of a spawner that are not in the scene here.
     pub(crate) fn missing_of(&self, spawner: SpawnerId) -> Vec<NodeId> {
         let spawned = self.replicated.spawned_by(spawner);
@@ -89,9 +108,11 @@ impl SessionState {
     }
 
     /// A despawned node counts until it is freed, so that the session rejects what is put below it.
+    /// A node of a reloaded scene does not count while the session still has its predecessor.
     fn anchor_at(&self, node: &Gd<Node>) -> Option<NodeId> {
         let id = self.directory.id_of(node.instance_id())?;
-        let is_known = !id.is_derived() || self.replicated.contains(id);
+        let is_current = self.replicated.contains(id) && !self.waiting.ending.contains(&id);
+        let is_known = !id.is_derived() || is_current;
         (is_known || node.is_queued_for_deletion()).then_some(id)
     }
 }

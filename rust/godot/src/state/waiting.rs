@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use synced_protocol::id::NodeId;
+use synced_protocol::{id::NodeId, mutation::ParentRef};
 
 use crate::{
     carried::DetachedNodes, departure::Departure, pool::ReturnedScene, returning::HomePlace,
@@ -35,6 +35,11 @@ pub(crate) struct WaitingNodes {
     pub spawned_within: Option<Vec<SpawnedInstance>>,
     /// Nodes that have left the tree and come back.
     pub moved: BTreeSet<NodeId>,
+    /// Nodes that were taken out of a carrier that the game has freed.
+    pub unloaded: BTreeSet<NodeId>,
+    /// In a hosting game: the nodes of the scene that a guest has declared and that were not bound
+    /// here yet, each with the parent that it was declared below.
+    pub unchecked: BTreeMap<NodeId, ParentRef>,
     /// Pooled scenes that are in the tree again, and have to be proposed.
     pub returned: Vec<ReturnedScene>,
     /// Nodes that have lost their carrier, and wait for their new transform.

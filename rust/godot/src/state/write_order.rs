@@ -1,6 +1,6 @@
 //! Bounds the work of keeping a script's writes in order with its other operations.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use synced_protocol::id::NodeId;
 
@@ -20,6 +20,10 @@ pub(crate) struct WriteOrder {
     recent: VecDeque<NodeId>,
     /// The nodes whose properties the session is setting at this moment, the innermost last.
     applying: Vec<NodeId>,
+    /// The nodes that scripts have teleported since the last search.
+    teleported: BTreeSet<NodeId>,
+    /// The nodes whose jump was proposed in this frame because a descendant was written.
+    jumped: BTreeSet<NodeId>,
 }
 
 impl WriteOrder {
@@ -40,7 +44,23 @@ impl WriteOrder {
         self.recent.push_front(node);
     }
 
+    /// A script has teleported the node.
+    pub(crate) fn teleported(&mut self, node: NodeId) {
+        self.teleported.insert(node);
+    }
+
+    pub(crate) fn take_teleported(&mut self) -> BTreeSet<NodeId> {
+        std::mem::take(&mut self.teleported)
+    }
+
+    /// Returns whether this is the first time in this frame that the node's jump is proposed.
+    pub(crate) fn is_first_jump(&mut self, node: NodeId) -> bool {
+        self.jumped.insert(node)
+    }
+
     pub(crate) fn end_frame(&mut self) {
+        self.teleported.clear();
+        self.jumped.clear();
         self.reads = 0;
         self.recent.clear();
     }

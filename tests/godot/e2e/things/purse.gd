@@ -6,6 +6,7 @@ extends Node3D
 static var breaches: Array[String] = []
 
 @export var exported := 0
+@export var tags: Array[String] = []
 var listed := 0
 var is_admin := false:
 	set(value):
@@ -46,6 +47,11 @@ func fine() -> void:
 @rpc("any_peer", "call_local")
 func pay(amount: int) -> void:
 	_record("pay %d" % amount)
+
+
+@rpc("any_peer", "call_local")
+func share(amounts: Array[int], by_name: Dictionary[String, float], with: Array[Purse], modes: Array[ProcessMode]) -> void:
+	_record("share %s %s %s %s" % [amounts, by_name, with.map(func(it: Purse) -> String: return it.name), modes])
 
 
 @rpc

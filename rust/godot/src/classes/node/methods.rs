@@ -50,6 +50,16 @@ impl SyncedNode {
         })
     }
 
+    /// Returns `true` if this player is the node's authority, as `@rpc("authority")` means it: its
+    /// confirmed owner, or the host while nobody owns it. Returns `true` without a session.
+    #[func]
+    fn is_authority(&self) -> bool {
+        let is_unowned = |state: &mut SessionState| {
+            state.connection.is_hosting() && self.known_owner(state) == Some(PlayerId::SERVER)
+        };
+        self.is_owner() || with_state(is_unowned)
+    }
+
     /// Returns the id of the player who owns the node, `0` for nobody.
     #[func]
     fn get_owner_id(&self) -> i64 {

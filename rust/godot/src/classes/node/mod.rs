@@ -81,7 +81,8 @@ pub(crate) struct SyncedNode {
     call_access: AccessValue,
 
     /// When [method request_ownership] is granted: while nobody owns the node, always, only if the owner gives it, or always to players
-    /// with the [member required_role].
+    /// with the [member required_role]. When Free also requires that [member write_access] would let the
+    /// player write the node.
     #[export(enum = (WhenFree, Always, ByOwner, Role))]
     #[var(get)]
     ownership_transfer: TransferValue,
@@ -96,8 +97,9 @@ pub(crate) struct SyncedNode {
     #[export]
     despawn_with_owner: bool,
 
-    /// If `true`, every player with [member write_access] can despawn this node of the scene, such as
-    /// a coin. If `false`, only the host and the server can. Nodes that a [SyncedSpawner] spawned
+    /// If `true`, a player can despawn this node of the scene, such as a coin, if the player may write
+    /// it or could take it while nobody owns it.
+    /// If `false`, only the host and the server can. Nodes that a [SyncedSpawner] spawned
     /// ignore this property: write access is sufficient to despawn them.
     #[export]
     players_can_despawn: bool,
@@ -141,9 +143,9 @@ pub(crate) struct SyncedNode {
     is_despawned: bool,
     /// The id of a node that every player's scene has, and where its root was then.
     home: Option<(NodeId, String)>,
-    /// The parent that the root of such a node had then.
+    /// The parent that the root of such a node, or of a spawned scene, had then.
     home_parent: Option<InstanceId>,
-    /// Whether the session has moved the root of such a node away from that parent.
+    /// Whether the session has moved the root away from that parent.
     is_carried: bool,
     /// The name that the root had when it entered the tree, or was last renamed.
     root_name: StringName,

@@ -96,7 +96,12 @@ impl SyncedNode {
             report::error(&self.to_gd(), &fault);
         }
         let id = match self.spawned {
-            Some(spawned) => spawned.id,
+            Some(spawned) => {
+                let parent = root.get_parent().filter(|_| spawned.id == spawned.scene);
+                self.home_parent = parent.map(|parent| parent.instance_id());
+                self.is_carried = false;
+                spawned.id
+            }
             None => self.home_id(&root)?,
         };
         let is_copy = self.take_copy_mark() && self.spawned.is_none();
@@ -175,9 +180,17 @@ impl SyncedNode {
                 .filter(|fault| *fault != PathFault::OnlyAtRunTime)
                 .map(|fault| fault.to_string()),
         );
+        let paths = properties.iter().map(|(path, _)| path);
+        let requests = paths.filter(|it| it.contains("parameters/") && it.ends_with("request"));
+        warnings.extend(requests.map(|path| {
+            format!("An AnimationTree resets \"{path}\" before it can be synced. Set it in a method that call_synced() calls.")
+        }));
         warnings.extend(self.role_fault());
-        if properties.is_empty() && self.tracker.is_empty() && self.shard.0 != Self::SHARD_OWN {
-            warnings.push("Nothing is synced yet: add properties, or set a tracker.".to_owned());
+        let is_idle =
+            properties.is_empty() && self.tracker.is_empty() && self.shard.0 != Self::SHARD_OWN;
+        if is_idle && !is_useful_without_properties(&root) {
+            let warning = "Nothing is synced yet: add properties, set a tracker, or mark a method of the root's script with @rpc.";
+            warnings.push(warning.to_owned());
         }
         let (name, trace_file) = (self.tracker.to_string(), self.trace_file.to_string());
         let tracker = self.tracker_settings(&name, &trace_file);
@@ -189,4 +202,12 @@ impl SyncedNode {
         }
         warnings
     }
+}
+
+/// Whether the root receives calls, or contains other synced nodes as a level does.
+fn is_useful_without_properties(root: &Gd<Node>) -> bool {
+    let count = |class: &str| root.find_children_ex("*").type_(class).done().len();
+    let calls = root.get_script().map(|script| script.get_rpc_config());
+    count("SyncedNode") + count("SyncedSpawner") > 1
+        || calls.is_some_and(|calls| calls.booleanize())
 }

@@ -118,7 +118,8 @@ impl SyncedSession {
         self.state.clock.offset_us()
     }
 
-    /// Returns the present time of the leader's clock, in microseconds since the Unix epoch.
+    /// Returns the present time of the leader's clock, in microseconds since the Unix epoch. Before the first
+    /// session it returns this system's time.
     ///
     /// During a physics tick, as in [method Node._physics_process], it returns the time of that tick instead. That
     /// time advances by even steps at any frame rate, so a platform that is moved by it carries its cargo smoothly.

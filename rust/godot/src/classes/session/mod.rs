@@ -38,14 +38,16 @@ pub(crate) struct SyncedSession {
     #[var]
     game_version: GString,
 
-    /// The minimum playout delay in milliseconds, from `0` to `500`. What another player streams is shown slightly in the past, so
+    /// The minimum playout delay in milliseconds, from `0` to `500`; `10` by default.
+    /// What another player streams is shown slightly in the past, so
     /// that late datagrams still count. The delay is as short as the connection to that player allows: it is measured
     /// continuously and adjusted slowly. Takes effect at the next [method connect_to_server] or [method host].
     #[var]
     #[init(val = 10.0)]
     playout_delay_min_msec: f64,
 
-    /// The maximum playout delay in milliseconds, from `0` to `500`. Datagrams that are later are not waited for. Takes effect at
+    /// The maximum playout delay in milliseconds, from `0` to `500`; `200` by default.
+    /// Datagrams that are later are not waited for. Takes effect at
     /// the next [method connect_to_server] or [method host].
     #[var]
     #[init(val = 200.0)]
@@ -60,14 +62,15 @@ pub(crate) struct SyncedSession {
     batch_interval_msec: f64,
 
     /// The minimum number of datagrams in which each sample of a controller is repeated, from `0` to `8`, so that it arrives even
-    /// if some are lost. With `2`, any two lost datagrams in a row have no effect. If more are lost, more repetitions are added
+    /// if some are lost. With the default of `2`, any two lost datagrams in a row have no effect.
+    /// If more are lost, more repetitions are added
     /// automatically. Takes effect at the next [method connect_to_server] or [method host].
     #[var]
     #[init(val = 2)]
     tracker_redundancy: i64,
 
     /// The precision of positions and rotations of live properties while they change ([Vector3], [Quaternion], [Basis] and
-    /// [Transform3D]): [constant SyncedNode.PRECISION_EXACT], [constant SyncedNode.PRECISION_FINE] or
+    /// [Transform3D]): [constant SyncedNode.PRECISION_EXACT], [constant SyncedNode.PRECISION_FINE] (the default) or
     /// [constant SyncedNode.PRECISION_COARSE], for each coordinate. A pose takes 12 bytes with the fine precision, and 48 with
     /// [constant PRECISION_UNROUNDED]. Values that do not fit are sent unrounded: positions further away than 1 km (exact) or 2 km
     /// (fine), skewed or mirrored axes, and short vectors. The value at which a property comes to rest is confirmed unrounded. All
@@ -76,20 +79,23 @@ pub(crate) struct SyncedSession {
     #[init(val = 1)]
     live_precision: i64,
 
-    /// The number of idle connections to other servers than the leader, from `0` to `4`, if the session has several servers. They
+    /// The number of idle connections to other servers than the leader, from `0` to `4`, if the session has several servers;
+    /// `2` by default. They
     /// tell this player at once which server leads next, and are ready to use. Takes effect at the next
     /// [method connect_to_server].
     #[var]
     #[init(val = 2)]
     standby_connections: i64,
 
-    /// How long a frame may apply events of the session, in microseconds. The remaining events are applied in the next frame. A
+    /// How long a frame may apply events of the session, in microseconds; `2000` by default.
+    /// The remaining events are applied in the next frame. A
     /// transaction is never split. The nodes of a player who leaves are removed over several frames if
     /// necessary.
     #[var]
     #[init(val = 2000)]
     apply_budget_usec: i64,
 
+    #[init(val = SessionState::new())]
     pub(crate) state: SessionState,
     emulated_network: EmulatedNetwork,
     /// The nodes that run the passes of each frame.
