@@ -6,7 +6,7 @@ use synced_transport::clock;
 
 use crate::{
     alloc_count::allocations,
-    apply,
+    apply::{self, ReparentLimit},
     binding::{self, BindingTime},
     carried,
     change_detection::ChangeDetector,
@@ -28,6 +28,7 @@ const DECLARE_FRAMES: u64 = 120;
 /// The passes before the game's scripts.
 #[derive(Debug, Default)]
 pub(crate) struct EarlyFrame {
+    reparents: ReparentLimit,
     playout: PlayoutPass,
     physics: PhysicsPass,
 }
@@ -54,7 +55,7 @@ impl EarlyFrame {
         }
         let meter = CostMeter::start();
         let budget = session.bind().apply_budget();
-        let updates = as_shared_code(|| apply::run(session, budget));
+        let updates = as_shared_code(|| apply::run(session, budget, &mut self.reparents));
         carried::run();
         with_state(SessionState::begin_frame);
         self.playout.run();

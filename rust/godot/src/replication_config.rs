@@ -110,4 +110,18 @@ impl ReplicationConfig {
         });
         overlaps.collect()
     }
+
+    /// The listed properties that physics writes on every machine, and that a shared body includes.
+    pub(crate) fn list_body_state(properties: &[(String, Lane)]) -> Vec<String> {
+        const STATE: [&str; 3] = ["sleeping", "linear_velocity", "angular_velocity"];
+        let is_body = properties.iter().any(|(_, lane)| *lane == Lane::Body);
+        let listed = properties.iter().map(|(path, _)| path.as_str());
+        let state = listed.filter(|path| is_body && STATE.contains(path));
+        let warning = |path| {
+            format!(
+                "Remove \"{path}\": a body with a live transform shares it already, and a second copy can stop the body in flight."
+            )
+        };
+        state.map(warning).collect()
+    }
 }

@@ -136,7 +136,7 @@ fn a_getter_can_free_nodes_that_change_hands_or_parents() -> Outcome {
     let expected = [
         "the new parent was freed",
         "it was moved in the tree",
-        "which is not in this scene",
+        "It stays below its present parent",
     ];
     ann.quit_expecting(&expected)?;
     session.end([ben])

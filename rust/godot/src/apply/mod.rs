@@ -2,6 +2,7 @@
 
 mod answers;
 mod nodes;
+mod reparent_limit;
 mod script_free;
 mod session;
 
@@ -10,7 +11,7 @@ use synced_client::event::{EndReason, SessionEvent};
 use synced_protocol::{id::NodeId, time::Micros};
 use synced_transport::clock;
 
-pub(crate) use self::session::show_joined;
+pub(crate) use self::{reparent_limit::ReparentLimit, session::show_joined};
 use crate::{
     call, carried,
     classes::{SyncedSession, with_state},
@@ -27,7 +28,11 @@ const FREE_COST: Micros = Micros(5);
 ///
 /// A commit is applied in one frame, unless it is a player's departure: that may remove or release
 /// thousands of nodes, which do not depend on each other.
-pub(crate) fn run(session: &Gd<SyncedSession>, budget: Micros) -> u64 {
+pub(crate) fn run(
+    session: &Gd<SyncedSession>,
+    budget: Micros,
+    reparents: &mut ReparentLimit,
+) -> u64 {
     let mut pass = ApplyPass::new(clock::now(), budget);
     // As `with_state` does it, without looking up the singleton each time.
     let mut this = session.clone();
@@ -41,18 +46,18 @@ pub(crate) fn run(session: &Gd<SyncedSession>, budget: Micros) -> u64 {
                 let freed = nodes::despawn_in_commit(node);
                 pass.charge_freeing(freed);
             }
-            // The engine's cost grows with the subtree, which the server cannot see. So a
-            // transaction must not multiply it.
             ScriptedEvent::Other(SessionEvent::Reparented { node, parent }) => {
-                if pass.reparented.contains(&node) {
-                    nodes::reparent_later(node, *parent);
-                } else {
-                    pass.reparented.push(node);
+                if reparents.allows(node) {
                     nodes::reparent(node, *parent);
+                } else {
+                    nodes::reparent_later(node, *parent);
                 }
             }
             ScriptedEvent::Other(event) => apply(session, event),
         }
+    }
+    if pass.now <= pass.deadline {
+        reparents.caught_up();
     }
     with_state(|state| state.simulators.applied(clock::now()));
     if let Some(reason) = with_state(|state| state.connection.silent_end()) {
@@ -74,8 +79,6 @@ struct ApplyPass {
     signal: StringName,
     /// Of the property that was set last; stored with the next event.
     read_back: Option<ReadBack>,
-    /// The nodes that the present commit has reparented.
-    reparented: Vec<NodeId>,
 }
 
 /// What may run a script, and is applied while nothing is borrowed.
@@ -96,7 +99,6 @@ impl ApplyPass {
             within_commit: false,
             signal: StringName::from("property_confirmed"),
             read_back: None,
-            reparented: Vec::new(),
         }
     }
 
@@ -138,7 +140,6 @@ impl ApplyPass {
         self.since_reading += 1;
         self.within_commit = event.is_part_of_commit();
         if matches!(event, SessionEvent::CommitEnd(_)) {
-            self.reparented.clear();
             self.read_clock();
         }
     }

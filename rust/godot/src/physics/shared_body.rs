@@ -249,6 +249,7 @@ impl SharedBody {
         self.mark = self.mark.next();
         // Else the same move would count twice.
         self.last_state = None;
+        self.resting = Resting::No;
     }
 
     /// Whether a script has moved the node since the last physics tick.
@@ -362,8 +363,13 @@ impl SharedBody {
         }
         let state = self.body.state();
         let before = self.last_state.replace(state).filter(|_| is_own);
-        if before.is_some_and(|before| is_discontinuous(&before, &state, tick.simulated)) {
+        let Some(before) = before else { return };
+        if is_discontinuous(&before, &state, tick.simulated) {
             self.mark = self.mark.next();
+        }
+        // Godot Physics lets a body sleep on when a script moves it.
+        if self.body.is_sleeping() && !BodyOffset::between(&before, &state).is_unnoticed() {
+            self.resting = Resting::No;
         }
     }
 

@@ -35,6 +35,21 @@ func test_a_transform_beside_its_position_is_warned_of() -> void:
 	await check_warns(node, "\"Sign:transform\" has \"Sign:position\" in it")
 
 
+func test_properties_that_the_engine_writes_are_warned_of() -> void:
+	node.confirmed_properties = ["Tree:parameters/Shot/request"]
+	await check_warns(node, "An AnimationTree resets")
+	node = scene_node(^"Ball/BallSyncedNode")
+	node.confirmed_properties = ["sleeping"]
+	await check_warns(node, "Remove \"sleeping\"")
+
+
+func test_a_node_without_properties_is_fine_above_other_synced_nodes() -> void:
+	node.confirmed_properties = []
+	await check_warns(node, "Nothing is synced yet")
+	node.root_path = ^"../.."
+	await check_warns(node, "")
+
+
 func test_a_property_whose_type_cannot_cross_is_warned_of() -> void:
 	node.live_properties = ["Sign:region_rect"]
 	await check_warns(node, "cannot be synced")

@@ -173,6 +173,7 @@ impl SyncedNode {
         let properties = self.config().properties;
         let mut warnings = ReplicationConfig::list_faults(&properties);
         warnings.extend(ReplicationConfig::list_overlaps(&properties));
+        warnings.extend(ReplicationConfig::list_body_state(&properties));
         warnings.extend(
             properties
                 .iter()
