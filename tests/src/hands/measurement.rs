@@ -9,6 +9,9 @@ use super::{Errors, PAUSE_MSEC_MAX};
 
 /// Of the sixty frames a second that players should draw, and that the built-in sender should send.
 const FRAMES_HZ_MIN: f64 = 58.0;
+/// On loopback a clock estimate is off by this much only if the machine delays one direction. It
+/// shifts the fastest motion by 1 mm, which is more than the error that is being measured.
+const CLOCK_OFF_MSEC_MAX: f64 = 0.2;
 
 /// Both ways of sharing hands, over the same network at the same time.
 #[derive(Debug, Clone, Copy)]
@@ -67,11 +70,14 @@ pub struct Bandwidth {
 }
 
 impl Measurement {
-    /// Whether the machine was too busy: a player paused too long, or the built-in sender missed its frame rate.
+    /// Whether the machine was too busy: a player paused too long, the built-in sender missed its
+    /// frame rate, or the sender's clock is off without any jitter.
     #[must_use]
     pub fn is_disturbed(&self) -> bool {
         let frames_hz = self.built_in.frames as f64 / self.seconds;
+        let is_skewed = self.synced.clock_off_msec.abs() > CLOCK_OFF_MSEC_MAX;
         self.pause_msec > PAUSE_MSEC_MAX
+            || (is_skewed && self.network.jitter.is_zero())
             || frames_hz < FRAMES_HZ_MIN
             || self.built_in_bandwidth().packets_per_second < FRAMES_HZ_MIN
     }

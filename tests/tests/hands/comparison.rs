@@ -4,13 +4,16 @@ use std::time::Duration;
 
 use synced_tests::{
     Failure, Outcome,
-    hands::{HandsComparison, Measurement, Tuning, report},
+    hands::{Errors, HandsComparison, Measurement, Tuning, report},
     relay::Network,
 };
 
 const SECONDS: f64 = 200.0;
 const SETTLING: Duration = Duration::from_secs(4);
 const ROUNDS: u32 = 2;
+/// The lossy network is measured this many times, and the medians are compared. One long burst of
+/// losses decides the 99th percentile of a single measurement, and such a burst is a matter of chance.
+const MEASUREMENTS: usize = 3;
 /// The packet loss each way, per mille.
 const LOST_PERMILLE: u16 = 50;
 /// How many times smaller the 99th percentile of errors must be with packet loss.
@@ -25,16 +28,20 @@ const FRAMES_A_SECOND_MIN: f64 = 20.0;
 #[test]
 fn with_packet_loss_hands_are_ten_times_truer_than_by_godots_own_means() -> Outcome {
     let mut comparison = HandsComparison::begin("hands", &Tuning::THRIFTY, SECONDS, 1)?;
-    let networks = [Network::default(), Network::losing(LOST_PERMILLE)];
-    let [good, bad] = networks.map(|network| comparison.measure(network, SETTLING, ROUNDS));
-    let (good, bad) = (good?, bad?);
+    let good = comparison.measure(Network::default(), SETTLING, 1)?;
+    let mut all = vec![good];
+    for index in 0..MEASUREMENTS {
+        let settling = if index == 0 { SETTLING } else { Duration::ZERO };
+        all.push(comparison.measure(Network::losing(LOST_PERMILLE), settling, ROUNDS)?);
+    }
     comparison.end()?;
-    println!("{}", report::markdown(&Tuning::THRIFTY, &[good, bad]));
-    if good.is_disturbed() || bad.is_disturbed() {
-        let reason = "the machine stalled the players or lowered their frame rate";
+    println!("{}", report::markdown(&Tuning::THRIFTY, &all));
+    if all.iter().any(Measurement::is_disturbed) {
+        let reason =
+            "the machine stalled the players, lowered their frame rate or skewed their clocks";
         return Err(Failure::inconclusive(reason));
     }
-    for measurement in [&good, &bad] {
+    for measurement in &all {
         assert_comparable(measurement);
         let [ours, theirs] = [
             measurement.synced_bandwidth(),
@@ -46,10 +53,19 @@ fn with_packet_loss_hands_are_ten_times_truer_than_by_godots_own_means() -> Outc
         );
     }
     assert!(good.synced.errors.p99_mm <= GOOD_P99_MM_MAX, "{good:?}");
-    let [ours, theirs] = [bad.synced.errors, bad.built_in.errors];
-    assert!(ours.p99_mm * TIMES_CLOSER <= theirs.p99_mm, "{bad:?}");
-    assert!(ours.p99_deg * TIMES_CLOSER <= theirs.p99_deg, "{bad:?}");
+    let bad = &all[1..];
+    for p99 in [|it: Errors| it.p99_mm, |it: Errors| it.p99_deg] {
+        let ours = median(bad.iter().map(|it| p99(it.synced.errors)));
+        let theirs = median(bad.iter().map(|it| p99(it.built_in.errors)));
+        assert!(ours * TIMES_CLOSER <= theirs, "{ours} against {theirs}");
+    }
     Ok(())
+}
+
+fn median(values: impl Iterator<Item = f64>) -> f64 {
+    let mut values: Vec<_> = values.collect();
+    values.sort_by(f64::total_cmp);
+    values[values.len() / 2]
 }
 
 /// Checks that both pairs of hands moved, and that packets were lost on a bad network only.
