@@ -9,6 +9,8 @@ use crate::teleport::TeleportMark;
 
 /// Half a second at 240 ticks a second.
 const CAPACITY: usize = 120;
+/// States from before a confirmed jump are expected for this long after the newest known state.
+const STALE: Micros = Micros::from_millis(50);
 
 /// How another player moves a body.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -29,13 +31,19 @@ pub struct ReceivedMotion {
     simulated_at: Micros,
     /// The mark of the state that was shown last.
     mark: TeleportMark,
+    /// The stamp of the newest state when the last jump was confirmed.
+    before_jump: Option<Micros>,
 }
 
 impl ReceivedMotion {
     /// Adds a motion with the session time at which it was sent. Later ones come later. But one of several properties that place a body
     /// may be repeated long after physics has taken over, and then counts no more.
     pub fn push(&mut self, stamp: Micros, motion: BodyMotion) {
+        let is_stale = self.before_jump.is_some_and(|before| {
+            stamp <= before + STALE && TeleportMark::of(stamp) == TeleportMark::of(before)
+        });
         match motion {
+            BodyMotion::Simulated(_) if is_stale => return,
             BodyMotion::Simulated(_) | BodyMotion::Teleported(_) => {
                 self.simulated_at = self.simulated_at.max(stamp)
             }
@@ -85,6 +93,13 @@ impl ReceivedMotion {
         self.motions.is_empty()
     }
 
+    /// The session has confirmed a jump of the body. A tick's stamp can be a frame ahead of the
+    /// commit's time, so a state from before the jump may still arrive, and is then ignored.
+    pub fn jump_confirmed(&mut self) {
+        self.clear();
+        self.before_jump = Some(self.simulated_at);
+    }
+
     /// Forgets what another player sent, but not that physics had taken over.
     pub fn clear(&mut self) {
         self.motions.clear();
@@ -107,6 +122,19 @@ mod tests {
             linear_velocity: [10.0, 0.0, 0.0],
             ..BodyState::default()
         })
+    }
+
+    #[test]
+    fn a_state_from_before_a_confirmed_jump_is_ignored() {
+        let (state, old) = (BodyState::default(), TeleportMark::default());
+        let at = |mark: TeleportMark, msec| mark.stamp(Micros::from_millis(msec));
+        let mut received = ReceivedMotion::default();
+        received.push(at(old, 1_000), BodyMotion::Simulated(state));
+        received.jump_confirmed();
+        received.push(at(old, 1_016), BodyMotion::Simulated(state));
+        assert!(received.is_empty());
+        received.push(at(old.next(), 1_033), BodyMotion::Simulated(state));
+        assert!(!received.is_empty());
     }
 
     #[test]

@@ -261,6 +261,7 @@ impl SharedBody {
 
     /// Another player's jump was confirmed. The body stays there until that player's stream goes on.
     pub(crate) fn jump_confirmed(&mut self) {
+        self.received.jump_confirmed();
         self.correction.clear();
         self.resting = Resting::Due(ATTEMPTS_MAX);
     }

@@ -19,6 +19,8 @@ const METHODS: &[&str] = &[
     "greet",
     "fine",
     "count",
+    "pay",
+    "share",
     "spend",
     "_wipe",
     "_ready",
@@ -40,6 +42,7 @@ const METHODS: &[&str] = &[
 const PROPERTIES: &[&str] = &[
     "is_admin",
     "exported",
+    "tags",
     "listed",
     "position",
     "transform",
