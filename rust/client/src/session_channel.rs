@@ -154,8 +154,8 @@ impl SessionChannel {
         self.commit.pop_front()
     }
 
-    /// Whether the last event is a part of a commit in which a player leaves, and more of it follows.
-    /// Unlike a transaction, such a commit can have an event for every node of the world.
+    /// Whether the last event is a part of a commit in which a player leaves, and more of it
+    /// follows. Unlike a transaction, such a commit can have an event for every node of the world.
     #[must_use]
     pub fn is_within_departure(&self) -> bool {
         let before_end = self.commit.iter().rev().nth(1);

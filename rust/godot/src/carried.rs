@@ -1,8 +1,9 @@
 //! Keeps a carried node in place when its carrier is despawned or freed.
 //!
-//! The session detaches such a node, but knows no geometry: the confirmed transform is still relative
-//! to the carrier. So every player assumes the transform that keeps the node in place, and one player
-//! proposes it. If no new transform is confirmed, all return to the old one, which late joiners see.
+//! The session detaches such a node, but knows no geometry: the confirmed transform is still
+//! relative to the carrier. So every player assumes the transform that keeps the node in place, and
+//! one player proposes it. If no new transform is confirmed, all return to the old one, which late
+//! joiners see.
 
 use std::collections::BTreeMap;
 
@@ -207,8 +208,8 @@ fn version(state: &SessionState, at: PropertyKey) -> Option<LogIndex> {
     versions.get(usize::from(at.property.0)).copied()
 }
 
-/// A node that the session has reparented, and that leaves the tree with its carrier. It must not be
-/// freed with the carrier.
+/// A node that the session has reparented, and that leaves the tree with its carrier. It must not
+/// be freed with the carrier.
 #[derive(Debug, Clone)]
 pub(crate) struct Cargo {
     root: Gd<Node>,

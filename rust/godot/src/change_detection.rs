@@ -30,8 +30,8 @@ use crate::{
 
 /// Properties that this player may not write are read once in this many frames, to detect a script that writes them all the same.
 const TURNS: u8 = 16;
-/// How long such a property may differ from the session, beyond a round trip. An animation that runs
-/// on every machine changes it here a little before the owner's change arrives.
+/// How long such a property may differ from the session, beyond a round trip. An animation that
+/// runs on every machine changes it here a little before the owner's change arrives.
 const DIVERGENCE_GRACE: Micros = Micros::from_millis(250);
 
 /// The pass, with the lists that it reuses.

@@ -1,4 +1,5 @@
-//! What the game itself does with synced nodes: `queue_free()`, `free()`, `remove_child()`, `reparent()` and `replace_by()`.
+//! What the game itself does with synced nodes: `queue_free()`, `free()`, `remove_child()`,
+//! `reparent()` and `replace_by()`.
 //!
 //! When a node leaves the tree, nobody can tell yet which of these it is. So departures are looked at once a frame, after the game's
 //! scripts.
@@ -31,7 +32,8 @@ pub(crate) struct Departure {
     /// Whether every player's own scene has it, and this player controlled it.
     is_let_go: bool,
     may_write: bool,
-    /// Whether it is a node of the scene that only the host may despawn, and this player is a guest.
+    /// Whether it is a node of the scene that only the host may despawn, and this player is a
+    /// guest.
     is_protected: bool,
     /// Whether its root is that of a scene that a script has opened, such as a level.
     is_opened_scene: bool,
@@ -171,8 +173,9 @@ pub(crate) fn run() {
     with_state(|state| _ = state.propose_end(&ended));
 }
 
-/// As [`run`] in the middle of a frame, if each node that left the tree is freed, or is in a spawned
-/// scene that was removed from its parent. A removed scene that comes back is spawned again.
+/// As [`run`] in the middle of a frame, if each node that left the tree is freed, or is in a
+/// spawned scene that was removed from its parent. A removed scene that comes back is spawned
+/// again.
 pub(crate) fn run_if_final() {
     let is_due = with_state(|state| {
         let departed = &state.waiting.departed;
@@ -267,8 +270,8 @@ impl Departure {
         report::error_in(&self.path, &message);
     }
 
-    /// Keeps a spawned scene for its return, with the player's own scenes below it. The nodes that it
-    /// only carried stay in the game.
+    /// Keeps a spawned scene for its return, with the player's own scenes below it. The nodes that
+    /// it only carried stay in the game.
     fn pool<'a>(&'a self, below: impl Iterator<Item = &'a Self>) {
         for departure in std::iter::once(self).chain(below) {
             let root = departure

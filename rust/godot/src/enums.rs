@@ -13,9 +13,9 @@ use godot::{
 };
 
 /// Declares enums of a class. Each `Name as Type` gives the class its `i64` constants, and defines
-/// `Type` for properties and results. A script can store any integer in such a property, which needs
-/// a getter of its own, because the help shows the getter's type. The doc comments become XML as
-/// they are, so they cannot contain `<` or `&`.
+/// `Type` for properties and results. A script can store any integer in such a property, which
+/// needs a getter of its own, because the help shows the getter's type. The doc comments become XML
+/// as they are, so they cannot contain `<` or `&`.
 macro_rules! class_enums {
     ($class:ident { $($name:ident as $type:ident {
         $($(#[doc = $doc:literal])+ $constant:ident = $value:expr,)+
@@ -28,7 +28,8 @@ macro_rules! class_enums {
                 $($crate::enums::register::<Self>(
                     stringify!($name),
                     &[$((stringify!($constant), Self::$constant)),+],
-                    // The editor takes only the descriptions from here, and the values from ClassDB.
+                    // The editor takes only the descriptions from here, and the values from
+                    // ClassDB.
                     concat!($(
                         "<constant name=\"", stringify!($constant), "\" value=\"\">",
                         $($doc,)+

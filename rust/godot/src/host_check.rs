@@ -38,8 +38,9 @@ pub(crate) fn has_overtaken(state: &SessionState, theirs: &Spawn) -> bool {
         })
 }
 
-/// If this player hosts and a guest has added the node otherwise than the local scene has it, declares
-/// the node again or ends the spawned scene. Returns whether the node is not to be bound now.
+/// If this player hosts and a guest has added the node otherwise than the local scene has it,
+/// declares the node again or ends the spawned scene. Returns whether the node is not to be bound
+/// now.
 pub(crate) fn replaces(id: NodeId) -> bool {
     let found = with_state(|state| {
         let is_confirmed = state.replicated.get(id)?.is_confirmed();

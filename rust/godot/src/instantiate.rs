@@ -75,8 +75,8 @@ impl SceneInstance {
         Ok(Self::assign(root, parts, id, owner, &file))
     }
 
-    /// Gives an instance of `file` that was spawned as `former` the id `id`, before its `SyncedNode`s
-    /// enter the tree again. Other spawned scenes below it keep their ids.
+    /// Gives an instance of `file` that was spawned as `former` the id `id`, before its
+    /// `SyncedNode`s enter the tree again. Other spawned scenes below it keep their ids.
     pub(crate) fn renew(
         root: Gd<Node>,
         (former, id): (NodeId, NodeId),
@@ -291,9 +291,9 @@ fn find_parent(id: NodeId) -> Option<(Spawn, u16, Gd<SyncedSpawner>, Gd<Node>)> 
     })
 }
 
-/// Sets a spawned scene's values before it enters the tree, so that its scripts begin with them: the
-/// properties that the scene lists, and those that it was spawned with. Returns the listed properties
-/// of its present pose, which have to [wait until it is in the tree](spawn_pose).
+/// Sets a spawned scene's values before it enters the tree, so that its scripts begin with them:
+/// the properties that the scene lists, and those that it was spawned with. Returns the listed
+/// properties of its present pose, which have to [wait until it is in the tree](spawn_pose).
 fn set_values<'a>(
     spawner: &Gd<SyncedSpawner>,
     instance: &SceneInstance,

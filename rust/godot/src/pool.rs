@@ -1,7 +1,7 @@
 //! Spawned scenes that the game takes out of the tree and adds again later, as an object pool does.
 //!
-//! `remove_child()` despawns the scene for the other players. When the instance enters the tree again,
-//! it is spawned with a new id, its present values and its old name.
+//! `remove_child()` despawns the scene for the other players. When the instance enters the tree
+//! again, it is spawned with a new id, its present values and its old name.
 
 use godot::{
     classes::{Node, object::ConnectFlags},
@@ -70,7 +70,8 @@ fn find_spawner(root: &Gd<Node>, id: SpawnerId) -> Option<Gd<SyncedSpawner>> {
 impl PooledScene {
     fn await_return(self) {
         let mut root = self.root.clone();
-        // The root emits this signal before its `SyncedNode`s enter the tree and register their ids.
+        // The root emits this signal before its `SyncedNode`s enter the tree and register their
+        // ids.
         let renew = Callable::from_fn("renew", move |_| self.clone().renew());
         root.connect_flags("tree_entered", &renew, ConnectFlags::ONE_SHOT);
     }

@@ -30,7 +30,8 @@ pub(crate) fn is_part(name: &str) -> bool {
     LOCAL.contains(&name.strip_prefix("global_").unwrap_or(name))
 }
 
-/// Whether a canonical path leads to the root's transform relative to its parent, or to a part of it.
+/// Whether a canonical path leads to the root's transform relative to its parent, or to a part of
+/// it.
 pub(crate) fn is_local_of_root(path: &str) -> bool {
     let (node, property) = split(path);
     node == "." && LOCAL.contains(&property)
@@ -83,8 +84,8 @@ impl GlobalPose {
     }
 }
 
-/// Sets a global property of a node that is not in the tree yet, as if the node were below `parent`.
-/// `set_local` sets the local counterpart.
+/// Sets a global property of a node that is not in the tree yet, as if the node were below
+/// `parent`. `set_local` sets the local counterpart.
 pub(crate) fn set_global(node: &Gd<Node>, parent: &Gd<Node>, set_local: impl FnOnce()) {
     let is_top_level = node.get("top_level").booleanize();
     let above = GlobalPose::of(parent).filter(|_| !is_top_level);

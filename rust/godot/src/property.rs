@@ -68,7 +68,8 @@ pub(crate) enum PathFault {
         given: String,
         meant: String,
     },
-    /// The editor does not create the variable, though the running game will: not a fault of the path.
+    /// The editor does not create the variable, though the running game will: not a fault of the
+    /// path.
     OnlyAtRunTime,
     Type {
         property: String,
@@ -101,8 +102,8 @@ impl fmt::Display for PathFault {
     }
 }
 
-/// Writes a property below `root`, whatever its type; may run a script's setter. Does nothing if the
-/// node is missing or freed.
+/// Writes a property below `root`, whatever its type; may run a script's setter. Does nothing if
+/// the node is missing or freed.
 pub(crate) fn set(root: &Gd<Node>, path: &str, value: &Variant) {
     let path = PropertyPath::parse(path);
     let root = Some(root).filter(|root| root.is_instance_valid());
@@ -116,8 +117,8 @@ pub(crate) fn set(root: &Gd<Node>, path: &str, value: &Variant) {
     }
 }
 
-/// The properties that start an effect, by class. The engine resets each to `false` or an empty name
-/// when the effect ends, which is at a different moment on each machine.
+/// The properties that start an effect, by class. The engine resets each to `false` or an empty
+/// name when the effect ends, which is at a different moment on each machine.
 const EFFECTS: [(&str, &str); 8] = [
     ("AnimationPlayer", "current_animation"),
     ("AudioStreamPlayer", "playing"),
@@ -327,7 +328,8 @@ impl PropertyTarget {
         self.0.access.read()
     }
 
-    /// Writes the property, unless the value [does not fit it](ValueCheck); may run a script's setter.
+    /// Writes the property, unless the value [does not fit it](ValueCheck); may run a script's
+    /// setter.
     pub(crate) fn set(&self, value: &EngineValue) {
         self.write(value);
         if let NodeMotion::Immediate(node) = &self.0.motion {

@@ -232,8 +232,9 @@ fn confirm(spawned: &mut SpawnedInstance) -> Result<(), SpawnFault> {
     Ok(())
 }
 
-/// Sets the properties that a script has passed to `spawn()`, and reports those that it may not set.
-/// Returns the pose, and those that the scene does not sync: they are sent once, with the spawn.
+/// Sets the properties that a script has passed to `spawn()`, and reports those that it may not
+/// set. Returns the pose, and those that the scene does not sync: they are sent once, with the
+/// spawn.
 fn set_properties(
     spawner: &Gd<SyncedSpawner>,
     instance: &SceneInstance,

@@ -1,8 +1,9 @@
 //! The pose in which a spawned scene enters the tree.
 //!
 //! The engine and scripts derive state from that pose: the zero of a joint, a start position in
-//! `_ready()`. So the scene enters the tree in the pose of its spawn for every player, however late,
-//! and gets its present pose afterwards. A spawn has that pose among the properties that are set once.
+//! `_ready()`. So the scene enters the tree in the pose of its spawn for every player, however
+//! late, and gets its present pose afterwards. A spawn has that pose among the properties that are
+//! set once.
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::mutation::{Lane, PropertySpec};

@@ -1,5 +1,5 @@
-//! Typed arrays and dictionaries. The network carries their items but not their types, so a receiver
-//! takes the type from its own script.
+//! Typed arrays and dictionaries. The network carries their items but not their types, so a
+//! receiver takes the type from its own script.
 
 use godot::{
     classes::{Node, ProjectSettings, Script},

@@ -179,7 +179,8 @@ impl Policy {
     }
 }
 
-/// In text each field has its name. On the wire the last three are one byte, the [flags](Policy::flags).
+/// In text each field has its name. On the wire the last three are one byte, the
+/// [flags](Policy::flags).
 impl Serialize for Policy {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if serializer.is_human_readable() {
@@ -451,7 +452,8 @@ pub enum Rejection {
         /// The role.
         role: Role,
     },
-    /// The node is authored, and its policy does not [let players despawn it](Policy::players_can_despawn).
+    /// The node is authored, and its policy does not
+    /// [let players despawn it](Policy::players_can_despawn).
     NotDespawnable(NodeId),
     /// The value [cannot place](Value::can_place_body) the physics body, or has another type than
     /// the property.

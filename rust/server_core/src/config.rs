@@ -38,7 +38,8 @@ pub const WAITING_PROPOSALS_MAX: usize = 16 * MAX_PROPOSALS_IN_FLIGHT;
 /// The most bytes of one player's proposals that wait for a decision. Further ones are rejected.
 pub const UNDECIDED_BYTES_MAX: usize =
     MAX_PROPOSALS_IN_FLIGHT * (MAX_MUTATION_BYTES + PROPOSAL_OVERHEAD_BYTES);
-/// How fast the changes of one network address reach the others, in bytes: the first moment of a level at once, the rest without delaying what they do themselves.
+/// How fast the changes of one network address reach the others, in bytes: the first moment of a
+/// level at once, the rest without delaying what they do themselves.
 pub const NETWORK_PACE: RateLimit = RateLimit::new(512 << 10, 256 << 10);
 /// What all players of one network address may stream, in bytes: sixteen players with their hands.
 pub const NETWORK_STREAMS: RateLimit = RateLimit::new(1 << 20, 128 << 10);
@@ -197,7 +198,8 @@ pub struct Limits {
     pub bytes: RateLimit,
     /// Bytes of a snapshot to one client. The rest waits in its backlog.
     pub snapshot_bytes: RateLimit,
-    /// The most bytes in one client's backlog, with an overhead for each frame. Beyond that it is disconnected.
+    /// The most bytes in one client's backlog, with an overhead for each frame. Beyond that it is
+    /// disconnected.
     pub backlog_bytes_max: usize,
     /// The most frames in the resume buffer.
     pub resume_frames_max: usize,

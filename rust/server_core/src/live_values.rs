@@ -36,7 +36,8 @@ struct LatestValue {
 }
 
 impl LiveValues {
-    /// Stores a value of a player unless a newer one is known or the limit is reached; then the next refresh brings it.
+    /// Stores a value of a player unless a newer one is known or the limit is reached; then the
+    /// next refresh brings it.
     pub(crate) fn insert(&mut self, entry: LiveEntry) {
         self.store(entry, self.tick);
     }

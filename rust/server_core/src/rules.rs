@@ -21,8 +21,9 @@ use crate::{
 /// Decides which transactions players may make, and makes some of its own. All of it goes through the log, so that nobody else needs the
 /// rules.
 ///
-/// No transaction may be larger than [`MAX_MUTATION_BYTES`](synced_protocol::limits::MAX_MUTATION_BYTES)
-/// or [`MAX_MUTATION_MEMORY_BYTES`].
+/// No transaction may be larger than
+/// [`MAX_MUTATION_BYTES`](synced_protocol::limits::MAX_MUTATION_BYTES) or
+/// [`MAX_MUTATION_MEMORY_BYTES`].
 pub trait Rules: fmt::Debug + Send {
     /// Decides on a player's transaction, and may change values in it. `world` has everything that the log has before it.
     ///

@@ -38,7 +38,8 @@ impl ConnectionSlots {
         Arc::new(Self { max, taken })
     }
 
-    /// A slot for a client at this address, unless all are taken or its network or site has more than its share.
+    /// A slot for a client at this address, unless all are taken or its network or site has more
+    /// than its share.
     pub(crate) fn take(self: &Arc<Self>, client: IpAddr) -> Option<ConnectionSlot> {
         let network = Network::of(client);
         let mut taken = self.taken();

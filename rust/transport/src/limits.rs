@@ -81,9 +81,11 @@ pub const WAKE_INTERVAL_MIN: Micros = Micros(200);
 /// How often the statistics of a connection are added to those of its endpoint.
 pub const STATS_INTERVAL: Duration = Duration::from_millis(250);
 
-/// How many bytes the network conditioner holds in each direction of a socket; further packets are dropped.
+/// How many bytes the network conditioner holds in each direction of a socket; further packets are
+/// dropped.
 pub const CONDITIONER_QUEUE_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// How long a packet may wait for the conditioner's bandwidth limit; further packets are dropped, as by a router.
+/// How long a packet may wait for the conditioner's bandwidth limit; further packets are dropped,
+/// as by a router.
 pub const CONDITIONER_BACKLOG_MAX: Micros = Micros::from_millis(250);
 /// How often the conditioner reads from a socket before other tasks may run.
 pub const CONDITIONER_READS_MAX: usize = 64;

@@ -1,9 +1,10 @@
 //! A digest of the world, to compare replicas.
 //!
-//! The digest is the sum, modulo 2^64, of a hash for each part: each node's header (id, origin, parent, home, name, policy,
-//! owner, simulator, and the path and lane of each property), each property's value and version, each player, and each tombstone.
-//! The order of the parts does not matter, and a change costs one subtraction and one addition. The log index, decided
-//! proposals and spawn counters are not part of it.
+//! The digest is the sum, modulo 2^64, of a hash for each part: each node's header (id, origin,
+//! parent, home, name, policy, owner, simulator, and the path and lane of each property), each
+//! property's value and version, each player, and each tombstone. The order of the parts does not
+//! matter, and a change costs one subtraction and one addition. The log index, decided proposals
+//! and spawn counters are not part of it.
 //!
 //! A hash chains [`mix`] over its content in words of eight bytes. Two different worlds collide with a probability of
 //! 2^-64; the digest is not cryptographic.

@@ -35,8 +35,9 @@ const TOMBSTONE: Amount = Amount {
 
 /// The nodes of a world.
 ///
-/// Invariants: every anchor is the root or a node; there are no cycles; `children` has each node with its anchor; `bytes`,
-/// `memory_bytes` and `digest` are the sums over all nodes (and tombstones, for the digest).
+/// Invariants: every anchor is the root or a node; there are no cycles; `children` has each node
+/// with its anchor; `bytes`, `memory_bytes` and `digest` are the sums over all nodes (and
+/// tombstones, for the digest).
 ///
 /// A failed change may be incomplete: the caller has to [roll back](Tree::roll_back).
 #[derive(Debug, Default, Clone)]

@@ -173,8 +173,8 @@ impl World {
         })
     }
 
-    /// How many nodes the last entry touched beside those that it names: descendants that it despawned or
-    /// moved.
+    /// How many nodes the last entry touched beside those that it names: descendants that it
+    /// despawned or moved.
     #[must_use]
     pub const fn touched(&self) -> usize {
         self.tree.touched()

@@ -71,8 +71,8 @@ impl Conditions {
         }
     }
 
-    /// GDScript expressions that are true in a player to which [`configure`](Self::configure)
-    /// was applied. A project without the overrides would otherwise pass under the wrong conditions.
+    /// GDScript expressions that are true in a player to which [`configure`](Self::configure) was
+    /// applied. A project without the overrides would otherwise pass under the wrong conditions.
     pub(crate) fn checks(self) -> impl Iterator<Item = String> {
         let space = "player.get_viewport().world_3d.direct_space_state";
         let checks = [

@@ -204,7 +204,8 @@ fn a_node_can_be_grabbed_again_while_its_release_is_pending() -> Outcome {
     assert_follows_the_hand(&mut ann)?;
     let owners = "journal.of(synced(\"Cup\"), \"ownership_changed\")";
     ben.until(&format!("{owners} == [[0, 1], [1, 0], [0, 1]]"))?;
-    // Ben leaves first. He lacks the trace of Ann's hand, so starting its tracker would log an error.
+    // Ben leaves first. He lacks the trace of Ann's hand, so starting its tracker would log an
+    // error.
     session.end([ben, ann])
 }
 

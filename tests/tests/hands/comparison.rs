@@ -12,7 +12,8 @@ const SECONDS: f64 = 200.0;
 const SETTLING: Duration = Duration::from_secs(4);
 const ROUNDS: u32 = 2;
 /// The lossy network is measured this many times, and the medians are compared. One long burst of
-/// losses decides the 99th percentile of a single measurement, and such a burst is a matter of chance.
+/// losses decides the 99th percentile of a single measurement, and such a burst is a matter of
+/// chance.
 const MEASUREMENTS: usize = 3;
 /// The packet loss each way, per mille.
 const LOST_PERMILLE: u16 = 50;

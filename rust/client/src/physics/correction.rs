@@ -127,8 +127,8 @@ pub fn nearly_rests_alike(here: &BodyState, there: &BodyState) -> bool {
     is_slow(here) && is_slow(there) && BodyOffset::between(here, there).is_unnoticed()
 }
 
-/// Whether the velocities of a body cannot explain its movement in a physics step of this length, so
-/// that a script must have moved it.
+/// Whether the velocities of a body cannot explain its movement in a physics step of this length,
+/// so that a script must have moved it.
 #[must_use]
 pub fn is_discontinuous(before: &BodyState, after: &BodyState, step: Micros) -> bool {
     let seconds = step.as_secs_f64() as f32;

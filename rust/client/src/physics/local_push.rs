@@ -1,8 +1,9 @@
 //! Decides whether a script's push of a body makes this player its simulator.
 //!
 //! An impulse from a character, a raycast or an explosion leaves no contact. It shows only as a
-//! change of velocity between two physics steps. Some scripts push on every machine, such as that of
-//! a jump pad. The simulator's stream then contains the same push, and the body stays with that player.
+//! change of velocity between two physics steps. Some scripts push on every machine, such as that
+//! of a jump pad. The simulator's stream then contains the same push, and the body stays with that
+//! player.
 
 use glam::Vec3;
 use synced_protocol::{
@@ -14,8 +15,8 @@ use synced_protocol::{
 
 /// Metres per second. A smaller change of velocity is a rounding error.
 const CHANGE_MIN: f32 = 1e-3;
-/// A change takes a body from its simulator from this size on, plus a fraction of the speed. Scripts
-/// that limit the speed on every machine change it by less.
+/// A change takes a body from its simulator from this size on, plus a fraction of the speed.
+/// Scripts that limit the speed on every machine change it by less.
 const CLAIM_MIN: f32 = 0.02;
 const CLAIM_SPEED_FRACTION: f32 = 0.03;
 /// Metres. Converts an angular velocity to a speed.

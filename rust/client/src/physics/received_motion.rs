@@ -17,7 +17,8 @@ const STALE: Micros = Micros::from_millis(50);
 pub enum BodyMotion {
     /// By physics.
     Simulated(BodyState),
-    /// By physics, after a teleport. Only returned, for the first state with a new [`TeleportMark`].
+    /// By physics, after a teleport. Only returned, for the first state with a new
+    /// [`TeleportMark`].
     Teleported(BodyState),
     /// By hand or by a script: its transform is streamed like any property.
     Held,

@@ -95,8 +95,8 @@ pub(super) fn rejected(session: &Gd<SyncedSession>, seq: ClientSeq, reason: Reje
         .emit(seq.0.cast_signed(), &code, &message);
 }
 
-/// The text of a reason, with paths in place of ids. `nodes` are those of the proposal: a reason may
-/// name their spawners.
+/// The text of a reason, with paths in place of ids. `nodes` are those of the proposal: a reason
+/// may name their spawners.
 fn describe(reason: Rejection, nodes: &[NodeId]) -> String {
     let text = nodes.iter().fold(reason.to_string(), |text, node| {
         let spawner = with_state(|state| state.spawner_of(*node));
@@ -178,7 +178,8 @@ fn declare_rejected(node: NodeId, reason: Rejection) {
     }
 }
 
-/// Whether this player hosts, and has not seen the despawn of a node that only the host may despawn.
+/// Whether this player hosts, and has not seen the despawn of a node that only the host may
+/// despawn.
 fn is_wrongly_despawned(state: &SessionState, id: NodeId) -> bool {
     let node = state.scene.get(id);
     node.is_some_and(|node| !node.config.policy.players_can_despawn)

@@ -20,8 +20,8 @@ use crate::{
 
 /// The clock is read once for so many cheap events.
 const EVENTS_PER_CLOCK_READING: u32 = 16;
-/// An estimate of the time that the engine takes to free one node. It does so at the end of the frame,
-/// outside of this pass.
+/// An estimate of the time that the engine takes to free one node. It does so at the end of the
+/// frame, outside of this pass.
 const FREE_COST: Micros = Micros(5);
 
 /// Applies events until there are none or the budget is used up. Returns how many.

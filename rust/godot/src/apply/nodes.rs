@@ -146,7 +146,8 @@ pub(super) fn reset_world() {
     }
 }
 
-/// Frees despawned nodes, which are ordered parents first. Returns the number of engine nodes in them.
+/// Frees despawned nodes, which are ordered parents first. Returns the number of engine nodes in
+/// them.
 ///
 /// The scene may differ from the session: these nodes are freed wherever they are, and other synced
 /// nodes that are below them here are moved back.

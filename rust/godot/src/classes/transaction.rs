@@ -123,8 +123,8 @@ impl SyncedTransaction {
     }
 
     /// Calls a method that is marked with `@rpc`, as [method SyncedNode.call_synced] does. If this
-    /// player is not the authority at this step, an `authority` method does not run, and the other steps
-    /// still happen: add [method require_owner] to prevent that.
+    /// player is not the authority at this step, an `authority` method does not run, and the other
+    /// steps still happen: add [method require_owner] to prevent that.
     #[func]
     fn call_method(
         &mut self,

@@ -1,4 +1,5 @@
-//! Detects the pushes of scripts, by comparing a body's velocities before and after the scripts run.
+//! Detects the pushes of scripts, by comparing a body's velocities before and after the scripts
+//! run.
 
 use synced_client::physics::{LocalPushes, PushContext, Velocities};
 

@@ -19,7 +19,8 @@ use synced_protocol::{
 use super::{body::RigidBody, push_watch::PushWatch};
 use crate::state::BodyRole;
 
-/// A body that only this player has set in motion, which others do not confirm, returns after this time.
+/// A body that only this player has set in motion, which others do not confirm, returns after this
+/// time.
 const UNCONFIRMED: Micros = Micros::from_millis(500);
 /// After this time nobody else has seen the force that set it in motion.
 const PUSHED: Micros = Micros::from_millis(200);
@@ -77,7 +78,8 @@ enum Resting {
     Proposed,
     /// It has to be put there, and was tried so many times.
     Due(u32),
-    /// It lies there. Since then physics was awake for this long, and may have moved it a little, here alone.
+    /// It lies there. Since then physics was awake for this long, and may have moved it a little,
+    /// here alone.
     Yes(Micros),
 }
 
@@ -210,8 +212,8 @@ impl SharedBody {
         self.body.contacts(contacts);
     }
 
-    /// Whether a script has pushed it. A force, unlike an impulse, shows only in that the body moves
-    /// here alone, and not by a little.
+    /// Whether a script has pushed it. A force, unlike an impulse, shows only in that the body
+    /// moves here alone, and not by a little.
     pub(super) fn is_pushed_here(&self, now: Micros) -> bool {
         let is_forced = matches!(self.resting, Resting::Yes(awake) if awake >= PUSHED);
         self.pushes.is_recent(now)
@@ -259,7 +261,8 @@ impl SharedBody {
         before.is_some_and(|before| !moved(before).is_unnoticed())
     }
 
-    /// Another player's jump was confirmed. The body stays there until that player's stream goes on.
+    /// Another player's jump was confirmed. The body stays there until that player's stream goes
+    /// on.
     pub(crate) fn jump_confirmed(&mut self) {
         self.received.jump_confirmed();
         self.correction.clear();

@@ -87,7 +87,8 @@ impl SessionClock {
         }
     }
 
-    /// The physics ticks of a frame are over. The last one, of this `length`, was due at a local time.
+    /// The physics ticks of a frame are over. The last one, of this `length`, was due at a local
+    /// time.
     pub(crate) fn ticks_done(&mut self, tick: u64, due_at: Micros, length: Micros) {
         self.ticks.measure(tick, self.session_time(due_at), length);
         let has_ticked = std::mem::replace(&mut self.last_tick, tick) != tick;

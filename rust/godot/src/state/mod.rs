@@ -151,8 +151,8 @@ impl SessionState {
         self.scene.alive(id).map(|node| node.node.clone())
     }
 
-    /// Whether a player may call the node's `authority` methods: its owner, or the host while nobody
-    /// owns it. The server's mods always may.
+    /// Whether a player may call the node's `authority` methods: its owner, or the host while
+    /// nobody owns it. The server's mods always may.
     pub(crate) fn is_authority(&self, node: NodeId, player: PlayerId) -> bool {
         let owner = self.replicated.get(node).map(|node| node.owner());
         player == PlayerId::SERVER

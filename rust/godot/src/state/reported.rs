@@ -59,7 +59,8 @@ impl ReportedErrors {
         self.remote_errors.insert(hash).then_some(remaining)
     }
 
-    /// Returns whether this is the first time that the session has a node with other settings than the scene.
+    /// Returns whether this is the first time that the session has a node with other settings than
+    /// the scene.
     pub(crate) const fn other_settings(&mut self) -> bool {
         !std::mem::replace(&mut self.has_other_settings, true)
     }

@@ -1,7 +1,7 @@
 //! Chooses the timestamp of a live value: that of the frame, or that of the last physics tick.
 //!
-//! A property that changes in physics ticks advances by equal steps at unequal frame times. With the
-//! frame's timestamp, other players would see its speed vary.
+//! A property that changes in physics ticks advances by equal steps at unequal frame times. With
+//! the frame's timestamp, other players would see its speed vary.
 
 use synced_protocol::time::Micros;
 

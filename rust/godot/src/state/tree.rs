@@ -80,7 +80,8 @@ impl SessionState {
         owner.or_else(|| self.roster.simulators().next()) == Some(self.connection.me())
     }
 
-    /// Whether this player proposes the new parent of a bound node whose carrier the game has freed.
+    /// Whether this player proposes the new parent of a bound node whose carrier the game has
+    /// freed.
     pub(crate) fn rehomes(&self, id: NodeId) -> bool {
         let me = self.connection.me();
         let myself = self.connection.myself(self.roster.roles(me));

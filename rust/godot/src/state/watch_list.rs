@@ -9,8 +9,8 @@ use crate::property::PropertyTarget;
 
 /// The properties of all bound nodes, each node's next to each other.
 ///
-/// Every frame walks through the list, so it is contiguous. A node that comes or goes costs only its
-/// own properties: a removed node leaves a gap until half of the list is gaps.
+/// Every frame walks through the list, so it is contiguous. A node that comes or goes costs only
+/// its own properties: a removed node leaves a gap until half of the list is gaps.
 #[derive(Debug, Default)]
 pub(crate) struct WatchList {
     properties: Vec<WatchedProperty>,

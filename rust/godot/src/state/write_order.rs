@@ -4,8 +4,8 @@ use std::collections::{BTreeSet, VecDeque};
 
 use synced_protocol::id::NodeId;
 
-/// The most property reads in one frame for complete searches. A loop that spawns thousands of nodes
-/// would otherwise take quadratic time.
+/// The most property reads in one frame for complete searches. A loop that spawns thousands of
+/// nodes would otherwise take quadratic time.
 const READS_PER_FRAME_MAX: usize = 65_536;
 /// Skipping this many properties costs about as much as reading one.
 const SKIPS_PER_READ: usize = 16;
@@ -65,8 +65,8 @@ impl WriteOrder {
         self.recent.clear();
     }
 
-    /// The session begins to set a node's properties. Until [`Self::end_applying`], values that differ
-    /// from the session's are not local writes.
+    /// The session begins to set a node's properties. Until [`Self::end_applying`], values that
+    /// differ from the session's are not local writes.
     pub(crate) fn begin_applying(&mut self, node: NodeId) {
         self.applying.push(node);
     }

@@ -94,7 +94,8 @@ fn share_pickable(pickable: Gd<Node3D>) {
     }
 }
 
-/// Whether the node is a part of a spawned scene, so that players may despawn it like the other parts.
+/// Whether the node is a part of a spawned scene, so that players may despawn it like the other
+/// parts.
 fn is_in_spawned_scene(node: &Gd<Node>) -> bool {
     with_state(|state| {
         let mut ids = self_and_ancestors(node).map(|it| state.directory.id_of(it.instance_id()));

@@ -25,8 +25,9 @@ const OPEN_TO_ALL: Policy = Policy {
     players_can_despawn: true,
 };
 
-/// A session whose main scene has a locked door in a room, a bell, a chime, and three spawners of coins with a face: for everybody, for guests and for the
-/// server. The first one spawns guns, too, with a spawner of coins for guests in each.
+/// A session whose main scene has a locked door in a room, a bell, a chime, and three spawners of
+/// coins with a face: for everybody, for guests and for the server. The first one spawns guns, too,
+/// with a spawner of coins for guests in each.
 pub(crate) fn session() -> TestSession {
     session_with(false)
 }

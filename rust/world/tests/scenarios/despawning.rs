@@ -1,4 +1,5 @@
-//! Who may despawn a node of the scene, and what becomes of the nodes that a despawned node carries.
+//! Who may despawn a node of the scene, and what becomes of the nodes that a despawned node
+//! carries.
 
 use synced_protocol::{
     hlc::HlcTimestamp,

@@ -125,7 +125,8 @@ impl Victim {
         Ok(kibibytes.ok_or(Failure::new("no VmHWM"))? * 1024)
     }
 
-    /// Checks that the game still answers, has run nothing unmarked and has loaded nothing unlisted.
+    /// Checks that the game still answers, has run nothing unmarked and has loaded nothing
+    /// unlisted.
     fn assert_unharmed(&mut self) -> Outcome {
         let breaches: Vec<String> = self.player.get("Purse.breaches")?;
         assert_eq!(breaches, [""; 0]);

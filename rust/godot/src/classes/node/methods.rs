@@ -66,18 +66,19 @@ impl SyncedNode {
         with_state(|state| self.known_owner(state)).map_or(0, |owner| i64::from(owner.0))
     }
 
-    /// Calls a method of the root's script for every player, once and in the order of the log. Returns
-    /// the proposal's sequence number. Returns `0` without a session, and `0` with an error if the call
-    /// is refused.
+    /// Calls a method of the root's script for every player, once and in the order of the log.
+    /// Returns the proposal's sequence number. Returns `0` without a session, and `0` with an error
+    /// if the call is refused.
     ///
-    /// The method has to be marked with `@rpc` (`[Rpc]` in C#). With `"authority"`, the default, only
-    /// the node's owner may call it, or the host while nobody owns the node. With `"any_peer"` every
-    /// player may, and [method SyncedSession.get_remote_sender_id] returns the caller. With
-    /// `"call_local"` the method also runs in the caller's game. The call is reliable whatever transfer
-    /// mode is set. Confirmed properties that were written before the call arrive before it.
+    /// The method has to be marked with `@rpc` (`[Rpc]` in C#). With `"authority"`, the default,
+    /// only the node's owner may call it, or the host while nobody owns the node. With `"any_peer"`
+    /// every player may, and [method SyncedSession.get_remote_sender_id] returns the caller. With
+    /// `"call_local"` the method also runs in the caller's game. The call is reliable whatever
+    /// transfer mode is set. Confirmed properties that were written before the call arrive before
+    /// it.
     ///
-    /// If `immediate` is `true`, the caller's game runs the method at once, even without a session or
-    /// `"call_local"`. Use it for effects that must not wait, such as the sound of a shot:
+    /// If `immediate` is `true`, the caller's game runs the method at once, even without a session
+    /// or `"call_local"`. Use it for effects that must not wait, such as the sound of a shot:
     /// ```gdscript
     /// $SyncedNode.call_synced("play_shot", [], true)
     /// ```
@@ -113,22 +114,24 @@ impl SyncedNode {
         propose::reparent(&this, &new_parent)
     }
 
-    /// Makes the other players jump to the node's live values of this frame instead of moving there smoothly. Call it
-    /// after moving the root:
+    /// Makes the other players jump to the node's live values of this frame instead of moving there
+    /// smoothly. Call it after moving the root:
     /// ```gdscript
     /// $SyncedNode.get_root().position = Vector3(0, 1, 0)
     /// $SyncedNode.teleport()
     /// ```
-    /// It applies to live properties, physics bodies and trackers, and calls [method Node.reset_physics_interpolation] on the
-    /// root. This player must own the node or have requested it, unless the root is an unfrozen physics body that nobody owns.
+    /// It applies to live properties, physics bodies and trackers, and calls
+    /// [method Node.reset_physics_interpolation] on the root. This player must own the node or have
+    /// requested it, unless the root is an unfrozen physics body that nobody owns.
     #[func(gd_self)]
     fn teleport(this: Gd<Self>) {
         teleport::teleport(&this);
     }
 
-    /// Removes the node and the nodes below it for every player. Nodes of the scene and other players'
-    /// nodes that were reparented below it move to its parent instead. A node of the scene needs
-    /// [member players_can_despawn], unless this player hosts. Returns the proposal's sequence number, `0` without a session.
+    /// Removes the node and the nodes below it for every player. Nodes of the scene and other
+    /// players' nodes that were reparented below it move to its parent instead. A node of the scene
+    /// needs [member players_can_despawn], unless this player hosts. Returns the proposal's
+    /// sequence number, `0` without a session.
     #[func(gd_self)]
     fn despawn(this: Gd<Self>) -> i64 {
         propose::propose(&this, "despawn", |node, _| Proposal::despawn(node))

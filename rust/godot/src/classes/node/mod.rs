@@ -45,8 +45,9 @@ pub(crate) struct SyncedNode {
     #[init(val = NodePath::from(".."))]
     root_path: NodePath,
 
-    /// Properties that go through the log, written as `property` or `Child/Path:property`. A part of
-    /// a property needs the node's path too, as in `.:rotation:y`. Script variables need no `@export`.
+    /// Properties that go through the log, written as `property` or `Child/Path:property`. A part
+    /// of a property needs the node's path too, as in `.:rotation:y`. Script variables need no
+    /// `@export`.
     #[export]
     confirmed_properties: PackedStringArray,
 
@@ -67,7 +68,8 @@ pub(crate) struct SyncedNode {
     #[init(val = true)]
     receive_live: bool,
 
-    /// Who can set properties, reparent and despawn the node. See also [member players_can_despawn].
+    /// Who can set properties, reparent and despawn the node. See also
+    /// [member players_can_despawn].
     #[export_group(name = "Ownership")]
     #[export(enum = (Owner, Anyone, Server, Role))]
     #[var(get)]
@@ -80,9 +82,9 @@ pub(crate) struct SyncedNode {
     #[init(val = AccessValue(access::ANYONE))]
     call_access: AccessValue,
 
-    /// When [method request_ownership] is granted: while nobody owns the node, always, only if the owner gives it, or always to players
-    /// with the [member required_role]. When Free also requires that [member write_access] would let the
-    /// player write the node.
+    /// When [method request_ownership] is granted: while nobody owns the node, always, only if the
+    /// owner gives it, or always to players with the [member required_role]. When Free also
+    /// requires that [member write_access] would let the player write the node.
     #[export(enum = (WhenFree, Always, ByOwner, Role))]
     #[var(get)]
     ownership_transfer: TransferValue,
@@ -97,10 +99,10 @@ pub(crate) struct SyncedNode {
     #[export]
     despawn_with_owner: bool,
 
-    /// If `true`, a player can despawn this node of the scene, such as a coin, if the player may write
-    /// it or could take it while nobody owns it.
-    /// If `false`, only the host and the server can. Nodes that a [SyncedSpawner] spawned
-    /// ignore this property: write access is sufficient to despawn them.
+    /// If `true`, a player can despawn this node of the scene, such as a coin, if the player may
+    /// write it or could take it while nobody owns it. If `false`, only the host and the server
+    /// can. Nodes that a [SyncedSpawner] spawned ignore this property: write access is sufficient
+    /// to despawn them.
     #[export]
     players_can_despawn: bool,
 
@@ -128,10 +130,12 @@ pub(crate) struct SyncedNode {
     #[init(val = PrecisionValue(SyncedNode::PRECISION_FINE))]
     tracker_precision: PrecisionValue,
 
-    /// Which server of a cluster writes the changes of the root and of all nodes below it. Automatic: the same as for the nodes above,
-    /// until so much changes here that the cluster splits it off. Own: another server than the leader, from the start; meant for the topmost
-    /// node of a busy room. The game behaves alike with both, transactions across rooms too. Without a cluster it has no effect. Set it
-    /// before the node first comes into a world, and [member write_access] to Server, so that no player can move the room.
+    /// Which server of a cluster writes the changes of the root and of all nodes below it.
+    /// Automatic: the same as for the nodes above, until so much changes here that the cluster
+    /// splits it off. Own: another server than the leader, from the start; meant for the topmost
+    /// node of a busy room. The game behaves alike with both, transactions across rooms too.
+    /// Without a cluster it has no effect. Set it before the node first comes into a world, and
+    /// [member write_access] to Server, so that no player can move the room.
     #[export_group(name = "Cluster")]
     #[export(enum = (Automatic, Own))]
     #[var(get)]

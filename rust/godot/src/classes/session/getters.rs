@@ -53,7 +53,8 @@ impl SyncedSession {
     }
 
     /// Returns the id of the player whose call is running, in a method that was called by
-    /// [method SyncedNode.call_synced]. The server names the caller, so a player cannot forge the id.
+    /// [method SyncedNode.call_synced]. The server names the caller, so a player cannot forge the
+    /// id.
     ///
     /// Returns `0` outside of such a call, after an `await`, and in a call by a mod.
     #[func]
@@ -118,11 +119,12 @@ impl SyncedSession {
         self.state.clock.offset_us()
     }
 
-    /// Returns the present time of the leader's clock, in microseconds since the Unix epoch. Before the first
-    /// session it returns this system's time.
+    /// Returns the present time of the leader's clock, in microseconds since the Unix epoch. Before
+    /// the first session it returns this system's time.
     ///
-    /// During a physics tick, as in [method Node._physics_process], it returns the time of that tick instead. That
-    /// time advances by even steps at any frame rate, so a platform that is moved by it carries its cargo smoothly.
+    /// During a physics tick, as in [method Node._physics_process], it returns the time of that
+    /// tick instead. That time advances by even steps at any frame rate, so a platform that is
+    /// moved by it carries its cargo smoothly.
     #[func(gd_self)]
     fn get_session_time_usec(mut this: Gd<Self>) -> i64 {
         let engine = Engine::singleton();

@@ -69,28 +69,29 @@ pub(crate) struct SyncedSession {
     #[init(val = 2)]
     tracker_redundancy: i64,
 
-    /// The precision of positions and rotations of live properties while they change ([Vector3], [Quaternion], [Basis] and
-    /// [Transform3D]): [constant SyncedNode.PRECISION_EXACT], [constant SyncedNode.PRECISION_FINE] (the default) or
-    /// [constant SyncedNode.PRECISION_COARSE], for each coordinate. A pose takes 12 bytes with the fine precision, and 48 with
-    /// [constant PRECISION_UNROUNDED]. Values that do not fit are sent unrounded: positions further away than 1 km (exact) or 2 km
-    /// (fine), skewed or mirrored axes, and short vectors. The value at which a property comes to rest is confirmed unrounded. All
-    /// other types are always sent unrounded. Takes effect at the next [method connect_to_server] or [method host].
+    /// The precision of positions and rotations of live properties while they change ([Vector3],
+    /// [Quaternion], [Basis] and [Transform3D]): [constant SyncedNode.PRECISION_EXACT],
+    /// [constant SyncedNode.PRECISION_FINE] (the default) or
+    /// [constant SyncedNode.PRECISION_COARSE], for each coordinate. A pose takes 12 bytes with the
+    /// fine precision, and 48 with [constant PRECISION_UNROUNDED]. Values that do not fit are sent
+    /// unrounded: positions further away than 1 km (exact) or 2 km (fine), skewed or mirrored axes,
+    /// and short vectors. The value at which a property comes to rest is confirmed unrounded. All
+    /// other types are always sent unrounded. Takes effect at the next [method connect_to_server]
+    /// or [method host].
     #[var]
     #[init(val = 1)]
     live_precision: i64,
 
-    /// The number of idle connections to other servers than the leader, from `0` to `4`, if the session has several servers;
-    /// `2` by default. They
-    /// tell this player at once which server leads next, and are ready to use. Takes effect at the next
-    /// [method connect_to_server].
+    /// The number of idle connections to other servers than the leader, from `0` to `4`, if the
+    /// session has several servers; `2` by default. They tell this player at once which server
+    /// leads next, and are ready to use. Takes effect at the next [method connect_to_server].
     #[var]
     #[init(val = 2)]
     standby_connections: i64,
 
-    /// How long a frame may apply events of the session, in microseconds; `2000` by default.
-    /// The remaining events are applied in the next frame. A
-    /// transaction is never split. The nodes of a player who leaves are removed over several frames if
-    /// necessary.
+    /// How long a frame may apply events of the session, in microseconds; `2000` by default. The
+    /// remaining events are applied in the next frame. A transaction is never split. The nodes of a
+    /// player who leaves are removed over several frames if necessary.
     #[var]
     #[init(val = 2000)]
     apply_budget_usec: i64,

@@ -20,14 +20,14 @@ use crate::{
 
 #[godot_api(secondary)]
 impl SyncedSpawner {
-    /// Spawns a scene of the list for every player. Returns its instance, which is in the tree at once,
-    /// or `null` without a session or if the scene cannot be spawned. The instance belongs to this
-    /// player if `owned` is `true`, else to nobody.
+    /// Spawns a scene of the list for every player. Returns its instance, which is in the tree at
+    /// once, or `null` without a session or if the scene cannot be spawned. The instance belongs to
+    /// this player if `owned` is `true`, else to nobody.
     ///
-    /// `properties` are set for every player before the instance enters the tree. The keys can be the
-    /// scene's synced properties, the exported variables of its root's script, its root's transform
-    /// (`position`, `rotation` and so on), and the [member spawn_properties]. Another key is ignored
-    /// with an error.
+    /// `properties` are set for every player before the instance enters the tree. The keys can be
+    /// the scene's synced properties, the exported variables of its root's script, its root's
+    /// transform (`position`, `rotation` and so on), and the [member spawn_properties]. Another key
+    /// is ignored with an error.
     #[func(gd_self)]
     fn spawn(
         this: Gd<Self>,

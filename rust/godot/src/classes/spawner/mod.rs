@@ -28,11 +28,12 @@ pub(crate) struct SyncedSpawner {
     #[var(hint = TYPE_STRING, hint_string = "4/13:*.tscn,*.scn")]
     spawnable_scenes: PackedStringArray,
 
-    /// Further properties that [method spawn] may set, such as `linear_velocity` or `Child/Path:property`.
+    /// Further properties that [method spawn] may set, such as `linear_velocity` or
+    /// `Child/Path:property`.
     ///
     /// A spawn may always set the scene's synced properties, the exported variables of its root's
-    /// script, and its root's transform. Receivers ignore all other properties. Every player who may
-    /// spawn can set a listed property to any value of its type, so list only harmless ones.
+    /// script, and its root's transform. Receivers ignore all other properties. Every player who
+    /// may spawn can set a listed property to any value of its type, so list only harmless ones.
     #[export]
     spawn_properties: PackedStringArray,
 
