@@ -30,8 +30,9 @@ use crate::{
 
 /// Properties that this player may not write are read once in this many frames, to detect a script that writes them all the same.
 const TURNS: u8 = 16;
-/// How long such a property may differ from the session, beyond a round trip. An animation that
-/// runs on every machine changes it here a little before the owner's change arrives.
+/// How long such a property may differ from the session, beyond three round trips. An animation that
+/// runs on every machine changes it here before the owner's change arrives, which may have to be
+/// retransmitted.
 const DIVERGENCE_GRACE: Micros = Micros::from_millis(250);
 
 /// The pass, with the lists that it reuses.
@@ -142,7 +143,7 @@ impl ChangeDetector {
     /// Skips the nodes of which nothing was read. These are most nodes of most games: other players', at rest or streamed.
     fn compare_all(&mut self, state: &mut SessionState, list: &mut WatchList, now: Micros) {
         self.turn = (self.turn + 1) % TURNS;
-        let grace = state.clock.round_trip() + DIVERGENCE_GRACE;
+        let grace = Micros(3 * state.clock.round_trip().0) + DIVERGENCE_GRACE;
         let roles = state.roster.roles(state.connection.me()).to_vec();
         let me = state.connection.myself(&roles);
         let frame = state.clock.frame_time(now);

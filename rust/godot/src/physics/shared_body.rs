@@ -29,6 +29,8 @@ const SLOW: f32 = 0.5;
 /// Metres. If datagrams are lost while a body is thrown, it starts its flight behind the thrower's.
 /// Beyond this distance it jumps, since a smooth correction would last for the whole flight.
 const THROW_LAG_MAX: f32 = 0.1;
+/// A body that was in flight this recently cannot have come to rest yet.
+const IN_FLIGHT: Micros = Micros::from_millis(300);
 /// A body that others keep from its place is put there after so many attempts to go there smoothly.
 const ATTEMPTS_MAX: u32 = 2;
 
@@ -53,6 +55,8 @@ pub(crate) struct SharedBody {
     sender: PlayerId,
     /// How fast it was there, in metres a second.
     sent_speed: f32,
+    /// The session time of the newest received state, if the body was in flight then.
+    flew_at: Option<Micros>,
     correction: BodyCorrection,
     rest: RestDetector,
     priority: SendPriority,
@@ -135,6 +139,7 @@ impl SharedBody {
             received: ReceivedMotion::default(),
             sender: PlayerId::SERVER,
             sent_speed: 0.0,
+            flew_at: None,
             correction: BodyCorrection::default(),
             rest: RestDetector::default(),
             priority: SendPriority::default(),
@@ -307,6 +312,13 @@ impl SharedBody {
         }
     }
 
+    /// Whether its owner streams its flight at this session time. A confirmed pose is then the one
+    /// from before a throw, which a retransmission has delayed.
+    pub(crate) fn is_thrown(&self, now: Micros) -> bool {
+        let is_flying = self.flew_at.is_some_and(|at| now.since(at) < IN_FLIGHT);
+        is_flying && matches!(self.role, BodyRole::Owned(_))
+    }
+
     /// Where it rests was not confirmed: it is proposed again later.
     pub(crate) const fn rest_refused(&mut self) {
         self.resting = Resting::No;
@@ -318,8 +330,10 @@ impl SharedBody {
         if std::mem::replace(&mut self.sender, sender) != sender {
             self.received = ReceivedMotion::default();
         }
+        self.flew_at = None;
         if let BodyMotion::Simulated(state) = &motion {
             self.pushes.received(state);
+            self.flew_at = (Vec3::from(state.linear_velocity).length() >= SLOW).then_some(stamp);
         }
         self.received.push(stamp, motion);
     }

@@ -72,6 +72,7 @@ impl SessionState {
     ) -> Option<PropertyWrite> {
         let me = self.connection.me();
         let is_own_write = self.proposals.has_write(at);
+        let is_pose = !matches!(value, Value::Body(_));
         let confirmed = self.replicated.value_mut(at)?;
         let shown = variant::to_engine(&value, &self.directory);
         self.references.add(at, &value, &self.directory);
@@ -100,7 +101,9 @@ impl SessionState {
                 value: shown,
             });
             let body = node.body_mut()?;
-            body.confirmed(is_own_write);
+            if is_jump || is_own_write || !is_pose || !body.is_thrown(self.clock.now()) {
+                body.confirmed(is_own_write);
+            }
             if is_jump {
                 body.jump_confirmed();
             }
