@@ -184,6 +184,7 @@ fn a_thrown_ball_falls_whoever_pauses_the_game() -> Outcome {
 fn a_thrown_ball_is_caught_in_flight_by_another_player() -> Outcome {
     let session = GameSession::begin("physics-caught")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
+    ben.run("Flight.begin(player, thing(\"Ball\"))")?;
     take_hands([&mut ann, &mut ben])?;
     ann.run("grab(\"Ball\").grab(synced(\"Hand1\"))")?;
     ann.until("journal.of_grab(grab(\"Ball\"), \"grab_confirmed\").size() == 1")?;
@@ -191,7 +192,11 @@ fn a_thrown_ball_is_caught_in_flight_by_another_player() -> Outcome {
     ben.until("thing(\"Ball\").position.y > 4.0 and grab(\"Ball\").can_grab()")?;
     ben.run("grab(\"Ball\").grab(synced(\"Hand2\"))")?;
     ben.until("journal.of_grab(grab(\"Ball\"), \"grab_confirmed\").size() == 1")?;
-    assert!(ben.get::<bool>("grab(\"Ball\").is_held() and thing(\"Ball\").position.y > 0.5")?);
+    let heights: Vec<f64> = ben.get("act(\"Flight\").shown.map(func(it): return it[2])")?;
+    assert!(
+        ben.get::<bool>("grab(\"Ball\").is_held() and thing(\"Ball\").position.y > 0.5")?,
+        "{heights:.2?}"
+    );
     // It moves with the hand that caught it, for the thrower too.
     ben.run("thing(\"Hand2\").position += Vector3(0, 0, 3)")?;
     ann.until("synced(\"Ball\").get_owner_id() == 2 and thing(\"Ball\").position.z > 2.0")?;

@@ -516,17 +516,17 @@ impl SharedBody {
                 let offset = BodyOffset::between(&here, &there);
                 if was_held && self.is_simulated && offset.distance.length() > THROW_LAG_MAX {
                     self.correction.clear();
-                    self.body.set_velocities(&there);
+                    self.set_in_motion(&there);
                     self.jump = Some(offset);
                 } else if !self.pushes.is_undecided() && !nearly_rests_alike(&here, &there) {
                     self.correction.aim(&here, &there);
-                    self.body.set_velocities(&there);
+                    self.set_in_motion(&there);
                 }
             }
             Some(BodyMotion::Teleported(there)) => {
                 let here = self.begin_to_follow(&there, tick);
                 self.correction.clear();
-                self.body.set_velocities(&there);
+                self.set_in_motion(&there);
                 self.jump = self
                     .is_simulated
                     .then(|| BodyOffset::between(&here, &there));
@@ -537,6 +537,15 @@ impl SharedBody {
         }
         self.correct(tick);
         true
+    }
+
+    /// Gives the body another player's velocities. The node would notice only in the next tick that
+    /// this wakes it, and a sleeping body is set back to its confirmed pose meanwhile.
+    fn set_in_motion(&mut self, there: &BodyState) {
+        self.body.set_velocities(there);
+        if self.is_simulated && self.body.is_sleeping() {
+            self.body.set_sleeping(false);
+        }
     }
 
     /// A state that another player has simulated is due. Returns the body's state here.
