@@ -16,6 +16,8 @@ pub(crate) struct WatchList {
     properties: Vec<WatchedProperty>,
     ranges: HashMap<NodeId, Range<usize>>,
     gaps: usize,
+    /// The target that all gaps share.
+    off: Option<PropertyTarget>,
     stale: StaleNodes,
 }
 
@@ -109,6 +111,8 @@ impl WatchList {
         self.gaps += listed.len();
         for gap in listed {
             gap.at.node = NodeId::ROOT;
+            // Releasing thousands of targets at once, when the gaps are closed, takes milliseconds.
+            gap.target = self.off.get_or_insert_with(PropertyTarget::off).clone();
             (gap.is_read, gap.has_turns) = (false, false);
         }
         let start = self.properties.len();

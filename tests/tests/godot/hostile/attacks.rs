@@ -169,14 +169,8 @@ fn the_nodes_of_a_player_who_leaves_are_removed_over_many_frames() -> Outcome {
     }
     victim.player.run(
         "SyncedSession.apply_budget_usec = 2_000
-var frames := []; var times := []; var scene := world
-world.set_meta(\"frames\", frames); world.set_meta(\"times\", times)
-await seconds(2.1)
-player.get_tree().process_frame.connect(func() -> void:
-	frames.append(scene.get_child_count())
-	times.append(Performance.get_monitor(Performance.TIME_PROCESS)))
-await seconds(0.1)
-world.set_meta(\"words\", self)",
+var clock := FrameClock.new(); clock.name = \"FrameClock\"; player.add_child(clock); clock.counted = world
+await seconds(0.1)",
     )?;
     let before: usize = victim.player.get("world.get_child_count()")?;
     server.remove_player(guest)?;
@@ -185,21 +179,22 @@ world.set_meta(\"words\", self)",
         .player
         .until(&format!("world.get_child_count() == {}", before - NODES))?;
 
-    let counts: Vec<usize> = victim.player.get("world.get_meta(\"frames\")")?;
-    let removed = counts.windows(2).map(|pair| pair[0] - pair[1]);
-    let (frames, most) = (removed.clone().filter(|it| *it > 0).count(), removed.max());
-    // The engine publishes the longest frame of each second.
-    victim.player.run("await seconds(1.1)")?;
-    let times: Vec<f64> = victim.player.get("world.get_meta(\"times\")")?;
-    let (idle, longest) = (
-        times[0] * 1e3,
-        times.iter().copied().fold(0.0, f64::max) * 1e3,
-    );
+    let frames: Vec<(usize, f64)> = victim.player.get("act(\"FrameClock\").frames")?;
+    let removals = frames
+        .windows(2)
+        .map(|pair| (pair[0].0 - pair[1].0, pair[1].1));
+    let (removed, mut msec): (Vec<_>, Vec<_>) = removals.filter(|(nodes, _)| *nodes > 0).unzip();
+    let most = removed.iter().copied().max();
+    assert!(most.is_some_and(|most| most <= NODES_PER_FRAME_MAX));
+    msec.sort_by(f64::total_cmp);
     print_uncaptured(&format!(
-        "{NODES} nodes were removed in {frames} frames, at most {most:?} in one; \
-         the longest frame took {longest:.1} ms, and {idle:.1} ms before the player left"
+        "{NODES} nodes were removed in {} frames, at most {most:?} in one; \
+         these frames took {:.1} ms (median) and at most {:.1} ms, and {:.1} ms before",
+        removed.len(),
+        msec[msec.len() / 2],
+        msec[msec.len() - 1],
+        frames[1].1,
     ))?;
-    assert!(most.is_some_and(|most| (1..=NODES_PER_FRAME_MAX).contains(&most)));
     victim.assert_unharmed()
 }
 

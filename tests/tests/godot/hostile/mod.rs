@@ -25,7 +25,8 @@ const PURSE: u16 = 0;
 const SPARK: u16 = 1;
 /// The files that the game may load: its open scenes, from which despawned nodes return, and the
 /// scenes that its spawner lists.
-const LISTED_FILES: [&str; 11] = [
+const LISTED_FILES: [&str; 12] = [
+    "res://acts/frame_clock.gd",
     "res://player/player.tscn",
     "res://player/player.gd",
     "res://player/journal.gd",
