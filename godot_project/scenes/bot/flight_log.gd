@@ -1,24 +1,29 @@
 class_name FlightLog
 extends Node
-## Notes where balls were when the players who threw them left.
+## Measures how far balls travel after the players who threw them have left.
 
-var _left_at: Dictionary[Ball, Vector3] = {}
+var _last_at: Dictionary[Ball, Vector3] = {}
+var _meters: Dictionary[Ball, float] = {}
 
 
 func _ready() -> void:
 	SyncedSession.player_left.connect(_on_player_left)
 
 
-## The farthest way that such a ball has gone on since.
-func meters() -> float:
-	var farthest := 0.0
-	for ball in _left_at:
+func _physics_process(_delta: float) -> void:
+	for ball in _last_at:
 		if is_instance_valid(ball):
-			farthest = maxf(farthest, ball.global_position.distance_to(_left_at[ball]))
-	return farthest
+			_meters[ball] += ball.global_position.distance_to(_last_at[ball])
+			_last_at[ball] = ball.global_position
+
+
+## The longest path of such a ball. Its distance from the start would not do: it may bounce back.
+func meters() -> float:
+	return 0.0 if _meters.is_empty() else _meters.values().max()
 
 
 func _on_player_left(player_id: int) -> void:
 	for ball: Ball in get_tree().get_nodes_in_group(Ball.GROUP):
 		if ball.player_id == player_id:
-			_left_at[ball] = ball.global_position
+			_last_at[ball] = ball.global_position
+			_meters[ball] = 0.0
