@@ -81,14 +81,15 @@ world.set_meta("steps", {"Resting": 0.2, "Flying": 8.0, "Ball": 0.9, "Called": 0
     )?;
     ann.run(
         r#"world.get_node("Ball").linear_velocity = Vector3.UP
-var versions := func() -> Array: return ["Runner", "Car"].map(func(it): return synced(it).get_property_version("position"))
+var versions := {"Runner": {}, "Car": {}}
 for frame in range(1, 101):
 	await player.get_tree().process_frame
 	for path in ["Flying", "Called", "Runner"]: world.get_node(path).position.y += 0.02
 	world.get_node("Car").position.y = Time.get_ticks_usec() * 30e-6
 	if frame > 5: world.get_node("Car").process_priority = frame
 	# The confirmation of the initial rest may still be on its way before that.
-	if frame == 40: world.set_meta("before", versions.call())
+	if frame >= 40:
+		for path in versions: versions[path][synced(path).get_property_version("position")] = true
 	world.get_node("Runner").visible = frame < 5 or frame % 2 == 0
 	if frame % 20 > 0: continue
 	for path in ["Resting", "Flying", "Ball", "Called"]:
@@ -98,11 +99,12 @@ for frame in range(1, 101):
 		node.visible = not node.visible
 	synced("Called").teleport()
 	synced("Called").request_ownership()
-world.set_meta("after", versions.call())"#,
+world.set_meta("versions", versions.values().map(func(it): return it.size()))"#,
     )?;
-    let [before, after]: [Vec<u64>; 2] =
-        ann.get(r#"[world.get_meta("before"), world.get_meta("after")]"#)?;
-    assert_eq!(after, before, "steady motion went through the log");
+    let [runner, car]: [u32; 2] = ann.get(r#"world.get_meta("versions")"#)?;
+    assert_eq!(runner, 1, "steady motion went through the log");
+    // A stall within a frame makes one step of a fast node look like a jump. There are 60 steps.
+    assert!(car <= 15, "{car} steps of the car went through the log");
     ben.until(r#"world.get_node("Called").process_priority == 5"#)?;
     for (name, behind) in seen(&mut ben)? {
         assert!(largest(&behind) < 0.01, "{name} was behind: {behind:?}");
