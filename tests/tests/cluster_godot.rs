@@ -1,5 +1,4 @@
 //! Two Godots play on a cluster of five real servers while two of them are killed: one that leads, and one that serves a player.
-//! And they follow the guide to shards.
 //!
 //! The duration of a failover is not asserted: the client's scenarios do so in virtual time. On a busy machine it may take so long that
 //! the session counts as lost, and what is shown may leap: then the test says so, and does not check for leaps.
@@ -97,53 +96,6 @@ fn games_go_on_without_loss_or_leaps_when_servers_are_killed() -> Outcome {
         digest,
         "a late joiner sees another world"
     );
-    players.into_iter().try_for_each(Player::quit)?;
-    cluster.end()
-}
-
-#[test]
-fn rooms_are_split_moved_and_merged_as_the_guide_says() -> Outcome {
-    const GUIDE: &str = include_str!("../../addons/synced_node/docs/shards.md");
-    let folder = folder::fresh("cluster-godot-shards")?;
-    let options = ClusterOptions::new(GAME_NAME, GAME_VERSION).set("resume_grace_ms", 60_000);
-    let mut cluster = SyncedCluster::start(&folder, &options)?;
-    let mut players = open_players(&Godot::find()?, &folder, &["ann", "ben"], "house")?;
-    for player in &mut players {
-        connect(player, &mut cluster)?;
-    }
-    let main: String = players[0].get("str(world.get_path())")?;
-    let row = |rows: &str, room: &str| {
-        let row = rows
-            .lines()
-            .find(|it| it.starts_with(&format!("{main}/{room} ")));
-        row.unwrap_or("merged").to_owned()
-    };
-    let commands = GUIDE
-        .lines()
-        .filter_map(|it| it.strip_prefix("synced shards"));
-    let commands: Vec<_> = commands.map(|it| it.replace("/root/Main", &main)).collect();
-    let states = ["merged", "operator ", "3  operator, pinned", "merged"];
-    assert_eq!(commands.len(), states.len());
-    let mut rooms = ["Kitchen", "Garden"];
-    for (step, (command, state)) in commands.iter().zip(states).enumerate() {
-        let arguments: Vec<_> = command.split_whitespace().collect();
-        cluster.shards_until(&[], |rows| row(rows, "Kitchen").contains("active"))?;
-        let rows = cluster.shards_until(&arguments, |_| true)?;
-        println!("{rows}");
-        assert!(row(&rows, "Garden").contains(state) && row(&rows, "Kitchen").contains("scene"));
-        let [from, to] = rooms;
-        players[step % 2].run(&format!(
-            "SyncedTransaction.new().require_exists(synced('Garden/Ball')).reparent(synced('{from}/Cup'), world.get_node('{to}'))\
-             .set_property(synced('Garden/Ball'), 'label', '{step}').commit()"
-        ))?;
-        for player in &mut players {
-            player.until(&format!(
-                "world.has_node('{to}/Cup') and thing('Garden/Ball').label == '{step}'"
-            ))?;
-        }
-        rooms.reverse();
-    }
-    wait_for_same_tree(&mut players)?;
     players.into_iter().try_for_each(Player::quit)?;
     cluster.end()
 }

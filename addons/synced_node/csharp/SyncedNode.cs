@@ -45,8 +45,6 @@ public sealed record SyncedNode(Node Native)
     public const long PrecisionExact = 0;
     public const long PrecisionFine = 1;
     public const long PrecisionCoarse = 2;
-    public const long ShardAutomatic = 0;
-    public const long ShardOwn = 1;
     public SyncedNode() : this(ClassDB.Instantiate("SyncedNode").As<Node>()) { }
     public NodePath RootPath { get => Native.Get("root_path").As<NodePath>(); set => Native.Set("root_path", value); }
     public string[] ConfirmedProperties { get => Native.Get("confirmed_properties").As<string[]>(); set => Native.Set("confirmed_properties", value); }
@@ -63,7 +61,6 @@ public sealed record SyncedNode(Node Native)
     public long TrackerSource { get => Native.Get("tracker_source").As<long>(); set => Native.Set("tracker_source", value); }
     public string TraceFile { get => Native.Get("trace_file").As<string>(); set => Native.Set("trace_file", value); }
     public long TrackerPrecision { get => Native.Get("tracker_precision").As<long>(); set => Native.Set("tracker_precision", value); }
-    public long Shard { get => Native.Get("shard").As<long>(); set => Native.Set("shard", value); }
     public long CallSynced(StringName method, Array args = null, bool immediate = false) => Native.Call("call_synced", method, args ?? new(), immediate).As<long>();
     public long CallSyncedTo(long playerId, StringName method, Array args = null) => Native.Call("call_synced_to", playerId, method, args ?? new()).As<long>();
     public long Despawn() => Native.Call("despawn").As<long>();

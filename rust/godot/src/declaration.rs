@@ -65,7 +65,6 @@ pub(crate) fn warn_of_other_settings(id: NodeId) {
             "players_can_despawn",
             own.players_can_despawn != theirs.players_can_despawn,
         ),
-        ("shard", own.has_own_shard != theirs.has_own_shard),
     ];
     let names = settings.into_iter().filter(|(_, differs)| *differs);
     let names: Vec<_> = names.map(|(name, _)| name).collect();

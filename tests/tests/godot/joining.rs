@@ -124,13 +124,14 @@ fn who_joins_a_world_with_other_settings_is_warned_once() -> Outcome {
         "world.free(); world = load(\"res://things/things.tscn\").instantiate()
 for cup in [\"Cup1\", \"Cup2\"]:
 	synced(cup).write_access = SyncedNode.ACCESS_ANYONE
-	synced(cup).shard = SyncedNode.SHARD_OWN
+	synced(cup).despawn_with_owner = true
 player.add_child(world)",
     )?;
     session.connect(&mut ben)?;
     let mut both = [ann, ben];
     wait_for_same_tree(&mut both)?;
-    let warning = "/SyncedNode: what this scene sets as write_access and shard has no effect";
+    let warning =
+        "/SyncedNode: what this scene sets as write_access and despawn_with_owner has no effect";
     assert_eq!(both.each_ref().map(|it| it.count_in_log(warning)), [0, 1]);
     session.end(both)
 }

@@ -51,11 +51,5 @@ class_enums! {
             /// Samples are sent with a precision of 1 mm and 0.2°.
             PRECISION_COARSE = 2,
         }
-        Shard as ShardValue {
-            /// The cluster decides which server writes the changes of this subtree.
-            SHARD_AUTOMATIC = 0,
-            /// This subtree is split off from the leader's log.
-            SHARD_OWN = 1,
-        }
     }
 }

@@ -23,7 +23,7 @@ use crate::{
     tracker::TrackerSettings,
 };
 pub(crate) use enums::AccessValue;
-use enums::{PrecisionValue, ShardValue, SourceValue, TransferValue};
+use enums::{PrecisionValue, SourceValue, TransferValue};
 
 /// Synchronizes properties of its parent node with all players in the session.
 ///
@@ -130,17 +130,6 @@ pub(crate) struct SyncedNode {
     #[init(val = PrecisionValue(SyncedNode::PRECISION_FINE))]
     tracker_precision: PrecisionValue,
 
-    /// Which server of a cluster writes the changes of the root and of all nodes below it.
-    /// Automatic: the same as for the nodes above, until so much changes here that the cluster
-    /// splits it off. Own: another server than the leader, from the start; meant for the topmost
-    /// node of a busy room. The game behaves alike with both, transactions across rooms too.
-    /// Without a cluster it has no effect. Set it before the node first comes into a world, and
-    /// [member write_access] to Server, so that no player can move the room.
-    #[export_group(name = "Cluster")]
-    #[export(enum = (Automatic, Own))]
-    #[var(get)]
-    shard: ShardValue,
-
     /// Set before the node enters the tree if it is part of a spawned scene.
     spawned: Option<SpawnedPart>,
     /// Whether the session has despawned it, and it only waits to be freed.
@@ -232,11 +221,6 @@ impl SyncedNode {
         self.tracker_precision
     }
 
-    #[func]
-    fn get_shard(&self) -> ShardValue {
-        self.shard
-    }
-
     // Here since the setter of a property has to be in this block.
     #[func]
     fn set_receive_live(&mut self, wanted: bool) {
@@ -320,7 +304,7 @@ impl SyncedNode {
             } else {
                 OnOwnerLeft::Release
             },
-            has_own_shard: self.shard.0 == Self::SHARD_OWN,
+            has_own_shard: false,
             players_can_despawn: self.players_can_despawn,
         }
     }

@@ -187,8 +187,7 @@ impl SyncedNode {
             format!("An AnimationTree resets \"{path}\" before it can be synced. Set it in a method that call_synced() calls.")
         }));
         warnings.extend(self.role_fault());
-        let is_idle =
-            properties.is_empty() && self.tracker.is_empty() && self.shard.0 != Self::SHARD_OWN;
+        let is_idle = properties.is_empty() && self.tracker.is_empty();
         if is_idle && !is_useful_without_properties(&root) {
             let warning = "Nothing is synced yet: add properties, set a tracker, or mark a method of the root's script with @rpc.";
             warnings.push(warning.to_owned());
