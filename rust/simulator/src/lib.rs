@@ -20,7 +20,7 @@
 pub mod bug;
 pub mod checker;
 pub mod event;
-mod merge_trace;
+
 pub mod network;
 pub mod plan;
 pub mod player_slot;

@@ -64,9 +64,6 @@ struct Options {
     /// Write a trace of the one seed to this file: a JSON line for each step of a replica, or over QUIC a line for each packet
     #[arg(long, conflicts_with_all = ["seeds", "budget_s"])]
     trace: Option<PathBuf>,
-    /// Trace how the servers merge several logs instead
-    #[arg(long, requires = "trace")]
-    merges: bool,
 }
 
 /// The layer that is simulated below servers and clients.
@@ -119,7 +116,7 @@ fn load(path: &Path) -> Result<FaultPlan, String> {
 
 fn run_traced(options: &Options, plan: FaultPlan, file: &Path) -> Result<u8, String> {
     let with_path = |error| format!("{}: {error}", file.display());
-    let trace = RaftTrace::create(file, options.merges).map_err(with_path)?;
+    let trace = RaftTrace::create(file).map_err(with_path)?;
     let time = Micros(options.ticks * plan.cluster.tick_us);
     let config = SimulationConfig {
         seed: options.seed,

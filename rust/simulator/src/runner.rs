@@ -47,8 +47,7 @@ pub fn run_plan(
     let bug = config.bug;
     let full = FullSystem {
         bug,
-        own_log: config.plan.cluster.own_log,
-        rooms: config.plan.players.rooms,
+        multi_node_transactions: config.plan.players.multi_node_transactions,
     };
     match config.plan.cluster.system {
         SystemKind::Raft => run(RaftSystem { bug }, config, trace),

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use synced_protocol::{
-    id::{GroupId, LogIndex, ReplicaId, ServerId},
+    id::{LogIndex, ReplicaId, ServerId},
     link::{ConnectionId, Event},
     peer::{PeerAddress, PeerEvent},
     store::MemberAddress,
     time::Micros,
 };
-use synced_server_core::cluster::MergeProgress;
+
 use synced_testbed::{SimulatedDisk, VirtualClock};
 
 use crate::{event::HostId, system::SystemUnderTest};
@@ -26,33 +26,20 @@ pub enum Incoming {
     Player(Event),
 }
 
-/// What was checked of a server's log.
-#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
-pub struct CheckedLog {
-    /// The last entry that Raft has handed over as committed.
-    pub committed: LogIndex,
-    /// How far it is merged.
-    pub progress: MergeProgress,
-}
-
-/// The steps of an entry at its coordinator, the server that writes it.
+/// The steps of an entry at the leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum CommitStep {
-    /// It is in the coordinator's log.
+    /// The entry is in the leader's log.
     Appended,
-    /// A quorum has it, but the other logs are not closed up to it.
+    /// A quorum has stored the entry.
     Committed,
-    /// It has its place in the order.
-    Merged,
 }
 
-/// Where a coordinator crashes.
+/// Where the leader crashes.
 #[derive(Debug, Clone, Copy)]
 pub struct CrashPoint {
     /// The entry.
-    pub entry: (GroupId, LogIndex),
-    /// The name of crashes at this kind of entry in the report.
-    pub name: &'static str,
+    pub entry: LogIndex,
     /// The step after which it crashes.
     pub step: CommitStep,
     /// Whether it still sends what follows from this step.
@@ -101,11 +88,11 @@ pub struct SimulatedServer<S: SystemUnderTest> {
     pub applied: LogIndex,
     /// Whether it also supports the next version of the peer protocol, as during a rolling upgrade.
     pub is_upgraded: bool,
-    /// What was checked of each of its logs since its start.
-    pub logs: BTreeMap<GroupId, CheckedLog>,
-    /// The logs that have got an entry of a new term since the last check.
-    pub began_term: Vec<GroupId>,
-    /// Where it is going to crash as a coordinator.
+    /// The last committed entry that was checked since its start.
+    pub committed: LogIndex,
+    /// Whether it has stored an entry of a new term since the last check.
+    pub began_term: bool,
+    /// Where it is going to crash as the leader.
     pub crash_point: Option<CrashPoint>,
     /// Whether a graceful stop was requested.
     pub is_stopping: bool,
@@ -138,8 +125,8 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
             last_name: 0,
             applied: LogIndex::ZERO,
             is_upgraded: false,
-            logs: BTreeMap::new(),
-            began_term: Vec::new(),
+            committed: LogIndex::ZERO,
+            began_term: false,
             crash_point: None,
             is_stopping: false,
             is_wanted: false,
@@ -177,7 +164,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
         self.players.clear();
         self.is_stopping = false;
         self.applied = LogIndex::ZERO;
-        self.logs.clear();
+        self.committed = LogIndex::ZERO;
         self.crash_point = None;
     }
 }

@@ -10,15 +10,12 @@ use std::{
 use serde::Serialize;
 use synced_protocol::id::ReplicaId;
 
-use crate::merge_trace::MergeTrace;
-
 /// Writes a trace to a file.
 #[derive(Debug)]
 pub struct RaftTrace {
     file: BufWriter<File>,
     last: BTreeMap<ReplicaId, TraceLine>,
-    /// Set if the trace shows how logs are merged, instead of Raft.
-    pub(crate) merges: Option<MergeTrace>,
+
     /// The first error while writing.
     error: Option<io::Error>,
 }
@@ -71,11 +68,11 @@ impl RaftTrace {
     ///
     /// # Errors
     /// The error of the file system.
-    pub fn create(path: &Path, of_merges: bool) -> io::Result<Self> {
+    pub fn create(path: &Path) -> io::Result<Self> {
         Ok(Self {
             file: BufWriter::new(File::create(path)?),
             last: BTreeMap::new(),
-            merges: of_merges.then(MergeTrace::default),
+
             error: None,
         })
     }
@@ -97,7 +94,7 @@ impl RaftTrace {
                     ..line.clone()
                 } == *last
         });
-        if is_unchanged || self.merges.is_some() {
+        if is_unchanged {
             return;
         }
         if let Err(error) = self.write(&line) {
@@ -116,9 +113,6 @@ impl RaftTrace {
     /// # Errors
     /// The error of the file system.
     pub fn finish(mut self) -> io::Result<()> {
-        for line in self.merges.take().unwrap_or_default().finish() {
-            self.write(&line)?;
-        }
         match self.error.take() {
             Some(error) => Err(error),
             None => self.file.flush(),

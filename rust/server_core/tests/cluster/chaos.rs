@@ -11,7 +11,6 @@ use crate::{
     net::{Net, server},
     player::Player,
     server::Skew,
-    shards::choose_shard,
 };
 
 const SEEDS: u64 = 6;
@@ -20,8 +19,8 @@ const PLAYERS_MAX: usize = 12;
 /// How long a message between two servers takes if they are far apart.
 const FAR: Micros = Micros::from_millis(6);
 
-/// `has_shards` lets servers begin and end logs of their own meanwhile. With an odd seed they are far apart then.
-fn play(seed: u64, has_shards: bool) {
+/// With `is_spread`, each player joins at a different server, and odd seeds put the servers far apart.
+fn play(seed: u64, is_spread: bool) {
     let mut random = Random::new(seed, Purpose::Faults);
     let skew = |id: u16| Skew {
         wall_us: i64::from(id) * 20_000,
@@ -31,22 +30,16 @@ fn play(seed: u64, has_shards: bool) {
     net.cluster.consensus.log_bytes_kept_max = 3_000;
     net.start_all();
     net.wait_for_leader();
-    if has_shards && seed % 2 == 1 {
+    if is_spread && seed % 2 == 1 {
         net.network.conditions.delay = FAR;
     }
     let players = ["Ann", "Bob", "Cleo"].map(|name| Player::join(&mut net, name));
     let cups = players.map(|player| Player::spawn(&mut net, player, 1));
-    for (player, id) in players.iter().zip(1..).filter(|_| has_shards) {
+    for (player, id) in players.iter().zip(1..).filter(|_| is_spread) {
         net.players[*player].wants = Some(server(id));
     }
     let mut down = Vec::new();
     for step in 0..STEPS {
-        if has_shards && random.below(8) == 0 {
-            let alive = net.alive();
-            let server = alive[random.below(alive.len() as u64) as usize];
-            let wish = ["always", "always", "never"][random.below(3) as usize];
-            choose_shard(&mut net, server, wish);
-        }
         let who = random.below(3) as usize;
         let paint = set(
             cups[random.below(3) as usize],
@@ -134,8 +127,8 @@ fn under_random_faults_nothing_is_lost_or_doubled_and_all_converge() {
 }
 
 #[test]
-fn nor_is_it_while_servers_begin_and_end_logs_of_their_own() {
-    for seed in 0..2 * SEEDS {
+fn random_faults_lose_nothing_when_players_are_spread_over_the_servers() {
+    for seed in 0..SEEDS {
         eprintln!("seed {seed}");
         play(seed, true);
     }

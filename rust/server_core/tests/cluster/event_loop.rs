@@ -1,6 +1,6 @@
 //! The event loop: deliveries in order of time, and the outputs of every server.
 
-use std::{collections::BTreeSet, time::Instant};
+use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use synced_protocol::{
@@ -76,9 +76,7 @@ impl Net {
         let server = self.servers.get_mut(&id).unwrap();
         let local = server.clock.read(self.now);
         if let Some(core) = &mut server.core {
-            let start = Instant::now();
             core.handle(local, event);
-            server.busy += start.elapsed();
             self.perform(id);
         }
     }
@@ -87,9 +85,7 @@ impl Net {
         let server = self.servers.get_mut(&id).unwrap();
         let local = server.clock.read(self.now);
         if let Some(core) = &mut server.core {
-            let start = Instant::now();
             core.handle_peer(local, event);
-            server.busy += start.elapsed();
             self.perform(id);
         }
     }
@@ -99,10 +95,8 @@ impl Net {
         loop {
             let server = self.servers.get_mut(&id).unwrap();
             let Some(core) = &mut server.core else { return };
-            let start = Instant::now();
             let for_peers = core.poll_peer_output();
             let for_players = for_peers.is_none().then(|| core.poll_output()).flatten();
-            server.busy += start.elapsed();
             match (for_peers, for_players) {
                 (Some(output), _) => self.perform_for_peers(id, output),
                 (None, Some(output)) => self.perform_for_players(id, output),

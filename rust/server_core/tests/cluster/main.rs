@@ -17,6 +17,7 @@ mod messages;
 mod net;
 mod player;
 
+mod concurrent;
 mod event_loop;
 mod every_server;
 mod failover;
@@ -24,20 +25,14 @@ mod hostile;
 mod lease;
 mod live_values;
 mod load;
-mod many_changes;
 mod members;
 mod player_events;
 mod rejections;
 mod requests;
 mod restart;
-mod rooms;
 mod server;
-mod shards;
-mod subtree_faults;
-mod subtrees;
 mod time;
 mod tokens;
-mod two_phase_commit;
 mod wall_clock;
 
 use synced_protocol::message::Game;

@@ -1,9 +1,6 @@
 //! One server: its process, disk and clocks.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use synced_protocol::{id::ServerId, peer::RequestId, time::Micros};
@@ -34,8 +31,6 @@ pub struct TestServer {
     pub clock: VirtualClock,
     pub sent: Vec<(Micros, ServerId, Bytes)>,
     pub answers: BTreeMap<RequestId, Bytes>,
-    /// How long its logic has really worked.
-    pub busy: Duration,
 }
 
 impl TestServer {
@@ -52,7 +47,6 @@ impl TestServer {
             clock: VirtualClock::new(Micros::ZERO, Micros::ZERO, 0),
             sent: Vec::new(),
             answers: BTreeMap::new(),
-            busy: Duration::ZERO,
         }
     }
 

@@ -1,41 +1,23 @@
-//! The reference log: the committed entries of all Raft groups in one order, and the state after each.
-//!
-//! It needs no closed timestamps. It merges what is committed anywhere, as far as some server has got; if that server should have waited, an
-//! entry turns up later that belongs before.
+//! The reference log: the committed entries, and the state after each.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::BTreeMap;
 
 use synced_protocol::{
-    hlc::HlcTimestamp,
-    id::{GroupId, LogIndex},
-    shard::{ShardChange, shard_of},
-    store::{Members, RaftEntry},
+    id::{LogIndex, ReplicaId},
+    store::{EntryKind, Members, RaftEntry},
 };
 
 use super::{GroupLog, Invariant, Violation};
-use crate::{
-    report::EventCounts,
-    system::{EntryEffect, EntryHeader, GROUP, Op, Oracle},
-};
+use crate::system::{EntryEffect, Op, Oracle};
 
-/// The committed entries. An index is a place in the order of all logs.
+/// The committed entries.
 #[derive(Debug)]
 pub struct CommittedLog<O> {
     oracle: O,
-    groups: BTreeMap<GroupId, GroupLog>,
-    /// The entries of each group that have no place yet.
-    waiting: BTreeMap<GroupId, VecDeque<(EntryHeader, RaftEntry)>>,
-    /// The groups that belong to the order.
-    open: BTreeSet<GroupId>,
-    /// The last entry of the session's log that has a place, and how many changes of shards have one. Their sum is the last place.
-    merged: (u64, u64),
-    /// Timestamp and group of the last entry that has a place.
-    last_merged: Option<(HlcTimestamp, GroupId)>,
+    history: GroupLog,
     last: LogIndex,
     effects: BTreeMap<LogIndex, EntryEffect>,
     applied: BTreeMap<Op, LogIndex>,
-    /// What has happened in the logs.
-    pub counts: EventCounts,
 }
 
 impl<O: Oracle> CommittedLog<O> {
@@ -43,15 +25,10 @@ impl<O: Oracle> CommittedLog<O> {
     pub fn new(oracle: O, members: Members) -> Self {
         Self {
             oracle,
-            groups: [(GROUP, GroupLog::new(members))].into(),
-            waiting: BTreeMap::new(),
-            open: [GROUP].into(),
-            merged: (0, 0),
-            last_merged: None,
+            history: GroupLog::new(members),
             last: LogIndex::ZERO,
             effects: BTreeMap::new(),
             applied: BTreeMap::new(),
-            counts: EventCounts::new(),
         }
     }
 
@@ -61,10 +38,10 @@ impl<O: Oracle> CommittedLog<O> {
         self.last
     }
 
-    /// The hash of all logs.
+    /// The hash of all entries.
     #[must_use]
     pub fn chain(&self) -> u64 {
-        self.groups.values().fold(0, |hash, log| hash ^ log.chain())
+        self.history.chain()
     }
 
     /// The digest of a player's view at an index.
@@ -79,123 +56,40 @@ impl<O: Oracle> CommittedLog<O> {
         self.applied.get(&op).copied()
     }
 
-    /// All groups, the session's first.
+    /// The last index that any server has committed, including Raft's own entries.
     #[must_use]
-    pub fn groups(&self) -> Vec<GroupId> {
-        self.groups.keys().copied().collect()
+    pub const fn last_committed(&self) -> LogIndex {
+        self.history.last()
     }
 
-    /// The groups that belong to the order, the session's first.
+    /// Records that a replica has stored entries as durably as configured.
+    pub fn stored(&mut self, replica: ReplicaId, entries: &[RaftEntry]) {
+        self.history.stored(replica, entries);
+    }
+
+    /// The current members.
     #[must_use]
-    pub fn open_groups(&self) -> Vec<GroupId> {
-        self.open.iter().copied().collect()
+    pub const fn members(&self) -> &Members {
+        self.history.members()
     }
 
-    /// The history of a group.
-    pub fn group(&mut self, group: GroupId) -> &mut GroupLog {
-        self.groups.entry(group).or_default()
+    /// Updates the members, from a server that has applied all entries.
+    pub fn set_members(&mut self, members: Members) {
+        self.history.set_members(members);
     }
 
-    /// The current members of the session's group.
-    #[must_use]
-    pub fn members(&self) -> &Members {
-        self.groups[&GROUP].members()
-    }
-
-    /// Checks an entry that a server takes for committed. Returns its header if it is new, and not one of Raft's own.
+    /// Checks an entry that a server has committed.
     ///
     /// # Errors
     /// The violated invariant.
-    pub fn commit(
-        &mut self,
-        group: GroupId,
-        entry: &RaftEntry,
-    ) -> Result<Option<EntryHeader>, Violation> {
-        let log = self.group(group);
-        let header = (entry.index > log.last())
-            .then(|| EntryHeader::of::<O>(entry))
-            .flatten();
-        log.apply(entry, header.as_ref().and_then(|header| header.timestamp))?;
-        let Some(header) = header else {
-            return Ok(None);
-        };
-        if let Some(ShardChange::Create { server, voters }) = &header.shard_change {
-            let shard = self.group(shard_of(*server));
-            if shard.members().voters.is_empty() {
-                *shard = GroupLog::new(Members {
-                    voters: voters.clone(),
-                    ..Members::default()
-                });
-            }
-        }
-        let waiting = self.waiting.entry(group).or_default();
-        waiting.push_back((header.clone(), entry.clone()));
-        Ok(Some(header))
-    }
-
-    fn merge_until(&mut self, index: LogIndex) -> Result<(), Violation> {
-        while self.merged.0 + self.merged.1 < index.0
-            && let Some((group, (header, entry))) = self.pop_earliest()
+    pub fn commit(&mut self, entry: &RaftEntry) -> Result<(), Violation> {
+        let index = entry.index;
+        if index <= self.history.last() || entry.kind != EntryKind::Normal || entry.data.is_empty()
         {
-            self.merge(group, header, entry)?;
+            return self.history.apply(entry, None);
         }
-        if index.0 > self.groups[&GROUP].last().0 + self.merged.1 {
-            let what = format!("{index} was applied, but less is committed");
-            return Err(Violation::new(Invariant::NothingEarly, what));
-        }
-        self.last = self.last.max(index);
-        Ok(())
-    }
-
-    fn pop_earliest(&mut self) -> Option<(GroupId, (EntryHeader, RaftEntry))> {
-        let first = |group| Some((self.waiting.get(group)?.front()?.0.timestamp, *group));
-        let (_, group) = self.open.iter().filter_map(first).min()?;
-        Some((group, self.waiting.get_mut(&group)?.pop_front()?))
-    }
-
-    fn merge(
-        &mut self,
-        group: GroupId,
-        header: EntryHeader,
-        entry: RaftEntry,
-    ) -> Result<(), Violation> {
-        if let Some(timestamp) = header.timestamp
-            && let Some((before, other)) = self.last_merged.replace((timestamp, group))
-            && (before, other) >= (timestamp, group)
-        {
-            let index = entry.index;
-            return Err(Violation::new(
-                Invariant::CauseFirst,
-                format!(
-                    "{index} of {group} is stamped {timestamp}, an entry of {other} before it {before}"
-                ),
-            ));
-        }
-        if group == GROUP {
-            self.merged.0 = entry.index.0;
-        }
-        match header.shard_change {
-            Some(ShardChange::Open { server }) if self.open.insert(shard_of(server)) => {
-                self.count("shards opened")
-            }
-            Some(ShardChange::Close) if self.open.remove(&group) => self.count("shards closed"),
-            Some(change) => self.oracle.change_shards(change),
-            None => return self.apply(group, entry),
-        }
-        Ok(())
-    }
-
-    fn count(&mut self, what: &'static str) {
-        *self.counts.entry(what).or_default() += 1;
-    }
-
-    fn apply(&mut self, group: GroupId, entry: RaftEntry) -> Result<(), Violation> {
-        if group != GROUP {
-            self.merged.1 += 1;
-            self.count("changes in shards");
-        }
-        let index = LogIndex(self.merged.0 + self.merged.1);
-        let effect = self.oracle.apply(&RaftEntry { index, ..entry });
+        self.history.apply(entry, O::timestamp(&entry.data))?;
+        let effect = self.oracle.apply(entry);
         self.effects.insert(index, effect);
         if effect.skips {
             let what = format!(
@@ -203,9 +97,7 @@ impl<O: Oracle> CommittedLog<O> {
             );
             return Err(Violation::new(Invariant::NothingLost, what));
         }
-        if effect.spans_shards && effect.applied {
-            self.count("transactions over several shards");
-        }
+
         let Some(op) = effect.op.filter(|_| effect.applied) else {
             return Ok(());
         };
@@ -223,7 +115,11 @@ impl<O: Oracle> CommittedLog<O> {
     /// # Errors
     /// The violated invariant.
     pub fn check_state(&mut self, index: LogIndex, digest: u64) -> Result<(), Violation> {
-        self.merge_until(index)?;
+        if index > self.history.last() {
+            let what = format!("{index} was applied, but less is committed");
+            return Err(Violation::new(Invariant::NothingEarly, what));
+        }
+        self.last = self.last.max(index);
         compare_digest(index, digest, self.get(index).map(|entry| entry.digest))
     }
 
@@ -264,11 +160,10 @@ fn compare_digest(index: LogIndex, digest: u64, expected: Option<u64>) -> Result
 mod tests {
     use bytes::Bytes;
     use synced_protocol::{
-        id::{ReplicaId, ServerId, Term},
+        hlc::HlcTimestamp,
+        id::{PlayerId, ServerId, Term},
         message::{Change, LogEntry},
         replica,
-        shard::ClosedTimestamp,
-        store::EntryKind,
     };
 
     use super::*;
@@ -305,8 +200,7 @@ mod tests {
 
     fn store_on(log: &mut CommittedLog<ListState>, count: usize, entry: &RaftEntry) {
         for replica in &replicas()[..count] {
-            log.group(GROUP)
-                .stored(*replica, std::slice::from_ref(entry));
+            log.stored(*replica, std::slice::from_ref(entry));
         }
     }
 
@@ -320,12 +214,9 @@ mod tests {
         let first = entry(1, 1, 1);
         store_on(&mut log, 2, &first);
         store_on(&mut log, 2, &first);
-        assert_eq!(
-            violated(log.commit(GROUP, &first)),
-            Some(Invariant::NothingEarly)
-        );
+        assert_eq!(violated(log.commit(&first)), Some(Invariant::NothingEarly));
         store_on(&mut log, 3, &first);
-        assert_eq!(violated(log.commit(GROUP, &first)), None);
+        assert_eq!(violated(log.commit(&first)), None);
     }
 
     #[test]
@@ -335,18 +226,15 @@ mod tests {
         for entry in &entries {
             store_on(&mut log, 3, entry);
         }
-        assert_eq!(violated(log.commit(GROUP, &entries[0])), None);
-        assert_eq!(violated(log.commit(GROUP, &entries[0])), None);
+        assert_eq!(violated(log.commit(&entries[0])), None);
+        assert_eq!(violated(log.commit(&entries[0])), None);
         let other = RaftEntry {
             data: Bytes::from_static(b"else"),
             ..entry(1, 1, 1)
         };
+        assert_eq!(violated(log.commit(&other)), Some(Invariant::OneHistory));
         assert_eq!(
-            violated(log.commit(GROUP, &other)),
-            Some(Invariant::OneHistory)
-        );
-        assert_eq!(
-            violated(log.commit(GROUP, &entries[2])),
+            violated(log.commit(&entries[2])),
             Some(Invariant::OneHistory)
         );
     }
@@ -358,36 +246,34 @@ mod tests {
         for entry in &entries {
             store_on(&mut log, 3, entry);
         }
-        for entry in &entries {
-            log.commit(GROUP, entry).unwrap();
-        }
-        let merged = log.merge_until(LogIndex(3));
-        assert_eq!(violated(merged), Some(Invariant::ExactlyOnce));
+        log.commit(&entries[0]).unwrap();
+        assert_eq!(
+            violated(log.commit(&entries[1])),
+            Some(Invariant::ExactlyOnce)
+        );
     }
 
     #[test]
-    fn an_entry_before_what_was_merged_or_closed_is_a_violation() {
-        let (server, shard) = (ServerId(1), GroupId(1));
+    fn an_entry_that_is_not_stamped_later_than_the_previous_one_is_a_violation() {
         let mut log = CommittedLog::new(WorldOracle::default(), Members::default());
-        let commit = |log: &mut CommittedLog<_>, group, stamp, change| {
-            let (hlc, change) = (HlcTimestamp(stamp), Change::Shard(change));
-            let data = replica::encode(&LogEntry { hlc, change }).unwrap();
-            let next = entry(log.group(group).last().0, 0, 0);
-            violated(log.commit(group, &RaftEntry { data, ..next }))
+        let mut commit = |index, stamp| {
+            let change = Change::Transaction {
+                player: PlayerId::SERVER,
+                seq: Default::default(),
+                transaction: Default::default(),
+            };
+            let data = replica::encode(&LogEntry {
+                hlc: HlcTimestamp(stamp),
+                change,
+            })
+            .unwrap();
+            violated(log.commit(&RaftEntry {
+                data,
+                ..entry(index, 0, 0)
+            }))
         };
-        commit(&mut log, GROUP, 1, ShardChange::Open { server });
-        commit(&mut log, GROUP, 3, ShardChange::Begin);
-        assert_eq!(violated(log.merge_until(LogIndex(3))), None);
-        commit(&mut log, shard, 2, ShardChange::Begin);
-        let late = Some(Invariant::CauseFirst);
-        assert_eq!(violated(log.merge_until(LogIndex(4))), late);
-        let closed = |index| ClosedTimestamp {
-            index: LogIndex(index),
-            hlc: HlcTimestamp(5),
-        };
-        assert_eq!(violated(log.group(shard).close(closed(1))), late);
-        assert_eq!(violated(log.group(GROUP).close(closed(3))), None);
-        assert_eq!(commit(&mut log, GROUP, 5, ShardChange::Begin), late);
+        assert_eq!(commit(1, 3), None);
+        assert_eq!(commit(2, 3), Some(Invariant::CauseFirst));
     }
 
     #[test]
@@ -395,8 +281,8 @@ mod tests {
         let mut log = log();
         let first = entry(1, 1, 1);
         store_on(&mut log, 3, &first);
-        log.commit(GROUP, &first).unwrap();
-        log.merge_until(first.index).unwrap();
+        log.commit(&first).unwrap();
+        log.last = first.index;
         let digest = log.view(first.index).unwrap();
         assert_eq!(violated(log.check_state(first.index, digest)), None);
         let other = log.check_state(first.index, digest ^ 1);

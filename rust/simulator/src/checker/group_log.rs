@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{LogIndex, ReplicaId, Term, mix},
-    shard::ClosedTimestamp,
     store::{Members, RaftEntry},
 };
 
@@ -21,8 +20,8 @@ pub struct GroupLog {
     holders: BTreeMap<(LogIndex, Term), Vec<ReplicaId>>,
     /// The current members, and those before the last change.
     members: [Members; 2],
-    /// The latest timestamp of an entry, or up to which a server has closed the log.
-    closed: Option<HlcTimestamp>,
+    /// The latest timestamp of an entry.
+    latest: Option<HlcTimestamp>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -30,7 +29,6 @@ struct CommittedEntry {
     term: Term,
     /// The hash chain: of this entry and all before.
     chain: u64,
-    timestamp: Option<HlcTimestamp>,
 }
 
 impl GroupLog {
@@ -91,28 +89,14 @@ impl GroupLog {
             return self.compare(entry, *committed);
         }
         self.check_quorum(entry)?;
-        check_later(entry.index, timestamp, self.closed)?;
-        self.closed = self.closed.max(timestamp);
+        check_later(entry.index, timestamp, self.latest)?;
+        self.latest = self.latest.max(timestamp);
         self.entries.push(CommittedEntry {
             term: entry.term,
             chain: chain(self.chain(), entry),
-            timestamp,
         });
         self.holders = self.holders.split_off(&(self.last().next(), Term(0)));
         Ok(())
-    }
-
-    /// A server relies on a closed timestamp.
-    ///
-    /// # Errors
-    /// When the log has an entry that contradicts it.
-    pub fn close(&mut self, closed: ClosedTimestamp) -> Result<(), Violation> {
-        self.closed = self.closed.max(Some(closed.hlc));
-        let mut later = (closed.index.0 + 1..=self.last().0).map(LogIndex);
-        later.try_for_each(|index| {
-            let timestamp = self.get(index).and_then(|entry| entry.timestamp);
-            check_later(index, timestamp, Some(closed.hlc))
-        })
     }
 
     fn compare(&self, entry: &RaftEntry, committed: CommittedEntry) -> Result<(), Violation> {
@@ -158,12 +142,12 @@ impl GroupLog {
 fn check_later(
     index: LogIndex,
     timestamp: Option<HlcTimestamp>,
-    closed: Option<HlcTimestamp>,
+    latest: Option<HlcTimestamp>,
 ) -> Result<(), Violation> {
-    match timestamp.zip(closed) {
-        Some((timestamp, closed)) if timestamp <= closed => Err(Violation::new(
+    match timestamp.zip(latest) {
+        Some((timestamp, latest)) if timestamp <= latest => Err(Violation::new(
             Invariant::CauseFirst,
-            format!("{index} is stamped {timestamp}, in a log that was closed up to {closed}"),
+            format!("{index} is stamped {timestamp}, but an earlier entry is stamped {latest}"),
         )),
         _ => Ok(()),
     }

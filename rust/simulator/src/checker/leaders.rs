@@ -2,32 +2,27 @@
 
 use std::collections::BTreeMap;
 
-use synced_protocol::id::{GroupId, ReplicaId, Term};
+use synced_protocol::id::{ReplicaId, Term};
 
 use super::{Invariant, Violation};
 use crate::trace::replica_name;
 
-/// The leader of each group in each term.
+/// The leader of each term.
 #[derive(Debug, Default)]
-pub struct Leaders(BTreeMap<(GroupId, Term), ReplicaId>);
+pub struct Leaders(BTreeMap<Term, ReplicaId>);
 
 impl Leaders {
     /// A replica leads in a term.
     ///
     /// # Errors
     /// When another one led in the same term.
-    pub fn check(
-        &mut self,
-        group: GroupId,
-        term: Term,
-        replica: ReplicaId,
-    ) -> Result<(), Violation> {
-        let leader = *self.0.entry((group, term)).or_insert(replica);
+    pub fn check(&mut self, term: Term, replica: ReplicaId) -> Result<(), Violation> {
+        let leader = *self.0.entry(term).or_insert(replica);
         if leader == replica {
             return Ok(());
         }
         let [one, other] = [leader, replica].map(replica_name);
-        let what = format!("{one} and {other} were both elected in {term} of {group}");
+        let what = format!("{one} and {other} were both elected in {term} ");
         Err(Violation::new(Invariant::OneLeader, what))
     }
 }

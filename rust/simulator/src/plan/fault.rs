@@ -55,10 +55,7 @@ pub enum FaultKind {
     DiskSlow(Micros),
     /// An operator requests a leadership transfer.
     Transfer,
-    /// An operator chooses anew when a server writes a shard.
-    Shard,
-    /// An operator splits a room off, moves it to a server, or merges it.
-    Move,
+
     /// An operator adds servers up to this number, and removes them after the duration.
     Grow(u16),
     /// All servers are stopped and restarted, one after another.
@@ -85,8 +82,7 @@ impl FaultKind {
             Self::DiskFull => "full disks",
             Self::DiskSlow(_) => "slow disks",
             Self::Transfer => "handovers",
-            Self::Shard => "choices of shards",
-            Self::Move => "splits, moves and merges tried",
+
             Self::Grow(_) => "growths",
             Self::RollingRestart => "rolling restarts",
             Self::PlayerDisconnect => "connections of players broken",
@@ -123,7 +119,7 @@ pub enum PartitionShape {
     Flapping,
     /// All servers isolated: none can be leader.
     Alone,
-    /// No path between one server and the leader of another log; both reach all others.
+    /// No path between one server and one other; both reach all others.
     Pair,
 }
 
@@ -136,8 +132,6 @@ pub enum FaultTarget {
     Any,
     /// The leader if there is one, else any server.
     Leader,
-    /// The leader of an open shard if there is one, else any server.
-    ShardLeader,
 }
 
 /// A fault in the TOML file.
@@ -172,8 +166,6 @@ enum FaultName {
     DiskFull,
     DiskSlow,
     Transfer,
-    Shard,
-    Move,
     Grow,
     RollingRestart,
     PlayerDisconnect,
@@ -186,8 +178,6 @@ impl FaultName {
             self,
             Self::ClockJump
                 | Self::Transfer
-                | Self::Move
-                | Self::Shard
                 | Self::RollingRestart
                 | Self::PlayerDisconnect
                 | Self::PlayerCrash
@@ -205,8 +195,6 @@ impl FaultName {
                 | Self::ClockDrift
                 | Self::DiskFull
                 | Self::DiskSlow
-                | Self::Move
-                | Self::Shard
         )
     }
 }
@@ -251,8 +239,7 @@ impl FaultEntry {
             FaultName::DiskFull => FaultKind::DiskFull,
             FaultName::DiskSlow => FaultKind::DiskSlow(self.by()?),
             FaultName::Transfer => FaultKind::Transfer,
-            FaultName::Shard => FaultKind::Shard,
-            FaultName::Move => FaultKind::Move,
+
             FaultName::Grow => FaultKind::Grow(self.target_servers()?),
             FaultName::RollingRestart => FaultKind::RollingRestart,
             FaultName::PlayerDisconnect => FaultKind::PlayerDisconnect,

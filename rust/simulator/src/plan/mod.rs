@@ -6,7 +6,6 @@ use std::fmt;
 
 use serde::Deserialize;
 use synced_protocol::{limits::MAX_SERVERS, store::Durability, time::Micros};
-use synced_server_core::cluster::OwnLog;
 
 pub use fault::{DataLoss, FaultKind, FaultTarget, FaultTiming, PartitionShape, PlannedFault};
 
@@ -50,8 +49,6 @@ pub struct ClusterPlan {
     pub tick_us: u64,
     /// Bytes of the log above which a server takes a snapshot.
     pub log_bytes_kept: usize,
-    /// When servers write a shard, until an operator chooses otherwise.
-    pub own_log: OwnLog,
 }
 
 /// The system under test.
@@ -84,8 +81,8 @@ pub struct PlayersPlan {
     pub think_ms: u64,
     /// Mean time until a player leaves, in milliseconds.
     pub stay_ms: u64,
-    /// Number of subtrees that they play in, with transactions over several.
-    pub rooms: u8,
+    /// Whether half of the transactions also write two more nodes, with guards.
+    pub multi_node_transactions: bool,
 }
 
 /// The network between servers, and between servers and players.
@@ -130,10 +127,8 @@ pub struct DisksPlan {
 pub struct CrashesPlan {
     /// Probability that a server crashes right after it has voted for another, and restarts soon.
     pub after_vote: f64,
-    /// Probability that the coordinator of a change, the server that writes it to a log, crashes at one of the steps of its commit.
-    pub in_change: f64,
-    /// The same for an entry about shards.
-    pub in_shard_change: f64,
+    /// Probability that the leader crashes at one of the steps of committing an entry.
+    pub in_commit: f64,
 }
 
 impl Default for ClusterPlan {
@@ -144,7 +139,6 @@ impl Default for ClusterPlan {
             durability: DurabilityKind::QuorumMemory,
             tick_us: 1_000,
             log_bytes_kept: 64 * 1024,
-            own_log: OwnLog::Never,
         }
     }
 }
@@ -155,7 +149,7 @@ impl Default for PlayersPlan {
             count: 5,
             think_ms: 40,
             stay_ms: 30_000,
-            rooms: 0,
+            multi_node_transactions: false,
         }
     }
 }
@@ -281,8 +275,7 @@ impl FaultPlan {
         delay("network.player_delay_us", self.network.player_delay_us)?;
         delay("disks.sync_us", self.disks.sync_us)?;
         probability("crashes.after_vote", self.crashes.after_vote)?;
-        probability("crashes.in_change", self.crashes.in_change)?;
-        probability("crashes.in_shard_change", self.crashes.in_shard_change)?;
+        probability("crashes.in_commit", self.crashes.in_commit)?;
         probability("network.loss", self.network.loss)?;
         probability("network.duplication", self.network.duplication)?;
         probability("network.reordering", self.network.reordering)

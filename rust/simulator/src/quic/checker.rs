@@ -104,9 +104,7 @@ impl CheckerState {
     /// # Errors
     /// The error of the disk.
     pub fn write(&mut self, host: u16, write: StoreWrite) -> Result<(), String> {
-        self.committed_log
-            .group(GROUP)
-            .stored(replica(host), &write.entries);
+        self.committed_log.stored(replica(host), &write.entries);
         let disk = self.disks.get_mut(&host).ok_or("no disk")?;
         disk.write(write).map_err(|error| {
             if let WriteError::Invalid(what) = &error {
@@ -132,7 +130,7 @@ impl CheckerState {
         if let Some(status) = &server.status
             && status.role == RaftRole::Leader
         {
-            self.leaders.check(GROUP, status.term, replica(host))?;
+            self.leaders.check(status.term, replica(host))?;
         }
         if server.serves {
             self.serving = Some(host);
@@ -161,7 +159,7 @@ impl CheckerState {
                 let what = format!("server {host} applied {index}, which it never stored");
                 return Err(Violation::new(Invariant::SaneStore, what));
             };
-            self.committed_log.commit(GROUP, entry)?;
+            self.committed_log.commit(entry)?;
         }
         Ok(())
     }

@@ -109,10 +109,7 @@ impl QuicServer {
         let disk = state.disks.get_mut(&self.host);
         let groups = disk.map(SimulatedDisk::open).unwrap_or_default();
         for group in &groups {
-            state
-                .committed_log
-                .group(GROUP)
-                .stored(replica, &group.entries);
+            state.committed_log.stored(replica, &group.entries);
         }
         let boot = ServerBoot {
             consensus: RaftConfig {

@@ -1,16 +1,12 @@
 //! Convergence: ends all faults, and checks that all servers and players reach the same state in bounded time.
 
-use synced_protocol::{
-    id::{GroupId, LogIndex},
-    link::Logic,
-    time::Micros,
-};
+use synced_protocol::{id::LogIndex, link::Logic, time::Micros};
 
 use super::Simulation;
 use crate::{
     checker::{Invariant, Violation},
-    event::{HostId, Recovery},
-    system::{GROUP, Player, SystemUnderTest},
+    event::Recovery,
+    system::{Player, SystemUnderTest},
     trace::replica_name,
 };
 
@@ -47,10 +43,8 @@ impl<S: SystemUnderTest> Simulation<S> {
 
     /// A server may fail only if its disk is full.
     fn check_failures(&mut self) -> Result<(), Violation> {
-        for (group, host) in self.replicas() {
-            let failure = self
-                .status_in(host, group)
-                .and_then(|status| status.failure);
+        for host in self.hosts() {
+            let failure = self.status(host).and_then(|status| status.failure);
             let is_full = self
                 .server(host)
                 .is_some_and(|server| server.disk.is_full());
@@ -90,13 +84,7 @@ impl<S: SystemUnderTest> Simulation<S> {
             let members = self.leader().and_then(|leader| self.status(leader));
             return Some(format!("the members are {:?}", members.map(|s| s.members)));
         }
-        for group in self.committed_log.groups() {
-            let members = self.committed_log.group(group).members().clone();
-            if members.voters != self.committed_log.members().voters || !members.outgoing.is_empty()
-            {
-                return Some(format!("the members of {group} are {members:?}"));
-            }
-        }
+
         for slot in &self.slots {
             let Some(logic) = &slot.logic else {
                 return Some(format!("player {} is not back", slot.number));
@@ -119,26 +107,20 @@ impl<S: SystemUnderTest> Simulation<S> {
         self.outdated_player(last)
     }
 
-    /// Each group with each server.
-    fn replicas(&self) -> Vec<(GroupId, HostId)> {
-        let of_group = |group| self.servers.iter().map(move |server| (group, server.host));
-        self.committed_log
-            .groups()
-            .into_iter()
-            .flat_map(of_group)
-            .collect()
-    }
-
     /// The state of all servers, for the report.
     fn server_summary(&mut self) -> String {
-        let summaries = self.replicas().into_iter().filter_map(|(group, host)| {
-            let status = self.status_in(host, group)?;
-            let serves = if group == GROUP && self.holds_lease(host) { ", serves" } else { "" };
-            let merged = self.server(host)?.logs.get(&group)?.progress.merged.0;
+        let summaries = self.hosts().into_iter().filter_map(|host| {
+            let status = self.status(host)?;
+            let serves = if self.holds_lease(host) {
+                ", serves"
+            } else {
+                ""
+            };
+
             let (name, term) = (replica_name(status.replica), status.term.0);
             let (role, last, committed) = (status.role, status.last.0, status.committed.0);
             Some(format!(
-                "\n  {group} at {name}: {role:?} of term {term}{serves}, log {last}, committed {committed}, merged {merged}"
+                "\n  {name}: {role:?} of term {term}{serves}, log {last}, committed {committed}"
             ))
         });
         summaries.collect()

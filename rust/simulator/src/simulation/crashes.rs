@@ -88,12 +88,9 @@ impl<S: SystemUnderTest> Simulation<S> {
         let kept = self.servers.iter().filter(|server| server.is_wanted);
         let mut current: Vec<_> = kept.map(|server| server.replica).collect();
         current.retain(|replica| replica.server().0 != host.0);
-        let mut views = Vec::new();
-        for group in self.committed_log.groups() {
-            views.push(self.committed_log.group(group).members().clone());
-            for other in self.hosts() {
-                views.extend(self.status_in(other, group).map(|status| status.members));
-            }
+        let mut views = vec![self.committed_log.members().clone()];
+        for other in self.hosts() {
+            views.extend(self.status(other).map(|status| status.members));
         }
         let survives = |voters: &[ReplicaId]| {
             let remaining = voters.iter().filter(|voter| current.contains(voter));

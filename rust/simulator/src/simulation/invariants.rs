@@ -1,17 +1,13 @@
 //! Checks the invariants of a server after each of its inputs.
 
 use synced_consensus::{GroupStatus, RaftRole};
-use synced_protocol::{
-    id::{GroupId, LogIndex},
-    shard::ShardChange,
-};
+use synced_protocol::id::LogIndex;
 
 use super::Simulation;
 use crate::{
     checker::{Invariant, Violation},
     event::HostId,
-    server::CheckedLog,
-    system::{GROUP, Player, SystemUnderTest},
+    system::{GROUP, SystemUnderTest},
     trace::TraceAction,
 };
 
@@ -23,21 +19,14 @@ impl<S: SystemUnderTest> Simulation<S> {
         if self.trace.is_some() {
             self.record(host, TraceAction::Step);
         }
-        self.crash_coordinator(host);
+        self.crash_in_commit(host);
         Ok(())
     }
 
     pub(super) fn check_applied(&mut self, host: HostId) -> Result<(), Violation> {
-        for group in self.committed_log.groups() {
-            self.check_log(host, group)
-                .map_err(|violation| violation.found_at(format!("server {}, {group}", host.0)))?;
-        }
+        self.check_log(host)
+            .map_err(|violation| violation.found_at(format!("server {}", host.0)))?;
         let server = &mut self.servers[host.index() - 1];
-        if let Some(merges) = self.trace.as_mut().and_then(|trace| trace.merges.as_mut())
-            && server.logic.is_some()
-        {
-            merges.step(self.now, server);
-        }
         let Some(logic) = &mut server.logic else {
             return Ok(());
         };
@@ -56,51 +45,40 @@ impl<S: SystemUnderTest> Simulation<S> {
             .map_err(|violation| violation.found_at(server.id()))
     }
 
-    fn check_log(&mut self, host: HostId, group: GroupId) -> Result<(), Violation> {
+    fn check_log(&mut self, host: HostId) -> Result<(), Violation> {
         let server = &mut self.servers[host.index() - 1];
         let Some(logic) = &mut server.logic else {
             return Ok(());
         };
-        let position = S::consensus(logic).position(group);
-        let log = CheckedLog {
-            committed: position.map_or(LogIndex::ZERO, |position| position.applied),
-            progress: S::merge_progress(logic, group),
-        };
-        let before = server.logs.insert(group, log).unwrap_or_default();
-        if log.committed != before.committed {
-            self.check_entries(host, group, before.committed)?;
-        }
-        if log.progress.closed != before.progress.closed {
-            self.committed_log.group(group).close(log.progress.closed)?;
+        let position = S::consensus(logic).position(GROUP);
+        let committed = position.map_or(LogIndex::ZERO, |position| position.applied);
+        let before = std::mem::replace(&mut server.committed, committed);
+        if committed != before {
+            self.check_entries(host, before)?;
         }
         Ok(())
     }
 
-    /// Compares the newly committed entries of a server with the history of their group.
-    fn check_entries(
-        &mut self,
-        host: HostId,
-        group: GroupId,
-        before: LogIndex,
-    ) -> Result<(), Violation> {
-        let status = self.status_in(host, group);
+    /// Compares the newly committed entries of a server with the history .
+    fn check_entries(&mut self, host: HostId, before: LogIndex) -> Result<(), Violation> {
+        let status = self.status(host);
         let server = &self.servers[host.index() - 1];
         let disk = &server.disk;
-        let (Some(status), Some(image)) = (status, disk.group(group)) else {
+        let (Some(status), Some(image)) = (status, disk.group(GROUP)) else {
             return Ok(());
         };
         // The server has failed: its last snapshot could not be stored, but is in its state.
         let is_unstored = disk.is_full() && status.snapshot > image.snapshot.index;
-        let history = self.committed_log.group(group);
+        let history = &mut self.committed_log;
         let first = if is_unstored {
-            status.snapshot.min(history.last()).next()
+            status.snapshot.min(history.last_committed()).next()
         } else {
             image.first_known()
         };
         if first > before.next() && before > LogIndex::ZERO {
             self.report.count("servers restored from a snapshot");
         }
-        if status.applied > history.last() && status.members != *history.members() {
+        if status.applied > history.last_committed() && status.members != *history.members() {
             self.report.count("changes of members");
             history.set_members(status.members);
         }
@@ -109,28 +87,17 @@ impl<S: SystemUnderTest> Simulation<S> {
                 let what = format!("{index} was applied, but never stored");
                 return Err(Violation::new(Invariant::SaneStore, what));
             };
-            let Some(header) = self.committed_log.commit(group, entry)? else {
-                continue;
-            };
-            let mut players = self.slots.iter().filter_map(|slot| slot.logic.as_ref());
-            if matches!(header.shard_change, Some(ShardChange::Assign(_)))
-                && players.any(|player| player.pending() > 0)
-            {
-                self.report.count("subtrees moved during transactions");
-            }
-            if let Some(merges) = self.trace.as_mut().and_then(|trace| trace.merges.as_mut()) {
-                merges.commit(self.now, server, (group, index), &header);
-            }
+            history.commit(entry)?;
         }
         Ok(())
     }
 
     /// Checks Election Safety when a server has started a term.
     fn check_term(&mut self, host: HostId) -> Result<(), Violation> {
-        while let Some(group) = self.servers[host.index() - 1].began_term.pop() {
-            let status = self.status_in(host, group);
+        if std::mem::take(&mut self.servers[host.index() - 1].began_term) {
+            let status = self.status(host);
             if let Some(status) = status.filter(|status| status.role == RaftRole::Leader) {
-                self.leaders.check(group, status.term, status.replica)?;
+                self.leaders.check(status.term, status.replica)?;
                 self.report.count("elections won");
             }
         }
@@ -166,31 +133,15 @@ impl<S: SystemUnderTest> Simulation<S> {
 
     /// The Raft status of a server in the session's group.
     pub(super) fn status(&mut self, host: HostId) -> Option<GroupStatus> {
-        self.status_in(host, GROUP)
-    }
-
-    pub(super) fn status_in(&mut self, host: HostId, group: GroupId) -> Option<GroupStatus> {
         let logic = self.server_mut(host)?.logic.as_mut()?;
-        S::consensus(logic).status(group)
+        S::consensus(logic).status(GROUP)
     }
 
     /// The session's leader of the latest term, if there is one.
     pub(super) fn leader(&mut self) -> Option<HostId> {
-        self.leader_of(GROUP)
-    }
-
-    /// The leaders of these groups, as far as they have one.
-    pub(super) fn leaders_of(&mut self, groups: &[GroupId]) -> Vec<HostId> {
-        groups
-            .iter()
-            .filter_map(|group| self.leader_of(*group))
-            .collect()
-    }
-
-    fn leader_of(&mut self, group: GroupId) -> Option<HostId> {
         let hosts = self.hosts().into_iter();
         let leads = hosts.filter_map(|host| {
-            let status = self.status_in(host, group)?;
+            let status = self.status(host)?;
             (status.role == RaftRole::Leader).then_some((status.term, host))
         });
         leads.max().map(|(_, host)| host)

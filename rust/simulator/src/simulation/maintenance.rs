@@ -1,12 +1,12 @@
-//! Maintenance by an operator: leadership transfers, moves of subtrees, added servers, rolling restarts with upgrades.
+//! Maintenance by an operator: leadership transfers,  added servers, rolling restarts with upgrades.
 
-use synced_protocol::{id::ServerId, time::Micros};
+use synced_protocol::time::Micros;
 
 use super::Simulation;
 use crate::{
     checker::Violation,
     event::{HostId, Recovery},
-    system::{AdminRequest, SystemUnderTest, full::any_room},
+    system::{AdminRequest, SystemUnderTest},
 };
 
 /// Time for a graceful stop.
@@ -34,18 +34,6 @@ impl<S: SystemUnderTest> Simulation<S> {
             Some(leader) => self.send_request(leader, &AdminRequest::Transfer),
             None => Ok(()),
         }
-    }
-
-    pub(super) fn move_room(&mut self, to: HostId) -> Result<(), Violation> {
-        let (random, to) = (&mut self.random.faults, ServerId(to.0));
-        let path = any_room(self.plan.players.rooms, random);
-        let request = match random.below(4) {
-            0 => AdminRequest::Split { path },
-            1 => AdminRequest::Merge { path },
-            _ => AdminRequest::Move { path, to },
-        };
-        self.leader()
-            .map_or(Ok(()), |leader| self.send_request(leader, &request))
     }
 
     /// One step of a rolling restart: requests a graceful stop, or restarts the server with another version of the peer protocol.

@@ -1,8 +1,8 @@
 //! One run: starts a cluster and its players, injects the faults of the plan, ends them all, and waits for convergence.
 
+mod commit_crashes;
 mod connections;
 mod convergence;
-mod coordinators;
 mod crashes;
 mod failover;
 mod invariants;
@@ -108,8 +108,7 @@ pub fn run<S: SystemUnderTest>(
         )),
     };
     let at = simulation.now;
-    let counts = &mut simulation.committed_log.counts;
-    simulation.report.counts.append(counts);
+
     let report = RunReport {
         seed,
         time: at,

@@ -1,7 +1,6 @@
 //! The nemesis: injects the faults of the plan, and ends them.
 
 use synced_protocol::time::Micros;
-use synced_server_core::cluster::OwnLog;
 
 use super::Simulation;
 use crate::{
@@ -10,7 +9,7 @@ use crate::{
     event::{HostId, PLAYERS_FROM, Recovery, SimulatorEvent},
     network::ppm,
     plan::{FaultKind, FaultTarget, FaultTiming},
-    system::{AdminRequest, SystemUnderTest},
+    system::SystemUnderTest,
 };
 
 impl<S: SystemUnderTest> Simulation<S> {
@@ -94,11 +93,6 @@ impl<S: SystemUnderTest> Simulation<S> {
         let leader = match target {
             FaultTarget::Any => None,
             FaultTarget::Leader => self.leader(),
-            FaultTarget::ShardLeader => {
-                let leaders = self.leaders_of(&self.committed_log.open_groups()[1..]);
-                let leader = self.random.faults.choose(&leaders).copied();
-                leader.inspect(|_| self.report.count("faults at leaders of shards"))
-            }
         };
         if leader.is_some() {
             return leader;
@@ -145,12 +139,7 @@ impl<S: SystemUnderTest> Simulation<S> {
                 self.set_drift(host, drift);
                 self.schedule_recovery(until, Recovery::Drift(host));
             }
-            FaultKind::Shard => {
-                let wishes = [OwnLog::Never, OwnLog::Automatic, OwnLog::Always];
-                let wish = wishes[self.random.faults.index(wishes.len())];
-                return self.send_request(host, &AdminRequest::Shard { wish });
-            }
-            FaultKind::Move => return self.move_room(host),
+
             FaultKind::DiskFull => {
                 self.servers[host.index() - 1].disk.fill();
                 self.schedule_recovery(until, Recovery::Restart(host));

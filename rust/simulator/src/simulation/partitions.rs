@@ -26,16 +26,11 @@ impl<S: SystemUnderTest> Simulation<S> {
                 outgoing(host).flat_map(both_ways).collect()
             }
             PartitionShape::Pair => {
-                let mut leaders = self.leaders_of(&self.committed_log.open_groups());
-                let leads = leaders.contains(&host);
-                leaders.retain(|leader| *leader != host);
-                let Some(other) = self.random.faults.choose(&leaders) else {
-                    return;
-                };
-                if leads {
-                    self.report.count("partitions between two leaders");
-                }
-                both_ways((host, *other)).into()
+                let other = self.random.faults.choose(&others);
+                other
+                    .into_iter()
+                    .flat_map(|other| both_ways((host, *other)))
+                    .collect()
             }
             PartitionShape::Alone => {
                 let hosts = self.hosts();

@@ -241,13 +241,11 @@ impl<S: SystemUnderTest> Simulation<S> {
         let (id, is_memory) = (write.id, write.durability == Durability::Memory);
         let replica = server.replica;
         if is_memory {
-            self.committed_log
-                .group(write.group)
-                .stored(replica, &write.entries);
+            self.committed_log.stored(replica, &write.entries);
         }
         let voted = votes_for_another(&server.disk, &write, replica);
         if begins_term(&server.disk, &write) {
-            server.began_term.push(write.group);
+            server.began_term = true;
         }
         let written = server.disk.write(write);
         if voted && self.random.faults.chance(self.plan.crashes.after_vote) {
@@ -312,7 +310,7 @@ impl<S: SystemUnderTest> Simulation<S> {
         let (replica, log) = (server.replica, &mut self.committed_log);
         server.disk.sync_with(write, |write| {
             if is_disk {
-                log.group(write.group).stored(replica, &write.entries);
+                log.stored(replica, &write.entries);
             }
         });
         let acknowledges = is_disk && self.bug != Some(InjectedBug::EarlyPublish);

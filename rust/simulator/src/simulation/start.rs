@@ -137,9 +137,7 @@ impl<S: SystemUnderTest> Simulation<S> {
         let groups = server.disk.open();
         // The disk may have stored more than it had acknowledged before the crash.
         for group in &groups {
-            self.committed_log
-                .group(group.group)
-                .stored(server.replica, &group.entries);
+            self.committed_log.stored(server.replica, &group.entries);
         }
         let boot = ServerBoot {
             consensus,

@@ -10,11 +10,10 @@ use synced_protocol::{
     id::{GroupId, LogIndex, ServerId},
     link::Logic,
     peer::PeerLogic,
-    shard::ShardChange,
-    store::{EntryKind, MemberAddress, Members, RaftEntry, StoredGroup},
+    store::{MemberAddress, Members, RaftEntry, StoredGroup},
     time::Micros,
 };
-use synced_server_core::cluster::{MergeProgress, OwnLog};
+
 use synced_testbed::Random;
 
 /// The Raft group of the session's log.
@@ -54,10 +53,7 @@ pub trait SystemUnderTest {
     fn digest(server: &mut Self::Server) -> u64;
     /// A server's Raft state.
     fn consensus(server: &mut Self::Server) -> &Consensus;
-    /// How far a server has merged a log, if the system can have several.
-    fn merge_progress(_server: &Self::Server, _group: GroupId) -> MergeProgress {
-        MergeProgress::default()
-    }
+
     /// Whether a server tells its operator that a change of members is not complete.
     fn is_changing_members(_server: &Self::Server) -> bool {
         false
@@ -80,29 +76,6 @@ pub trait SystemUnderTest {
 pub enum AdminRequest {
     /// Transfers the leadership.
     Transfer,
-    /// Chooses when a server writes a shard.
-    Shard {
-        /// The choice.
-        #[serde(rename = "use")]
-        wish: OwnLog,
-    },
-    /// Gives a subtree to the shard of some server.
-    Split {
-        /// Its path.
-        path: String,
-    },
-    /// Gives a subtree to the shard of a server.
-    Move {
-        /// Its path.
-        path: String,
-        /// The server.
-        to: ServerId,
-    },
-    /// Undoes both.
-    Merge {
-        /// Its path.
-        path: String,
-    },
     /// Adds servers as voters.
     Add {
         /// The servers.
@@ -201,32 +174,14 @@ pub enum Observation {
 
 /// The test oracle: a reference model that predicts the effect of each committed entry.
 pub trait Oracle {
-    /// Reads the header of an entry's data, if the system has one.
+    /// Reads the timestamp from an entry's data, if the system has timestamps.
     #[must_use]
-    fn header(_data: &[u8]) -> EntryHeader {
-        EntryHeader::default()
+    fn timestamp(_data: &[u8]) -> Option<HlcTimestamp> {
+        None
     }
-    /// Applies an entry about shards.
-    fn change_shards(&mut self, _change: ShardChange) {}
-    /// Applies an entry, whose index is its place in the order of all logs.
+
+    /// Applies a committed entry.
     fn apply(&mut self, entry: &RaftEntry) -> EntryEffect;
-}
-
-/// What decides an entry's place in the order of all logs.
-#[derive(Debug, Clone, Default)]
-pub struct EntryHeader {
-    /// Its timestamp.
-    pub timestamp: Option<HlcTimestamp>,
-    /// What it changes about the logs, unless it changes the state.
-    pub shard_change: Option<ShardChange>,
-}
-
-impl EntryHeader {
-    /// The header of an entry; `None` for Raft's own entries.
-    #[must_use]
-    pub fn of<O: Oracle>(entry: &RaftEntry) -> Option<Self> {
-        (entry.kind == EntryKind::Normal && !entry.data.is_empty()).then(|| O::header(&entry.data))
-    }
 }
 
 /// The effect of an entry.
@@ -238,8 +193,7 @@ pub struct EntryEffect {
     pub applied: bool,
     /// Whether the proposal before it, of the same player, was left out.
     pub skips: bool,
-    /// Whether it writes subtrees of several shards.
-    pub spans_shards: bool,
+
     /// The digest of a server's state after it.
     pub digest: u64,
     /// The digest of a player's view after it.

@@ -48,7 +48,6 @@ fn no_invariant_is_violated_under_any_single_kind_of_fault() {
         "power-losses",
         "quorum-disk",
         "recovery",
-        "shards-membership",
         "stalls",
     ] {
         assert_no_violation(name, 1, 2);
@@ -56,29 +55,15 @@ fn no_invariant_is_violated_under_any_single_kind_of_fault() {
 }
 
 #[test]
-fn shards_outlive_moves_partitions_and_crashes_of_coordinators_at_each_step() {
+fn no_invariant_is_violated_when_the_leader_crashes_at_any_step_of_a_commit() {
     let mut missing = vec![
-        "shards opened",
-        "shards closed",
-        "changes in shards",
-        "transactions over several shards",
-        "subtrees moved during transactions",
-        "faults at leaders of shards",
-        "partitions between two leaders",
-        "coordinators crashed in a change",
-        "coordinators crashed creating a shard",
-        "coordinators crashed opening a shard",
-        "coordinators crashed closing a shard",
-        "coordinators crashed moving a subtree",
         "crashes with an entry appended",
         "crashes with an entry sent",
         "crashes with an entry committed",
         "crashes with a commit announced",
-        "crashes with an entry merged",
-        "crashes with an entry published",
     ];
     let has_all_happened = (1..=30).any(|seed| {
-        let report = run("shards", seed, 3);
+        let report = run("commit-crashes", seed, 3);
         assert_eq!(report.violation, None, "seed {seed}");
         missing.retain(|what| !report.counts.contains_key(what));
         missing.is_empty()
@@ -102,7 +87,6 @@ fn a_seed_replays_the_same_run_and_another_seed_gives_another() {
     let hashes = [hash(5), hash(5), hash(6)];
     assert_eq!(hashes[0], hashes[1]);
     assert_ne!(hashes[0], hashes[2]);
-    assert_eq!(run("shards", 5, 1).hash, run("shards", 5, 1).hash);
 }
 
 #[test]

@@ -7,14 +7,11 @@ mod workload;
 use synced_client::{RetryPolicy, Session, SessionConfig};
 use synced_consensus::Consensus;
 use synced_protocol::{
-    id::{GroupId, LogIndex},
+    id::LogIndex,
     message::{Game, JoinKey},
     time::Micros,
 };
-use synced_server_core::{
-    ClusterConfig, ServerConfig,
-    cluster::{MergeProgress, OwnLog},
-};
+use synced_server_core::{ClusterConfig, ServerConfig};
 
 use crate::bug::InjectedBug;
 
@@ -22,7 +19,6 @@ use super::{PlayerBoot, ServerBoot, SystemUnderTest};
 
 pub use oracle::WorldOracle;
 pub use player::FullPlayer;
-pub use workload::any_room;
 
 /// How long a disconnected player may resume: shorter than a run, so that some come too late.
 const RESUME_GRACE: Micros = Micros::from_secs(4);
@@ -32,10 +28,8 @@ const RESUME_GRACE: Micros = Micros::from_secs(4);
 pub struct FullSystem {
     /// A bug to inject.
     pub bug: Option<InjectedBug>,
-    /// When servers write a shard, until an operator chooses otherwise.
-    pub own_log: OwnLog,
-    /// Number of subtrees that players play in.
-    pub rooms: u8,
+    /// Whether half of the transactions also write two more nodes, with guards.
+    pub multi_node_transactions: bool,
 }
 
 impl SystemUnderTest for FullSystem {
@@ -49,10 +43,7 @@ impl SystemUnderTest for FullSystem {
             resume_grace: RESUME_GRACE,
             ..ServerConfig::new(game())
         };
-        let cluster = ClusterConfig {
-            own_log: self.own_log,
-            ..ClusterConfig::new("simulated", boot.consensus)
-        };
+        let cluster = ClusterConfig::new("simulated", boot.consensus);
         Self::Server::clustered(config, cluster, boot.groups, [7; 32], boot.now)
             .map_err(|error| error.to_string())
     }
@@ -69,7 +60,11 @@ impl SystemUnderTest for FullSystem {
             ..SessionConfig::new(game(), format!("player {}", boot.number))
         };
         let key = JoinKey(u128::from(boot.seed).to_le_bytes());
-        FullPlayer::new(Session::new(config, key, boot.seed), self.rooms, self.bug)
+        FullPlayer::new(
+            Session::new(config, key, boot.seed),
+            self.multi_node_transactions,
+            self.bug,
+        )
     }
 
     fn oracle(&self) -> WorldOracle {
@@ -86,10 +81,6 @@ impl SystemUnderTest for FullSystem {
 
     fn consensus(server: &mut Self::Server) -> &Consensus {
         server.consensus()
-    }
-
-    fn merge_progress(server: &Self::Server, group: GroupId) -> MergeProgress {
-        server.merge_progress(group)
     }
 
     fn is_changing_members(server: &Self::Server) -> bool {

@@ -43,14 +43,14 @@ pub struct FullPlayer {
     pending: BTreeMap<ClientSeq, (Op, Box<Transaction>)>,
     observations: VecDeque<Observation>,
     is_leaving: bool,
-    rooms: u8,
+    multi_node: bool,
     bug: Option<InjectedBug>,
 }
 
 impl FullPlayer {
     /// A player with a new session.
     #[must_use]
-    pub const fn new(session: Session, rooms: u8, bug: Option<InjectedBug>) -> Self {
+    pub const fn new(session: Session, multi_node: bool, bug: Option<InjectedBug>) -> Self {
         Self {
             session,
             now: Micros::ZERO,
@@ -61,7 +61,7 @@ impl FullPlayer {
             pending: BTreeMap::new(),
             observations: VecDeque::new(),
             is_leaving: false,
-            rooms,
+            multi_node,
             bug,
         }
     }
@@ -156,7 +156,7 @@ impl Player for FullPlayer {
             return false;
         };
         let spawned = NodeId::spawned(player, self.last_spawned + 1);
-        let transaction = Box::new(propose(world, player, spawned, op, self.rooms, random));
+        let transaction = Box::new(propose(world, player, spawned, op, self.multi_node, random));
         if matches!(transaction.steps.first(), Some(Mutation::Spawn(_))) {
             self.last_spawned += 1;
         }

@@ -28,7 +28,7 @@ pub(super) fn propose(
     player: PlayerId,
     spawned: NodeId,
     op: Op,
-    rooms: u8,
+    multi_node: bool,
     random: &mut Random,
 ) -> Transaction {
     let nodes = world.nodes().len();
@@ -37,16 +37,16 @@ pub(super) fn propose(
         .nth(random.index(nodes))
         .map(|node| (node.id(), node.owner()));
     let mut transaction = match (random.below(10), node) {
-        (0..=2, _) if nodes < NODES_MAX => spawn(player, spawned, node, rooms, random),
-        (_, None) => spawn(player, spawned, None, rooms, random),
+        (0..=2, _) if nodes < NODES_MAX => spawn(player, spawned, node, random),
+        (_, None) => spawn(player, spawned, None, random),
         (0..=4, Some((node, _))) => set(node, value(op, random)).into(),
         (5, Some((node, owner))) => transfer(node, owner, player).into(),
         (6, Some((node, _))) => Mutation::Despawn { node }.into(),
         (7, Some((node, _))) => guarded(world, node, op),
-        (8, Some((node, _))) => reparent(node, world, rooms, random).into(),
+        (8, Some((node, _))) => reparent(node, world, random).into(),
         (_, Some(_)) => Transaction::default(),
     };
-    if rooms > 0 && random.chance(0.5) {
+    if multi_node && random.chance(0.5) {
         write_others(&mut transaction, world, op, random);
     }
     append_call(&mut transaction.steps, node, spawned, op);
@@ -88,7 +88,7 @@ fn spawn(
     player: PlayerId,
     node: NodeId,
     below: Option<(NodeId, PlayerId)>,
-    rooms: u8,
+
     random: &mut Random,
 ) -> Transaction {
     let anchor = below.map(|(node, _)| node).filter(|_| random.chance(0.3));
@@ -103,7 +103,7 @@ fn spawn(
             spawner: SpawnerId::opened("Spawner"),
             scene: 0,
         },
-        parent: parent_ref(anchor, rooms, random),
+        parent: parent_ref(anchor),
         name: format!("Node{}", node.0 & 0xffff_ffff),
         policy: policy(random),
         owner: player,
@@ -177,25 +177,19 @@ fn guarded(world: &World, node: NodeId, op: Op) -> Transaction {
     }
 }
 
-fn reparent(node: NodeId, world: &World, rooms: u8, random: &mut Random) -> Mutation {
+fn reparent(node: NodeId, world: &World, random: &mut Random) -> Mutation {
     let nodes = world.nodes().len();
     let anchor = world.nodes().nth(random.index(nodes)).map(|node| node.id());
     let anchor = anchor.filter(|_| random.chance(0.5));
     Mutation::Reparent {
         node,
-        parent: parent_ref(anchor, rooms, random),
+        parent: parent_ref(anchor),
     }
 }
 
-fn parent_ref(anchor: Option<NodeId>, rooms: u8, random: &mut Random) -> ParentRef {
-    let room = (anchor.is_none() && rooms > 0).then(|| any_room(rooms, random));
+fn parent_ref(anchor: Option<NodeId>) -> ParentRef {
     ParentRef {
         anchor: anchor.unwrap_or(NodeId::ROOT),
-        path: room.unwrap_or_default(),
+        path: String::new(),
     }
-}
-
-/// The path of one of so many rooms.
-pub fn any_room(rooms: u8, random: &mut Random) -> String {
-    format!("Main/Room{}", random.index(rooms.into()))
 }
