@@ -16,7 +16,7 @@ use serde_json::Value;
 use cycles::Modules;
 
 /// The workspace's crates, each with those that it may import.
-const IMPORTS: [(&str, &[&str]); 15] = [
+const IMPORTS: [(&str, &[&str]); 16] = [
     ("synced-protocol", &[]),
     ("synced-world", &["synced-protocol"]),
     ("synced-consensus", &["synced-protocol"]),
@@ -52,8 +52,13 @@ const IMPORTS: [(&str, &[&str]); 15] = [
         ],
     ),
     (
+        "synced-capture",
+        &["synced-client", "synced-transport", "synced-protocol"],
+    ),
+    (
         "synced-godot",
         &[
+            "synced-capture",
             "synced-client",
             "synced-transport",
             "synced-server-core",

@@ -1,22 +1,21 @@
 //! The source from which this player's samples are captured now.
 
 use godot::{
-    classes::{Node, Node3D},
+    classes::{FileAccess, Node, Node3D},
     prelude::*,
+};
+use synced_capture::{
+    CaptureThread, SampleReader, SampleWriter, Synthetic, TracePlayback, TrackerSource,
+    TrackerTarget, openxr::HandPose, sample_rings,
 };
 use synced_client::TrackerFeed;
 use synced_protocol::input::InputFrame;
 use synced_transport::clock;
 
 use super::{
-    capture_thread::CaptureThread,
     device::{DeviceEvent, DeviceHand, Side, Viewer},
-    openxr::{self, HandPose, OpenXrSubscription},
-    rings::{SampleReader, SampleWriter, sample_rings},
+    openxr::{self, OpenXrSubscription},
     root_motion,
-    synthetic::Synthetic,
-    target::{TrackerSource, TrackerTarget},
-    trace::TracePlayback,
     xr_tracker::{RootPose, XrTrackerReader},
 };
 
@@ -83,7 +82,11 @@ impl ActiveSource {
                 Self::Thread(CaptureThread::start(Synthetic::new(target), writer)?)
             }
             (TrackerSource::Trace(path), _) => {
-                Self::Thread(CaptureThread::start(TracePlayback::open(path)?, writer)?)
+                let bytes = FileAccess::get_file_as_bytes(path.as_str()).to_vec();
+                Self::Thread(CaptureThread::start(
+                    TracePlayback::from_bytes(path, bytes)?,
+                    writer,
+                )?)
             }
         };
         Ok(StartedCapture {
@@ -159,7 +162,7 @@ impl ActiveSource {
                 RootPose::Newest
             }
             Self::Thread(capture) => {
-                capture.meter.update();
+                capture.update();
                 RootPose::Newest
             }
             Self::OpenXr(tracker, subscription) => {
@@ -175,7 +178,7 @@ impl ActiveSource {
     /// Samples that were skipped by the thread for this controller alone.
     pub(super) fn skipped(&self) -> u64 {
         match self {
-            Self::Thread(capture) => capture.meter.skipped(),
+            Self::Thread(capture) => capture.skipped(),
             _ => 0,
         }
     }
@@ -183,7 +186,7 @@ impl ActiveSource {
     /// The counters of the thread for this controller alone.
     pub(super) fn thread_report(&self) -> Option<serde_json::Value> {
         match self {
-            Self::Thread(capture) => Some(capture.meter.report("thread")),
+            Self::Thread(capture) => Some(capture.report()),
             _ => None,
         }
     }

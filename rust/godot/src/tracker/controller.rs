@@ -4,6 +4,10 @@ use godot::{
     classes::{Node, Node3D},
     prelude::*,
 };
+use synced_capture::{
+    ControllerHistory, FinishedRecording, Recording, SampleReader, SamplingRate, TrackerSource,
+    TrackerTarget,
+};
 use synced_client::TrackerFeed;
 use synced_protocol::{
     input::{HandJoints, InputFrame, JOINTS, Pose, Precision},
@@ -11,17 +15,7 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
-use super::{
-    active_source::ActiveSource,
-    device::DeviceEvent,
-    pace_meter,
-    rings::SampleReader,
-    sample_store::SampleStore,
-    sampling_rate::SamplingRate,
-    target::{TrackerSource, TrackerTarget},
-    trace::{FinishedRecording, Recording},
-    xr_tracker::RootPose,
-};
+use super::{active_source::ActiveSource, device::DeviceEvent, xr_tracker::RootPose};
 
 /// What counts as the last samples: longer than the window of any throw.
 const RECENT: Micros = Micros::from_secs(1);
@@ -35,7 +29,12 @@ pub(crate) struct Tracker {
     active: ActiveSource,
     /// Reads this player's samples while they are captured.
     reader: Option<SampleReader>,
-    samples: SampleStore,
+    /// This player's controller in local time while it is captured, else the owner's in session time.
+    history: ControllerHistory,
+    /// The sample that was shown last, of this player or another.
+    latest: InputFrame,
+    /// Records this player's samples to a file.
+    recording: Option<Recording>,
     /// Whether the samples are sent to the session.
     is_streaming: bool,
 }
@@ -59,7 +58,9 @@ impl Tracker {
             precision,
             active: ActiveSource::Off,
             reader: None,
-            samples: SampleStore::default(),
+            history: ControllerHistory::default(),
+            latest: InputFrame::default(),
+            recording: None,
             is_streaming: false,
         }
     }
@@ -84,12 +85,12 @@ impl Tracker {
 
     /// The grip's axis, from 0 to 1.
     pub(crate) const fn grip(&self) -> f32 {
-        self.samples.latest.controls.grip
+        self.latest.controls.grip
     }
 
     /// This player's last samples, the newest last.
     pub(crate) fn recent(&self) -> impl Iterator<Item = &InputFrame> {
-        self.samples.history.recent(RECENT)
+        self.history.recent(RECENT)
     }
 
     pub(crate) fn mode(&self) -> CaptureMode {
@@ -125,7 +126,7 @@ impl Tracker {
         is_streaming: bool,
     ) -> Result<TrackerFeed, String> {
         if !self.is_capturing() {
-            self.samples.history.clear();
+            self.history.clear();
         }
         self.is_streaming = is_streaming;
         let started = ActiveSource::start(self.target, &self.source, root, seen)?;
@@ -146,7 +147,7 @@ impl Tracker {
     pub(crate) fn stop(&mut self) {
         self.active = ActiveSource::Off;
         self.reader = None;
-        self.samples.history.clear();
+        self.history.clear();
     }
 
     /// Once a frame: reads this player's samples. Returns where to move the root, unless it moves by itself.
@@ -155,20 +156,18 @@ impl Tracker {
         root: &Gd<Node>,
         events: &[DeviceEvent],
     ) -> Option<InputFrame> {
-        let shown = self.active.frame(root, events, &self.samples.latest);
-        if let Some(reader) = &mut self.reader {
-            self.samples.read(reader);
-        }
+        let shown = self.active.frame(root, events, &self.latest);
+        self.read_samples();
         match shown {
             RootPose::Unchanged => None,
-            RootPose::Newest => Some(self.samples.latest),
+            RootPose::Newest => Some(self.latest),
             RootPose::At(sample) => Some(sample),
         }
     }
 
     /// The counters of this player's samples, with the tracker's name in Godot's `XRServer`. `None` while nothing is captured.
     pub(crate) fn report(&self) -> Option<(String, serde_json::Value)> {
-        let report = pace_meter::of_controller(&self.reader.as_ref()?.counters);
+        let report = self.reader.as_ref()?.report();
         Some((self.target.xr_name().to_owned(), report))
     }
 
@@ -179,65 +178,64 @@ impl Tracker {
 
     /// Starts to record this player's samples.
     pub(crate) fn record(&mut self, recording: Recording) {
-        self.samples.recording = Some(recording);
+        self.recording = Some(recording);
     }
 
     /// The recording that is running or being written.
     pub(crate) const fn recording(&mut self) -> Option<&mut Recording> {
-        self.samples.recording.as_mut()
+        self.recording.as_mut()
     }
 
     /// A recording whose file was closed since the last call.
     pub(crate) fn take_recorded(&mut self) -> Option<FinishedRecording> {
-        let recorded = self.samples.recording.as_mut()?.poll()?;
-        self.samples.recording = None;
+        let recorded = self.recording.as_mut()?.poll()?;
+        self.recording = None;
         Some(recorded)
     }
 
     /// Forgets another player's samples: the node has another owner or another parent.
     pub(crate) fn forget_remote(&mut self) {
         if !self.is_capturing() {
-            self.samples.history.clear();
+            self.history.clear();
         }
     }
 
     /// Stores a sample of another player.
     pub(crate) fn received(&mut self, frame: InputFrame) {
         if !self.is_capturing() {
-            self.samples.history.insert(frame);
+            self.history.insert(frame);
         }
     }
 
     /// Stores the aim pose of another player's controller, relative to its grip pose.
     pub(crate) fn received_aim(&mut self, aim: Pose) {
         if !self.is_capturing() {
-            self.samples.history.set_aim(aim);
+            self.history.set_aim(aim);
         }
     }
 
     /// Stores the joints of another player's hand.
     pub(crate) fn received_joints(&mut self, joints: &HandJoints) {
         if !self.is_capturing() {
-            self.samples.history.insert_joints(joints);
+            self.history.insert_joints(joints);
         }
     }
 
     /// The other player's controller at a session time, which must never go back.
     pub(crate) fn remote_at(&mut self, shown_at: Micros) -> Option<InputFrame> {
-        self.samples.latest = self.samples.history.show(shown_at)?;
-        Some(self.samples.latest)
+        self.latest = self.history.show(shown_at)?;
+        Some(self.latest)
     }
 
     /// Whether the controller jumped between the last call and a session time.
     pub(crate) fn take_jump(&mut self, shown_at: Micros, clock_offset_us: i64) -> bool {
         let until = self.sample_time(shown_at, clock_offset_us);
-        self.samples.history.take_jump(until)
+        self.history.take_jump(until)
     }
 
     /// The controller at a session time; `None` before the oldest sample.
     pub(crate) fn sample_at(&self, at: Micros, clock_offset_us: i64) -> Option<InputFrame> {
         let frame = self
-            .samples
             .history
             .sample_at(self.sample_time(at, clock_offset_us))?;
         Some(InputFrame {
@@ -255,29 +253,25 @@ impl Tracker {
     ) -> impl Iterator<Item = InputFrame> {
         let [from, to] = [from, to].map(|at| self.sample_time(at, clock_offset_us));
         let back = self.offset_us(clock_offset_us);
-        self.samples
-            .history
-            .range(from, to)
-            .map(move |frame| InputFrame {
-                sampled_at: frame.sampled_at.shifted(back),
-                ..*frame
-            })
+        self.history.range(from, to).map(move |frame| InputFrame {
+            sampled_at: frame.sampled_at.shifted(back),
+            ..*frame
+        })
     }
 
     /// The sample that was shown last.
     pub(crate) const fn latest(&self) -> &InputFrame {
-        &self.samples.latest
+        &self.latest
     }
 
     /// The aim pose, relative to the grip pose.
     pub(crate) const fn aim(&self) -> Option<Pose> {
-        self.samples.history.aim()
+        self.history.aim()
     }
 
     /// The joints of the hand at a session time.
     pub(crate) fn joints_at(&self, at: Micros, clock_offset_us: i64) -> Option<[Pose; JOINTS]> {
-        self.samples
-            .history
+        self.history
             .joints()
             .sample_at(self.sample_time(at, clock_offset_us))
     }
@@ -285,7 +279,7 @@ impl Tracker {
     /// The rate at which this player's controller is sampled; `None` for another player's.
     pub(crate) fn sampling(&self) -> Option<SamplingRate> {
         self.is_capturing()
-            .then(|| SamplingRate::of(&self.samples.history, clock::now()))
+            .then(|| SamplingRate::of(&self.history, clock::now()))
     }
 
     /// How full the ring to the network thread is, from 0 to 1.
@@ -298,6 +292,31 @@ impl Tracker {
     /// Samples that were skipped by the thread for this controller alone.
     pub(crate) fn skipped(&self) -> u64 {
         self.active.skipped()
+    }
+
+    /// Reads this player's samples since the last frame.
+    fn read_samples(&mut self) {
+        let Some(reader) = &mut self.reader else {
+            return;
+        };
+        for sample in reader.drain() {
+            self.history.insert(sample);
+            self.latest = sample;
+            if let Some(recording) = &mut self.recording {
+                recording.push(sample);
+            }
+        }
+        if reader.take_missed() > 0
+            && let Some(recording) = &mut self.recording
+        {
+            recording.lost_samples();
+        }
+        if let Some(aim) = reader.newest_aim() {
+            self.history.set_aim(aim);
+        }
+        for joints in reader.drain_joints() {
+            self.history.insert_joints(&joints);
+        }
     }
 
     /// Converts a session time to the time of the stored samples.

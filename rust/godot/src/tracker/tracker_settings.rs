@@ -5,9 +5,8 @@ use godot::{
     prelude::*,
 };
 
+use synced_capture::TrackerTarget;
 use synced_protocol::input::Precision;
-
-use super::TrackerTarget;
 
 /// Properties that move the root, as the tracker does already.
 const TRANSFORM_PROPERTIES: [&str; 11] = [

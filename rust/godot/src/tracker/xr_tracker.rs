@@ -4,16 +4,13 @@ use godot::{
     classes::{Node, XrCamera3D, XrNode3D, XrPositionalTracker, XrServer},
     prelude::*,
 };
+use synced_capture::{TrackerTarget, buttons::BUTTONS, openxr::HandPose};
 use synced_protocol::{
     input::{Controls, InputFrame, Pose},
     time::Micros,
 };
 
-use super::{
-    buttons::BUTTONS,
-    openxr::{self, HandPose},
-    target::TrackerTarget,
-};
+use super::openxr;
 use crate::math::{self, vec3};
 
 /// Pose names by preference: a hand's, then a head's.

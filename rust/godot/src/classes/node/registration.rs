@@ -159,7 +159,8 @@ impl SyncedNode {
             report::error(&self.to_gd(), &format!("{fault}. The tracker is off."));
         }
         let target = TrackerTarget::parse(&name).filter(|_| faults.is_empty())?;
-        let source = TrackerSource::from_number(self.tracker_source.0, &self.trace_file);
+        let source =
+            TrackerSource::from_number(self.tracker_source.0, &self.trace_file.to_string());
         Some(Tracker::new(target, source, settings.precision?))
     }
 

@@ -2,10 +2,10 @@
 
 use glam::{Quat, Vec2, Vec3};
 use godot::global::{JoyAxis, JoyButton};
+use synced_capture::buttons;
 use synced_protocol::input::Controls;
 
 use super::{Device, DeviceEvent, Side, pointing};
-use crate::tracker::buttons;
 
 /// Where the hand is while its stick rests.
 const REST: Vec3 = Vec3::new(0.2, -0.2, -0.5);

@@ -2,10 +2,10 @@
 
 use glam::{Quat, Vec2, Vec3};
 use godot::global::MouseButton;
+use synced_capture::buttons;
 use synced_protocol::input::Controls;
 
 use super::{Device, DeviceEvent, Side, pointing};
-use crate::tracker::buttons;
 
 const METERS_PER_PIXEL: f32 = 0.001;
 /// How far the hand moves to either side, and up and down.

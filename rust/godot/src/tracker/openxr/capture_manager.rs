@@ -10,27 +10,19 @@
 //! Godot frees its actions in `OpenXRInterface.uninitialize()` without notifying extensions. But it removes its trackers before:
 //! the sampling stops then.
 
-use std::{cell::RefCell, sync::atomic::Ordering::Relaxed};
+use std::cell::RefCell;
 
 use godot::{
     classes::{OpenXrApiExtension, XrServer},
     prelude::*,
 };
-use openxr_sys::{self as xr, Handle};
-use serde_json::json;
+use synced_capture::{
+    SampleWriter, TrackerTarget,
+    openxr::{Enabled, HandPose, PlaySpace, Runtime, SampledSession},
+};
 use synced_protocol::input::Controls;
 
-use super::{
-    channel::ControllerChannel,
-    functions::{Enabled, Functions},
-    sampler_thread::{MAX_CHANNELS, SamplerCommand, SamplerThread},
-    space_mapping::{MappingChange, SpaceMapping},
-    spaces::{HandPose, Spaces},
-};
-use crate::{
-    math,
-    tracker::{monotonic_clock, pace_meter::PaceMeter, rings::SampleWriter, target::TrackerTarget},
-};
+use crate::math;
 
 thread_local! {
     static MANAGER: RefCell<CaptureManager> = RefCell::default();
@@ -65,17 +57,6 @@ pub(super) struct CaptureManager {
     events: Vec<CaptureEvent>,
 }
 
-/// What was created in the runtime's session. Dropped in the order of the fields, so that no thread outlives the spaces.
-struct SampledSession {
-    thread: Option<SamplerThread>,
-    meter: Option<PaceMeter>,
-    ending: Vec<SamplerThread>,
-    spaces: Spaces,
-    functions: Functions,
-    channels: Vec<u64>,
-    mapping: SpaceMapping,
-}
-
 impl CaptureManager {
     pub(super) fn session_created(&mut self) {
         self.stop("another session was created");
@@ -87,9 +68,9 @@ impl CaptureManager {
     pub(super) fn synced(&mut self, api: Gd<OpenXrApiExtension>, enabled: Enabled) {
         let api = self.api.insert(api);
         match &mut self.session {
-            Some(session) => session.follow(api),
+            Some(session) if session.is_running() => session.follow(play_space(api)),
             None if self.is_wanted && !self.is_latched && !self.is_closed => {
-                match SampledSession::new(api, enabled) {
+                match open_session(api, enabled) {
                     Ok(session) => self.session = Some(session),
                     Err(fault) => {
                         self.is_latched = true;
@@ -97,17 +78,13 @@ impl CaptureManager {
                     }
                 }
             }
-            None => {}
+            _ => {}
         }
     }
 
-    /// The runtime moves reference spaces that follow the player. The stage is none of them: there the mapping shows the change.
     pub(super) fn recentered(&mut self) {
-        if let Some(session) = &mut self.session
-            && session.spaces.base_type == xr::ReferenceSpaceType::LOCAL
-            && let Some(thread) = &mut session.thread
-        {
-            thread.send(SamplerCommand::Jump);
+        if let Some(session) = &mut self.session {
+            session.recentered();
         }
     }
 
@@ -117,7 +94,7 @@ impl CaptureManager {
         let was_running = self
             .session
             .take()
-            .is_some_and(|session| session.thread.is_some());
+            .is_some_and(|session| session.is_running());
         if was_running {
             self.events.push(CaptureEvent::Lost(reason.to_owned()));
         }
@@ -132,23 +109,10 @@ impl CaptureManager {
 
     /// Once a frame: handles the end of the thread, which may have found the runtime gone.
     pub(super) fn check_thread(&mut self) {
-        let Some(session) = &mut self.session else {
-            return;
-        };
-        session.ending.retain(|thread| !thread.is_finished());
-        session.stop_if_idle();
-        if let Some(meter) = &mut session.meter {
-            meter.update();
-        }
-        if session
-            .thread
-            .as_ref()
-            .is_some_and(SamplerThread::is_finished)
-        {
-            let fault = session.thread.as_mut().and_then(SamplerThread::join);
+        if let Some(Err(fault)) = self.session.as_mut().map(SampledSession::check_thread) {
             self.is_latched = true;
             self.is_lost = true;
-            self.stop(fault.as_deref().unwrap_or("the capture thread has ended"));
+            self.stop(&fault);
         }
     }
 
@@ -163,9 +127,9 @@ impl CaptureManager {
     /// Whether a controller's pose can be sampled now.
     pub(super) fn can_sample(&mut self, target: TrackerTarget, pose: HandPose) -> bool {
         self.is_wanted = true;
-        self.session.as_ref().is_some_and(|session| {
-            session.channels.len() < MAX_CHANNELS && session.spaces.of(target, pose).is_some()
-        })
+        self.session
+            .as_ref()
+            .is_some_and(|session| !session.is_full() && session.has_pose(target, pose))
     }
 
     /// Starts to sample a controller. Returns its id, or `None` if it cannot be sampled.
@@ -175,10 +139,12 @@ impl CaptureManager {
         pose: HandPose,
         writer: SampleWriter,
     ) -> Option<u64> {
-        let session = self.session.as_mut()?;
-        let handles = session.spaces.of(target, pose)?;
-        if session.thread.is_none() {
-            match session.start(self.api.as_ref()?) {
+        let session = self
+            .session
+            .as_mut()
+            .filter(|session| session.has_pose(target, pose))?;
+        if !session.is_running() {
+            match session.start(play_space(self.api.as_ref()?)) {
                 Ok(()) => self.events.push(CaptureEvent::Started),
                 Err(fault) => {
                     self.is_latched = true;
@@ -189,119 +155,63 @@ impl CaptureManager {
         }
         let session = self.session.as_mut()?;
         self.last_id += 1;
-        let channel = Box::new(ControllerChannel::new(self.last_id, handles, writer));
-        let is_sent = session.thread.as_mut()?.send(SamplerCommand::Add(channel));
-        session.channels.extend(is_sent.then_some(self.last_id));
-        is_sent.then_some(self.last_id)
+        session
+            .add(self.last_id, target, pose, writer)
+            .then_some(self.last_id)
     }
 
     pub(super) fn has(&self, id: u64) -> bool {
-        let session = self.session.as_ref();
-        session.is_some_and(|session| session.channels.contains(&id))
+        self.session.as_ref().is_some_and(|session| session.has(id))
     }
 
     /// Stops sampling a controller.
     pub(super) fn remove(&mut self, id: u64) {
-        let Some(session) = &mut self.session else {
-            return;
-        };
-        session.channels.retain(|channel| *channel != id);
-        if let Some(thread) = &mut session.thread {
-            thread.send(SamplerCommand::Remove(id));
+        if let Some(session) = &mut self.session {
+            session.remove(id);
         }
     }
 
     pub(super) fn controls(&mut self, id: u64, controls: Controls) -> bool {
-        let thread = self.session.as_mut().and_then(|it| it.thread.as_mut());
-        thread.is_some_and(|thread| thread.send(SamplerCommand::Controls(id, controls)))
+        let session = self.session.as_mut();
+        session.is_some_and(|session| session.set_controls(id, controls))
     }
 
     pub(super) fn skipped(&self) -> u64 {
-        let meter = self
-            .session
-            .as_ref()
-            .and_then(|session| session.meter.as_ref());
-        meter.map_or(0, PaceMeter::skipped)
+        self.session.as_ref().map_or(0, SampledSession::skipped)
     }
 
     /// The statistics of the running thread.
     pub(super) fn report(&self) -> Option<serde_json::Value> {
-        let session = self.session.as_ref()?;
-        let counters = &session.thread.as_ref()?.runtime;
-        let mut report = session.meter.as_ref()?.report("openxr");
-        report["locate_since_start"] = json!(counters.locates.snapshot().summary());
-        report["failures"] = json!(counters.failures.load(Relaxed));
-        Some(report)
+        self.session.as_ref()?.report()
     }
 }
 
-impl SampledSession {
-    fn new(api: &mut Gd<OpenXrApiExtension>, enabled: Enabled) -> Result<Self, String> {
-        let functions = Functions::load(api, enabled)?;
-        let spaces = Spaces::new(functions, api).map_err(|fault| fault.to_string())?;
-        Ok(Self {
-            thread: None,
-            meter: None,
-            ending: Vec::new(),
-            spaces,
-            functions,
-            channels: Vec::new(),
-            mapping: SpaceMapping::default(),
-        })
-    }
-
-    fn start(&mut self, api: &Gd<OpenXrApiExtension>) -> Result<(), String> {
-        let thread = SamplerThread::start(self.functions, self.spaces.base)?;
-        self.meter = Some(PaceMeter::new(thread.counters.clone()));
-        self.thread = Some(thread);
-        self.mapping = SpaceMapping::default();
-        self.follow(api);
-        Ok(())
-    }
-
-    /// Without a controller to sample the thread is stopped, and not waited for.
-    fn stop_if_idle(&mut self) {
-        if self.channels.is_empty()
-            && let Some(thread) = self.thread.take()
-        {
-            thread.stop();
-            self.ending.push(thread);
-        }
-    }
-
-    /// Follows Godot's play space, reference frame and scale.
-    fn follow(&mut self, api: &Gd<OpenXrApiExtension>) {
-        let Some(thread) = &mut self.thread else {
-            return;
-        };
-        let Some(mapping) = mapping_now(self.functions, self.spaces.base, api) else {
-            return;
-        };
-        let change = mapping.change_from(&self.mapping);
-        let is_jump = change == MappingChange::Jump;
-        // If there was no room for the command, the change is found again in the next frame.
-        if change != MappingChange::None && thread.send(SamplerCommand::Map { mapping, is_jump }) {
-            self.mapping = mapping;
-        }
-    }
+#[expect(unsafe_code, reason = "passes Godot's raw OpenXR handles")]
+fn open_session(api: &Gd<OpenXrApiExtension>, enabled: Enabled) -> Result<SampledSession, String> {
+    let runtime = Runtime {
+        instance: api.get_instance(),
+        session: api.get_session(),
+        version: api.get_openxr_version(),
+        proc_addr: &|name| api.get_instance_proc_addr(name),
+        action: &|name| {
+            let mut api = api.clone();
+            let action = api.find_action(name, Rid::Invalid);
+            if action.is_invalid() {
+                return 0;
+            }
+            api.action_get_handle(action)
+        },
+    };
+    // SAFETY: the handles and addresses belong to Godot's running session, and `CaptureManager::stop`
+    // drops the result before Godot destroys that session or its actions.
+    unsafe { SampledSession::new(&runtime, enabled) }
 }
 
-fn mapping_now(
-    functions: Functions,
-    base: xr::Space,
-    api: &Gd<OpenXrApiExtension>,
-) -> Option<SpaceMapping> {
-    let play = xr::Space::from_raw(api.get_play_space());
-    if play == xr::Space::NULL {
-        return None;
-    }
-    let time = functions.time_of(monotonic_clock::now()).ok()?;
-    let in_play_space = functions.locate_one(base, play, time).ok()?.pose?;
+fn play_space(api: &Gd<OpenXrApiExtension>) -> PlaySpace {
     let server = XrServer::singleton();
-    let scale = server.get_world_scale() as f32;
-    Some(SpaceMapping::new(
-        in_play_space,
-        scale,
-        math::pose(server.get_reference_frame()),
-    ))
+    PlaySpace {
+        space: api.get_play_space(),
+        world_scale: server.get_world_scale() as f32,
+        reference_frame: math::pose(server.get_reference_frame()),
+    }
 }

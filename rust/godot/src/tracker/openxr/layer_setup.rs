@@ -10,8 +10,7 @@ use std::{
 
 use godot::{classes::ProjectSettings, obj::Singleton, prelude::*};
 use serde_json::json;
-
-use super::layer;
+use synced_capture::openxr::LAYER_NAME;
 
 /// Whether buttons and axes are sampled at 1 kHz, too. This takes another call of the runtime for each sample, and the capture
 /// thread syncs actions between Godot's own syncs.
@@ -55,7 +54,7 @@ fn install() -> io::Result<()> {
     // SAFETY: Godot is starting, and reads these on this thread. Its other threads do not read the environment.
     unsafe {
         prepend("XR_API_LAYER_PATH", folder.as_os_str().to_owned());
-        prepend("XR_ENABLE_API_LAYERS", layer::NAME.into());
+        prepend("XR_ENABLE_API_LAYERS", LAYER_NAME.into());
     }
     Ok(())
 }
@@ -64,7 +63,7 @@ fn manifest(library: &Path) -> String {
     json!({
         "file_format_version": "1.0.0",
         "api_layer": {
-            "name": layer::NAME,
+            "name": LAYER_NAME,
             "library_path": library,
             "api_version": "1.0",
             "implementation_version": "1",

@@ -1,32 +1,20 @@
 //! Samples controllers at 1 kHz, on the OpenXR session that Godot itself has opened.
 //!
 //! ```text
-//! Godot's OpenXR module -> wrapper -> capture_manager --commands--> sampler_thread -> channel -> rings -> network thread
-//!                                      ^ (main thread)                |                             \---> main thread
-//!                                      +-- a node's tracker           +-- functions of the runtime
+//! Godot's OpenXR module -> wrapper -> capture_manager -> synced_capture::openxr::SampledSession
+//!                  a node's tracker ------^
 //! ```
 
-mod actions;
 mod capture_manager;
-mod channel;
-mod convert;
-mod functions;
-mod layer;
 mod layer_setup;
-mod sampler_thread;
-mod space_mapping;
-mod spaces;
-mod velocity;
 mod wrapper;
 
+use synced_capture::{SampleWriter, TrackerTarget, openxr::HandPose};
 use synced_protocol::input::Controls;
 
 pub(crate) use capture_manager::CaptureEvent;
 pub(crate) use layer_setup::add_setting;
-pub(crate) use spaces::HandPose;
 pub(crate) use wrapper::register;
-
-use super::{rings::SampleWriter, target::TrackerTarget};
 
 /// A controller that is sampled until this is dropped.
 #[derive(Debug)]

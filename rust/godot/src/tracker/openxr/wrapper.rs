@@ -7,13 +7,12 @@ use godot::{
     obj::{NewAlloc, Singleton},
     prelude::*,
 };
-
-use super::{
-    capture_manager,
-    functions::{Enabled, TIME_EXTENSION},
-    layer_setup,
+use synced_capture::{
+    TrackerTarget,
+    openxr::{Enabled, TIME_EXTENSION},
 };
-use crate::tracker::target::TrackerTarget;
+
+use super::{capture_manager, layer_setup};
 
 const HANDS_EXTENSION: &str = "XR_EXT_hand_tracking";
 /// The project setting by which Godot itself requests hand tracking.

@@ -18,7 +18,7 @@ use super::{
 };
 
 /// Something that can be sampled on a thread of its own. It uses no object of the engine.
-pub(crate) trait SampleSource: Send + 'static {
+pub trait SampleSource: Send + 'static {
     /// Calls `each` with every new sample up to `elapsed`, which is the time since the start, as are the samples' own times. Returns
     /// false once there are no more.
     fn samples(&mut self, elapsed: Micros, each: &mut dyn FnMut(InputFrame)) -> bool;
@@ -28,7 +28,7 @@ pub(crate) trait SampleSource: Send + 'static {
 static STOPPING: Mutex<Vec<JoinHandle<()>>> = Mutex::new(Vec::new());
 
 /// Waits for all threads that were told to stop. For the end of the game: the library must not be unloaded before.
-pub(crate) fn join_all() {
+pub fn join_all() {
     let stopping = std::mem::take(&mut *stopping());
     for thread in stopping {
         let _ = thread.join();
@@ -50,15 +50,15 @@ pub(crate) fn join_later(thread: JoinHandle<()>) {
 
 /// The running thread. Dropping it stops the thread without waiting.
 #[derive(Debug)]
-pub(crate) struct CaptureThread {
+pub struct CaptureThread {
     stop: Arc<AtomicBool>,
-    pub meter: PaceMeter,
+    meter: PaceMeter,
     thread: Option<JoinHandle<()>>,
 }
 
 impl CaptureThread {
     /// Samples `source` into its rings until this is dropped.
-    pub(crate) fn start(source: impl SampleSource, writer: SampleWriter) -> Result<Self, String> {
+    pub fn start(source: impl SampleSource, writer: SampleWriter) -> Result<Self, String> {
         let stop = Arc::new(AtomicBool::new(false));
         let counters = Arc::new(PaceCounters::default());
         let body = {
@@ -75,6 +75,21 @@ impl CaptureThread {
             meter: PaceMeter::new(counters),
             thread: Some(thread),
         })
+    }
+
+    /// Updates the measured sampling rate. Call once per frame.
+    pub fn update(&mut self) {
+        self.meter.update();
+    }
+
+    /// Returns the number of samples skipped since the thread started.
+    pub fn skipped(&self) -> u64 {
+        self.meter.skipped()
+    }
+
+    /// Returns the thread's statistics.
+    pub fn report(&self) -> serde_json::Value {
+        self.meter.report("thread")
     }
 }
 

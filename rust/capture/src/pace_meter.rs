@@ -9,7 +9,6 @@ use super::{
     histogram::HistogramSnapshot,
     monotonic_clock::{self, Nanos},
     pacing::PaceCounters,
-    rings::RingCounters,
 };
 
 /// The present pace is measured over about this long.
@@ -89,16 +88,4 @@ impl PaceMeter {
             "work_since_start": counters.work.snapshot().summary(),
         })
     }
-}
-
-/// The statistics of one controller's rings.
-pub(crate) fn of_controller(counters: &RingCounters) -> Value {
-    json!({
-        "samples": counters.samples.load(Relaxed),
-        "repeats": counters.repeats.load(Relaxed),
-        "losses": counters.losses.load(Relaxed),
-        "ring_level": counters.network_level.load(Relaxed),
-        "network_overflows": counters.network_overflows.load(Relaxed),
-        "history_overflows": counters.history_overflows.load(Relaxed),
-    })
 }

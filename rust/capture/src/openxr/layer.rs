@@ -19,7 +19,7 @@ use std::{
 use openxr_sys::{self as xr, Handle, pfn};
 
 /// The name of the layer.
-pub(super) const NAME: &str = "XR_APILAYER_SYNCED_actions";
+pub const NAME: &str = "XR_APILAYER_SYNCED_actions";
 
 /// The maximum of action sets in one sync. Godot creates one, and a project seldom adds another.
 const MAX_SETS: usize = 16;

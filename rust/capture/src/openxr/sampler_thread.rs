@@ -19,7 +19,7 @@ use super::{
     layer,
     space_mapping::SpaceMapping,
 };
-use crate::tracker::{
+use crate::{
     histogram::AtomicHistogram,
     monotonic_clock::{self, LocalClock, Nanos},
     pacing::{PaceCounters, Pacer},
@@ -62,8 +62,8 @@ pub(super) struct SamplerThread {
     stop: Arc<AtomicBool>,
     commands: Producer<SamplerCommand>,
     returned: Consumer<Box<ControllerChannel>>,
-    pub counters: Arc<PaceCounters>,
-    pub runtime: Arc<RuntimeCounters>,
+    counters: Arc<PaceCounters>,
+    runtime: Arc<RuntimeCounters>,
     handle: Option<JoinHandle<Result<(), RuntimeFault>>>,
 }
 
@@ -103,6 +103,14 @@ impl SamplerThread {
             runtime,
             handle: Some(handle),
         })
+    }
+
+    pub(super) fn pace_counters(&self) -> Arc<PaceCounters> {
+        self.counters.clone()
+    }
+
+    pub(super) fn runtime_counters(&self) -> &RuntimeCounters {
+        &self.runtime
     }
 
     /// Returns whether there was room for the command. There is none only while the thread stands still.
@@ -178,10 +186,10 @@ impl Sampler {
                 SamplerCommand::Add(channel) => self.channels.push(channel),
                 SamplerCommand::Remove(id) => self.remove(id),
                 SamplerCommand::Controls(id, controls) => {
-                    let channel = self.channels.iter_mut().find(|channel| channel.id == id);
-                    let channel = channel.filter(|it| it.handles.actions.is_none());
+                    let channel = self.channels.iter_mut().find(|channel| channel.id() == id);
+                    let channel = channel.filter(|it| it.handles().actions.is_none());
                     if let Some(channel) = channel {
-                        channel.controls = controls;
+                        channel.set_controls(controls);
                     }
                 }
                 SamplerCommand::Map { mapping, is_jump } => {
@@ -200,7 +208,7 @@ impl Sampler {
     }
 
     fn remove(&mut self, id: u64) {
-        if let Some(index) = self.channels.iter().position(|channel| channel.id == id) {
+        if let Some(index) = self.channels.iter().position(|channel| channel.id() == id) {
             // If the ring is full the channel is freed here, which is only slow.
             let _ = self.gone.push(self.channels.swap_remove(index));
         }
@@ -219,7 +227,7 @@ impl Sampler {
         }
         if self.ticks.is_multiple_of(TICKS_A_HAND) {
             for channel in &mut self.channels {
-                let tracker = channel.handles.joints.zip(self.functions.hands);
+                let tracker = channel.handles().joints.zip(self.functions.hands);
                 if let Some((tracker, hands)) = tracker
                     && let Some(joints) = hands.joints(tracker, self.base, time)
                 {
@@ -232,13 +240,17 @@ impl Sampler {
 
     /// Reads the buttons and axes of this moment, if the project enables that.
     fn read_actions(&mut self) {
-        if self.channels.iter().all(|it| it.handles.actions.is_none()) {
+        if self
+            .channels
+            .iter()
+            .all(|it| it.handles().actions.is_none())
+        {
             return;
         }
         layer::repeat(self.functions.session());
         for channel in &mut self.channels {
-            if let Some(actions) = channel.handles.actions {
-                channel.controls = actions.read(&self.functions.actions);
+            if let Some(actions) = channel.handles().actions {
+                channel.set_controls(actions.read(&self.functions.actions));
             }
         }
     }
@@ -256,12 +268,12 @@ impl Sampler {
             count - 1
         };
         for channel in &self.channels {
-            put(channel.handles.space);
+            put(channel.handles().space);
         }
         let mut aim_indices = [None; MAX_CHANNELS];
         if self.functions.locates_at_once() || self.ticks.is_multiple_of(TICKS_AN_AIM) {
             for (index, channel) in aim_indices.iter_mut().zip(&self.channels) {
-                *index = channel.handles.aim.map(&mut put);
+                *index = channel.handles().aim.map(&mut put);
             }
         }
         let mut found = [Located::default(); MAX_LOCATED];

@@ -1,25 +1,25 @@
 //! The functions of the OpenXR runtime that are called for sampling, found through the instance that Godot created.
 //!
 //! All `unsafe` code of the sampling is in this folder. The methods have one requirement: no handle may be used after its session is
-//! destroyed. `spaces` and `capture_manager` ensure that.
+//! destroyed. `spaces` and `session` ensure that.
 
 #![allow(unsafe_code)]
 
 mod actions;
 mod call;
 mod hands;
-mod time;
 
 use std::ptr;
 
-use godot::{classes::OpenXrApiExtension, obj::Gd};
 use openxr_sys::{self as xr, Handle, pfn};
 
 use super::convert::{self, Located};
+use crate::monotonic_clock::Nanos;
 use call::{check, find};
 use hands::HandFunctions;
 
 pub(super) use actions::ActionFunctions;
+pub use call::Runtime;
 pub(super) use call::RuntimeFault;
 
 /// The maximum of spaces that are located at once.
@@ -49,9 +49,10 @@ type TimeOf = pfn::ConvertWin32PerformanceCounterToTimeKHR;
 
 /// The extension that converts the system's clock to the runtime's time.
 #[cfg(unix)]
-pub(super) const TIME_EXTENSION: &str = "XR_KHR_convert_timespec_time";
+pub const TIME_EXTENSION: &str = "XR_KHR_convert_timespec_time";
+/// The extension that converts the system's clock to the runtime's time.
 #[cfg(windows)]
-pub(super) const TIME_EXTENSION: &str = "XR_KHR_win32_convert_performance_counter_time";
+pub const TIME_EXTENSION: &str = "XR_KHR_win32_convert_performance_counter_time";
 
 #[cfg(unix)]
 const TIME_FUNCTION: &str = "xrConvertTimespecTimeToTimeKHR";
@@ -60,8 +61,10 @@ const TIME_FUNCTION: &str = "xrConvertWin32PerformanceCounterToTimeKHR";
 
 /// Which optional extensions the instance was created with.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Enabled {
+pub struct Enabled {
+    /// The extension named by [`TIME_EXTENSION`].
     pub time: bool,
+    /// `XR_EXT_hand_tracking`.
     pub hands: bool,
 }
 
@@ -70,13 +73,13 @@ impl Functions {
     ///
     /// # Errors
     /// Name what the runtime lacks.
-    pub(super) fn load(api: &Gd<OpenXrApiExtension>, enabled: Enabled) -> Result<Self, String> {
+    pub(super) fn load(api: &Runtime<'_>, enabled: Enabled) -> Result<Self, String> {
         if !enabled.time {
             return Err(format!("the runtime has no {TIME_EXTENSION}"));
         }
         Ok(Self {
-            instance: xr::Instance::from_raw(api.get_instance()),
-            session: xr::Session::from_raw(api.get_session()),
+            instance: xr::Instance::from_raw(api.instance),
+            session: xr::Session::from_raw(api.session),
             string_to_path: find!(api, "xrStringToPath", pfn::StringToPath)?,
             create_action_space: find!(api, "xrCreateActionSpace", pfn::CreateActionSpace)?,
             create_reference_space: find!(
@@ -255,12 +258,41 @@ impl Functions {
         Ok(())
     }
 
+    /// The runtime's time of a moment.
+    #[cfg(unix)]
+    pub(super) fn time_of(&self, moment: Nanos) -> Result<xr::Time, RuntimeFault> {
+        let moment = libc::timespec {
+            tv_sec: (moment.0 / 1_000_000_000).cast_signed() as libc::time_t,
+            tv_nsec: (moment.0 % 1_000_000_000).cast_signed() as libc::c_long,
+        };
+        let mut time = xr::Time::from_nanos(0);
+        // SAFETY: the instance lives as long as the session.
+        check(unsafe { (self.time_of)(self.instance, &raw const moment, &raw mut time) })?;
+        Ok(time)
+    }
+
+    /// The runtime's present time. The counter that it converts is read again, so the argument is not used.
+    #[cfg(windows)]
+    pub(super) fn time_of(&self, _now: Nanos) -> Result<xr::Time, RuntimeFault> {
+        #[link(name = "kernel32")]
+        unsafe extern "system" {
+            fn QueryPerformanceCounter(count: *mut i64) -> i32;
+        }
+        let mut count = 0;
+        let mut time = xr::Time::from_nanos(0);
+        // SAFETY: the counter's place is on the stack; the call cannot fail on any Windows that Godot runs on.
+        let _ = unsafe { QueryPerformanceCounter(&raw mut count) };
+        // SAFETY: the instance lives as long as the session.
+        check(unsafe { (self.time_of)(self.instance, &raw const count, &raw mut time) })?;
+        Ok(time)
+    }
+
     pub(super) const fn session(&self) -> xr::Session {
         self.session
     }
 }
 
 /// Locating many spaces at once came with OpenXR 1.1.
-fn has_locate_spaces(api: &Gd<OpenXrApiExtension>) -> bool {
-    api.get_openxr_version() >= xr::Version::new(1, 1, 0).into_raw()
+fn has_locate_spaces(api: &Runtime<'_>) -> bool {
+    api.version >= xr::Version::new(1, 1, 0).into_raw()
 }

@@ -2,18 +2,17 @@
 
 use std::ptr;
 
-use godot::{classes::OpenXrApiExtension, obj::Gd};
 use openxr_sys::{self as xr, Handle, pfn};
 use synced_protocol::input::{JOINTS, Pose};
 
 use super::{
     super::convert,
-    call::{check, find},
+    call::{Runtime, check, find},
 };
 
 /// The functions that track hands, and the session that they are called for.
 #[derive(Clone, Copy)]
-pub(in crate::tracker::openxr) struct HandFunctions {
+pub(crate) struct HandFunctions {
     session: xr::Session,
     create: pfn::CreateHandTrackerEXT,
     destroy: pfn::DestroyHandTrackerEXT,
@@ -21,9 +20,9 @@ pub(in crate::tracker::openxr) struct HandFunctions {
 }
 
 impl HandFunctions {
-    pub(super) fn load(api: &Gd<OpenXrApiExtension>) -> Result<Self, String> {
+    pub(super) fn load(api: &Runtime<'_>) -> Result<Self, String> {
         Ok(Self {
-            session: xr::Session::from_raw(api.get_session()),
+            session: xr::Session::from_raw(api.session),
             create: find!(api, "xrCreateHandTrackerEXT", pfn::CreateHandTrackerEXT)?,
             destroy: find!(api, "xrDestroyHandTrackerEXT", pfn::DestroyHandTrackerEXT)?,
             locate: find!(api, "xrLocateHandJointsEXT", pfn::LocateHandJointsEXT)?,
@@ -31,10 +30,7 @@ impl HandFunctions {
     }
 
     /// `None` if the runtime tracks no hands.
-    pub(in crate::tracker::openxr) fn create_tracker(
-        &self,
-        hand: xr::HandEXT,
-    ) -> Option<xr::HandTrackerEXT> {
+    pub(crate) fn create_tracker(&self, hand: xr::HandEXT) -> Option<xr::HandTrackerEXT> {
         let info = xr::HandTrackerCreateInfoEXT {
             ty: xr::HandTrackerCreateInfoEXT::TYPE,
             next: ptr::null(),
@@ -47,13 +43,13 @@ impl HandFunctions {
         Some(tracker)
     }
 
-    pub(in crate::tracker::openxr) fn destroy_tracker(&self, tracker: xr::HandTrackerEXT) {
+    pub(crate) fn destroy_tracker(&self, tracker: xr::HandTrackerEXT) {
         // SAFETY: the caller owns the tracker, and no thread uses it any more.
         let _ = unsafe { (self.destroy)(tracker) };
     }
 
     /// The joints with their radii, or `None` while not all are known.
-    pub(in crate::tracker::openxr) fn joints(
+    pub(crate) fn joints(
         &self,
         tracker: xr::HandTrackerEXT,
         base: xr::Space,

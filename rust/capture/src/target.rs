@@ -1,17 +1,19 @@
 //! Which controller a node follows, and the source of its samples.
 
-use godot::prelude::*;
-
 /// The controller that a node follows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum TrackerTarget {
+pub enum TrackerTarget {
+    /// The left controller.
     LeftHand,
+    /// The right controller.
     RightHand,
+    /// The headset.
     Head,
 }
 
 impl TrackerTarget {
-    pub(crate) fn parse(name: &str) -> Option<Self> {
+    /// Parses `left_hand`, `right_hand` or `head`.
+    pub fn parse(name: &str) -> Option<Self> {
         match name {
             "left_hand" => Some(Self::LeftHand),
             "right_hand" => Some(Self::RightHand),
@@ -21,7 +23,7 @@ impl TrackerTarget {
     }
 
     /// The tracker's name in Godot's `XRServer`.
-    pub(crate) const fn xr_name(self) -> &'static str {
+    pub const fn xr_name(self) -> &'static str {
         match self {
             Self::LeftHand => "left_hand",
             Self::RightHand => "right_hand",
@@ -32,7 +34,7 @@ impl TrackerTarget {
 
 /// Where a controller's samples come from.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum TrackerSource {
+pub enum TrackerSource {
     /// The XR runtime's trackers while they are there, else the root's own movement, once a frame.
     Auto,
     /// The XR runtime's trackers: at 1 kHz from an OpenXR session, once a frame from any other.
@@ -49,11 +51,11 @@ pub(crate) enum TrackerSource {
 
 impl TrackerSource {
     /// The source by its number in the inspector.
-    pub(crate) fn from_number(number: i64, trace_file: &GString) -> Self {
+    pub fn from_number(number: i64, trace_file: &str) -> Self {
         match number {
             1 => Self::Xr,
             2 => Self::Synthetic,
-            3 => Self::Trace(trace_file.to_string()),
+            3 => Self::Trace(trace_file.to_owned()),
             4 => Self::Gamepad,
             5 => Self::Mouse,
             _ => Self::Auto,

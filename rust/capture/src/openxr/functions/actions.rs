@@ -2,14 +2,13 @@
 
 use std::ptr;
 
-use godot::{classes::OpenXrApiExtension, obj::Gd};
 use openxr_sys::{self as xr, Handle, pfn};
 
-use super::call::{check, find};
+use super::call::{Runtime, check, find};
 
 /// The functions that read actions, and the session that they are called for.
 #[derive(Clone, Copy)]
-pub(in crate::tracker::openxr) struct ActionFunctions {
+pub(crate) struct ActionFunctions {
     session: xr::Session,
     boolean: pfn::GetActionStateBoolean,
     float: pfn::GetActionStateFloat,
@@ -17,9 +16,9 @@ pub(in crate::tracker::openxr) struct ActionFunctions {
 }
 
 impl ActionFunctions {
-    pub(super) fn load(api: &Gd<OpenXrApiExtension>) -> Result<Self, String> {
+    pub(super) fn load(api: &Runtime<'_>) -> Result<Self, String> {
         Ok(Self {
-            session: xr::Session::from_raw(api.get_session()),
+            session: xr::Session::from_raw(api.session),
             boolean: find!(api, "xrGetActionStateBoolean", pfn::GetActionStateBoolean)?,
             float: find!(api, "xrGetActionStateFloat", pfn::GetActionStateFloat)?,
             vector: find!(api, "xrGetActionStateVector2f", pfn::GetActionStateVector2f)?,
@@ -27,7 +26,7 @@ impl ActionFunctions {
     }
 
     /// Returns false if the runtime has no state.
-    pub(in crate::tracker::openxr) fn is_down(&self, action: xr::Action, hand: xr::Path) -> bool {
+    pub(crate) fn is_down(&self, action: xr::Action, hand: xr::Path) -> bool {
         let mut state = xr::ActionStateBoolean {
             ty: xr::ActionStateBoolean::TYPE,
             next: ptr::null_mut(),
@@ -43,7 +42,7 @@ impl ActionFunctions {
     }
 
     /// From 0 to 1; zero if the runtime has no state.
-    pub(in crate::tracker::openxr) fn axis(&self, action: xr::Action, hand: xr::Path) -> f32 {
+    pub(crate) fn axis(&self, action: xr::Action, hand: xr::Path) -> f32 {
         let mut state = xr::ActionStateFloat {
             ty: xr::ActionStateFloat::TYPE,
             next: ptr::null_mut(),
@@ -60,7 +59,7 @@ impl ActionFunctions {
     }
 
     /// From -1 to 1 each; zero if the runtime has no state.
-    pub(in crate::tracker::openxr) fn stick(&self, action: xr::Action, hand: xr::Path) -> [f32; 2] {
+    pub(crate) fn stick(&self, action: xr::Action, hand: xr::Path) -> [f32; 2] {
         let mut state = xr::ActionStateVector2f {
             ty: xr::ActionStateVector2f::TYPE,
             next: ptr::null_mut(),

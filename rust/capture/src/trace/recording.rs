@@ -9,15 +9,15 @@ use std::{
 use rtrb::{Producer, RingBuffer};
 use synced_protocol::input::InputFrame;
 
-use super::{SAMPLES_MAX, writer};
-use crate::tracker::capture_thread;
+use super::{format::SAMPLES_MAX, writer};
+use crate::capture_thread;
 
 /// Samples that can wait for the disk: eight seconds at 1 kHz.
 const RING_SAMPLES: usize = 8_192;
 
 /// Passes samples to the thread that writes the file. Never waits for the disk.
 #[derive(Debug)]
-pub(crate) struct Recording {
+pub struct Recording {
     path: String,
     ring: Option<Producer<InputFrame>>,
     writer: Option<JoinHandle<()>>,
@@ -30,7 +30,8 @@ pub(crate) struct Recording {
 
 /// A recording that has ended and whose file is closed.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct FinishedRecording {
+pub struct FinishedRecording {
+    /// The path that was passed to [`Recording::start`].
     pub path: String,
     /// Why the recording is incomplete; empty if it is complete.
     pub fault: String,
@@ -41,7 +42,7 @@ impl Recording {
     ///
     /// # Errors
     /// If no thread can be started.
-    pub(crate) fn start(path: String, file: impl Write + Send + 'static) -> io::Result<Self> {
+    pub fn start(path: String, file: impl Write + Send + 'static) -> io::Result<Self> {
         Self::with_limit(path, file, SAMPLES_MAX)
     }
 
@@ -71,12 +72,12 @@ impl Recording {
     }
 
     /// Whether samples are still recorded.
-    pub(crate) const fn is_open(&self) -> bool {
+    pub const fn is_open(&self) -> bool {
         self.ring.is_some()
     }
 
     /// Records a sample.
-    pub(crate) fn push(&mut self, sample: InputFrame) {
+    pub fn push(&mut self, sample: InputFrame) {
         let Some(ring) = &mut self.ring else { return };
         if self.samples == self.samples_max {
             self.end_with("it is as long as a trace may be");
@@ -91,14 +92,14 @@ impl Recording {
     }
 
     /// Some samples were dropped before they came here.
-    pub(crate) fn lost_samples(&mut self) {
+    pub fn lost_samples(&mut self) {
         if self.is_open() {
             self.end_with("a frame took so long that samples were lost");
         }
     }
 
     /// Ends the recording. All samples until now are still written.
-    pub(crate) fn end(&mut self) {
+    pub fn end(&mut self) {
         self.ring = None;
         if let Some(writer) = &self.writer {
             writer.thread().unpark();
@@ -106,7 +107,7 @@ impl Recording {
     }
 
     /// The result, once the file is closed.
-    pub(crate) fn poll(&mut self) -> Option<FinishedRecording> {
+    pub fn poll(&mut self) -> Option<FinishedRecording> {
         let writer = self.writer.take_if(|writer| writer.is_finished())?;
         let _ = writer.join();
         self.ring = None;

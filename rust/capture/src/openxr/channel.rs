@@ -1,7 +1,5 @@
 //! Turns the located poses of one controller into samples.
 
-use std::sync::atomic::Ordering::Relaxed;
-
 use glam::Vec3;
 use synced_protocol::{
     input::{Controls, HandJoints, InputFrame, JOINTS, Joint, Pose},
@@ -14,7 +12,7 @@ use super::{
     spaces::ChannelHandles,
     velocity::VelocityEstimator,
 };
-use crate::tracker::rings::SampleWriter;
+use crate::rings::SampleWriter;
 
 /// An aim pose that differs by less from the last one is not written.
 const AIM_M: f32 = 2e-4;
@@ -23,9 +21,9 @@ const AIM_RAD: f32 = 0.1_f32.to_radians();
 /// A controller that a node follows, and the rings for its samples.
 #[derive(Debug)]
 pub(super) struct ControllerChannel {
-    pub id: u64,
-    pub handles: ChannelHandles,
-    pub controls: Controls,
+    id: u64,
+    handles: ChannelHandles,
+    controls: Controls,
     writer: SampleWriter,
     motion: VelocityEstimator,
     /// Whether the next sample does not continue the one before.
@@ -46,6 +44,19 @@ impl ControllerChannel {
             is_tracked: true,
             last_aim: None,
         }
+    }
+
+    pub(super) const fn id(&self) -> u64 {
+        self.id
+    }
+
+    pub(super) const fn handles(&self) -> &ChannelHandles {
+        &self.handles
+    }
+
+    /// Sets the buttons and axes of the following samples.
+    pub(super) const fn set_controls(&mut self, controls: Controls) {
+        self.controls = controls;
     }
 
     /// The next sample does not continue the last one, since the space that controllers are located in has moved.
@@ -96,7 +107,7 @@ impl ControllerChannel {
 
     fn lose(&mut self) {
         if std::mem::take(&mut self.is_tracked) {
-            self.writer.counters.losses.fetch_add(1, Relaxed);
+            self.writer.count_loss();
         }
         self.jump();
     }
@@ -141,7 +152,7 @@ mod tests {
     use super::*;
     use synced_client::TrackerFeed;
 
-    use crate::tracker::rings::sample_rings;
+    use crate::rings::sample_rings;
 
     const NOWHERE: Located = Located {
         pose: None,
@@ -151,13 +162,17 @@ mod tests {
 
     fn channel() -> (ControllerChannel, TrackerFeed) {
         let (writer, feed, _) = sample_rings();
+        (channel_for(writer), feed)
+    }
+
+    fn channel_for(writer: SampleWriter) -> ControllerChannel {
         let handles = ChannelHandles {
             space: Space::NULL,
             aim: None,
             joints: None,
             actions: None,
         };
-        (ControllerChannel::new(1, handles, writer), feed)
+        ControllerChannel::new(1, handles, writer)
     }
 
     fn at(x: f32) -> Located {
@@ -189,7 +204,8 @@ mod tests {
 
     #[test]
     fn only_the_first_sample_after_tracking_was_lost_is_a_jump() {
-        let (mut channel, mut feed) = channel();
+        let (writer, mut feed, reader) = sample_rings();
+        let mut channel = channel_for(writer);
         take(
             &mut channel,
             &[at(0.1), at(0.2), NOWHERE, NOWHERE, at(0.3), at(0.4)],
@@ -197,7 +213,7 @@ mod tests {
         );
         let jumps: Vec<_> = samples(&mut feed).iter().map(|f| f.is_jump).collect();
         assert_eq!(jumps, [true, false, true, false]);
-        assert_eq!(channel.writer.counters.losses.load(Relaxed), 1);
+        assert_eq!(reader.report()["losses"], 1);
     }
 
     #[test]

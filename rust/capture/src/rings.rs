@@ -7,6 +7,7 @@ use std::sync::{
 
 use glam::Vec3;
 use rtrb::{Consumer, Producer, RingBuffer};
+use serde_json::{Value, json};
 use synced_client::TrackerFeed;
 use synced_protocol::input::{HandJoints, InputFrame, Pose, Precision};
 
@@ -19,29 +20,29 @@ const RARE: usize = 16;
 
 /// The counters of one controller. Any thread may read them.
 #[derive(Debug, Default)]
-pub(crate) struct RingCounters {
+struct RingCounters {
     /// Samples taken.
-    pub samples: AtomicU64,
+    samples: AtomicU64,
     /// Samples with the same pose as the one before: the controller rests, or the runtime has nothing newer.
-    pub repeats: AtomicU64,
+    repeats: AtomicU64,
     /// Samples that were dropped since the ring to the network thread was full.
-    pub network_overflows: AtomicU64,
+    network_overflows: AtomicU64,
     /// Samples that were dropped since the ring to the main thread was full.
-    pub history_overflows: AtomicU64,
+    history_overflows: AtomicU64,
     /// Samples in the ring to the network thread.
-    pub network_level: AtomicU64,
+    network_level: AtomicU64,
     /// How often tracking was lost.
-    pub losses: AtomicU64,
+    losses: AtomicU64,
 }
 
 /// Writes samples to both threads.
 #[derive(Debug)]
-pub(crate) struct SampleWriter {
+pub struct SampleWriter {
     network: RingProducers,
     main: RingProducers,
     last: Pose,
     is_next_jump: Arc<AtomicBool>,
-    pub counters: Arc<RingCounters>,
+    counters: Arc<RingCounters>,
 }
 
 /// The writing ends of the rings to one thread.
@@ -54,18 +55,18 @@ struct RingProducers {
 
 /// Reads samples on the main thread.
 #[derive(Debug)]
-pub(crate) struct SampleReader {
+pub struct SampleReader {
     samples: Consumer<InputFrame>,
     aim: Consumer<Pose>,
     joints: Consumer<HandJoints>,
     /// Dropped samples that [`Self::take_missed`] has returned.
     missed_taken: u64,
     is_next_jump: Arc<AtomicBool>,
-    pub counters: Arc<RingCounters>,
+    counters: Arc<RingCounters>,
 }
 
 /// Creates the rings of one controller. All times are local.
-pub(crate) fn sample_rings() -> (SampleWriter, TrackerFeed, SampleReader) {
+pub fn sample_rings() -> (SampleWriter, TrackerFeed, SampleReader) {
     let (network, network_samples) = RingBuffer::new(NETWORK_SAMPLES);
     let (network_aim, network_aims) = RingBuffer::new(RARE);
     let (network_joints, network_hands) = RingBuffer::new(RARE);
@@ -108,7 +109,7 @@ pub(crate) fn sample_rings() -> (SampleWriter, TrackerFeed, SampleReader) {
 
 impl SampleWriter {
     /// Writes a sample. It is dropped if the reader stands still and its ring is full: newer samples will count then.
-    pub(crate) fn sample(&mut self, mut frame: InputFrame) {
+    pub fn sample(&mut self, mut frame: InputFrame) {
         if self.is_next_jump.swap(false, Relaxed) {
             // A velocity that was derived across the jump would make receivers overshoot.
             frame.linear_velocity = Vec3::ZERO;
@@ -134,14 +135,19 @@ impl SampleWriter {
         counters.network_level.store(level as u64, Relaxed);
     }
 
+    /// Counts a loss of tracking.
+    pub(crate) fn count_loss(&self) {
+        self.counters.losses.fetch_add(1, Relaxed);
+    }
+
     /// Writes an aim pose. Returns whether every reader gets it.
-    pub(crate) fn aim(&mut self, aim: Pose) -> bool {
+    pub fn aim(&mut self, aim: Pose) -> bool {
         let mut ends = [&mut self.network, &mut self.main].into_iter();
         ends.all(|ends| ends.aim.is_abandoned() || ends.aim.push(aim).is_ok())
     }
 
     /// Writes the joints of a hand. They may be dropped, since the next measurement replaces them.
-    pub(crate) fn joints(&mut self, hand: HandJoints) {
+    pub fn joints(&mut self, hand: HandJoints) {
         for ends in [&mut self.network, &mut self.main] {
             let _ = ends.joints.push(hand);
         }
@@ -150,32 +156,45 @@ impl SampleWriter {
 
 impl SampleReader {
     /// Makes the next sample a jump, whichever thread writes it.
-    pub(crate) fn mark_jump(&self) {
+    pub fn mark_jump(&self) {
         self.is_next_jump.store(true, Relaxed);
     }
 
     /// Takes the samples since the last call, the oldest first.
-    pub(crate) fn drain(&mut self) -> impl Iterator<Item = InputFrame> {
+    pub fn drain(&mut self) -> impl Iterator<Item = InputFrame> {
         std::iter::from_fn(|| self.samples.pop().ok())
     }
 
     /// The newest aim pose since the last call.
-    pub(crate) fn newest_aim(&mut self) -> Option<Pose> {
+    pub fn newest_aim(&mut self) -> Option<Pose> {
         std::iter::from_fn(|| self.aim.pop().ok()).last()
     }
 
     /// Takes the measurements of the joints since the last call, the oldest first.
-    pub(crate) fn drain_joints(&mut self) -> impl Iterator<Item = HandJoints> {
+    pub fn drain_joints(&mut self) -> impl Iterator<Item = HandJoints> {
         std::iter::from_fn(|| self.joints.pop().ok())
     }
 
     /// How full the ring to the network thread is, from 0 to 1.
-    pub(crate) fn network_level(&self) -> f64 {
+    pub fn network_level(&self) -> f64 {
         self.counters.network_level.load(Relaxed) as f64 / NETWORK_SAMPLES as f64
     }
 
+    /// Returns the statistics of this controller's ring buffers.
+    pub fn report(&self) -> Value {
+        let counters = &*self.counters;
+        json!({
+            "samples": counters.samples.load(Relaxed),
+            "repeats": counters.repeats.load(Relaxed),
+            "losses": counters.losses.load(Relaxed),
+            "ring_level": counters.network_level.load(Relaxed),
+            "network_overflows": counters.network_overflows.load(Relaxed),
+            "history_overflows": counters.history_overflows.load(Relaxed),
+        })
+    }
+
     /// How many samples were dropped on their way to the main thread since the last call.
-    pub(crate) fn take_missed(&mut self) -> u64 {
+    pub fn take_missed(&mut self) -> u64 {
         let missed = self.counters.history_overflows.load(Relaxed);
         missed - std::mem::replace(&mut self.missed_taken, missed)
     }

@@ -1,21 +1,24 @@
 //! Creates the spaces that are located. They are separate from Godot's own, since Godot replaces those.
 
-use godot::{classes::OpenXrApiExtension, obj::Gd, prelude::*};
 use openxr_sys::{self as xr, Handle};
 
 use super::{
     actions::Actions,
-    functions::{Functions, RuntimeFault},
+    functions::{Functions, Runtime, RuntimeFault},
     layer,
 };
-use crate::tracker::target::TrackerTarget;
+use crate::target::TrackerTarget;
 
 /// The poses of a hand in Godot's action map.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum HandPose {
+pub enum HandPose {
+    /// The pose of a held object.
     Grip,
+    /// The pose for pointing.
     Aim,
+    /// The pose that an `XRController3D` follows by default.
     Default,
+    /// The pose of the palm.
     Palm,
 }
 
@@ -23,14 +26,14 @@ impl HandPose {
     const ALL: [Self; 4] = [Self::Grip, Self::Aim, Self::Default, Self::Palm];
 
     /// Finds a pose by its name in an `XRPositionalTracker`.
-    pub(crate) fn named(name: &str) -> Option<Self> {
+    pub fn named(name: &str) -> Option<Self> {
         Self::ALL
             .into_iter()
             .find(|pose| pose.name() == name || pose.action() == name)
     }
 
     /// The name in the tracker.
-    pub(crate) const fn name(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Self::Grip => "grip",
             Self::Aim => "aim",
@@ -80,10 +83,7 @@ struct HandSpaces {
 
 impl Spaces {
     /// Creates the spaces. Godot has to have created its actions before.
-    pub(super) fn new(
-        functions: Functions,
-        api: &mut Gd<OpenXrApiExtension>,
-    ) -> Result<Self, RuntimeFault> {
+    pub(super) fn new(functions: Functions, api: &Runtime<'_>) -> Result<Self, RuntimeFault> {
         // The stage does not move when the player recenters. Runtimes for seated players may have none.
         let stage = functions.reference_space(xr::ReferenceSpaceType::STAGE);
         let (base, base_type) = match stage {
@@ -159,12 +159,8 @@ impl Drop for Spaces {
     }
 }
 
-fn action(api: &mut Gd<OpenXrApiExtension>, name: &str) -> Option<xr::Action> {
-    let found = api.find_action(name, Rid::Invalid);
-    if found.is_invalid() {
-        return None;
-    }
-    let action = xr::Action::from_raw(api.action_get_handle(found));
+fn action(api: &Runtime<'_>, name: &str) -> Option<xr::Action> {
+    let action = xr::Action::from_raw((api.action)(name));
     (action != xr::Action::NULL).then_some(action)
 }
 

@@ -109,7 +109,7 @@ impl Number for f64 {}
 
 #[cfg(test)]
 mod tests {
-    use super::{super::LINE_BYTES_MAX, *};
+    use super::{super::format::LINE_BYTES_MAX, *};
 
     const LINE: &str = "0.1 1.2 -0.3 0 0 0 1 1 0 0 0 0 0 3 0.5 0 0 0";
 

@@ -9,7 +9,10 @@ use std::{
 use rtrb::Consumer;
 use synced_protocol::input::InputFrame;
 
-use super::{HEADER, LINE_BYTES_MAX, line};
+use super::{
+    format::{HEADER, LINE_BYTES_MAX},
+    line,
+};
 
 /// Samples of this time are written together. If the game crashes, they may be missing.
 const PAUSE: Duration = Duration::from_millis(50);

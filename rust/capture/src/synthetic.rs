@@ -10,7 +10,7 @@ use super::{capture_thread::SampleSource, target::TrackerTarget};
 
 /// A closed curve with known derivatives, so that velocities are exact.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Synthetic {
+pub struct Synthetic {
     centre: Vec3,
     reach: Vec3,
     /// Radians a second for each axis.
@@ -20,7 +20,8 @@ pub(crate) struct Synthetic {
 }
 
 impl Synthetic {
-    pub(crate) fn new(target: TrackerTarget) -> Self {
+    /// Creates the trajectory for a controller.
+    pub fn new(target: TrackerTarget) -> Self {
         let hand = |side: f32, phase: f32| Self {
             centre: Vec3::new(0.25 * side, 1.2, -0.4),
             reach: Vec3::new(0.15, 0.2, 0.1),

@@ -12,7 +12,7 @@ use super::joints::JointsBuffer;
 ///
 /// Times are local while this player's own controller is captured, else session time.
 #[derive(Debug, Default)]
-pub(crate) struct ControllerHistory {
+pub struct ControllerHistory {
     trajectory: Trajectory,
     smoother: PoseSmoother,
     joints: JointsBuffer,
@@ -24,20 +24,22 @@ pub(crate) struct ControllerHistory {
 
 impl ControllerHistory {
     /// Adds a sample, which may be late.
-    pub(crate) fn insert(&mut self, frame: InputFrame) {
+    pub fn insert(&mut self, frame: InputFrame) {
         self.trajectory.insert(frame);
     }
 
-    pub(crate) fn insert_joints(&mut self, joints: &HandJoints) {
+    /// Adds a measurement of the hand joints.
+    pub fn insert_joints(&mut self, joints: &HandJoints) {
         self.joints.insert(joints);
     }
 
-    pub(crate) const fn set_aim(&mut self, aim: Pose) {
+    /// Sets the aim pose, relative to the grip pose.
+    pub const fn set_aim(&mut self, aim: Pose) {
         self.aim = Some(aim);
     }
 
     /// Forgets everything: the node has another owner or another parent.
-    pub(crate) fn clear(&mut self) {
+    pub fn clear(&mut self) {
         self.trajectory.clear();
         self.smoother.clear();
         self.joints.clear();
@@ -46,12 +48,12 @@ impl ControllerHistory {
     }
 
     /// The pose to show at a time, which must never go back.
-    pub(crate) fn show(&mut self, at: Micros) -> Option<InputFrame> {
+    pub fn show(&mut self, at: Micros) -> Option<InputFrame> {
         self.smoother.show(&self.trajectory, at)
     }
 
     /// Whether the controller jumped between the last call and a time.
-    pub(crate) fn take_jump(&mut self, until: Micros) -> bool {
+    pub fn take_jump(&mut self, until: Micros) -> bool {
         let Some(newest) = self.trajectory.newest() else {
             return false;
         };
@@ -62,7 +64,7 @@ impl ControllerHistory {
     }
 
     /// The controller at a time; `None` before the oldest sample.
-    pub(crate) fn sample_at(&self, at: Micros) -> Option<InputFrame> {
+    pub fn sample_at(&self, at: Micros) -> Option<InputFrame> {
         let oldest = self.trajectory.oldest()?;
         (at >= oldest.sampled_at)
             .then(|| self.trajectory.sample_at(at))
@@ -74,12 +76,12 @@ impl ControllerHistory {
     }
 
     /// The samples from one time to another, both included.
-    pub(crate) fn range(&self, from: Micros, to: Micros) -> impl Iterator<Item = &InputFrame> {
+    pub fn range(&self, from: Micros, to: Micros) -> impl Iterator<Item = &InputFrame> {
         self.trajectory.range(from, to)
     }
 
     /// The samples of the last `window`, the newest last.
-    pub(crate) fn recent(&self, window: Micros) -> impl Iterator<Item = &InputFrame> {
+    pub fn recent(&self, window: Micros) -> impl Iterator<Item = &InputFrame> {
         let newest = self
             .trajectory
             .newest()
@@ -87,12 +89,13 @@ impl ControllerHistory {
         self.range(newest - window, newest)
     }
 
-    pub(crate) const fn aim(&self) -> Option<Pose> {
+    /// Returns the aim pose, relative to the grip pose.
+    pub const fn aim(&self) -> Option<Pose> {
         self.aim
     }
 
     /// The hand's joints at a time.
-    pub(crate) const fn joints(&self) -> &JointsBuffer {
+    pub const fn joints(&self) -> &JointsBuffer {
         &self.joints
     }
 }

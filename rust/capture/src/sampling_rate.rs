@@ -9,7 +9,7 @@ const WINDOW: Micros = Micros::from_secs(1);
 
 /// The sampling of one controller in the last second.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
-pub(crate) struct SamplingRate {
+pub struct SamplingRate {
     /// Samples a second.
     pub hz: f64,
     /// 99 of 100 samples came within this time after the one before.
@@ -18,7 +18,7 @@ pub(crate) struct SamplingRate {
 
 impl SamplingRate {
     /// Measures samples that are stamped in local time.
-    pub(crate) fn of(history: &ControllerHistory, now: Micros) -> Self {
+    pub fn of(history: &ControllerHistory, now: Micros) -> Self {
         let times: Vec<_> = history
             .range(now - WINDOW, now)
             .map(|frame| frame.sampled_at)

@@ -2,13 +2,27 @@
 
 use openxr_sys as xr;
 
+/// The engine's OpenXR instance and session, as raw handles.
+pub struct Runtime<'a> {
+    /// The `XrInstance`.
+    pub instance: u64,
+    /// The `XrSession`.
+    pub session: u64,
+    /// The `XrVersion` of the instance.
+    pub version: u64,
+    /// Returns the address of a function by name, as `xrGetInstanceProcAddr` does, or zero.
+    pub proc_addr: &'a dyn Fn(&str) -> u64,
+    /// Returns the `XrAction` with this name in the engine's action map, or zero.
+    pub action: &'a dyn Fn(&str) -> u64,
+}
+
 /// The error of a call to the runtime.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::tracker::openxr) struct RuntimeFault(xr::Result);
+pub(crate) struct RuntimeFault(xr::Result);
 
 impl RuntimeFault {
     /// Whether all later calls will fail, too.
-    pub(in crate::tracker::openxr) const fn is_final(self) -> bool {
+    pub(crate) const fn is_final(self) -> bool {
         matches!(
             self.0,
             xr::Result::ERROR_SESSION_LOST
@@ -36,7 +50,7 @@ pub(super) fn check(result: xr::Result) -> Result<(), RuntimeFault> {
 /// Looks up a function. Godot logs an error for each missing one, so only required functions are looked up.
 macro_rules! find {
     ($api:expr, $name:expr, $kind:ty) => {{
-        let address = $api.get_instance_proc_addr($name) as usize;
+        let address = ($api.proc_addr)($name) as usize;
         // SAFETY: for this name the runtime returns null, which is `None`, or a function of this type.
         unsafe { std::mem::transmute::<usize, Option<$kind>>(address) }
             .ok_or_else(|| format!("the runtime has no {}", $name))

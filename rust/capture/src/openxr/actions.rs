@@ -4,7 +4,7 @@ use openxr_sys as xr;
 use synced_protocol::input::Controls;
 
 use super::functions::ActionFunctions;
-use crate::tracker::buttons::BUTTONS;
+use crate::buttons::BUTTONS;
 
 /// The actions of a hand, by their names in Godot's action map. An action that the map does not have reads as not pressed.
 #[derive(Debug, Clone, Copy)]

@@ -1,10 +1,9 @@
 //! Plays a trace in a loop.
 
-use godot::classes::FileAccess;
 use synced_protocol::{input::InputFrame, time::Micros};
 
-use super::{SAMPLES_MAX, line};
-use crate::tracker::capture_thread::SampleSource;
+use super::{format::SAMPLES_MAX, line};
+use crate::capture_thread::SampleSource;
 
 /// The time between the last sample and the first of the next loop.
 const LOOP_PAUSE: Micros = Micros::from_millis(1);
@@ -17,7 +16,7 @@ const SEAM_RADIANS_MAX: f32 = 0.2;
 
 /// The samples of a trace, played at the times of their recording.
 #[derive(Debug)]
-pub(crate) struct TracePlayback {
+pub struct TracePlayback {
     /// Their times begin at zero.
     frames: Vec<InputFrame>,
     length: Micros,
@@ -28,9 +27,11 @@ pub(crate) struct TracePlayback {
 }
 
 impl TracePlayback {
-    /// Reads a trace from a path of the project.
-    pub(crate) fn open(path: &str) -> Result<Self, String> {
-        let bytes = FileAccess::get_file_as_bytes(path).to_vec();
+    /// Parses the contents of the trace file at `path`.
+    ///
+    /// # Errors
+    /// Returns a message that names `path` if the contents are empty or malformed.
+    pub fn from_bytes(path: &str, bytes: Vec<u8>) -> Result<Self, String> {
         if bytes.is_empty() {
             return Err(format!("trace \"{path}\" is empty or cannot be read"));
         }

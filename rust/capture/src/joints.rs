@@ -14,7 +14,7 @@ const SPAN_MAX: Micros = Micros::from_millis(200);
 
 /// The latest measurements of one hand's joints.
 #[derive(Debug, Default)]
-pub(crate) struct JointsBuffer {
+pub struct JointsBuffer {
     /// In order of time, without duplicates. Allocated with the first one, since most controllers have no joints.
     measured: VecDeque<HandJoints>,
 }
@@ -39,7 +39,7 @@ impl JointsBuffer {
     }
 
     /// The joints at a time: interpolated between two measurements, else the nearest one. `None` without any.
-    pub(crate) fn sample_at(&self, at: Micros) -> Option<[Pose; JOINTS]> {
+    pub fn sample_at(&self, at: Micros) -> Option<[Pose; JOINTS]> {
         let after = self.measured.partition_point(|hand| hand.sampled_at <= at);
         let Some(before) = after.checked_sub(1) else {
             return self.measured.front().map(poses);

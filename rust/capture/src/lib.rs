@@ -1,0 +1,32 @@
+//! Samples, stores and records VR controller input, independently of the engine.
+//!
+//! ```text
+//! openxr::SampledSession --+                 +--> TrackerFeed (network thread)
+//! CaptureThread -----------+-> SampleWriter -+
+//! the engine's own input --+                 +--> SampleReader -> ControllerHistory, Recording
+//! ```
+//! The sampling threads run at 1 kHz. Samples reach their readers through lock-free ring buffers.
+
+pub mod buttons;
+mod capture_thread;
+mod controller_history;
+mod histogram;
+mod joints;
+mod monotonic_clock;
+pub mod openxr;
+mod pace_meter;
+mod pacing;
+mod rings;
+mod sampling_rate;
+mod synthetic;
+mod target;
+mod trace;
+
+pub use capture_thread::{CaptureThread, SampleSource, join_all};
+pub use controller_history::ControllerHistory;
+pub use joints::JointsBuffer;
+pub use rings::{SampleReader, SampleWriter, sample_rings};
+pub use sampling_rate::SamplingRate;
+pub use synthetic::Synthetic;
+pub use target::{TrackerSource, TrackerTarget};
+pub use trace::{FinishedRecording, Recording, TracePlayback};

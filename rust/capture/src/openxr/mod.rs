@@ -1,0 +1,22 @@
+//! Samples controllers at 1 kHz on an OpenXR session that the engine has opened.
+//!
+//! ```text
+//! session (main thread) --commands--> sampler_thread -> channel -> ring buffers
+//!                                           +-> functions of the runtime
+//! ```
+
+mod actions;
+mod channel;
+mod convert;
+mod functions;
+mod layer;
+mod sampler_thread;
+mod session;
+mod space_mapping;
+mod spaces;
+mod velocity;
+
+pub use functions::{Enabled, Runtime, TIME_EXTENSION};
+pub use layer::NAME as LAYER_NAME;
+pub use session::{PlaySpace, SampledSession};
+pub use spaces::HandPose;
