@@ -11,7 +11,6 @@ mod cpu;
 pub mod crowd;
 mod error;
 mod file_limit;
-mod latency;
 mod memory;
 mod slope;
 mod spawn;
@@ -22,10 +21,12 @@ mod traffic;
 pub use client::HeadlessClient;
 pub use cpu::cpu_s;
 pub use error::{BenchError, BenchResult};
-pub use latency::LatencyHistogram;
 pub use memory::{resident_bytes, resident_bytes_of};
 pub use slope::slope;
 pub use spawn::spawn_own;
 pub use split::split_evenly;
 pub use static_world::{BuiltWorld, StaticWorld};
 pub use traffic::{IP_UDP_HEADER_BYTES, Traffic, TrafficRates};
+
+/// A latency histogram with a precision of 0.1 %.
+pub type LatencyHistogram = synced_protocol::latency::LatencyHistogram<3>;

@@ -197,7 +197,7 @@ impl SceneLatencies {
                 2 => &mut self.confirmed_of_godots,
                 _ => &mut self.live_of_godots,
             };
-            times.add(Micros(later_us.max(0.0) as u64));
+            times.record(Micros(later_us.max(0.0) as u64));
         }
         Ok(())
     }

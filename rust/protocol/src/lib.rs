@@ -42,6 +42,7 @@ pub mod latency;
 pub mod limits;
 pub mod link;
 pub mod live;
+pub mod log_throttle;
 pub mod memory;
 pub mod message;
 pub mod mutation;

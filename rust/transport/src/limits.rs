@@ -148,8 +148,8 @@ pub const OPERATOR_REQUEST_BYTES_MAX: usize = 64 * 1024;
 pub const OPERATOR_RESPONSE_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// The timeout of an operator's request and its response.
 pub const OPERATOR_TIMEOUT: Duration = Duration::from_secs(30);
-/// Each kind of refusal, and each reason why a server cannot be reached, is logged at most once in this interval.
-pub const LOG_THROTTLE_INTERVAL: Duration = Duration::from_secs(60);
+/// The maximum number of distinct reasons that are logged per minute for one unreachable peer.
+pub const PEER_FAILURES_LOGGED_MAX: usize = 8;
 
 const _: () = assert!(MAX_PEER_FRAME_BYTES < PEER_STREAM_WINDOW_BYTES as usize);
 const _: () = assert!(MAX_PEER_FRAME_BYTES < PEER_QUEUE_BYTES_MAX);

@@ -199,7 +199,7 @@ impl CrowdPlayer {
                 value, property, ..
             } if phase == CrowdPhase::Counted && property == self.last_live => {
                 if let Some(operation) = Operation::read(&value) {
-                    result.live.add(clock.now().since(operation.made_at));
+                    result.live.record(clock.now().since(operation.made_at));
                 }
             }
             SessionEvent::Rejected { .. } | SessionEvent::OutcomeUnknown { .. } => {
@@ -241,13 +241,13 @@ impl CrowdPlayer {
             }
             let whole = now.since(operation.made_at);
             if is_own {
-                result.own.add(whole);
+                result.own.record(whole);
             } else {
                 let stages = &mut result.confirmed;
-                stages.order.add(ordered_at.since(operation.made_at));
-                stages.commit.add(received_at.since(ordered_at));
-                stages.apply.add(now.since(received_at));
-                stages.whole.add(whole);
+                stages.order.record(ordered_at.since(operation.made_at));
+                stages.commit.record(received_at.since(ordered_at));
+                stages.apply.record(now.since(received_at));
+                stages.whole.record(whole);
             }
         }
     }

@@ -122,7 +122,7 @@ impl CrowdResult {
 
     pub(super) fn add_frame_delay(&mut self, late: Duration) {
         let late = u64::try_from(late.as_micros()).unwrap_or(u64::MAX);
-        self.frame_late.add(Micros(late));
+        self.frame_late.record(Micros(late));
     }
 
     /// Seconds from the first join until everybody saw everybody.
@@ -177,7 +177,7 @@ mod tests {
     #[test]
     fn results_of_several_processes_are_merged_and_survive_json() {
         let mut one = CrowdResult::new(3, Duration::from_secs(2));
-        one.live.add(Micros(500));
+        one.live.record(Micros(500));
         one.broken.rejected = 1;
         one.resident_end_bytes = 5;
         let text = serde_json::to_string(&one).expect("plain numbers");

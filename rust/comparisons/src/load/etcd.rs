@@ -60,7 +60,7 @@ async fn write(address: SocketAddr, load: WriteLoad) -> Outcome<WriteFigures> {
     let mut figures = WriteFigures::default();
     while let Some(end) = ended.recv().await {
         match end {
-            Ok(latency) => figures.latencies.add(Micros(latency.as_micros() as u64)),
+            Ok(latency) => figures.latencies.record(Micros(latency.as_micros() as u64)),
             Err(_) => figures.failures += 1,
         }
     }

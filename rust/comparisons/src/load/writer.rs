@@ -188,7 +188,7 @@ impl Writer {
             self.state = WriterState::Writing;
             self.began = now;
         } else if let Some((_, since)) = self.in_flight.pop_front_if(|(out, _)| *out == seq) {
-            self.figures.latencies.add(now.since(since));
+            self.figures.latencies.record(now.since(since));
         } else {
             self.fail(format!("{seq} is confirmed out of turn"));
         }

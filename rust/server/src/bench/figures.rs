@@ -175,7 +175,7 @@ mod tests {
 
     fn with_times_of(millis: u64) -> CrowdResult {
         let mut crowd = CrowdResult::default();
-        crowd.confirmed.whole.add(Micros::from_millis(millis));
+        crowd.confirmed.whole.record(Micros::from_millis(millis));
         crowd
     }
 

@@ -1,38 +1,39 @@
 //! Leaves out lines of the log once too many of their kind have come: players cause most of them, as by joining again and again.
 
-use std::{
-    collections::HashMap,
-    sync::{
-        Mutex, PoisonError,
-        atomic::{AtomicU64, Ordering},
-    },
+use std::sync::{
+    Mutex, PoisonError,
+    atomic::{AtomicU64, Ordering},
 };
 
-use synced_protocol::{
-    rate_limit::{RateLimit, TokenBucket},
-    time::Micros,
-};
+use synced_protocol::{log_throttle::LogThrottle, time::Micros};
 use synced_transport::clock;
 use tracing::{Event, Level, Subscriber, callsite::Identifier};
 use tracing_subscriber::{Layer, layer::Context};
 
-/// Lines of one kind, which is a place in the code: a full server may begin to play at once.
-const LINES: RateLimit = RateLimit::new(1, 1_000);
-/// How often it is told that lines are missing.
-const TOLD_EVERY: Micros = Micros::from_secs(60);
+/// How many lines one call site may log at once. All players of a full server may join together.
+const LINE_BURST: u64 = 1_000;
+/// After its burst, a call site may log one line per interval.
+const LINE_INTERVAL: Micros = Micros::from_secs(1);
 
 static LEFT_OUT: AtomicU64 = AtomicU64::new(0);
-static TOLD_AT_US: AtomicU64 = AtomicU64::new(0);
+static REPORTS: Mutex<LogThrottle> = Mutex::new(LogThrottle::new(1));
 
-/// Counts the lines of each kind. Those for debugging are not limited.
-#[derive(Debug, Default)]
-pub(super) struct LineLimit(Mutex<HashMap<Identifier, TokenBucket>>);
+/// Throttles log lines per call site. Debug and trace lines are not throttled.
+#[derive(Debug)]
+pub(super) struct LineLimit(Mutex<LogThrottle<Identifier>>);
+
+impl Default for LineLimit {
+    fn default() -> Self {
+        // The number of call sites is fixed at compile time, so it needs no limit.
+        let throttle = LogThrottle::with_rate(usize::MAX, LINE_INTERVAL, LINE_BURST);
+        Self(Mutex::new(throttle))
+    }
+}
 
 impl LineLimit {
-    fn allows(&self, now: Micros, kind: Identifier) -> bool {
-        let mut kinds = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let full = || TokenBucket::new(LINES, now);
-        kinds.entry(kind).or_insert_with(full).take(now, 1)
+    fn allows(&self, now: Micros, call_site: Identifier) -> bool {
+        let mut throttle = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        throttle.check(now, call_site).is_some()
     }
 }
 
@@ -50,14 +51,9 @@ impl<S: Subscriber> Layer<S> for LineLimit {
 
 /// Logs how many lines were left out since it was told last, at most once a minute.
 pub(crate) fn tell_of_omissions() {
-    let now = clock::now();
-    let told_at = Micros(TOLD_AT_US.load(Ordering::Relaxed));
-    if now.since(told_at) < TOLD_EVERY {
-        return;
-    }
-    let lines = LEFT_OUT.swap(0, Ordering::Relaxed);
-    if lines > 0 {
-        TOLD_AT_US.store(now.0, Ordering::Relaxed);
+    let mut reports = REPORTS.lock().unwrap_or_else(PoisonError::into_inner);
+    if LEFT_OUT.load(Ordering::Relaxed) > 0 && reports.allows(clock::now()) {
+        let lines = LEFT_OUT.swap(0, Ordering::Relaxed);
         tracing::warn!("{lines} lines are missing here, since too many of their kind came");
     }
 }

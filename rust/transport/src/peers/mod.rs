@@ -21,7 +21,6 @@ mod connection;
 mod connection_handle;
 mod connections;
 pub(crate) mod endpoint;
-mod log_throttle;
 mod operator_requests;
 mod peer_set;
 pub(crate) mod quic_config;

@@ -3,16 +3,15 @@
 use std::{net::SocketAddr, time::Duration};
 
 use quinn::{Connection, ConnectionError};
-use synced_protocol::peer::PeerAddress;
+use synced_protocol::{log_throttle::LogThrottle, peer::PeerAddress};
 use tokio::time::{self, Instant};
 
 use super::{
     connect::{ConnectContext, PeerConnector},
     connection::{EstablishedPeer, PeerConnectionEvent},
-    log_throttle::UnreachableLog,
     streams::PeerStreams,
 };
-use crate::{connection, limits};
+use crate::{clock, connection, limits};
 
 /// Connects to one peer, again after each lost connection. Of two servers, the one with the lower id connects.
 #[derive(Debug)]
@@ -21,7 +20,7 @@ pub(crate) struct Reconnector {
     peer: PeerAddress,
     attempts: usize,
     backoff: ReconnectBackoff,
-    unreachable_log: UnreachableLog,
+    unreachable_log: LogThrottle<String>,
 }
 
 impl Reconnector {
@@ -31,7 +30,7 @@ impl Reconnector {
             peer,
             attempts: 0,
             backoff: ReconnectBackoff::default(),
-            unreachable_log: UnreachableLog::default(),
+            unreachable_log: LogThrottle::new(limits::PEER_FAILURES_LOGGED_MAX),
         }
     }
 
@@ -49,7 +48,7 @@ impl Reconnector {
                     last_address = Some(connection.remote_address());
                     self.backoff.after_connection(since.elapsed(), &end);
                 }
-                Err(why) => self.unreachable_log.log(&self.peer, &why),
+                Err(why) => log_unreachable(&mut self.unreachable_log, &self.peer, &why),
             }
             time::sleep(self.backoff.next()).await;
         }
@@ -83,13 +82,24 @@ impl Reconnector {
             ..
         } = self;
         let mut connector = PeerConnector::new(context, peer, self.attempts)?;
-        let on_timeout = || unreachable_log.log(peer, "no answer");
+        let on_timeout = || log_unreachable(unreachable_log, peer, "no answer");
         let connection = connector.until_connected(last_address, on_timeout).await?;
         connection::require_datagrams(&connection).map_err(|reason| reason.to_string())?;
         match PeerStreams::open(&connection).await {
             Ok(streams) => Ok((connection, streams)),
             Err(error) => Err(error.0),
         }
+    }
+}
+
+/// Each reason is throttled separately, so that a frequent reason does not hide a rare one.
+fn log_unreachable(throttle: &mut LogThrottle<String>, peer: &PeerAddress, why: &str) {
+    let PeerAddress { server, address } = peer;
+    match throttle.check(clock::now(), why.to_owned()) {
+        Some(suppressed) => {
+            tracing::warn!(suppressed, "no connection to {server} at {address}: {why}");
+        }
+        None => tracing::debug!("no connection to {server} at {address}: {why}"),
     }
 }
 

@@ -7,10 +7,9 @@ use std::{
 };
 
 use quinn::{ConnectionError, TransportErrorCode};
-use tokio::time::Instant;
+use synced_protocol::log_throttle::LogThrottle;
 
-use super::log_throttle::LogThrottle;
-use crate::{sanitize::sanitize, stats::TransportStats};
+use crate::{clock, sanitize::sanitize, stats::TransportStats};
 
 /// TLS alerts (RFC 8446 section 6) as QUIC error codes (RFC 9001 section 4.8).
 const BAD_CERTIFICATE: u64 = 0x100 + 42;
@@ -109,18 +108,18 @@ impl PeerRefusal {
     }
 }
 
-/// Counts refusals and logs each reason at most once in [`LOG_THROTTLE_INTERVAL`](crate::limits::LOG_THROTTLE_INTERVAL).
+/// Counts refusals and logs each reason at most once a minute.
 #[derive(Debug)]
 pub(crate) struct RefusalLog {
     stats: Arc<TransportStats>,
-    throttles: Mutex<[LogThrottle; REFUSAL_REASONS]>,
+    throttle: Mutex<LogThrottle<RefusalReason>>,
 }
 
 impl RefusalLog {
     pub(crate) fn new(stats: Arc<TransportStats>) -> Self {
         Self {
             stats,
-            throttles: Mutex::default(),
+            throttle: Mutex::new(LogThrottle::new(REFUSAL_REASONS)),
         }
     }
 
@@ -131,13 +130,13 @@ impl RefusalLog {
             reason,
             detail,
         } = refusal;
-        let throttles = self.throttles.lock();
-        let mut throttles = throttles.unwrap_or_else(PoisonError::into_inner);
-        let Some(unsaid) = throttles[*reason as usize].may_log(Instant::now()) else {
+        let throttle = self.throttle.lock();
+        let mut throttle = throttle.unwrap_or_else(PoisonError::into_inner);
+        let Some(suppressed) = throttle.check(clock::now(), *reason) else {
             return;
         };
-        drop(throttles);
+        drop(throttle);
         let remote = SocketAddr::new(remote.ip().to_canonical(), remote.port());
-        tracing::warn!(%remote, unsaid, "refused {who}: {reason} ({detail})");
+        tracing::warn!(%remote, suppressed, "refused {who}: {reason} ({detail})");
     }
 }

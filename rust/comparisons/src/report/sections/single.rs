@@ -114,7 +114,7 @@ impl TwoPlayers {
             thread::sleep(PAUSE);
             let latencies = self.propose_one()?;
             for (histogram, latency) in [&mut own, &mut other].into_iter().zip(latencies) {
-                histogram.add(Micros(latency.as_micros() as u64));
+                histogram.record(Micros(latency.as_micros() as u64));
             }
         }
         Ok([
