@@ -401,30 +401,6 @@ impl SyncedCluster {
         Err(Failure::new(text).with("it says", &stderr))
     }
 
-    /// Runs `synced shards` with these arguments until it succeeds and prints what is wanted: a server that has just started declines.
-    ///
-    /// # Errors
-    /// When it does not in time, with the last that it said.
-    pub fn shards_until(
-        &self,
-        arguments: &[&str],
-        is_wanted: impl Fn(&str) -> bool,
-    ) -> Outcome<String> {
-        let deadline = Instant::now() + CLUSTER_TIME_MAX;
-        loop {
-            let printed = self.run_command(&[&["shards"], arguments].concat());
-            if printed.as_deref().is_ok_and(&is_wanted) {
-                return printed;
-            }
-            if Instant::now() > deadline {
-                return Err(
-                    Failure::new("the shards are not as wanted").with("they are", &printed?)
-                );
-            }
-            thread::sleep(POLL);
-        }
-    }
-
     /// A `synced` command for this cluster, not started yet.
     ///
     /// # Errors

@@ -14,9 +14,7 @@ use synced_protocol::limits::{
     MAX_GAME_BYTES, MAX_NAME_BYTES, MAX_NODES, MAX_PROPERTIES, MAX_ROLE_BYTES,
 };
 
-pub(crate) use operator::{
-    Backup, Despawn, Kick, Pardon, Place, Respawn, Restore, Shards, ShardsCommand, Status, Whom,
-};
+pub(crate) use operator::{Backup, Despawn, Kick, Pardon, Place, Respawn, Restore, Status, Whom};
 
 use crate::{
     exit,
@@ -70,12 +68,6 @@ pub(crate) enum Command {
     /// Make a cluster of servers, run it on this machine, or change who is in it.
     #[command(subcommand, after_help = exit::HELP)]
     Cluster(ClusterCommand),
-    /// Show which server of a cluster writes the changes of which part of the world; split, move and merge these parts.
-    ///
-    /// One server leads the session and writes its log. Each other one can write a shard, a log of its own, and all servers merge these
-    /// into one order. The cluster sees to that by itself; what you choose here happens while people play.
-    #[command(after_help = exit::HELP)]
-    Shards(Shards),
     /// Show how each server stands: who leads, who lags, whose clock is off, where the players are, and who is kept out.
     ///
     /// Asks every server that is known and prints a table, or with --json all that they answered. Exit code 0 if all is well, 13 if a

@@ -8,7 +8,7 @@ use synced_protocol::{
     store::{Durability, MemberAddress},
     time::Micros,
 };
-use synced_server_core::cluster::config::{OwnLog, RegionName};
+use synced_server_core::cluster::config::RegionName;
 use synced_transport::cluster::ClusterId;
 
 use crate::{
@@ -37,8 +37,6 @@ pub(crate) struct ClusterConfig {
     pub(crate) election_ticks: u32,
     pub(crate) clock_offset_max: Micros,
     pub(crate) region: RegionName,
-    pub(crate) own_log: OwnLog,
-    pub(crate) split_above: u32,
 }
 
 impl ClusterConfig {
@@ -74,8 +72,6 @@ impl ClusterConfig {
             election_ticks: election_ticks(s.heartbeat_ticks.0, s.election_ticks.0)?,
             clock_offset_max: s.clock_offset_ms_max.0,
             region: region(&s.region.0),
-            own_log: s.own_log,
-            split_above: s.split_above_changes_per_second.0,
         }))
     }
 

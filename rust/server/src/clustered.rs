@@ -49,8 +49,6 @@ pub(crate) fn serve(
     let server = CoreClusterConfig {
         max_offset: cluster.clock_offset_max,
         region: cluster.region,
-        own_log: cluster.own_log,
-        split_above: cluster.split_above,
         ..CoreClusterConfig::new(cluster.id.as_str(), raft_config(&cluster, &opened.identity))
     };
     let server = Server::clustered(config.server, server, opened.groups, secret, clock::now());

@@ -57,7 +57,6 @@ fn main() -> ExitCode {
         Command::Status(options) => cluster::status(&options),
         Command::Kick(options) => cluster::kick(&options),
         Command::Pardon(options) => cluster::pardon(&options),
-        Command::Shards(options) => cluster::shards(&options),
         Command::Respawn(options) => cluster::respawn(&options),
         Command::Despawn(options) => cluster::despawn(&options),
         Command::Backup(options) => backup::back_up(&options),

@@ -5,8 +5,7 @@ use std::{env, path::Path};
 use serde::Deserialize;
 use synced_protocol::{limits::MAX_GAME_BYTES, message::Game, time::Micros};
 use synced_server_core::{
-    InputLimits, Limits, RateLimit, ServerConfig,
-    cluster::config::{OwnLog, RegionName},
+    InputLimits, Limits, RateLimit, ServerConfig, cluster::config::RegionName,
 };
 use synced_transport::clock;
 
@@ -83,8 +82,6 @@ pub(crate) struct ClusterSettings {
     pub(crate) election_ticks: BoundedInt<3, 10_000>,
     pub(crate) clock_offset_ms_max: Millis<1, HOUR_MS>,
     pub(crate) region: Text<{ size_of::<RegionName>() }>,
-    pub(crate) own_log: OwnLog,
-    pub(crate) split_above_changes_per_second: BoundedInt<1, 1_000_000_000>,
 }
 
 impl Settings {

@@ -47,25 +47,7 @@ const SPAWN_TIME_MAX: Duration = Duration::from_secs(30);
 
 #[test]
 fn writes_are_linearizable_while_servers_are_killed_and_frozen() -> Outcome {
-    write_under_faults(start_five("linearizable")?, |_| Ok(()))
-}
-
-#[test]
-fn so_are_they_while_each_server_writes_a_log_of_its_own() -> Outcome {
-    write_under_faults(start_five("own-logs")?, |cluster| {
-        // A server that was started again has to be told anew, and may not answer yet.
-        let all_write = |rows: &str| rows.matches("its shard").count() == 4;
-        cluster
-            .shards_until(&["own-log", "always", "1,2,3,4,5"], all_write)
-            .map(drop)
-    })
-}
-
-/// Players write at once while one server after the other fails; `prepare` is called before each time.
-fn write_under_faults(
-    mut cluster: SyncedCluster,
-    prepare: impl Fn(&SyncedCluster) -> Outcome,
-) -> Outcome {
+    let mut cluster = start_five("linearizable")?;
     let mut owner = join(&cluster, "owner")?;
     let versions = spawn_all(&mut owner)?;
     let origin = Instant::now();
@@ -83,7 +65,6 @@ fn write_under_faults(
         .collect();
     let spawning = SpawnWorkload::begin(cluster.url())?;
     for round in FAULTS.iter().cycle().take(rounds()) {
-        prepare(&cluster)?;
         thread::sleep(PAUSE);
         println!("{round:?}");
         round.inject(&mut cluster)?;
@@ -134,7 +115,7 @@ fn write_under_faults(
     assert_same_worlds(cluster)
 }
 
-pub(crate) fn join(cluster: &SyncedCluster, name: &str) -> Outcome<HeadlessPlayer> {
+fn join(cluster: &SyncedCluster, name: &str) -> Outcome<HeadlessPlayer> {
     HeadlessPlayer::join(cluster.url(), HeadlessPlayer::config(GAME.0, GAME.1, name))
 }
 
@@ -169,7 +150,7 @@ fn spawn(node: NodeId, owner: &HeadlessPlayer) -> Spawn {
     }
 }
 
-pub(crate) fn rounds() -> usize {
+fn rounds() -> usize {
     let set = env::var(ROUNDS_VARIABLE).ok();
     set.map_or(FAULTS.len(), |rounds| rounds.parse().unwrap())
 }

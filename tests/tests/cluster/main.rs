@@ -15,7 +15,6 @@ mod partition;
 mod recover;
 mod refusals;
 mod restarts;
-mod shards;
 mod spawn_workload;
 
 use std::{collections::BTreeSet, time::Duration};

@@ -2,11 +2,10 @@
 
 use std::{net::IpAddr, path::PathBuf};
 
-use clap::{Args, Subcommand};
+use clap::Args;
 use synced_protocol::limits::MAX_REASON_BYTES;
 
-use super::Directory;
-use crate::values::{BoundedInt, HumanDuration, Text};
+use crate::values::{HumanDuration, Text};
 
 #[derive(Debug, Args)]
 pub(crate) struct Place {
@@ -25,46 +24,6 @@ pub(crate) struct Status {
     /// Print all that the servers answered, as JSON
     #[arg(long)]
     pub(crate) json: bool,
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct Shards {
-    #[command(subcommand)]
-    pub(crate) command: Option<ShardsCommand>,
-    #[command(flatten)]
-    pub(crate) directory: Directory,
-}
-
-#[derive(Debug, Subcommand)]
-pub(crate) enum ShardsCommand {
-    /// Give a subtree to the shard of a server that the cluster chooses
-    Split(SubtreePath),
-    /// Give a subtree to the shard of this server, where it stays
-    Move {
-        #[command(flatten)]
-        subtree: SubtreePath,
-        /// The server
-        #[arg(long, value_name = "SERVER")]
-        to: BoundedInt<1, 65_535>,
-    },
-    /// Undo split and move
-    Merge(SubtreePath),
-    /// Choose the setting own_log of servers, until they are started again
-    OwnLog {
-        /// always: also for what their players change outside of subtrees; automatic: that only where servers are far apart; never: no shard
-        #[arg(value_name = "WHEN", value_parser = ["always", "automatic", "never"])]
-        wish: String,
-        /// The servers, like 2,3
-        #[arg(value_name = "SERVERS", value_delimiter = ',', required = true)]
-        servers: Vec<BoundedInt<1, 65_535>>,
-    },
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct SubtreePath {
-    /// The path of its topmost node, like /root/Main/Kitchen
-    #[arg(value_name = "PATH")]
-    pub(crate) path: String,
 }
 
 /// The players whom a command is about.

@@ -130,7 +130,7 @@ pub(crate) fn drain(options: &Drain) -> Result<(), Failure> {
     ))
 }
 
-pub(super) fn member(folder: &ClusterFolder, server: ServerId) -> Result<&MemberAddress, Failure> {
+fn member(folder: &ClusterFolder, server: ServerId) -> Result<&MemberAddress, Failure> {
     let mut members = folder.servers().iter();
     let member = members.find(|member| member.peer.server == server);
     member.ok_or_else(|| {

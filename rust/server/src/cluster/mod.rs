@@ -17,7 +17,6 @@ mod repair;
 mod restore;
 mod server_file;
 mod server_status;
-mod shards;
 mod status;
 mod status_line;
 mod up;
@@ -31,7 +30,6 @@ pub(crate) use players::{kick, pardon};
 pub(crate) use repair::{despawn, respawn};
 pub(crate) use restore::restore_cluster;
 pub(crate) use server_file::write_private;
-pub(crate) use shards::shards;
 pub(crate) use status_line::{LastStatus, leading};
 
 use crate::{

@@ -123,7 +123,7 @@ pub(crate) fn replies(operator: &Operator, known: Vec<MemberAddress>) -> Vec<Ser
 }
 
 /// The status of these servers, in their order.
-pub(super) fn ask(operator: &Operator, members: Vec<MemberAddress>) -> Vec<ServerReply> {
+fn ask(operator: &Operator, members: Vec<MemberAddress>) -> Vec<ServerReply> {
     let addresses: Vec<_> = members
         .iter()
         .map(|member| member.peer.address.clone())

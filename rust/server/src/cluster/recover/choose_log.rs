@@ -1,13 +1,11 @@
 //! Chooses the log with which all servers continue, and makes the new replicas' state from it.
 
-use bytes::Bytes;
 use synced_consensus::{INDEX_GAP, RecreatedLog, TERM_GAP};
 use synced_protocol::{
     id::{LogIndex, ReplicaId, ServerId, Term},
     store::{MemberAddress, Members, StoredGroup},
     time::Micros,
 };
-use synced_server_core::{RestoreError, StoredSession};
 
 use super::{
     storage,
@@ -43,12 +41,9 @@ impl RecoveredLog {
         let latest = groups
             .values()
             .map(|group| last(group).0.0.max(group.hard_state.term.0));
-        // The world's index counts the entries of all logs.
-        let shards = survey.best_shards();
-        let in_shards: u64 = shards.iter().map(|shard| last(shard).1.0).sum();
         let recreated = RecreatedLog {
             members: members(servers, incarnation),
-            index: LogIndex(furthest.max().unwrap_or_default() + in_shards + INDEX_GAP),
+            index: LogIndex(furthest.max().unwrap_or_default() + INDEX_GAP),
             term: Term(latest.max().unwrap_or_default() + TERM_GAP),
         };
         let mut former = (*former).clone();
@@ -57,35 +52,13 @@ impl RecoveredLog {
             .map(|group| group.hard_state.committed)
             .max();
         former.hard_state.committed = committed.unwrap_or_default().min(last(&former).1);
-        let parts = if shards.is_empty() {
-            synced_server_core::rebase_snapshot(&former.snapshot.parts, recreated.index)
-        } else {
-            let parts = merge(&former, shards, recreated.index);
-            former.entries.clear();
-            former.hard_state.committed = former.snapshot.index;
-            parts
-        };
+        let parts = synced_server_core::rebase_snapshot(&former.snapshot.parts, recreated.index);
         let parts = parts.map_err(|error| {
             storage(format_args!("what {best} holds is no world: {error}; remove its data and repeat this, so that another's is taken"))
         })?;
         let group = recreated.restore_from(&former, parts);
         Ok((*best, Self { incarnation, group }))
     }
-}
-
-/// The world with all that any log has, since the servers had several.
-fn merge(
-    session: &StoredGroup,
-    shards: Vec<StoredGroup>,
-    index: LogIndex,
-) -> Result<Vec<Bytes>, RestoreError> {
-    let groups: Vec<_> = [session.clone()].into_iter().chain(shards).collect();
-    let StoredSession { mut world, commits } = StoredSession::read(&groups)?;
-    for commit in commits {
-        // What was rejected then changes nothing now.
-        let _ = world.apply(commit.log_index, &commit.entry, &mut Vec::new());
-    }
-    synced_server_core::encode_snapshot(world, index)
 }
 
 /// Later than every known incarnation, and at least the Unix time in seconds, as for every server that loses its memory.

@@ -1,6 +1,6 @@
 //! The report that `synced cluster recover` prints.
 
-use synced_protocol::{id::ServerId, shard::owner_of, store::StoredGroup};
+use synced_protocol::{id::ServerId, store::StoredGroup};
 use synced_storage::{Salvage, StorageError};
 
 use super::{
@@ -18,15 +18,9 @@ pub(crate) fn of(
     swap: &FolderExchange,
 ) -> String {
     let standings: String = survey.servers.iter().map(standing).collect();
-    let has_shards = survey.salvages().any(|salvage| salvage.groups.len() > 1);
-    let shards = if has_shards {
-        ", and each shard from the server that has most of it"
-    } else {
-        ""
-    };
     let at = last(&recovered.group);
     format!(
-        "{standings}\nrecovered from {best}{shards}. All servers begin anew as replicas of incarnation {}, at {} of {}.\n\
+        "{standings}\nrecovered from {best}. All servers begin anew as replicas of incarnation {}, at {} of {}.\n\
          Lost may be what players did in the last moments before the servers went down, even if it was confirmed to them: whatever \
          was on no disk yet, as a rule the last 100 ms or so. All that is left was kept, whether it had been confirmed or not.\n\
          What each folder held before is in {} beside its data; remove it once the world is as it should be.\n\
@@ -51,14 +45,8 @@ fn standing((server, found): &(ServerId, FolderState)) -> String {
 }
 
 fn summary_of(salvage: &Salvage) -> String {
-    let told = group(salvage).filter(|_| salvage.has_data());
-    let Some(session) = told else {
-        return "holds nothing".to_owned();
-    };
-    let shards = salvage.groups.iter().filter(|it| it.group != session.group);
-    let shards =
-        shards.map(|it| format!("; in the shard of {} to {}", owner_of(it.group), last(it).1));
-    [position_of(session)].into_iter().chain(shards).collect()
+    let log = group(salvage).filter(|_| salvage.has_data());
+    log.map_or_else(|| "holds nothing".to_owned(), position_of)
 }
 
 fn position_of(group: &StoredGroup) -> String {

@@ -1,6 +1,6 @@
 //! Reads the data that is left in each server's folder.
 
-use std::{collections::BTreeMap, path::PathBuf};
+use std::path::PathBuf;
 
 use synced_protocol::{
     id::{GroupId, LogIndex, ServerId, Term},
@@ -95,19 +95,6 @@ impl Survey {
         with_data
             .filter_map(|salvage| Some((salvage.identity.server, group(salvage)?)))
             .collect()
-    }
-
-    /// The most advanced log of each shard.
-    pub(crate) fn best_shards(&self) -> Vec<StoredGroup> {
-        let mut best = BTreeMap::new();
-        let groups = self.salvages().flat_map(|salvage| &salvage.groups);
-        for group in groups.filter(|group| group.group != SESSION) {
-            let known = best.entry(group.group).or_insert(group);
-            if last(group) > last(known) {
-                *known = group;
-            }
-        }
-        best.into_values().cloned().collect()
     }
 
     /// Whether a recovery is necessary and possible.
