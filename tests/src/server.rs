@@ -178,12 +178,24 @@ impl SyncedServer {
 /// # Errors
 /// When it is missing.
 pub fn program() -> Outcome<PathBuf> {
-    let program = folder::profile()?.join("synced");
+    built("synced", "synced-server")
+}
+
+/// The `synced-bench` program, built with the same profile as the running program.
+///
+/// # Errors
+/// Fails if the program has not been built.
+pub fn bench_program() -> Outcome<PathBuf> {
+    built("synced-bench", "synced-bench")
+}
+
+fn built(name: &str, package: &str) -> Outcome<PathBuf> {
+    let program = folder::profile()?.join(name);
     if program.is_file() {
         return Ok(program);
     }
     Err(Failure::new(format!(
-        "{} is missing: run cargo build --package synced-server, with the same profile",
+        "{} is missing: run cargo build --package {package}, with the same profile",
         program.display()
     )))
 }

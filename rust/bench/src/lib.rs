@@ -7,11 +7,9 @@
 
 mod client;
 mod clock;
-mod cpu;
 pub mod crowd;
 mod error;
 mod file_limit;
-mod memory;
 mod slope;
 mod spawn;
 mod split;
@@ -19,9 +17,7 @@ mod static_world;
 mod traffic;
 
 pub use client::HeadlessClient;
-pub use cpu::cpu_s;
 pub use error::{BenchError, BenchResult};
-pub use memory::{resident_bytes, resident_bytes_of};
 pub use slope::slope;
 pub use spawn::spawn_own;
 pub use split::split_evenly;

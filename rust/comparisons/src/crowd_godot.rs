@@ -163,12 +163,12 @@ fn result_in(output: &str) -> Result<CrowdResult, String> {
 }
 
 fn crowd(plan: &CrowdPlan, url: &str, players: usize) -> Outcome<Command> {
-    let mut command = Command::new(server::program()?);
-    command.args(["bench", "--url", url]);
+    let mut command = Command::new(server::bench_program()?);
+    command.args(["--url", url]);
     command.args(["--game", GAME_NAME, "--game-version", GAME_VERSION]);
     for (flag, value) in [
         ("--players", players.to_string()),
-        ("--beside", plan.players().to_string()),
+        ("--total-players", plan.players().to_string()),
         ("--bytes", OPERATION_BYTES.to_string()),
         ("--frames-hz", FRAMES_HZ.to_string()),
         ("--seconds", plan.span.as_secs().max(1).to_string()),

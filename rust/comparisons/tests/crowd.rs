@@ -1,4 +1,4 @@
-//! Real Godots in a crowd of `synced bench`.
+//! Real Godots in a crowd of `synced-bench`.
 
 use std::{
     io::{self, Write},

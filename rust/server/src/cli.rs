@@ -2,17 +2,14 @@
 
 mod operator;
 
-use std::{path::PathBuf, time::Duration};
+use std::path::PathBuf;
 
 use clap::{
     Args, Parser, Subcommand,
     error::{ContextKind, ContextValue},
 };
 use serde::Serialize;
-use synced_bench::crowd::OPERATION_BYTES_MIN;
-use synced_protocol::limits::{
-    MAX_GAME_BYTES, MAX_NAME_BYTES, MAX_NODES, MAX_PROPERTIES, MAX_ROLE_BYTES,
-};
+use synced_protocol::limits::{MAX_GAME_BYTES, MAX_NAME_BYTES, MAX_ROLE_BYTES};
 
 pub(crate) use operator::{Backup, Despawn, Kick, Pardon, Place, Respawn, Restore, Status, Whom};
 
@@ -21,7 +18,7 @@ use crate::{
     server_list::{ClusterName, HostPort},
     tokens::KeyPlace,
     values::{
-        BoundedInt, DurabilitySetting, FilePath, Hertz, HumanDuration, ListenAddress, LogFilter,
+        BoundedInt, DurabilitySetting, FilePath, HumanDuration, ListenAddress, LogFilter,
         LogFormat, Text,
     },
 };
@@ -106,81 +103,6 @@ pub(crate) enum Command {
     /// --tokens FOLDER/public.pem` lets in who brings a token. In production, a service that knows the players signs them.
     #[command(after_help = exit::HELP)]
     Token(TokenOptions),
-    /// Measure how long what players do takes until others see it, with a crowd of players who all write and all see each other.
-    ///
-    /// Starts five servers of its own on this machine, unless --url names others. Each player has the frames of a game; each operation
-    /// tells when it was made, so the times are right among processes of one machine, and otherwise as right as its clocks.
-    ///
-    /// Where players are cut off, fail to join, or miss something, there were too many: it tells how far that came and why it ended,
-    /// measures no more of them, and ends with exit code 11.
-    #[command(after_help = exit::HELP)]
-    Bench(Bench),
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct Bench {
-    /// Measure the servers of an invitation instead of five on this machine
-    #[arg(long, value_name = "URL")]
-    pub(crate) url: Option<String>,
-    /// The game that is served there
-    #[arg(long, value_name = "NAME", default_value = "synced bench")]
-    pub(crate) game: Text<MAX_GAME_BYTES>,
-    /// Its version
-    #[arg(long, value_name = "VERSION", default_value = "")]
-    pub(crate) game_version: Text<MAX_GAME_BYTES>,
-    /// How many servers are started, where none are named
-    #[arg(long, value_name = "NUMBER", default_value_t = 5)]
-    pub(crate) servers: u16,
-    /// How many players there are; several numbers are measured one after the other
-    #[arg(
-        long,
-        value_name = "NUMBERS",
-        value_delimiter = ',',
-        default_value = "100"
-    )]
-    pub(crate) players: Vec<BoundedInt<1, 10_000>>,
-    /// In how many processes they are
-    #[arg(long, value_name = "NUMBER", default_value = "4")]
-    pub(crate) processes: BoundedInt<1, 64>,
-    /// How many nodes at rest are in the world before the players are
-    #[arg(long, value_name = "NUMBER", default_value = "0")]
-    pub(crate) world_nodes: BoundedInt<0, { MAX_NODES as u32 }>,
-    /// How many confirmed properties each of them has
-    #[arg(long, value_name = "NUMBER", default_value = "1")]
-    pub(crate) world_properties: BoundedInt<0, { MAX_PROPERTIES as u32 }>,
-    /// Confirmed operations of each player, a second; 0 on both lanes shows what players cost who do nothing
-    #[arg(long, value_name = "NUMBER", default_value = "1")]
-    pub(crate) confirmed_hz: Hertz,
-    /// Live operations of each player, a second
-    #[arg(long, value_name = "NUMBER", default_value = "1")]
-    pub(crate) live_hz: Hertz,
-    /// The bytes of an operation
-    #[arg(long, value_name = "NUMBER", default_value = "1024")]
-    pub(crate) bytes: BoundedInt<{ OPERATION_BYTES_MIN as u32 }, 16_000>,
-    /// Frames of each player's game, a second
-    #[arg(long, value_name = "NUMBER", default_value = "90")]
-    pub(crate) frames_hz: BoundedInt<1, 1_000>,
-    /// For how many seconds it counts
-    #[arg(long, value_name = "NUMBER", default_value = "10")]
-    pub(crate) seconds: BoundedInt<1, 86_400>,
-    /// Count for so long, like 30m or 1h30m, and watch the memory of all processes: it fails when one still grows in the second half.
-    /// Operations of some 60 MB should be written in the first, so that logs and caches are full
-    #[arg(long, value_name = "TIME", conflicts_with = "seconds")]
-    pub(crate) soak: Option<HumanDuration>,
-    /// Print all that was measured as JSON, a line for each number of players
-    #[arg(long)]
-    pub(crate) json: bool,
-    /// Be one of the processes, beside others with so many players all together
-    #[arg(long, hide = true)]
-    pub(crate) beside: Option<BoundedInt<1, 640_000>>,
-}
-
-impl Bench {
-    /// How long it measures.
-    pub(crate) fn span(&self) -> Duration {
-        let seconds = Duration::from_secs(self.seconds.0.into());
-        self.soak.map_or(seconds, |soak| soak.0)
-    }
 }
 
 #[derive(Debug, Args)]

@@ -16,7 +16,6 @@ pub(crate) enum Exit {
     Unanswered = 8,
     Declined = 9,
     ServerEnded = 10,
-    NotHeld = 11,
     Mod = 12,
     Degraded = 13,
 }
@@ -35,7 +34,6 @@ Exit codes:
   8  no server of the cluster answers, or none leads
   9  the cluster declined what was asked
  10  a server that was to run on this machine ended by itself
- 11  what was measured did not hold: too many players, something lost, or memory that grows
  12  a mod cannot be compiled, or has failed
  13  the cluster serves players, but a server of it is down or takes no part";
 

@@ -2,7 +2,6 @@
 
 mod backup;
 mod ban_file;
-mod bench;
 mod certificate_files;
 mod checks;
 mod cli;
@@ -63,7 +62,6 @@ fn main() -> ExitCode {
         Command::Restore(options) => backup::restore(&options),
         Command::Mod(command) => mods::run(command),
         Command::Token(options) => tokens::run(&options),
-        Command::Bench(options) => bench::run(&options),
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,

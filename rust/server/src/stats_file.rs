@@ -7,7 +7,7 @@ use std::{
 };
 
 use serde::Serialize;
-use synced_transport::TransportCounters;
+use synced_transport::{TransportCounters, process_usage};
 
 use crate::{
     exit::{Exit, Failure},
@@ -58,8 +58,8 @@ impl StatsFile {
     ) -> Result<(), Failure> {
         let content = Content {
             uptime_s: self.started.elapsed().as_secs_f64(),
-            cpu_s: synced_bench::cpu_s(),
-            resident_bytes: synced_bench::resident_bytes(),
+            cpu_s: process_usage::cpu_s(),
+            resident_bytes: process_usage::resident_bytes(),
             report,
             transport,
             peers,

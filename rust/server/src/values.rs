@@ -87,27 +87,6 @@ impl<const MIN: u32, const MAX: u32> From<BoundedInt<MIN, MAX>> for Millis<MIN, 
     }
 }
 
-/// A rate per second; 0 is never.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct Hertz(pub(crate) f64);
-
-impl Hertz {
-    const MAX: f64 = 1_000.0;
-}
-
-impl FromStr for Hertz {
-    type Err = InvalidValue;
-
-    fn from_str(text: &str) -> Result<Self, InvalidValue> {
-        let number = text.parse().ok();
-        let allowed = number.filter(|hertz| (0.0..=Self::MAX).contains(hertz));
-        allowed.map(Self).ok_or_else(|| {
-            let max = Self::MAX;
-            InvalidValue::new(text, format_args!("between 0 and {max}"))
-        })
-    }
-}
-
 /// A time like `90s`, `30m` or `1h30m`, of at most so many days.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct HumanDuration<const DAYS_MAX: u64 = 1>(pub(crate) Duration);
@@ -264,16 +243,6 @@ mod tests {
         for wrong in ["x", "", "2.5", "99999999999999999999"] {
             let expected = format!("must be a whole number between 2 and 9, got {wrong:?}");
             assert_eq!(error_of::<Number>(wrong), expected);
-        }
-    }
-
-    #[test]
-    fn a_rate_may_be_a_fraction_within_its_bounds() {
-        for (text, hertz) in [("0", 0.0), ("0.5", 0.5), ("1000", 1_000.0)] {
-            assert_eq!(text.parse(), Ok(Hertz(hertz)));
-        }
-        for wrong in ["-0.1", "1000.1", "inf", "NaN", ""] {
-            assert!(error_of::<Hertz>(wrong).contains("between 0 and 1000"));
         }
     }
 

@@ -123,6 +123,7 @@ mod packet_socket;
 mod peers;
 mod plain_socket;
 mod player_connections;
+pub mod process_usage;
 mod quic_config;
 mod reachable_ip;
 mod reader;

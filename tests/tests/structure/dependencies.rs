@@ -30,7 +30,6 @@ const IMPORTS: &[(&str, &[&str])] = &[
     (
         "synced-server",
         &[
-            "synced-bench",
             "synced-mods",
             "synced-server-core",
             "synced-consensus",

@@ -4,8 +4,8 @@
 
 use std::{env, fs};
 
-use synced_bench::resident_bytes_of;
 use synced_tests::{Failure, Outcome, feeder::Motions, player::Player, print_uncaptured};
+use synced_transport::process_usage::resident_bytes_of;
 
 use crate::{
     endings::{FAULTS_OF_A_LOST_SESSION, IS_OVER, capture_threads, until_no_thread},

@@ -13,15 +13,16 @@ use std::{
 
 use synced_client::SessionConfig;
 use synced_protocol::message::Game;
-use synced_transport::ServerAddress;
+use synced_transport::{
+    ServerAddress,
+    process_usage::{cpu_s, resident_bytes},
+};
 
 pub use progress::{CrowdPhase, Progress};
 pub use result::{ConfirmedStages, CrowdResult, ErrorCounts};
 pub use workload::{OPERATION_BYTES_MIN, Workload};
 
-use crate::{
-    BenchError, BenchResult, Traffic, clock::MachineClock, cpu_s, file_limit, resident_bytes,
-};
+use crate::{BenchError, BenchResult, Traffic, clock::MachineClock, file_limit};
 use joining::JoinQueue;
 use player::CrowdPlayer;
 

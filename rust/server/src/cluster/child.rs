@@ -28,7 +28,6 @@ pub(crate) struct ServerChild {
     pub(crate) server: ServerId,
     config: PathBuf,
     log: PathBuf,
-    variables: Vec<(String, String)>,
     process: Option<Child>,
     started_at: Instant,
     restart_wait: Duration,
@@ -44,20 +43,15 @@ pub(crate) enum ChildEvent {
 }
 
 impl ServerChild {
-    /// Starts a server, with these environment variables in addition to those of this process.
+    /// Starts a server.
     ///
     /// # Errors
     /// When the program cannot be started or its log cannot be written.
-    pub(crate) fn start(
-        folder: &ClusterFolder,
-        server: ServerId,
-        variables: &[(String, String)],
-    ) -> Result<Self, Failure> {
+    pub(crate) fn start(folder: &ClusterFolder, server: ServerId) -> Result<Self, Failure> {
         let mut child = Self {
             server,
             config: folder.server_config(server),
             log: folder.server(server).join("log"),
-            variables: variables.to_vec(),
             process: None,
             started_at: Instant::now(),
             restart_wait: RESTART_WAIT_MIN,
@@ -151,7 +145,6 @@ impl ServerChild {
             command.env_remove(variable);
         }
         command
-            .envs(self.variables.iter().cloned())
             .args(["serve", "--until-input-ends", "--config"])
             .arg(&self.config)
             .stdin(Stdio::piped())

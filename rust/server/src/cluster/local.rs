@@ -11,11 +11,11 @@ use synced_protocol::{id::ServerId, store::MemberAddress};
 use super::{
     child::ServerChild,
     folder::{ClusterFolder, STATS_FILE},
-    init, invite,
+    invite,
     server_status::ServerStatus,
     status_line::{self, LastStatus},
 };
-use crate::{cli::NewCluster, exit::Failure};
+use crate::exit::Failure;
 
 /// How long one server may take to stop.
 const STOP_TIME_MAX: Duration = Duration::from_secs(10);
@@ -27,11 +27,7 @@ pub(crate) struct LocalServers {
 }
 
 impl LocalServers {
-    /// Starts them, with these environment variables in addition to those of this process.
-    pub(crate) fn start(
-        folder: ClusterFolder,
-        variables: &[(String, String)],
-    ) -> Result<Self, Failure> {
+    pub(crate) fn start(folder: ClusterFolder) -> Result<Self, Failure> {
         let (here, elsewhere): (Vec<_>, Vec<_>) =
             servers_of(&folder).partition(|server| folder.server_config(*server).exists());
         for server in elsewhere {
@@ -42,23 +38,11 @@ impl LocalServers {
         }
         let children = here
             .into_iter()
-            .map(|server| ServerChild::start(&folder, server, variables));
+            .map(|server| ServerChild::start(&folder, server));
         Ok(Self {
             children: children.collect::<Result<_, _>>()?,
             folder,
         })
-    }
-
-    /// Creates a cluster in a folder that does not exist, and starts its servers.
-    ///
-    /// # Errors
-    /// When it cannot be created, or one cannot be started.
-    pub(crate) fn create(
-        path: &Path,
-        new_cluster: &NewCluster,
-        variables: &[(String, String)],
-    ) -> Result<Self, Failure> {
-        Self::start(init::init(path, new_cluster)?, variables)
     }
 
     /// The URL that players connect to.

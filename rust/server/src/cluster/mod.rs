@@ -21,16 +21,13 @@ mod status;
 mod status_line;
 mod up;
 
-pub(crate) use child::ChildEvent;
 pub(crate) use folder::write as replace_file;
 pub(crate) use invite::url as invite_url;
-pub(crate) use local::LocalServers;
 pub(crate) use operated::Operated;
 pub(crate) use players::{kick, pardon};
 pub(crate) use repair::{despawn, respawn};
 pub(crate) use restore::restore_cluster;
 pub(crate) use server_file::write_private;
-pub(crate) use status_line::{LastStatus, leading};
 
 use crate::{
     cli::{ClusterCommand, Status},

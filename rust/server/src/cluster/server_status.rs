@@ -5,7 +5,6 @@ use synced_protocol::{
     id::ServerId, latency::LatencySummary, peer::PeerAddress, store::MemberAddress,
 };
 use synced_server_core::{ClusterStats, ServerStats};
-use synced_transport::TransportCounters;
 
 /// Who is kept out by the operator.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -22,21 +21,9 @@ pub(crate) struct ServerStatus {
     /// From the arrival of something until all output for it was handed to QUIC; only in the statistics file.
     #[serde(default)]
     pub(crate) leader: LatencySummary,
-    /// How long the server has run; only in the statistics file.
-    #[serde(default, skip_serializing)]
-    pub(crate) uptime_s: f64,
     /// The processor time of the process; only in the statistics file.
     #[serde(default)]
     pub(crate) cpu_s: f64,
-    /// The resident memory of the process; only in the statistics file.
-    #[serde(default, skip_serializing)]
-    pub(crate) resident_bytes: u64,
-    /// The counters of the socket for players; only in the statistics file.
-    #[serde(default, skip_serializing)]
-    pub(crate) transport: TransportCounters,
-    /// The counters of the socket for the other servers; only in the statistics file.
-    #[serde(default, skip_serializing)]
-    pub(crate) peers: TransportCounters,
     /// Players' connections, including those that only watch.
     #[serde(default)]
     pub(crate) connections: u64,

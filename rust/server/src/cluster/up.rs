@@ -108,7 +108,7 @@ struct SupervisedServers {
 impl SupervisedServers {
     fn start(folder: ClusterFolder, restarts: bool) -> Result<Self, Failure> {
         Ok(Self {
-            local: LocalServers::start(folder, &[])?,
+            local: LocalServers::start(folder)?,
             restarts,
             line: String::new(),
             line_at: Instant::now(),

@@ -104,7 +104,7 @@ fn a_wrong_flag_is_named_with_what_is_allowed() {
 #[test]
 fn a_flag_by_its_former_name_is_answered_with_the_new_one() {
     let folder = folder("a_former_name");
-    for command in [&["cluster", "init"][..], &["cluster", "up"], &["bench"]] {
+    for command in [&["cluster", "init"][..], &["cluster", "up"]] {
         let text = fails(&folder, &[command, &["--nodes", "3"]].concat(), 2);
         assert!(
             text.contains("--nodes") && text.contains("'--servers'"),

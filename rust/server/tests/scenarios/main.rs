@@ -7,7 +7,6 @@ mod support;
 
 mod configuration;
 mod creating;
-mod measuring;
 mod mods;
 mod operating;
 mod recovering;

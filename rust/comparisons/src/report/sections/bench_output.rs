@@ -1,4 +1,4 @@
-//! Runs `synced bench --json`, and picks figures out of its output.
+//! Runs `synced-bench --json`, and picks figures out of its output.
 
 use std::{process::Command, time::Duration};
 
@@ -9,7 +9,7 @@ use synced_tests::{Failure, Outcome, folder, process::Process, server};
 
 use crate::report::samples::MeasuredValue;
 
-/// What `synced bench` printed.
+/// What `synced-bench` printed.
 #[derive(Debug)]
 pub(super) struct BenchOutput(Value);
 
@@ -48,19 +48,20 @@ impl BenchOutput {
     /// When it does not end in time, or prints no figures.
     pub(super) fn of(arguments: &[(&str, String)], time_max: Duration) -> Outcome<Self> {
         let folder = folder::fresh("report-bench")?;
-        let mut command = Command::new(server::program()?);
-        command.args(["bench", "--json"]).env("TMPDIR", &folder);
+        let mut command = Command::new(server::bench_program()?);
+        command.arg("--json").env("TMPDIR", &folder);
         for (flag, value) in arguments {
-            command.args([&format!("--{flag}"), value]);
+            command.arg(format!("--{flag}"));
+            command.args(Some(value).filter(|value| !value.is_empty()));
         }
-        let mut process = Process::spawn("synced bench", &mut command, &folder.join("bench.log"))?;
+        let mut process = Process::spawn("synced-bench", &mut command, &folder.join("bench.log"))?;
         process.wait(time_max)?;
         let output = process.output();
         let line = output.lines().find(|line| line.starts_with('{'));
         let line = line.ok_or_else(|| process.failure("printed no figures"))?;
         serde_json::from_str(line)
             .map(Self)
-            .map_err(|error| Failure::new(format!("synced bench: {error}")))
+            .map_err(|error| Failure::new(format!("synced-bench: {error}")))
     }
 
     /// Why its figures do not count, if they do not.

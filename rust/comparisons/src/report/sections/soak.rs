@@ -37,7 +37,8 @@ loss and order. Memory is resident memory. Servers retain log, newest frames and
 fn measure(bench: &mut Bench<'_>) -> Outcome {
     let seconds = bench.by_length(1_800, 1_800, 4);
     let arguments = [
-        ("soak", format!("{seconds}s")),
+        ("soak", String::new()),
+        ("seconds", seconds.to_string()),
         ("players", PLAYERS.to_string()),
         ("confirmed-hz", CONFIRMED_HZ.to_string()),
     ];

@@ -3,21 +3,23 @@
 use std::{
     env,
     fs::{self, File},
-    io::Read as _,
+    io::{self, Read as _, Write as _},
     path::PathBuf,
     process::{Child, Command, ExitStatus},
 };
 
 use serde::{Deserialize, Serialize};
-use synced_bench::crowd::{CrowdResult, Progress};
+use synced_bench::{
+    BenchError, BenchResult,
+    crowd::{CrowdResult, Progress},
+};
 
-use super::temp_folder::TempFolder;
-use crate::{exit::Failure, output};
+use crate::temp_folder::TempFolder;
 
 /// What it prints, as a line of JSON each.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum ProcessMessage {
+pub(crate) enum ProcessMessage {
     Progress(Progress),
     Result(Box<CrowdResult>),
 }
@@ -27,41 +29,41 @@ impl ProcessMessage {
     ///
     /// # Errors
     /// When the standard output is closed.
-    pub(super) fn say(&self) -> Result<(), Failure> {
-        let line = serde_json::to_string(self).map_err(Failure::unforeseen)?;
-        output::print(&(line + "\n"))
+    pub(crate) fn print(&self) -> BenchResult {
+        let line = serde_json::to_string(self).map_err(BenchError::new)?;
+        writeln!(io::stdout(), "{line}").map_err(BenchError::new)
     }
 }
 
 /// The child process, which is killed when this is dropped. Its output goes to files, so that it never blocks.
-pub(super) struct PlayerProcess {
+pub(crate) struct PlayerProcess {
     process: Child,
     said: File,
     complaints: PathBuf,
     /// The beginning of a line that is not complete yet.
     rest: String,
-    pub(super) progress: Progress,
+    progress: Progress,
     result: Option<CrowdResult>,
 }
 
 impl PlayerProcess {
     /// Starts this program with these arguments.
-    pub(super) fn start(
+    pub(crate) fn start(
         arguments: &[String],
         number: usize,
         temp_folder: &TempFolder,
-    ) -> Result<Self, Failure> {
-        let program = env::current_exe().map_err(Failure::unforeseen)?;
-        let place = temp_folder.path.join(format!("players-{number}.json"));
-        let complaints = temp_folder.path.join(format!("players-{number}.log"));
+    ) -> BenchResult<Self> {
+        let program = env::current_exe().map_err(BenchError::new)?;
+        let place = temp_folder.path().join(format!("players-{number}.json"));
+        let complaints = temp_folder.path().join(format!("players-{number}.log"));
         let process = Command::new(program)
             .args(arguments)
-            .stdout(File::create(&place).map_err(Failure::unforeseen)?)
-            .stderr(File::create(&complaints).map_err(Failure::unforeseen)?)
+            .stdout(File::create(&place).map_err(BenchError::new)?)
+            .stderr(File::create(&complaints).map_err(BenchError::new)?)
             .spawn();
         Ok(Self {
-            process: process.map_err(Failure::unforeseen)?,
-            said: File::open(&place).map_err(Failure::unforeseen)?,
+            process: process.map_err(BenchError::new)?,
+            said: File::open(&place).map_err(BenchError::new)?,
             complaints,
             rest: String::new(),
             progress: Progress::default(),
@@ -69,17 +71,21 @@ impl PlayerProcess {
         })
     }
 
+    pub(crate) const fn progress(&self) -> &Progress {
+        &self.progress
+    }
+
     /// Reads new output, and returns whether the process still runs.
     ///
     /// # Errors
     /// When it has failed, with its error output.
-    pub(super) fn poll(&mut self) -> Result<bool, Failure> {
-        let ended = self.process.try_wait().map_err(Failure::unforeseen)?;
+    pub(crate) fn poll(&mut self) -> BenchResult<bool> {
+        let ended = self.process.try_wait().map_err(BenchError::new)?;
         self.read()?;
         match ended {
             None => Ok(true),
             Some(status) if status.success() => Ok(false),
-            Some(status) => Err(Failure::unforeseen(self.complaint(status))),
+            Some(status) => Err(BenchError::new(self.complaint(status))),
         }
     }
 
@@ -87,17 +93,17 @@ impl PlayerProcess {
     ///
     /// # Errors
     /// When it printed none.
-    pub(super) fn into_result(mut self) -> Result<CrowdResult, Failure> {
+    pub(crate) fn into_result(mut self) -> BenchResult<CrowdResult> {
         let result = self.result.take();
-        result.ok_or_else(|| Failure::unforeseen("a process of players ended without a word"))
+        result.ok_or_else(|| BenchError::new("a process of players ended without a word"))
     }
 
-    fn read(&mut self) -> Result<(), Failure> {
+    fn read(&mut self) -> BenchResult {
         self.said
             .read_to_string(&mut self.rest)
-            .map_err(Failure::unforeseen)?;
+            .map_err(BenchError::new)?;
         while let Some((line, rest)) = self.rest.split_once('\n') {
-            match serde_json::from_str(line).map_err(Failure::unforeseen)? {
+            match serde_json::from_str(line).map_err(BenchError::new)? {
                 ProcessMessage::Progress(progress) => self.progress = progress,
                 ProcessMessage::Result(result) => self.result = Some(*result),
             }
@@ -108,7 +114,7 @@ impl PlayerProcess {
 
     fn complaint(&self, status: ExitStatus) -> String {
         let text = fs::read_to_string(&self.complaints).unwrap_or_default();
-        let text = text.trim().trim_start_matches("synced: ");
+        let text = text.trim().trim_start_matches("synced-bench: ");
         if text.is_empty() {
             format!("a process of players ended: {status}")
         } else {

@@ -1,9 +1,14 @@
-//! `synced bench` with few players, and real servers.
+//! `synced-bench` with a few players and real servers.
 
-use std::{fs, path::Path, process::Command};
+#![expect(clippy::panic, clippy::unwrap_used, reason = "so a test fails")]
 
-use crate::support::{Server, error_text, folder, run, synced};
+use std::{
+    path::{Path, PathBuf},
+    process::{Command, Output},
+};
+
 use serde_json::Value;
+use synced_tests::server::{ServerOptions, SyncedServer, bench_program};
 
 /// The default flags: three servers, five players in two processes, two seconds.
 const SMALL: [[&str; 2]; 7] = [
@@ -16,16 +21,32 @@ const SMALL: [[&str; 2]; 7] = [
     ["--bytes", "1024"],
 ];
 
-/// `synced bench` with these flags, and those of [`SMALL`] that they do not replace.
+/// `synced-bench` with these flags, and those of [`SMALL`] that they do not replace.
 fn bench(folder: &Path, flags: &[[&str; 2]]) -> Command {
-    let replaces = |of_small: &str| {
-        let mut given = flags.iter().map(|[flag, _]| *flag);
-        given.any(|flag| flag == of_small || (flag == "--soak" && of_small == "--seconds"))
-    };
-    let rest = SMALL.iter().filter(|[flag, _]| !replaces(flag));
-    let mut command = synced(folder, &["bench"]);
-    command.args(rest.chain(flags).flatten());
+    let is_given = |flag: &str| flags.iter().any(|[given, _]| *given == flag);
+    let rest = SMALL.iter().filter(|[flag, _]| !is_given(flag));
+    let mut command = Command::new(bench_program().unwrap());
     command
+        .args(rest.chain(flags).flatten())
+        .env("TMPDIR", folder);
+    command
+}
+
+fn folder(test: &str) -> PathBuf {
+    synced_tests::folder::fresh(&format!("bench-{test}")).unwrap()
+}
+
+fn run(command: &mut Command) -> Output {
+    command.output().unwrap()
+}
+
+fn error_text(output: &Output) -> String {
+    String::from_utf8_lossy(&output.stderr).into_owned()
+}
+
+fn start_server(folder: &Path, players_max: u32) -> SyncedServer {
+    let options = ServerOptions::new("cups", "").set("players_max", players_max);
+    SyncedServer::start(folder, &options).unwrap()
 }
 
 fn count(times: &Value) -> u64 {
@@ -130,9 +151,9 @@ fn an_idle_world_takes_memory_on_servers_and_players() {
 #[test]
 fn running_servers_are_measured_and_get_their_world_back() {
     let folder = folder("servers_that_run_already");
-    let server = Server::start(&folder, &["--stats-file", "stats.json"]);
+    let server = start_server(&folder, 128);
     let flags = [
-        ["--url", &server.invitation],
+        ["--url", &server.url()],
         ["--game", "cups"],
         ["--world-nodes", "70"],
     ];
@@ -142,16 +163,15 @@ fn running_servers_are_measured_and_get_their_world_back() {
     let heading = "5 players and 70 nodes at rest with 1 property each, 2 s: ";
     assert!(told.starts_with(heading), "{told}");
     assert!(!told.contains("replication"), "{told}");
-    server.stop();
-    let stats = fs::read(folder.join("stats.json")).unwrap();
-    let stats: Value = serde_json::from_slice(&stats).unwrap();
+    let stats = server.stop_with_stats().unwrap();
     assert_eq!(stats["node"]["nodes"], 0, "{stats}");
 }
 
 #[test]
 fn a_soak_tells_what_each_process_held_all_along() {
     let folder = folder("a_soak");
-    let output = run(bench(&folder, &[["--servers", "1"], ["--soak", "6s"]]).arg("--json"));
+    let output =
+        run(bench(&folder, &[["--servers", "1"], ["--seconds", "6"]]).args(["--soak", "--json"]));
     assert!(output.status.success(), "{}", error_text(&output));
     let figures: Value = serde_json::from_slice(&output.stdout).unwrap();
     let processes = figures["soak"]["processes"].as_array().unwrap();
@@ -181,10 +201,16 @@ fn what_cannot_be_measured_is_told_with_its_reason() {
         (output.status.code(), error_text(&output))
     };
     let (code, text) = fails(&[["--url", "nonsense://"]]);
-    assert_eq!(code, Some(3));
-    assert!(text.contains("--url nonsense://"), "{text}");
-    let server = Server::start(&folder, &[]);
-    let (code, text) = fails(&[["--url", &server.invitation], ["--game", "mugs"]]);
+    assert_eq!(code, Some(2));
+    assert!(
+        text.contains("--url") && text.contains("nonsense://"),
+        "{text}"
+    );
+    let (code, text) = fails(&[["--server-program", "nowhere"]]);
+    assert_eq!(code, Some(1));
+    assert!(text.contains("cannot run nowhere"), "{text}");
+    let server = start_server(&folder, 128);
+    let (code, text) = fails(&[["--url", &server.url()], ["--game", "mugs"]]);
     assert_eq!(code, Some(11));
     assert!(text.contains("the session ended"), "{text}");
 }
@@ -192,9 +218,9 @@ fn what_cannot_be_measured_is_told_with_its_reason() {
 #[test]
 fn too_many_players_are_a_result_that_tells_why_and_more_are_not_tried() {
     let folder = folder("too_many_players");
-    let server = Server::start(&folder, &["--players-max", "6"]);
+    let server = start_server(&folder, 6);
     let flags = [
-        ["--url", &server.invitation],
+        ["--url", &server.url()],
         ["--game", "cups"],
         ["--players", "3,9,12"],
     ];

@@ -1,27 +1,28 @@
 //! Prints the results as text.
 
+use std::{fmt::Display, iter};
+
 use synced_bench::{LatencyHistogram, TrafficRates, crowd::CrowdResult};
 use synced_protocol::latency::LatencySummary;
 
-use super::{
+use crate::{
     figures::{Figures, TrafficFigures},
     servers::ServerFigures,
     soak::{ProcessFigures, SoakFigures, megabytes},
 };
-use crate::table::Table;
 
 /// A table of the latencies, with the costs below.
-pub(super) fn of(figures: &Figures) -> String {
+pub(crate) fn of(figures: &Figures) -> String {
     let mut text = heading(figures) + "\n";
     if let Some(crowd) = &figures.crowd {
-        text += &stages(crowd, figures.servers.as_ref()).to_string();
+        text += &stages(crowd, figures.servers.as_ref());
         text += &costs(crowd, figures.servers.as_ref());
         text += &joining(crowd);
     }
     text += &figures.traffic.as_ref().map_or_else(String::new, traffic);
     text += &memory(figures);
     text += &figures.soak.as_ref().map_or_else(String::new, soak);
-    text + "\n"
+    text
 }
 
 fn heading(figures: &Figures) -> String {
@@ -49,9 +50,8 @@ fn heading(figures: &Figures) -> String {
 }
 
 /// Stages without a sample have no row.
-fn stages(crowd: &CrowdResult, servers: Option<&ServerFigures>) -> Table {
-    let mut table = Table::with_left(&[5]);
-    table.row(["ms", "mean", "p50", "p99", "count", "what"]);
+fn stages(crowd: &CrowdResult, servers: Option<&ServerFigures>) -> String {
+    let mut table = stage_row(["ms", "mean", "p50", "p99", "count", "interval"]);
     let confirmed = &crowd.confirmed;
     for (name, times, what) in [
         (
@@ -87,12 +87,12 @@ fn stages(crowd: &CrowdResult, servers: Option<&ServerFigures>) -> Table {
         ),
     ] {
         if times.count() > 0 {
-            table.row(times_row(name, times, what));
+            table += &stage_row(times_row(name, times, what));
         }
     }
     for (name, summary, what) in servers.into_iter().flat_map(server_stages) {
         if summary.count > 0 {
-            table.row(summary_row(name, summary, what));
+            table += &stage_row(summary_row(name, summary, what));
         }
     }
     table
@@ -197,18 +197,24 @@ fn memory(figures: &Figures) -> String {
 }
 
 fn soak(soak: &SoakFigures) -> String {
-    let mut table = Table::default();
-    table.row([
+    let header = [
         "MB",
         "first",
         "middle",
         "last",
-        "a minute in the second half",
-    ]);
-    for process in &soak.processes {
-        table.row(soak_row(process));
-    }
-    table.to_string()
+        "per minute in the second half",
+    ];
+    let rows = soak.processes.iter().map(soak_row);
+    iter::once(header.map(str::to_owned))
+        .chain(rows)
+        .map(|[name, first, middle, last, trend]| {
+            format!("{name:<10} {first:>8} {middle:>8} {last:>8}  {trend}\n")
+        })
+        .collect()
+}
+
+fn stage_row([name, mean, p50, p99, count, what]: [impl Display; 6]) -> String {
+    format!("{name:<11} {mean:>8} {p50:>8} {p99:>8} {count:>9}  {what}\n")
 }
 
 fn soak_row(process: &ProcessFigures) -> [String; 5] {

@@ -4,11 +4,11 @@ use serde::Serialize;
 use synced_bench::{Traffic, TrafficRates};
 use synced_protocol::{id::ServerId, time::Micros};
 
-use crate::cluster::{LastStatus, leading};
+use crate::server_process::{ServerStats, find_leader};
 
 /// The statistics of all servers at one time.
-pub(super) struct ServerSample {
-    pub(super) at: Micros,
+pub(crate) struct ServerSample {
+    at: Micros,
     leader: ServerId,
     servers: Vec<ServerUsage>,
 }
@@ -26,43 +26,43 @@ struct ServerUsage {
 
 /// How many processor cores were busy.
 #[derive(Debug, Clone, Copy, Serialize)]
-pub(super) struct Cores {
+pub(crate) struct Cores {
     /// The sum of all servers.
-    pub(super) all: f64,
+    pub(crate) all: f64,
     /// The leader.
-    pub(super) leader: f64,
+    pub(crate) leader: f64,
 }
 
 /// The traffic of all servers per second.
 #[derive(Debug, Clone, Copy, Serialize)]
-pub(super) struct ServerRates {
+pub(crate) struct ServerRates {
     /// With players.
-    pub(super) players: TrafficRates,
+    pub(crate) players: TrafficRates,
     /// With each other.
-    pub(super) peers: TrafficRates,
+    pub(crate) peers: TrafficRates,
 }
 
 /// The servers' resident memory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct ServerMemory {
-    pub(super) leader_bytes: u64,
+pub(crate) struct ServerMemory {
+    pub(crate) leader_bytes: u64,
     /// The mean of the followers; `None` where there are none.
-    pub(super) follower_bytes: Option<u64>,
+    pub(crate) follower_bytes: Option<u64>,
 }
 
 impl ServerSample {
     /// `None` without a leader.
-    pub(super) fn of(at: Micros, last_statuses: &[LastStatus]) -> Option<Self> {
-        let (leader, _) = leading(last_statuses)?;
+    pub(crate) fn of(at: Micros, stats: &[ServerStats]) -> Option<Self> {
+        let leader = find_leader(stats)?.server;
         Some(Self {
             at,
             leader,
-            servers: last_statuses.iter().filter_map(ServerUsage::of).collect(),
+            servers: stats.iter().map(ServerUsage::of).collect(),
         })
     }
 
     /// `None` where the system does not tell.
-    pub(super) fn memory(&self) -> Option<ServerMemory> {
+    pub(crate) fn memory(&self) -> Option<ServerMemory> {
         let of_leader = self.servers.iter().find(|one| one.server == self.leader)?;
         let followers = self.servers.iter().filter(|one| one.server != self.leader);
         let followers: Vec<_> = followers.map(|one| one.resident_bytes).collect();
@@ -76,28 +76,31 @@ impl ServerSample {
     }
 
     /// Each server's memory.
-    pub(super) fn resident_bytes(&self) -> impl Iterator<Item = (ServerId, u64)> {
+    pub(crate) fn resident_bytes(&self) -> impl Iterator<Item = (ServerId, u64)> {
         self.servers
             .iter()
             .map(|one| (one.server, one.resident_bytes))
     }
 
-    pub(super) const fn leader(&self) -> ServerId {
+    pub(crate) const fn at(&self) -> Micros {
+        self.at
+    }
+
+    pub(crate) const fn leader(&self) -> ServerId {
         self.leader
     }
 }
 
 impl ServerUsage {
-    fn of(last: &LastStatus) -> Option<Self> {
-        let answer = last.answer.as_ref()?;
-        Some(Self {
-            server: last.server,
-            uptime_s: answer.uptime_s,
-            cpu_s: answer.cpu_s,
-            resident_bytes: answer.resident_bytes,
-            players: answer.transport.into(),
-            peers: answer.peers.into(),
-        })
+    fn of(stats: &ServerStats) -> Self {
+        Self {
+            server: stats.server,
+            uptime_s: stats.uptime_s,
+            cpu_s: stats.cpu_s,
+            resident_bytes: stats.resident_bytes,
+            players: stats.transport.into(),
+            peers: stats.peers.into(),
+        }
     }
 
     /// The mean number of busy cores since `before`.
@@ -111,7 +114,7 @@ impl ServerUsage {
 }
 
 /// The servers' load and traffic in a time span. `None` if there are too few samples.
-pub(super) fn within(
+pub(crate) fn within(
     samples: &[ServerSample],
     from: Micros,
     until: Micros,

@@ -4,26 +4,26 @@ use serde::Serialize;
 use synced_bench::slope;
 
 #[derive(Debug, Clone, Default, Serialize)]
-pub(super) struct MemoryCurve {
+pub(crate) struct MemoryCurve {
     /// The process.
-    pub(super) name: String,
+    pub(crate) name: String,
     /// Seconds since the start, and bytes.
-    pub(super) samples: Vec<(f64, u64)>,
+    pub(crate) samples: Vec<(f64, u64)>,
 }
 
 /// The trend in the second half, when what is allocated once has been.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
-pub(super) struct Trend {
+pub(crate) struct Trend {
     /// The slope of the least-squares line.
-    pub(super) bytes_per_s: f64,
+    pub(crate) bytes_per_s: f64,
     /// How much that line rises in the second half.
-    pub(super) growth_bytes: f64,
+    pub(crate) growth_bytes: f64,
     /// The mean in the second half.
-    pub(super) mean_bytes: f64,
+    pub(crate) mean_bytes: f64,
 }
 
 impl MemoryCurve {
-    pub(super) fn new(name: String) -> Self {
+    pub(crate) fn new(name: String) -> Self {
         Self {
             name,
             samples: Vec::new(),
@@ -31,7 +31,7 @@ impl MemoryCurve {
     }
 
     /// `None` for fewer than two samples in the second half.
-    pub(super) fn trend(&self) -> Option<Trend> {
+    pub(crate) fn trend(&self) -> Option<Trend> {
         let (first, last) = (self.samples.first()?.0, self.samples.last()?.0);
         let half = f64::midpoint(first, last);
         let second = self.samples.iter().filter(|(at_s, _)| *at_s >= half);

@@ -1,25 +1,24 @@
 //! Runs one measurement, from the creation of the world to the results.
 
-use synced_bench::{BuiltWorld, StaticWorld, crowd::Progress};
+use synced_bench::{BenchResult, BuiltWorld, StaticWorld, crowd::Progress};
 use synced_protocol::{message::Game, time::Micros};
 use synced_transport::{ServerAddress, clock};
 
-use super::{
-    crowd::{self, PlayerProcesses},
+use crate::{
+    crowd::PlayerProcesses,
     figures::{BrokenOff, Figures, MemoryFigures, TrafficFigures},
+    options::Options,
     servers::Servers,
     soak::Soak,
     temp_folder::TempFolder,
 };
-use crate::{cli::Bench, exit::Failure};
 
 /// One measurement. It has servers of its own, so that the one before does not affect it.
-pub(super) struct Measurement<'a> {
-    options: &'a Bench,
+pub(crate) struct Measurement<'a> {
+    options: &'a Options,
     players: usize,
     world: StaticWorld,
     game: Game,
-    url: String,
     server: ServerAddress,
     /// `None` if they were not started here.
     servers: Option<Servers>,
@@ -32,33 +31,32 @@ impl<'a> Measurement<'a> {
     ///
     /// # Errors
     /// When they do not start, or the invitation is invalid.
-    pub(super) fn prepare(options: &'a Bench, players: usize) -> Result<Self, Failure> {
+    pub(crate) fn prepare(options: &'a Options, players: usize) -> BenchResult<Self> {
         let temp_folder = TempFolder::new()?;
         let (url, servers) = match &options.url {
             Some(url) => (url.clone(), None),
             None => {
                 let servers = Servers::start(options, players, &temp_folder)?;
-                (servers.url.clone(), Some(servers))
+                (servers.url().clone(), Some(servers))
             }
         };
         Ok(Self {
-            server: crowd::server(&url)?,
-            game: crowd::game(options),
+            server: url,
+            game: options.game(),
             world: StaticWorld {
-                nodes: options.world_nodes.0 as usize,
-                properties: options.world_properties.0 as usize,
+                nodes: options.world_nodes as usize,
+                properties: options.world_properties as usize,
             },
-            soak: options.soak.map(|span| Soak::new(span.0)),
+            soak: options.soak.then(|| Soak::new(options.span())),
             options,
             players,
-            url,
             servers,
             temp_folder,
         })
     }
 
     /// Measures. A failure is part of the results.
-    pub(super) fn take(mut self) -> Figures {
+    pub(crate) fn take(mut self) -> Figures {
         let mut figures = Figures::new(self.players, self.world);
         let mut reached = Progress::default();
         if let Err(failure) = self.play(&mut figures, &mut reached) {
@@ -71,13 +69,13 @@ impl<'a> Measurement<'a> {
         figures
     }
 
-    fn play(&mut self, figures: &mut Figures, reached: &mut Progress) -> Result<(), Failure> {
+    fn play(&mut self, figures: &mut Figures, reached: &mut Progress) -> BenchResult {
         let world = self.build()?;
         let servers = self.servers.as_ref();
         let before = servers.and_then(|servers| servers.memory(clock::unix_now()));
         figures.memory.before = MemoryFigures::new(before, 0);
         let mut processes =
-            PlayerProcesses::start(self.options, &self.url, self.players, &self.temp_folder)?;
+            PlayerProcesses::start(self.options, &self.server, self.players, &self.temp_folder)?;
         processes.play(|processes| {
             *reached = processes.progress();
             self.poll(processes)
@@ -88,7 +86,7 @@ impl<'a> Measurement<'a> {
         world.map_or(Ok(()), |world| self.clear(world))
     }
 
-    fn build(&mut self) -> Result<Option<BuiltWorld>, Failure> {
+    fn build(&mut self) -> BenchResult<Option<BuiltWorld>> {
         if self.world.nodes == 0 {
             return Ok(None);
         }
@@ -96,20 +94,18 @@ impl<'a> Measurement<'a> {
         if let Some(servers) = &mut self.servers {
             servers.refresh();
         }
-        world.map(Some).map_err(Failure::unforeseen)
+        world.map(Some)
     }
 
     /// Removes the world from servers that were not started here.
-    fn clear(&self, world: BuiltWorld) -> Result<(), Failure> {
+    fn clear(&self, world: BuiltWorld) -> BenchResult {
         if self.servers.is_some() {
             return Ok(());
         }
-        world
-            .clear(&self.server, &self.game)
-            .map_err(Failure::unforeseen)
+        world.clear(&self.server, &self.game)
     }
 
-    fn poll(&mut self, processes: &PlayerProcesses) -> Result<(), Failure> {
+    fn poll(&mut self, processes: &PlayerProcesses) -> BenchResult {
         if let Some(servers) = &mut self.servers {
             servers.poll()?;
         }

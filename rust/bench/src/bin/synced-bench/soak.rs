@@ -6,7 +6,7 @@ use serde::Serialize;
 use synced_bench::crowd::{CrowdPhase, Progress};
 use synced_protocol::time::Micros;
 
-use super::{
+use crate::{
     crowd::PlayerProcesses,
     memory_curve::{MemoryCurve, Trend},
     samples::ServerSample,
@@ -24,7 +24,7 @@ const GROWTH_BYTES_MAX: f64 = 4.0 * 1024.0 * 1024.0;
 /// And which share of the mean, where that is more.
 const GROWTH_SHARE_MAX: f64 = 0.05;
 
-pub(super) struct Soak {
+pub(crate) struct Soak {
     span: Duration,
     began_at: Option<Micros>,
     samples_at: Micros,
@@ -33,23 +33,23 @@ pub(super) struct Soak {
 }
 
 #[derive(Debug, Clone, Serialize)]
-pub(super) struct SoakFigures {
-    pub(super) span_s: f64,
-    pub(super) processes: Vec<ProcessFigures>,
+pub(crate) struct SoakFigures {
+    pub(crate) span_s: f64,
+    pub(crate) processes: Vec<ProcessFigures>,
 }
 
 #[derive(Debug, Clone, Serialize)]
-pub(super) struct ProcessFigures {
+pub(crate) struct ProcessFigures {
     #[serde(flatten)]
-    pub(super) curve: MemoryCurve,
+    pub(crate) curve: MemoryCurve,
     /// `None` if it was too short.
-    pub(super) trend: Option<Trend>,
+    pub(crate) trend: Option<Trend>,
     /// How much it may grow in the second half.
-    pub(super) growth_bytes_max: f64,
+    pub(crate) growth_bytes_max: f64,
 }
 
 impl Soak {
-    pub(super) const fn new(span: Duration) -> Self {
+    pub(crate) const fn new(span: Duration) -> Self {
         Self {
             span,
             began_at: None,
@@ -60,7 +60,7 @@ impl Soak {
     }
 
     /// Takes samples and prints progress, when either is due during the measurement.
-    pub(super) fn poll(
+    pub(crate) fn poll(
         &mut self,
         now: Micros,
         servers: Option<&ServerSample>,
@@ -84,7 +84,7 @@ impl Soak {
         }
     }
 
-    pub(super) fn end(self) -> SoakFigures {
+    pub(crate) fn end(self) -> SoakFigures {
         let processes = self.curves.into_iter().map(ProcessFigures::of);
         SoakFigures {
             span_s: self.span.as_secs_f64(),
@@ -147,7 +147,7 @@ fn held(servers: Option<&ServerSample>, processes: &PlayerProcesses) -> Vec<(Str
 
 impl SoakFigures {
     /// Names the process whose memory grows, if there is one.
-    pub(super) fn fault(&self) -> Option<String> {
+    pub(crate) fn fault(&self) -> Option<String> {
         let grown = self.processes.iter().find(|process| !process.is_flat())?;
         let trend = grown.trend?;
         Some(format!(
@@ -171,13 +171,13 @@ impl ProcessFigures {
         }
     }
 
-    pub(super) fn is_flat(&self) -> bool {
+    pub(crate) fn is_flat(&self) -> bool {
         self.trend
             .is_none_or(|trend| trend.growth_bytes <= self.growth_bytes_max)
     }
 }
 
-pub(super) fn megabytes(bytes: f64) -> f64 {
+pub(crate) fn megabytes(bytes: f64) -> f64 {
     bytes / 1e6
 }
 

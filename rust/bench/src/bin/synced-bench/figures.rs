@@ -2,82 +2,81 @@
 
 use serde::Serialize;
 use synced_bench::{
-    StaticWorld, TrafficRates,
+    BenchError, BenchResult, StaticWorld, TrafficRates,
     crowd::{CrowdResult, Progress},
 };
 
-use super::{samples::ServerMemory, servers::ServerFigures, soak::SoakFigures};
-use crate::exit::{Exit, Failure};
+use crate::{samples::ServerMemory, servers::ServerFigures, soak::SoakFigures};
 
 /// At a higher latency nobody can play.
 const USABLE_P99_MS: f64 = 1_000.0;
 
 #[derive(Debug, Serialize)]
-pub(super) struct Figures {
+pub(crate) struct Figures {
     /// The number of players that was asked for.
-    pub(super) players: usize,
+    pub(crate) players: usize,
     /// The nodes in the world before the first player joined.
-    pub(super) world: WorldFigures,
+    pub(crate) world: WorldFigures,
     /// `None` if the players did not get so far.
-    pub(super) crowd: Option<CrowdResult>,
+    pub(crate) crowd: Option<CrowdResult>,
     /// `None` for servers that were not started here, or without a leader at the end.
-    pub(super) servers: Option<ServerFigures>,
-    pub(super) memory: Memory,
+    pub(crate) servers: Option<ServerFigures>,
+    pub(crate) memory: Memory,
     /// `None` if the players did not get so far.
-    pub(super) traffic: Option<TrafficFigures>,
+    pub(crate) traffic: Option<TrafficFigures>,
     /// `None` without `--soak`.
-    pub(super) soak: Option<SoakFigures>,
+    pub(crate) soak: Option<SoakFigures>,
     /// Why it ended early, or does not count; `None` if all went well.
-    pub(super) broken: Option<BrokenOff>,
+    pub(crate) broken: Option<BrokenOff>,
 }
 
 #[derive(Debug, Clone, Copy, Serialize)]
-pub(super) struct WorldFigures {
-    pub(super) nodes: usize,
-    pub(super) properties: usize,
+pub(crate) struct WorldFigures {
+    pub(crate) nodes: usize,
+    pub(crate) properties: usize,
 }
 
 /// The resident memory of processes, in bytes; `None` where it is unknown.
 #[derive(Debug, Clone, Copy, Default, Serialize)]
-pub(super) struct Memory {
+pub(crate) struct Memory {
     /// With the world, before the first player joined.
-    pub(super) before: MemoryFigures,
+    pub(crate) before: MemoryFigures,
     /// At the end of the measurement.
-    pub(super) end: MemoryFigures,
+    pub(crate) end: MemoryFigures,
 }
 
 #[derive(Debug, Clone, Copy, Default, Serialize)]
-pub(super) struct MemoryFigures {
-    pub(super) leader_bytes: Option<u64>,
+pub(crate) struct MemoryFigures {
+    pub(crate) leader_bytes: Option<u64>,
     /// The mean of the followers.
-    pub(super) follower_bytes: Option<u64>,
+    pub(crate) follower_bytes: Option<u64>,
     /// The sum of all processes of players.
-    pub(super) players_bytes: Option<u64>,
+    pub(crate) players_bytes: Option<u64>,
 }
 
 /// Traffic per second during the measurement.
 #[derive(Debug, Clone, Copy, Serialize)]
-pub(super) struct TrafficFigures {
+pub(crate) struct TrafficFigures {
     /// From the first join until every player saw every player.
-    pub(super) join_s: f64,
+    pub(crate) join_s: f64,
     /// The servers' traffic with players; `None` if they were not started here, or the time was too short.
-    pub(super) servers: Option<TrafficRates>,
+    pub(crate) servers: Option<TrafficRates>,
     /// The servers' traffic with each other.
-    pub(super) server_peers: Option<TrafficRates>,
+    pub(crate) server_peers: Option<TrafficRates>,
     /// The sum of all players.
-    pub(super) players: TrafficRates,
+    pub(crate) players: TrafficRates,
 }
 
 /// Why there were too many players.
 #[derive(Debug, Clone, Serialize)]
-pub(super) struct BrokenOff {
-    pub(super) reason: String,
+pub(crate) struct BrokenOff {
+    pub(crate) reason: String,
     /// How far the players got.
-    pub(super) reached: Progress,
+    pub(crate) reached: Progress,
 }
 
 impl Figures {
-    pub(super) fn new(players: usize, world: StaticWorld) -> Self {
+    pub(crate) fn new(players: usize, world: StaticWorld) -> Self {
         Self {
             players,
             world: WorldFigures {
@@ -93,14 +92,8 @@ impl Figures {
         }
     }
 
-    /// As one line of JSON.
-    pub(super) fn json(&self) -> Result<String, Failure> {
-        let line = serde_json::to_string(self).map_err(Failure::unforeseen)?;
-        Ok(line + "\n")
-    }
-
     /// Marks the measurement as failed where something was lost, reordered or cut off, where writes take too long, or where memory grows.
-    pub(super) fn judge(&mut self, reached: Progress) {
+    pub(crate) fn judge(&mut self, reached: Progress) {
         if self.broken.is_none() {
             let reason = self.fault();
             self.broken = reason.map(|reason| BrokenOff { reason, reached });
@@ -126,7 +119,7 @@ impl Figures {
     ///
     /// # Errors
     /// The reason why it did not.
-    pub(super) fn check(&self) -> Result<(), Failure> {
+    pub(crate) fn check(&self) -> BenchResult {
         let Some(BrokenOff { reason, reached }) = &self.broken else {
             return Ok(());
         };
@@ -135,15 +128,14 @@ impl Figures {
             Some(_) => String::new(),
             None => format!(", {} in the session, {}", reached.joined, reached.phase),
         };
-        Err(Failure::new(
-            Exit::NotHeld,
-            format_args!("{players} players{reached}: {reason}"),
-        ))
+        Err(BenchError::new(format_args!(
+            "{players} players{reached}: {reason}"
+        )))
     }
 }
 
 impl MemoryFigures {
-    pub(super) fn new(servers: Option<ServerMemory>, players_bytes: u64) -> Self {
+    pub(crate) fn new(servers: Option<ServerMemory>, players_bytes: u64) -> Self {
         Self {
             leader_bytes: servers.map(|servers| servers.leader_bytes),
             follower_bytes: servers.and_then(|servers| servers.follower_bytes),
@@ -184,9 +176,7 @@ mod tests {
         let mut crowd = with_times_of(5);
         assert!(judged(crowd.clone()).check().is_ok());
         crowd.broken.out_of_order = 3;
-        let failure = judged(crowd).check().unwrap_err();
-        assert_eq!(failure.exit, Exit::NotHeld);
-        let text = failure.to_string();
+        let text = judged(crowd).check().unwrap_err().to_string();
         for part in ["7 players: ", "3 seen out of order"] {
             assert!(text.contains(part), "{text}");
         }

@@ -1,0 +1,56 @@
+//! `synced-bench`: measures latency and load with many headless players.
+
+mod crowd;
+mod figures;
+mod measure;
+mod memory_curve;
+mod options;
+mod player_process;
+mod report;
+mod samples;
+mod server_process;
+mod servers;
+mod soak;
+mod temp_folder;
+
+use std::{
+    io::{self, Write as _},
+    process::ExitCode,
+};
+
+use clap::Parser as _;
+use synced_bench::{BenchError, BenchResult};
+
+use crate::{measure::Measurement, options::Options};
+
+/// The exit code of a measurement that ran, but violated a guarantee or a limit.
+const EXIT_MEASUREMENT_FAILED: u8 = 11;
+
+fn main() -> ExitCode {
+    run(&Options::parse()).unwrap_or_else(|error| {
+        eprintln!("synced-bench: {error}");
+        ExitCode::FAILURE
+    })
+}
+
+/// Measures each player count and prints the results. Stops after the first failed measurement.
+fn run(options: &Options) -> BenchResult<ExitCode> {
+    if let Some(total) = options.total_players {
+        crowd::run_players(options, total as usize)?;
+        return Ok(ExitCode::SUCCESS);
+    }
+    for players in &options.players {
+        let figures = Measurement::prepare(options, *players as usize)?.take();
+        let text = if options.json {
+            serde_json::to_string(&figures).map_err(BenchError::new)?
+        } else {
+            report::of(&figures)
+        };
+        writeln!(io::stdout(), "{text}").map_err(BenchError::new)?;
+        if let Err(error) = figures.check() {
+            eprintln!("synced-bench: {error}");
+            return Ok(ExitCode::from(EXIT_MEASUREMENT_FAILED));
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}

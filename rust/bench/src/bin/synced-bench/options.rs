@@ -1,0 +1,124 @@
+//! The command line.
+
+use std::{path::PathBuf, time::Duration};
+
+use clap::{Parser, value_parser};
+use synced_bench::crowd::OPERATION_BYTES_MIN;
+use synced_protocol::{
+    limits::{MAX_NODES, MAX_PROPERTIES},
+    message::Game,
+};
+use synced_transport::ServerAddress;
+
+const RATE_HZ_MAX: f64 = 1_000.0;
+
+/// Measures latency, bandwidth, CPU time and memory with headless players who all write and all
+/// receive each other's writes.
+///
+/// Starts a local cluster unless --url is given. Each operation carries its creation time, so
+/// latencies are exact on one machine, and otherwise as accurate as the machines' clocks.
+///
+/// Exits with code 11, and skips the remaining player counts, if a player cannot join, is
+/// disconnected or misses an operation, or if memory grows during a soak test.
+#[derive(Debug, Parser)]
+#[command(name = "synced-bench", version, args_override_self = true)]
+pub(crate) struct Options {
+    /// Measure the running servers at this invitation URL instead of a local cluster
+    #[arg(long, value_name = "URL")]
+    pub(crate) url: Option<ServerAddress>,
+    /// The game name that the servers expect
+    #[arg(long, value_name = "NAME", default_value = "synced bench")]
+    pub(crate) game: String,
+    /// The game version that the servers expect
+    #[arg(long, value_name = "VERSION", default_value = "")]
+    pub(crate) game_version: String,
+    /// The number of servers in the local cluster
+    #[arg(long, value_name = "NUMBER", default_value_t = 5)]
+    pub(crate) servers: u16,
+    /// The server program for the local cluster; defaults to `synced` next to this program
+    #[arg(long, value_name = "FILE")]
+    pub(crate) server_program: Option<PathBuf>,
+    /// The number of players; several numbers are measured in turn
+    #[arg(
+        long,
+        value_name = "NUMBERS",
+        value_delimiter = ',',
+        default_value = "100"
+    )]
+    #[arg(value_parser = value_parser!(u32).range(1..=10_000))]
+    pub(crate) players: Vec<u32>,
+    /// The number of processes that the players run in
+    #[arg(long, value_name = "NUMBER", default_value_t = 4)]
+    #[arg(value_parser = value_parser!(u32).range(1..=64))]
+    pub(crate) processes: u32,
+    /// The number of static nodes to spawn before the players join
+    #[arg(long, value_name = "NUMBER", default_value_t = 0)]
+    #[arg(value_parser = value_parser!(u32).range(..=MAX_NODES as i64))]
+    pub(crate) world_nodes: u32,
+    /// The number of confirmed properties of each static node
+    #[arg(long, value_name = "NUMBER", default_value_t = 1)]
+    #[arg(value_parser = value_parser!(u32).range(..=MAX_PROPERTIES as i64))]
+    pub(crate) world_properties: u32,
+    /// Confirmed operations per player and second; set both rates to 0 to measure idle players
+    #[arg(long, value_name = "NUMBER", default_value_t = 1.0, value_parser = rate_hz)]
+    pub(crate) confirmed_hz: f64,
+    /// Live operations per player and second
+    #[arg(long, value_name = "NUMBER", default_value_t = 1.0, value_parser = rate_hz)]
+    pub(crate) live_hz: f64,
+    /// The size of an operation in bytes
+    #[arg(long, value_name = "NUMBER", default_value_t = 1_024)]
+    #[arg(value_parser = value_parser!(u32).range(OPERATION_BYTES_MIN as i64..=16_000))]
+    pub(crate) bytes: u32,
+    /// The frame rate of each player
+    #[arg(long, value_name = "NUMBER", default_value_t = 90)]
+    #[arg(value_parser = value_parser!(u32).range(1..=1_000))]
+    pub(crate) frames_hz: u32,
+    /// The duration of the measurement
+    #[arg(long, value_name = "NUMBER", default_value_t = 10)]
+    #[arg(value_parser = value_parser!(u32).range(1..=86_400))]
+    pub(crate) seconds: u32,
+    /// Fail if the memory of a process still grows in the second half of the measurement. The first
+    /// half should write about 60 MB, so that logs and caches are full
+    #[arg(long)]
+    pub(crate) soak: bool,
+    /// Print the results as JSON, one line per player count
+    #[arg(long)]
+    pub(crate) json: bool,
+    /// Run as one of several player processes, which have this many players in total
+    #[arg(long, hide = true, requires = "url")]
+    pub(crate) total_players: Option<u32>,
+}
+
+impl Options {
+    pub(crate) fn span(&self) -> Duration {
+        Duration::from_secs(self.seconds.into())
+    }
+
+    pub(crate) fn game(&self) -> Game {
+        Game {
+            name: self.game.clone(),
+            version: self.game_version.clone(),
+        }
+    }
+}
+
+fn rate_hz(text: &str) -> Result<f64, String> {
+    let rate = text.parse().ok();
+    let rate = rate.filter(|rate| (0.0..=RATE_HZ_MAX).contains(rate));
+    rate.ok_or_else(|| format!("must be between 0 and {RATE_HZ_MAX}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rate_may_be_a_fraction_within_its_bounds() {
+        for (text, hertz) in [("0", 0.0), ("0.5", 0.5), ("1000", 1_000.0)] {
+            assert_eq!(rate_hz(text), Ok(hertz));
+        }
+        for wrong in ["-0.1", "1000.1", "inf", "NaN", ""] {
+            assert!(rate_hz(wrong).unwrap_err().contains("between 0 and 1000"));
+        }
+    }
+}

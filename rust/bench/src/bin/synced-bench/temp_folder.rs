@@ -1,0 +1,35 @@
+//! A temporary folder for a measurement's files.
+
+use std::{
+    env, fs,
+    path::{Path, PathBuf},
+    process,
+};
+
+use synced_bench::{BenchError, BenchResult};
+
+/// It is deleted when this is dropped.
+pub(crate) struct TempFolder {
+    path: PathBuf,
+}
+
+impl TempFolder {
+    pub(crate) fn new() -> BenchResult<Self> {
+        let path = env::temp_dir().join(format!("synced-bench-{}", process::id()));
+        fs::create_dir_all(&path).map_err(|error| {
+            BenchError::new(format_args!("cannot create {}: {error}", path.display()))
+        })?;
+        Ok(Self { path })
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.path
+    }
+}
+
+impl Drop for TempFolder {
+    fn drop(&mut self) {
+        // What cannot be deleted is left to the system.
+        let _ = fs::remove_dir_all(&self.path);
+    }
+}
