@@ -24,7 +24,7 @@ use crate::support::{
 };
 
 /// A key set with tokens that expire in 2100.
-const KEYS: &str = include_str!("../../src/tokens/signed_by_others.json");
+const KEYS: &str = include_str!("../../src/auth/signed_by_others.json");
 
 /// What `synced token` prints.
 pub(crate) fn token(folder: &Path, arguments: &[&str]) -> String {

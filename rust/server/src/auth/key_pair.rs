@@ -1,0 +1,55 @@
+//! Pairs of keys that are made when they are first needed, for tokens in development and for mods.
+
+use std::{fs, path::Path};
+
+use jsonwebtoken::EncodingKey;
+use rcgen::{KeyPair, PKCS_ED25519};
+
+use super::ring_provider;
+use crate::{
+    commands::cluster::server_file::write_private,
+    exit::{Exit, Failure},
+};
+
+const PRIVATE_FILE: &str = "private.pem";
+const PUBLIC_FILE: &str = "public.pem";
+
+/// The private key in a folder. If there is none, a pair is made, and `purpose` tells what a server with the public one does.
+///
+/// # Errors
+/// When the keys cannot be written or read.
+pub(crate) fn private_key(
+    folder: &Path,
+    purpose: impl FnOnce(&Path) -> String,
+) -> Result<EncodingKey, Failure> {
+    let private = folder.join(PRIVATE_FILE);
+    if !private.exists() {
+        create_keys(folder)?;
+        let purpose = purpose(&folder.join(PUBLIC_FILE));
+        eprintln!("made {}: {purpose}", folder.display());
+    }
+    ring_provider::install();
+    let unusable = |error: &dyn std::fmt::Display| {
+        Failure::new(
+            Exit::Identity,
+            format_args!("{}: {error}", private.display()),
+        )
+    };
+    let key = fs::read(&private).map_err(|error| unusable(&error))?;
+    EncodingKey::from_ed_pem(&key).map_err(|_| {
+        unusable(&"it is no Ed25519 key in PEM form; remove it, and the next call makes a new one")
+    })
+}
+
+fn create_keys(folder: &Path) -> Result<(), Failure> {
+    let keys = KeyPair::generate_for(&PKCS_ED25519).map_err(Failure::unforeseen)?;
+    let written = fs::create_dir_all(folder)
+        .and_then(|()| fs::write(folder.join(PUBLIC_FILE), keys.public_key_pem()))
+        .and_then(|()| write_private(&folder.join(PRIVATE_FILE), keys.serialize_pem().as_bytes()));
+    written.map_err(|error| {
+        Failure::new(
+            Exit::Storage,
+            format_args!("{} cannot be written: {error}", folder.display()),
+        )
+    })
+}

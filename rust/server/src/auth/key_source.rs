@@ -1,0 +1,204 @@
+//! Where the public keys come from. They are read again in a thread of their own, so that the server never waits.
+
+use std::{
+    fmt, fs,
+    io::{self, Read as _},
+    path::PathBuf,
+    str::FromStr,
+    sync::mpsc::{self, Receiver, TryRecvError},
+    thread,
+    time::{Duration, Instant},
+};
+
+use serde::Serialize;
+use synced_transport::crypto_provider;
+use ureq::tls::{Certificate, RootCerts, TlsConfig, TlsProvider};
+
+use super::keys::{self, PublicKey};
+use crate::{
+    config::values::{InvalidValue, deserialize_from_text},
+    exit::Failure,
+};
+
+/// The shortest time between two readings that players cause.
+const READ_INTERVAL_MIN: Duration = Duration::from_secs(10);
+/// After this time they are read again even if no unknown key is named, so that one that was withdrawn is forgotten.
+const KEYS_AGE_MAX: Duration = Duration::from_secs(600);
+/// How long an address may take to answer. Players wait for it, by default up to five seconds.
+const ANSWER_TIME_MAX: Duration = Duration::from_secs(3);
+const KEYS_BYTES_MAX: u64 = 1 << 20;
+
+/// A file with public keys, or the address of a JSON Web Key Set.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(untagged)]
+pub(crate) enum KeyPlace {
+    File(PathBuf),
+    Address(String),
+}
+
+deserialize_from_text!([] KeyPlace);
+
+impl FromStr for KeyPlace {
+    type Err = InvalidValue;
+
+    fn from_str(text: &str) -> Result<Self, InvalidValue> {
+        if text.starts_with("https://") {
+            Ok(Self::Address(text.to_owned()))
+        } else if text.is_empty() || text.contains("://") {
+            Err(InvalidValue::new(
+                text,
+                "a file, or an address that begins with https://",
+            ))
+        } else {
+            Ok(Self::File(text.into()))
+        }
+    }
+}
+
+impl fmt::Display for KeyPlace {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::File(path) => path.display().fmt(f),
+            Self::Address(address) => f.write_str(address),
+        }
+    }
+}
+
+impl KeyPlace {
+    fn read(&self) -> Result<Vec<PublicKey>, String> {
+        let text = match self {
+            Self::File(path) => read_file(path).map_err(|error| error.to_string()),
+            Self::Address(address) => download(address).map_err(|error| error.to_string()),
+        };
+        keys::parse(&text?)
+    }
+}
+
+fn read_file(path: &PathBuf) -> io::Result<String> {
+    let mut text = String::new();
+    fs::File::open(path)?
+        .take(KEYS_BYTES_MAX)
+        .read_to_string(&mut text)?;
+    Ok(text)
+}
+
+fn download(address: &str) -> Result<String, ureq::Error> {
+    let roots = rustls_native_certs::load_native_certs().certs;
+    let roots = roots
+        .iter()
+        .map(|root| Certificate::from_der(root).to_owned());
+    let tls = TlsConfig::builder()
+        .provider(TlsProvider::Rustls)
+        .root_certs(RootCerts::new_with_certs(&roots.collect::<Vec<_>>()))
+        .unversioned_rustls_crypto_provider(crypto_provider());
+    let agent = ureq::Agent::config_builder()
+        .https_only(true)
+        .timeout_global(Some(ANSWER_TIME_MAX))
+        .tls_config(tls.build())
+        .build()
+        .new_agent();
+    let mut answer = agent.get(address).call()?;
+    let body = answer.body_mut().with_config().limit(KEYS_BYTES_MAX);
+    body.read_to_string()
+}
+
+/// The newest keys that could be read.
+#[derive(Debug)]
+pub(super) struct KeySource {
+    place: KeyPlace,
+    keys: Vec<PublicKey>,
+    /// From the thread that reads them, while there is one.
+    reading: Option<Receiver<Result<Vec<PublicKey>, String>>>,
+    read_at: Instant,
+}
+
+impl KeySource {
+    /// Reads a file at once; an address is read meanwhile, and again if it does not answer.
+    ///
+    /// # Errors
+    /// When a file has no keys.
+    pub(super) fn open(place: KeyPlace) -> Result<Self, Failure> {
+        let mut source = Self {
+            keys: Vec::new(),
+            reading: None,
+            read_at: Instant::now(),
+            place,
+        };
+        match &source.place {
+            KeyPlace::File(path) => {
+                source.keys = source.place.read().map_err(|error| {
+                    Failure::configuration(format_args!(
+                        "tokens: {}: {error}; `synced token --player NAME` makes keys to begin with",
+                        path.display()
+                    ))
+                })?;
+            }
+            KeyPlace::Address(_) => source.start_reading(),
+        }
+        Ok(source)
+    }
+
+    pub(super) fn keys(&self) -> &[PublicKey] {
+        &self.keys
+    }
+
+    /// Takes keys that were read meanwhile, and has them read again when they are old.
+    pub(super) fn update(&mut self) {
+        match self.reading.as_ref().map(Receiver::try_recv) {
+            None | Some(Err(TryRecvError::Empty)) => {}
+            Some(Ok(Ok(keys))) => {
+                tracing::info!(
+                    keys = keys.len(),
+                    "read the keys of tokens from {}",
+                    self.place
+                );
+                self.keys = keys;
+                self.reading = None;
+            }
+            Some(Ok(Err(error))) => self.keep_keys(&error),
+            Some(Err(TryRecvError::Disconnected)) => {
+                self.keep_keys("the thread that read them has ended")
+            }
+        }
+        if self.read_at.elapsed() > KEYS_AGE_MAX {
+            self.start_reading();
+        }
+    }
+
+    /// Has the keys read again, unless they were just now. Returns whether new ones are on their way.
+    pub(super) fn read_again(&mut self) -> bool {
+        if self.reading.is_none() && self.read_at.elapsed() > READ_INTERVAL_MIN {
+            self.start_reading();
+        }
+        self.reading.is_some()
+    }
+
+    #[cfg(test)]
+    pub(super) fn forget_last_reading(&mut self) {
+        self.read_at = self.read_at.checked_sub(2 * READ_INTERVAL_MIN).unwrap();
+    }
+
+    fn keep_keys(&mut self, error: &str) {
+        let kept = self.keys.len();
+        tracing::warn!(
+            kept,
+            "the keys of tokens cannot be read from {}: {error}",
+            self.place
+        );
+        self.reading = None;
+    }
+
+    fn start_reading(&mut self) {
+        self.read_at = Instant::now();
+        let (sender, receiver) = mpsc::channel();
+        let place = self.place.clone();
+        let read = move || drop(sender.send(place.read()));
+        let thread = thread::Builder::new()
+            .name("synced-keys".to_owned())
+            .spawn(read);
+        match thread {
+            Ok(_) => self.reading = Some(receiver),
+            Err(error) => self.keep_keys(&error.to_string()),
+        }
+    }
+}

@@ -1,0 +1,43 @@
+//! Signed tokens: the server lets in players who bring one, and `synced token` makes some for development.
+
+pub(crate) mod key_pair;
+pub(crate) mod key_source;
+pub(crate) mod keys;
+pub(crate) mod random_secret;
+pub(crate) mod ring_provider;
+#[cfg(test)]
+mod tests;
+pub(crate) mod verifier;
+
+use std::net::SocketAddr;
+
+use synced_server_core::Server;
+
+use self::verifier::TokenRules;
+use crate::exit::Failure;
+
+/// Has the server ask for tokens, or tells the operator what it means that it does not.
+///
+/// # Errors
+/// When there are no keys to check tokens with.
+pub(crate) fn require(
+    rules: Option<TokenRules>,
+    secret: &[u8],
+    listens_on: SocketAddr,
+    server: &mut Server,
+) -> Result<(), Failure> {
+    if let Some(rules) = rules {
+        tracing::info!(
+            "players need a token that is signed by a key of {}",
+            rules.keys
+        );
+        server.require_tokens(Box::new(verifier::JwtVerifier::new(rules, secret)?));
+    } else if !listens_on.ip().is_loopback() {
+        tracing::warn!(
+            "whoever reaches {listens_on} may join, under any name: --tokens FILE lets in only who brings a signed token, and \
+             --listen 127.0.0.1:{} only this machine",
+            listens_on.port()
+        );
+    }
+    Ok(())
+}

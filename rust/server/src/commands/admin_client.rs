@@ -1,0 +1,223 @@
+//! Sends the operator's requests to the servers of a cluster.
+
+use std::{
+    thread,
+    time::{Duration, Instant},
+};
+
+use serde_json::{Value, json};
+use synced_protocol::{id::ServerId, store::MemberAddress};
+use synced_transport::{
+    cluster::{Credentials, OPERATOR_FILES},
+    limits::OPERATOR_REQUEST_BYTES_MAX,
+    operator,
+};
+use tokio::{runtime, runtime::Runtime};
+
+use super::{cluster::folder::ClusterFolder, server_status::ServerStatus};
+use crate::exit::{Exit, Failure};
+
+/// How long one server may take to answer.
+const ANSWER_TIME_MAX: Duration = Duration::from_secs(3);
+/// How long to look for a leader.
+pub(super) const LEADER_TIME_MAX: Duration = Duration::from_secs(10);
+pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(200);
+
+/// A client with the operator's certificate.
+pub(crate) struct Operator {
+    credentials: Credentials,
+    runtime: Runtime,
+}
+
+impl Operator {
+    /// Loads the certificate from a cluster's folder.
+    pub(crate) fn of(folder: &ClusterFolder) -> Result<Self, Failure> {
+        let runtime = runtime::Builder::new_current_thread().enable_all().build();
+        Ok(Self {
+            credentials: Credentials::load(&folder.path, OPERATOR_FILES)?,
+            runtime: runtime.map_err(Failure::unforeseen)?,
+        })
+    }
+
+    /// Sends a request to one server.
+    ///
+    /// # Errors
+    /// Why there is no answer, or the server's error.
+    pub(crate) fn ask(&self, address: &str, question: &Value) -> Result<Value, String> {
+        let mut answers = self.ask_all(&[address.to_owned()], question);
+        answers
+            .pop()
+            .unwrap_or_else(|| Err("nobody was asked".to_owned()))
+    }
+
+    /// Sends a request to several servers at once; the answers are in their order.
+    pub(crate) fn ask_all(
+        &self,
+        addresses: &[String],
+        question: &Value,
+    ) -> Vec<Result<Value, String>> {
+        self.raw_all(addresses, question)
+            .into_iter()
+            .map(|answer| answer.and_then(ok))
+            .collect()
+    }
+
+    /// Sends a request to the leader, following redirects.
+    ///
+    /// # Errors
+    /// When there is no leader, or it declines.
+    pub(crate) fn ask_leader(
+        &self,
+        known: &[MemberAddress],
+        order: &Value,
+    ) -> Result<Value, Failure> {
+        if order.to_string().len() > OPERATOR_REQUEST_BYTES_MAX {
+            return Err(Failure::configuration(format_args!(
+                "that is too long: a server takes requests of up to {OPERATOR_REQUEST_BYTES_MAX} bytes"
+            )));
+        }
+        let deadline = Instant::now() + LEADER_TIME_MAX;
+        let mut addresses = addresses_of(known).into_iter().cycle();
+        // The problem to report is that of the server which others name as leader.
+        let (mut redirect, mut problem) = (None, None);
+        loop {
+            let is_redirected = redirect.is_some();
+            let address = redirect.take().or_else(|| addresses.next());
+            match CommandReply::of(self.raw_all(address.as_slice(), order).pop()) {
+                CommandReply::Done(answer) => return Ok(answer),
+                CommandReply::Declined(why) => return Err(Failure::new(Exit::Declined, why)),
+                CommandReply::Elsewhere(leader, why) => {
+                    redirect = Some(leader);
+                    problem.get_or_insert(why);
+                }
+                CommandReply::Nowhere(why) if is_redirected || problem.is_none() => {
+                    problem = Some(why)
+                }
+                CommandReply::Nowhere(_) => {}
+            }
+            if Instant::now() > deadline {
+                return Err(Failure::new(
+                    Exit::Unanswered,
+                    format_args!("no leader took it: {}", problem.unwrap_or_default()),
+                ));
+            }
+            thread::sleep(RETRY_INTERVAL);
+        }
+    }
+
+    /// The leader and its status.
+    pub(crate) fn leader(&self, known: &[MemberAddress]) -> Option<(ServerId, ServerStatus)> {
+        let answers = self.ask_all(&addresses_of(known), &json!({"do": "status"}));
+        let servers = known.iter().map(|member| member.peer.server);
+        let parsed = servers.zip(answers).filter_map(|(server, answer)| {
+            let answer: ServerStatus = serde_json::from_value(answer.ok()?).ok()?;
+            answer.leads().then_some((server, answer))
+        });
+        parsed.max_by_key(|(_, answer)| answer.term())
+    }
+
+    fn raw_all(&self, addresses: &[String], question: &Value) -> Vec<Result<Value, String>> {
+        let question = question.to_string();
+        self.runtime.block_on(async {
+            let asked: Vec<_> = addresses
+                .iter()
+                .map(|address| {
+                    let (credentials, address, question) =
+                        (self.credentials.clone(), address.clone(), question.clone());
+                    tokio::spawn(async move { one(&credentials, &address, question).await })
+                })
+                .collect();
+            let mut answers = Vec::new();
+            for answer in asked {
+                answers.push(answer.await.unwrap_or_else(|error| Err(error.to_string())));
+            }
+            answers
+        })
+    }
+}
+
+/// The answer to a request to the leader.
+#[derive(Debug, PartialEq)]
+pub(crate) enum CommandReply {
+    Done(Value),
+    /// With the reason.
+    Declined(String),
+    /// The request is for the server at this address.
+    Elsewhere(String, String),
+    /// There is no leader at the moment.
+    Nowhere(String),
+}
+
+impl CommandReply {
+    pub(crate) fn of(answer: Option<Result<Value, String>>) -> Self {
+        let mut answer = match answer {
+            Some(Ok(answer)) => answer,
+            Some(Err(error)) => return Self::Nowhere(error),
+            None => return Self::Nowhere("nobody was asked".to_owned()),
+        };
+        if let Some(ok) = answer.get_mut("ok") {
+            return Self::Done(ok.take());
+        }
+        let why = text_of(&answer);
+        match (answer.get("leader"), answer["leader_address"].as_str()) {
+            (_, Some(address)) => Self::Elsewhere(address.to_owned(), why),
+            (Some(_), None) => Self::Nowhere(why),
+            (None, None) => Self::Declined(why),
+        }
+    }
+}
+
+fn addresses_of(members: &[MemberAddress]) -> Vec<String> {
+    members
+        .iter()
+        .map(|member| member.peer.address.clone())
+        .collect()
+}
+
+async fn one(credentials: &Credentials, address: &str, question: String) -> Result<Value, String> {
+    let answer = operator::ask(address, credentials, question.as_bytes(), ANSWER_TIME_MAX).await;
+    let bytes = answer.map_err(|error| error.to_string())?;
+    serde_json::from_slice(&bytes).map_err(|error| format!("its answer is no JSON: {error}"))
+}
+
+fn ok(mut answer: Value) -> Result<Value, String> {
+    match answer.get_mut("ok") {
+        Some(ok) => Ok(ok.take()),
+        None => Err(text_of(&answer)),
+    }
+}
+
+fn text_of(answer: &Value) -> String {
+    answer["error"]
+        .as_str()
+        .map_or_else(|| answer.to_string(), str::to_owned)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_is_done_declined_redirected_or_retried() {
+        let reply = |answer: Value| CommandReply::of(Some(Ok(answer)));
+        assert_eq!(reply(json!({"ok": 7})), CommandReply::Done(json!(7)));
+        assert_eq!(
+            reply(json!({"error": "no"})),
+            CommandReply::Declined("no".to_owned())
+        );
+        let elsewhere = json!({"error": "ask there", "leader": 3, "leader_address": "c:1"});
+        assert_eq!(
+            reply(elsewhere),
+            CommandReply::Elsewhere("c:1".to_owned(), "ask there".to_owned())
+        );
+        let nobody = json!({"error": "nobody leads", "leader": null});
+        assert_eq!(
+            reply(nobody),
+            CommandReply::Nowhere("nobody leads".to_owned())
+        );
+        assert_eq!(
+            CommandReply::of(Some(Err("gone".to_owned()))),
+            CommandReply::Nowhere("gone".to_owned())
+        );
+    }
+}

@@ -1,0 +1,114 @@
+//! `synced backup` and `synced restore`: the world of servers that run as a file, and a new world from it.
+
+use std::{fmt, fs, path::Path};
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use synced_consensus::{INDEX_GAP, RecreatedLog, TERM_GAP};
+use synced_protocol::{
+    hexadecimal,
+    id::{GroupId, LogIndex, Term},
+    store::{Members, StoredGroup},
+};
+
+use super::{
+    cluster::{folder::write as replace_file, restore::restore_cluster},
+    target::Operated,
+};
+use crate::{
+    cli::{Backup, Restore},
+    exit::{Exit, Failure},
+    output,
+    runtime::world_dir,
+};
+
+/// The file's content.
+#[derive(Debug, Serialize, Deserialize)]
+struct BackupFile {
+    game: String,
+    /// The last log entry that it has.
+    log_index: u64,
+    /// The parts of the snapshot, in hexadecimal digits.
+    parts: Vec<String>,
+}
+
+/// An answer of the server: the next parts of the file, and whether they are the last.
+#[derive(Debug, Deserialize)]
+struct Answer {
+    #[serde(flatten)]
+    file: BackupFile,
+    whole: bool,
+}
+
+/// Writes all that is confirmed by now into a file.
+///
+/// # Errors
+/// When no server leads, or the file cannot be written.
+pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
+    let mut servers = Operated::of(&options.place)?;
+    let mut parts = Vec::new();
+    let file = loop {
+        let answer = servers.ask_leader(&json!({"do": "backup", "from": parts.len()}))?;
+        let Answer { file, whole } = serde_json::from_value(answer).map_err(Failure::unforeseen)?;
+        parts.extend(file.parts);
+        if whole {
+            break BackupFile { parts, ..file };
+        }
+    };
+    let text = serde_json::to_string(&file).map_err(Failure::unforeseen)?;
+    let path = &options.file;
+    replace_file(path, &text)?;
+    output::print(&format!(
+        "{} has the world as it was at log index {}\n",
+        path.display(),
+        file.log_index
+    ))
+}
+
+/// Makes a world from the file of a backup.
+///
+/// # Errors
+/// When the file is no whole backup, or the folder is not new.
+pub(crate) fn restore(options: &Restore) -> Result<(), Failure> {
+    let path = &options.file;
+    let text = fs::read(path).map_err(|error| storage(path, &error))?;
+    let file: BackupFile = serde_json::from_slice(&text).map_err(|error| storage(path, &error))?;
+    let parts = file
+        .parts
+        .iter()
+        .map(|part| hexadecimal::decode(part).map(Bytes::from));
+    // No parts would be an empty world.
+    let parts = parts.collect::<Option<Vec<_>>>();
+    let parts = parts.filter(|parts| !parts.is_empty());
+    let parts = parts.ok_or_else(|| storage(path, &"it is no whole backup"))?;
+    // Players who remember a later world are sent this one.
+    let index = LogIndex(file.log_index + INDEX_GAP);
+    let parts = synced_server_core::rebase_snapshot(&parts, index);
+    let parts = parts.map_err(|error| storage(path, &error))?;
+    let group = |members: Members| {
+        let log = RecreatedLog {
+            members,
+            index,
+            term: Term(TERM_GAP),
+        };
+        log.restore_from(
+            &StoredGroup::new(GroupId(0), Members::default()),
+            parts.clone(),
+        )
+    };
+    if let Some(folder) = &options.world_dir {
+        world_dir::create(folder, &file.game, group).map_err(|error| storage(folder, &error))?;
+        return output::print(&format!(
+            "synced serve --world-dir {} goes on with it\n",
+            folder.display()
+        ));
+    }
+    let folder = options.directory.as_deref().unwrap_or(Path::new(""));
+    restore_cluster(folder, group)?;
+    output::print("the servers go on with it once they are started\n")
+}
+
+fn storage(path: &Path, error: &dyn fmt::Display) -> Failure {
+    Failure::new(Exit::Storage, format_args!("{}: {error}", path.display()))
+}

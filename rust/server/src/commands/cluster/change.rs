@@ -1,0 +1,232 @@
+//! Adds, removes and drains servers, and transfers the leadership.
+
+use std::{
+    thread,
+    time::{Duration, Instant},
+};
+
+use serde_json::{Value, json};
+use synced_protocol::{id::ServerId, store::MemberAddress};
+
+use super::{folder::ClusterFolder, new_servers::new_servers};
+use crate::{
+    cli::{Add, Drain, Remove, Transfer},
+    commands::admin_client::Operator,
+    config::{
+        checks,
+        server_list::{ServerList, server_id},
+    },
+    exit::{Exit, Failure},
+    output,
+};
+
+/// How long a change may take; a new server may have much to catch up with.
+const CHANGE_TIME_MAX: Duration = Duration::from_secs(120);
+/// How long a transfer may take before it is requested again: the new leader may have lost the leadership at once.
+const TRANSFER_TIME_MAX: Duration = Duration::from_secs(1);
+/// How often a transfer may be declined, since the server leads already or cannot be reached, before it is given up.
+const DECLINED_MAX: u32 = 3;
+/// How long a change may take before it is requested again.
+const CHANGE_ASKED_AGAIN_AFTER: Duration = Duration::from_secs(3);
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Adds servers to the cluster.
+///
+/// # Errors
+/// When one does not answer, the cluster declines, or they have not caught up in time.
+pub(crate) fn add(options: &Add) -> Result<(), Failure> {
+    let mut folder = ClusterFolder::open(&options.directory.directory)?;
+    let new_servers = new_servers(&folder, options)?;
+    let operator = Operator::of(&folder)?;
+    for member in &new_servers {
+        must_run(&folder, &operator, member)?;
+    }
+    let entries: Vec<_> = new_servers.iter().map(entry).collect();
+    let order = json!({"do": "add", "servers": entries});
+    let numbers: Vec<_> = new_servers
+        .iter()
+        .map(|member| member.peer.server.0)
+        .collect();
+    let all_vote = |voters: &[u16]| numbers.iter().all(|number| voters.contains(number));
+    let voters = change(&operator, &folder, &order, all_vote)?;
+    folder.file.servers = folder.file.servers.without(&numbers);
+    folder.file.servers.0.extend(new_servers);
+    folder.write_file()?;
+    output::print(&format!(
+        "{} take part; {voters} vote\n",
+        in_words(&numbers)
+    ))
+}
+
+/// Removes servers from the cluster.
+pub(crate) fn remove(options: &Remove) -> Result<(), Failure> {
+    let mut folder = ClusterFolder::open(&options.directory.directory)?;
+    let numbers: Vec<_> = options
+        .server
+        .iter()
+        .map(|number| server_id(*number).0)
+        .collect();
+    for number in &numbers {
+        member(&folder, ServerId(*number))?;
+    }
+    let stay: ServerList = folder.file.servers.without(&numbers);
+    checks::number(stay.0.len())
+        .map_err(|what| Failure::configuration(format_args!("--server: {what} in all")))?;
+    let operator = Operator::of(&folder)?;
+    let order = json!({"do": "remove", "servers": numbers});
+    let none_votes = |voters: &[u16]| numbers.iter().all(|number| !voters.contains(number));
+    let voters = change(&operator, &folder, &order, none_votes)?;
+    folder.file.servers = stay;
+    folder.write_file()?;
+    let numbers = in_words(&numbers);
+    output::print(&format!(
+        "{numbers} take part no more and can be stopped; {voters} vote\n"
+    ))
+}
+
+/// Transfers the leadership.
+pub(crate) fn transfer(options: &Transfer) -> Result<(), Failure> {
+    let folder = ClusterFolder::open(&options.directory.directory)?;
+    let operator = Operator::of(&folder)?;
+    let order = match options.to {
+        Some(to) => json!({"do": "transfer", "to": server_id(to)}),
+        None => json!({"do": "transfer"}),
+    };
+    let wanted = options.to.map(server_id);
+    let deadline = Instant::now() + CHANGE_TIME_MAX;
+    let mut tries = 0;
+    while Instant::now() < deadline {
+        let to = match (operator.ask_leader(folder.servers(), &order), wanted) {
+            (Ok(answer), _) => serde_json::from_value(answer["to"].clone()).unwrap_or_default(),
+            // It leads already, or cannot be reached at the moment.
+            (Err(_), Some(wanted)) if tries < DECLINED_MAX => wanted,
+            (Err(failure), _) => return Err(failure),
+        };
+        tries += 1;
+        if leads_within(&operator, &folder, to, TRANSFER_TIME_MAX) {
+            return output::print(&format!("{to} leads\n"));
+        }
+    }
+    Err(too_late())
+}
+
+/// Sends a server's players to the others.
+pub(crate) fn drain(options: &Drain) -> Result<(), Failure> {
+    let folder = ClusterFolder::open(&options.directory.directory)?;
+    let server = server_id(options.server);
+    let member = member(&folder, server)?;
+    let operator = Operator::of(&folder)?;
+    let ask = |what: &str| {
+        let answer = operator.ask(&member.peer.address, &json!({ "do": what }));
+        answer.map_err(|error| Failure::new(Exit::Unanswered, format_args!("{server}: {error}")))
+    };
+    ask("drain")?;
+    let deadline = Instant::now() + CHANGE_TIME_MAX;
+    while ask("status")?["node"]["served"] != json!(0) {
+        if Instant::now() > deadline {
+            return Err(too_late());
+        }
+        thread::sleep(CHECK_INTERVAL);
+    }
+    output::print(&format!(
+        "{server} has no players, and takes none until it is started again\n"
+    ))
+}
+
+fn member(folder: &ClusterFolder, server: ServerId) -> Result<&MemberAddress, Failure> {
+    let mut members = folder.servers().iter();
+    let member = members.find(|member| member.peer.server == server);
+    member.ok_or_else(|| {
+        Failure::configuration(format_args!(
+            "{server} is not in cluster {}: see synced status",
+            folder.file.id.0
+        ))
+    })
+}
+
+/// Whether a server becomes the leader in time.
+fn leads_within(
+    operator: &Operator,
+    folder: &ClusterFolder,
+    server: ServerId,
+    time_max: Duration,
+) -> bool {
+    let deadline = Instant::now() + time_max;
+    loop {
+        let leader = operator.leader(folder.servers());
+        if leader.is_some_and(|(leader, _)| leader == server) {
+            return true;
+        }
+        if Instant::now() > deadline {
+            return false;
+        }
+        thread::sleep(CHECK_INTERVAL);
+    }
+}
+
+fn must_run(
+    folder: &ClusterFolder,
+    operator: &Operator,
+    member: &MemberAddress,
+) -> Result<(), Failure> {
+    let status = operator.ask(&member.peer.address, &json!({"do": "status"}));
+    status.map(drop).map_err(|error| {
+        let server = member.peer.server;
+        Failure::new(
+            Exit::Unanswered,
+            format_args!(
+                "{server} does not answer at {}: {error}; start it there with `synced serve --config {}`, then repeat this command",
+                member.peer.address,
+                folder.server_config(server).display()
+            ),
+        )
+    })
+}
+
+/// Requests a membership change from the leader, and returns the number of voters once it is complete. The request is repeated, since a
+/// leader that loses the leadership meanwhile leaves the change undone.
+fn change(
+    operator: &Operator,
+    folder: &ClusterFolder,
+    order: &Value,
+    is_so: impl Fn(&[u16]) -> bool,
+) -> Result<usize, Failure> {
+    operator.ask_leader(folder.servers(), order)?;
+    let deadline = Instant::now() + CHANGE_TIME_MAX;
+    let mut asked_at = Instant::now();
+    while Instant::now() < deadline {
+        let leader = operator.leader(folder.servers());
+        if let Some(cluster) = leader.as_ref().and_then(|(_, answer)| answer.cluster())
+            && !cluster.changing
+            && is_so(&cluster.voters)
+        {
+            return Ok(cluster.voters.len());
+        }
+        if asked_at.elapsed() > CHANGE_ASKED_AGAIN_AFTER {
+            asked_at = Instant::now();
+            // It is declined while the change is under way.
+            let _ = operator.ask_leader(folder.servers(), order);
+        }
+        thread::sleep(CHECK_INTERVAL);
+    }
+    Err(too_late())
+}
+
+fn entry(member: &MemberAddress) -> Value {
+    json!({"server": member.peer.server, "peer": member.peer.address, "players": member.players})
+}
+
+fn in_words(numbers: &[u16]) -> String {
+    let numbers: Vec<_> = numbers.iter().map(u16::to_string).collect();
+    format!("servers {}", numbers.join(", "))
+}
+
+fn too_late() -> Failure {
+    Failure::new(
+        Exit::Unanswered,
+        format_args!(
+            "the cluster has not completed it within {} s; `synced status` shows how it stands",
+            CHANGE_TIME_MAX.as_secs()
+        ),
+    )
+}

@@ -1,0 +1,221 @@
+//! A server of the cluster as a child process.
+
+use std::{
+    env,
+    fs::{File, OpenOptions},
+    io,
+    path::PathBuf,
+    process::{Child, Command, ExitStatus, Stdio},
+    time::{Duration, Instant},
+};
+
+use synced_protocol::id::ServerId;
+
+use super::folder::{ClusterFolder, cannot_write};
+use crate::{
+    config::layers::{self, variable_of},
+    exit::{Exit, Failure},
+};
+
+/// The wait before the first restart; each further one is twice as long.
+const RESTART_WAIT_MIN: Duration = Duration::from_millis(500);
+/// The longest such wait.
+const RESTART_WAIT_MAX: Duration = Duration::from_secs(15);
+/// After this time without an end the next wait is the shortest again.
+const RECOVERED_AFTER: Duration = Duration::from_secs(60);
+#[derive(Debug)]
+pub(crate) struct ServerChild {
+    pub(crate) server: ServerId,
+    config: PathBuf,
+    log: PathBuf,
+    process: Option<Child>,
+    started_at: Instant,
+    restart_wait: Duration,
+    restart_at: Option<Instant>,
+}
+
+#[derive(Debug)]
+pub(crate) enum ChildEvent {
+    /// It ended by itself.
+    Ended(ExitStatus),
+    /// It was started again.
+    Restarted,
+}
+
+impl ServerChild {
+    /// Starts a server.
+    ///
+    /// # Errors
+    /// When the program cannot be started or its log cannot be written.
+    pub(crate) fn start(folder: &ClusterFolder, server: ServerId) -> Result<Self, Failure> {
+        let mut child = Self {
+            server,
+            config: folder.server_config(server),
+            log: folder.server(server).join("log"),
+            process: None,
+            started_at: Instant::now(),
+            restart_wait: RESTART_WAIT_MIN,
+            restart_at: None,
+        };
+        child.spawn()?;
+        Ok(child)
+    }
+
+    /// Checks whether the process has ended, and restarts it when that is due.
+    ///
+    /// # Errors
+    /// As [`start`](Self::start).
+    pub(crate) fn poll(&mut self, restarts: bool) -> Result<Option<ChildEvent>, Failure> {
+        if let Some(status) = self.ended() {
+            self.process = None;
+            if self.started_at.elapsed() > RECOVERED_AFTER {
+                self.restart_wait = RESTART_WAIT_MIN;
+            }
+            self.restart_at = restarts.then(|| Instant::now() + self.restart_wait);
+            return Ok(Some(ChildEvent::Ended(status)));
+        }
+        if self.restart_at.is_none_or(|at| Instant::now() < at) {
+            return Ok(None);
+        }
+        self.restart_wait = (self.restart_wait * 2).min(RESTART_WAIT_MAX);
+        self.spawn()?;
+        Ok(Some(ChildEvent::Restarted))
+    }
+
+    pub(crate) const fn is_running(&self) -> bool {
+        self.process.is_some()
+    }
+
+    /// Whether it is going to be restarted.
+    pub(crate) const fn is_coming_back(&self) -> bool {
+        self.restart_at.is_some()
+    }
+
+    /// The command that starts it by hand.
+    pub(crate) fn command_line(&self) -> String {
+        format!("synced serve --config {}", self.config.display())
+    }
+
+    pub(crate) fn log(&self) -> String {
+        self.log.display().to_string()
+    }
+
+    /// Requests an orderly stop, by closing its standard input.
+    pub(crate) fn ask_to_stop(&mut self) {
+        self.restart_at = None;
+        if let Some(process) = &mut self.process {
+            drop(process.stdin.take());
+        }
+    }
+
+    /// Waits for its end, and kills it after `time_max`. Returns false then.
+    pub(crate) fn wait(&mut self, time_max: Duration) -> bool {
+        const POLL: Duration = Duration::from_millis(5);
+        let deadline = Instant::now() + time_max;
+        while self.is_running() && self.ended().is_none() {
+            if Instant::now() > deadline {
+                self.kill();
+                return false;
+            }
+            std::thread::sleep(POLL);
+        }
+        self.process = None;
+        true
+    }
+
+    fn ended(&mut self) -> Option<ExitStatus> {
+        self.process.as_mut()?.try_wait().ok().flatten()
+    }
+
+    fn kill(&mut self) {
+        if let Some(mut process) = self.process.take() {
+            // It may have ended meanwhile.
+            let _ = process.kill();
+            let _ = process.wait();
+        }
+    }
+
+    fn spawn(&mut self) -> Result<(), Failure> {
+        let (log, same) = self
+            .open_log()
+            .map_err(|error| cannot_write(&self.log, error))?;
+        let program = env::current_exe().map_err(cannot_start)?;
+        let mut command = Command::new(program);
+        for variable in own_variables() {
+            command.env_remove(variable);
+        }
+        command
+            .args(["serve", "--until-input-ends", "--config"])
+            .arg(&self.config)
+            .stdin(Stdio::piped())
+            .stdout(log)
+            .stderr(same);
+        // So that a Ctrl-C in the terminal does not reach all servers at once.
+        #[cfg(unix)]
+        std::os::unix::process::CommandExt::process_group(&mut command, 0);
+        self.process = Some(command.spawn().map_err(cannot_start)?);
+        self.started_at = Instant::now();
+        self.restart_at = None;
+        Ok(())
+    }
+
+    fn open_log(&self) -> io::Result<(File, File)> {
+        let log = OpenOptions::new()
+            .create(true)
+            .append(true)
+            .open(&self.log)?;
+        let same = log.try_clone()?;
+        Ok((log, same))
+    }
+}
+
+impl Drop for ServerChild {
+    fn drop(&mut self) {
+        self.kill();
+    }
+}
+
+/// The variables that are not passed on, since each server has its own values.
+fn own_variables() -> impl Iterator<Item = String> {
+    const OWN_SETTINGS: [&str; 8] = [
+        "listen",
+        "public_host",
+        "data_dir",
+        "stats_file",
+        "certificate_file",
+        "key_file",
+        "game",
+        "game_version",
+    ];
+    let own = OWN_SETTINGS.map(variable_of);
+    layers::variables().into_iter().filter(move |variable| {
+        own.contains(variable) || variable.starts_with(&variable_of("cluster."))
+    })
+}
+
+fn cannot_start(error: io::Error) -> Failure {
+    Failure::new(
+        Exit::Unforeseen,
+        format_args!("a server cannot be started: {error}"),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_that_all_servers_share_are_passed_on() {
+        let files = own_variables().filter(|it| it.ends_with("_FILE"));
+        let mut files: Vec<_> = files.collect();
+        files.sort_unstable();
+        assert_eq!(
+            files,
+            [
+                "SYNCED_CERTIFICATE_FILE",
+                "SYNCED_KEY_FILE",
+                "SYNCED_STATS_FILE"
+            ]
+        );
+    }
+}

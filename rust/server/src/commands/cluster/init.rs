@@ -1,0 +1,216 @@
+//! Creates a cluster.
+
+use std::{
+    ffi::OsString,
+    fs,
+    path::{Path, PathBuf},
+    process,
+};
+
+use synced_protocol::{
+    id::{GroupId, ReplicaId, ServerId},
+    store::{MemberAddress, Members, StoredGroup},
+};
+use synced_storage::{Store, StoreIdentity};
+use synced_transport::cluster::{CertificateAuthority, ClusterId, OPERATOR_FILES, SERVER_FILES};
+
+use super::{
+    addresses,
+    folder::{self, ClusterFile, ClusterFolder, DATA_DIR, cannot_write, server_folder},
+    invite,
+    server_file::{self, ServerConfigFile},
+};
+use crate::{
+    auth::random_secret::random_secret,
+    cli::NewCluster,
+    config::{checks, cluster::RESUME_KEY_FILE, layers::variable_of, server_list::ClusterName},
+    exit::{Exit, Failure},
+};
+
+/// The default number of servers.
+const SERVERS: u16 = 5;
+
+/// Creates a cluster in a folder that does not exist, or is empty. After an error there is nothing of it.
+///
+/// # Errors
+/// When the options are wrong, or the folder cannot be created.
+pub(crate) fn init(path: &Path, new_cluster: &NewCluster) -> Result<ClusterFolder, Failure> {
+    let file = cluster_file(new_cluster)?;
+    refuse_taken(path)?;
+    let draft = draft_folder(path)?;
+    fs::create_dir_all(path.parent().unwrap_or(path))
+        .and_then(|()| fs::create_dir(&draft))
+        .map_err(|error| cannot_write(&draft, error))?;
+    let made = fill(&ClusterFolder {
+        path: draft.clone(),
+        file: file.clone(),
+    })
+    .and_then(|()| fs::rename(&draft, path).map_err(|error| cannot_write(path, error)));
+    if made.is_err() {
+        // A half-created cluster is useless.
+        let _ = fs::remove_dir_all(&draft);
+    }
+    made.map(|()| ClusterFolder {
+        path: path.to_owned(),
+        file,
+    })
+}
+
+/// A folder beside the cluster's own that nobody else uses.
+fn draft_folder(path: &Path) -> Result<PathBuf, Failure> {
+    let name = path.file_name().ok_or_else(|| {
+        Failure::configuration(format_args!(
+            "--directory {}: must end in the name of a folder",
+            path.display()
+        ))
+    })?;
+    let mut draft = OsString::from(".");
+    draft.push(name);
+    draft.push(format!(".{}", process::id()));
+    Ok(path.with_file_name(draft))
+}
+
+/// The commands that start the servers, and the invitation.
+pub(crate) fn instructions(folder: &ClusterFolder) -> Result<String, Failure> {
+    let servers = folder.file.servers.0.iter().map(|member| {
+        let config = folder.server_config(member.peer.server);
+        format!("synced serve --config {}\n", config.display())
+    });
+    let servers: String = servers.collect();
+    Ok(format!("{servers}invite {}\n", invite::of(folder)?))
+}
+
+fn cluster_file(new_cluster: &NewCluster) -> Result<ClusterFile, Failure> {
+    let count = new_cluster.servers.unwrap_or(SERVERS);
+    checks::number(usize::from(count))
+        .map_err(|what| Failure::configuration(format_args!("--servers {count}: {what}")))?;
+    let game = new_cluster
+        .game
+        .clone()
+        .filter(|game| !game.0.is_empty())
+        .ok_or_else(no_game)?;
+    let servers = addresses::assign(&new_cluster.hosts, count, new_cluster.base_port)?;
+    checks::servers(&servers.0)
+        .map_err(|what| Failure::configuration(format_args!("--hosts: {what}")))?;
+    let id = match new_cluster.id.clone() {
+        Some(id) => id,
+        None => ClusterName(ClusterId::random()?),
+    };
+    Ok(ClusterFile {
+        id,
+        game: game.0,
+        game_version: new_cluster
+            .game_version
+            .clone()
+            .map_or_else(String::new, |version| version.0),
+        durability: new_cluster.durability,
+        servers,
+    })
+}
+
+fn no_game() -> Failure {
+    let variable = variable_of("game");
+    Failure::configuration(format_args!(
+        "--game is not given, and clients of another game are refused, so the servers must know it; write for example --game \
+         \"My Game\" (the variable {variable} counts for `synced serve` alone)"
+    ))
+}
+
+fn refuse_taken(path: &Path) -> Result<(), Failure> {
+    let Ok(mut entries) = fs::read_dir(path) else {
+        return Ok(());
+    };
+    if entries.next().is_none() {
+        return Ok(());
+    }
+    let what = if ClusterFolder::is_at(path) {
+        "holds a cluster already: run it with `synced cluster up`"
+    } else {
+        "is not empty"
+    };
+    Err(Failure::new(
+        Exit::Storage,
+        format_args!(
+            "{} {what}; name another folder with --directory",
+            path.display()
+        ),
+    ))
+}
+
+fn fill(folder: &ClusterFolder) -> Result<(), Failure> {
+    let authority = CertificateAuthority::create(&folder.path, &folder.file.id.0)?;
+    let operator = authority.operator()?;
+    operator.write(&folder.path, OPERATOR_FILES)?;
+    write_resume_key(&folder.path, &random_secret()?)?;
+    for member in &folder.file.servers.0 {
+        create_server_folder(folder, &authority, member, true)?;
+        create_store(folder, member.peer.server)?;
+    }
+    folder.write_file()
+}
+
+/// Creates a server's folder with its certificate and configuration, but without data.
+///
+/// # Errors
+/// When a file exists already or cannot be written.
+pub(crate) fn create_server_folder(
+    folder: &ClusterFolder,
+    authority: &CertificateAuthority,
+    member: &MemberAddress,
+    is_original: bool,
+) -> Result<(), Failure> {
+    let server = member.peer.server;
+    let place = folder.server(server);
+    let hosts = hosts_of(member);
+    let certificate = authority.server(server, &hosts)?;
+    certificate.write(&place, SERVER_FILES)?;
+    let key = folder.path.join(RESUME_KEY_FILE);
+    let key = fs::read(&key).map_err(|error| cannot_write(&key, error))?;
+    write_resume_key(&place, &key)?;
+    let text = ServerConfigFile {
+        file: &folder.file,
+        member,
+        is_original,
+    }
+    .to_toml();
+    folder::write(&folder.server_config(server), &text)
+}
+
+fn create_store(folder: &ClusterFolder, server: ServerId) -> Result<(), Failure> {
+    let identity = StoreIdentity {
+        cluster: folder.file.id.0.to_string(),
+        server,
+        incarnation: 0,
+        durability: folder.file.durability.0,
+    };
+    let group = StoredGroup::new(GroupId(0), original_members(&folder.file.servers.0));
+    let data = server_folder(&folder.path, server).join(DATA_DIR);
+    Store::create(&data, &identity, &[group]).map_err(|error| Failure::new(Exit::Storage, error))
+}
+
+fn original_members(servers: &[MemberAddress]) -> Members {
+    let voters = servers
+        .iter()
+        .map(|member| ReplicaId::new(member.peer.server, 0));
+    Members {
+        voters: voters.collect(),
+        addresses: servers.to_vec(),
+        ..Members::default()
+    }
+}
+
+/// The hosts of a server's addresses, each once.
+fn hosts_of(member: &MemberAddress) -> Vec<String> {
+    let mut hosts: Vec<_> = [&member.peer.address, &member.players]
+        .into_iter()
+        .filter_map(|address| address.rsplit_once(':'))
+        .map(|(host, _)| host.trim_matches(['[', ']']).to_owned())
+        .collect();
+    hosts.dedup();
+    hosts
+}
+
+fn write_resume_key(folder: &Path, key: &[u8]) -> Result<(), Failure> {
+    let path = folder.join(RESUME_KEY_FILE);
+    server_file::write_private(&path, key).map_err(|error| cannot_write(&path, error))
+}

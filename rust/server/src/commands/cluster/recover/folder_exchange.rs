@@ -1,0 +1,187 @@
+//! Replaces the data folders of all servers, or of none.
+//!
+//! Every new folder is complete before the first old one is moved, and every old one is moved before the first new one takes its place. So
+//! old and new replicas can never be started side by side, whenever this is interrupted. [`complete`] does the rest the next time.
+
+use std::{
+    ffi::OsString,
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use synced_storage::StorageError;
+
+use super::{
+    storage,
+    survey::{DataFolder, Survey},
+};
+use crate::{
+    commands::cluster::folder::{ClusterFolder, DATA_DIR, cannot_write},
+    exit::Failure,
+};
+
+const NEW_SUFFIX: &str = ".recovered";
+const PREVIOUS_SUFFIX: &str = ".before-recover-";
+
+/// The suffix of the old folders.
+#[derive(Debug)]
+pub(crate) struct FolderExchange {
+    previous_suffix: String,
+}
+
+impl FolderExchange {
+    /// Chooses a suffix that no folder has yet.
+    pub(crate) fn new(survey: &Survey) -> Self {
+        let is_free = |ending: &String| {
+            let mut places = survey.here();
+            places.all(|place| !beside(&place.data, ending).exists())
+        };
+        let mut endings = (1..=u32::MAX).map(|number| format!("{PREVIOUS_SUFFIX}{number}"));
+        let previous_suffix = endings.find(is_free);
+        Self {
+            previous_suffix: previous_suffix.unwrap_or_else(|| PREVIOUS_SUFFIX.to_owned()),
+        }
+    }
+
+    /// The new name of the old folders.
+    pub(crate) fn previous_name(&self) -> String {
+        format!("{DATA_DIR}{}", self.previous_suffix)
+    }
+
+    /// Creates the folder that is to replace this one.
+    pub(crate) fn draft(
+        &self,
+        data: &Path,
+        make: impl FnOnce(&Path) -> Result<(), StorageError>,
+    ) -> Result<(), Failure> {
+        let draft = beside(data, NEW_SUFFIX);
+        match fs::remove_dir_all(&draft) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => {
+                Err(cannot_write(&draft, error))
+            }
+            _ => make(&draft).map_err(storage),
+        }
+    }
+
+    /// Replaces the old folders by the new ones.
+    ///
+    /// # Errors
+    /// What the system says. Everything is as before, or the next call completes it.
+    pub(crate) fn exchange(&self, places: &[PathBuf]) -> Result<(), Failure> {
+        let kept = |data: &Path| beside(data, &self.previous_suffix);
+        let drafted: Vec<_> = places
+            .iter()
+            .filter(|data| beside(data, NEW_SUFFIX).exists())
+            .collect();
+        let mut moves = drafted.iter();
+        if let Err(failure) = moves.try_for_each(|data| move_if_there(data, &kept(data))) {
+            for data in drafted {
+                // If that fails too, the folder keeps its new name.
+                let _ = move_if_there(&kept(data), data);
+            }
+            return Err(failure);
+        }
+        let mut moves = drafted.iter();
+        moves.try_for_each(|data| move_if_there(&beside(data, NEW_SUFFIX), data))
+    }
+}
+
+/// Whether an exchange was interrupted while this data folder was away. A server that began anew in its place would hide that.
+pub(crate) fn is_interrupted(data: &Path) -> bool {
+    !data.exists() && beside(data, NEW_SUFFIX).exists()
+}
+
+/// Completes an exchange that was interrupted.
+///
+/// # Errors
+/// When a server runs, or the system refuses.
+pub(crate) fn complete(folder: &ClusterFolder) -> Result<(), Failure> {
+    let places = DataFolder::all(folder)?.into_iter().map(|place| place.data);
+    let places: Vec<_> = places.collect();
+    let endings = (1..=u32::MAX).map(|number| format!("{PREVIOUS_SUFFIX}{number}"));
+    let was_used = |ending: &String| places.iter().any(|data| beside(data, ending).exists());
+    let Some(previous_suffix) = endings.take_while(was_used).last() else {
+        return Ok(());
+    };
+    let is_away = |data: &PathBuf| is_interrupted(data) && beside(data, &previous_suffix).exists();
+    if !places.iter().any(is_away) {
+        return Ok(());
+    }
+    // Fails if a server runs.
+    drop(Survey::of(folder)?);
+    FolderExchange { previous_suffix }.exchange(&places)
+}
+
+fn beside(data: &Path, ending: &str) -> PathBuf {
+    let mut name = data.file_name().map_or_else(OsString::new, OsString::from);
+    name.push(ending);
+    data.with_file_name(name)
+}
+
+fn move_if_there(from: &Path, to: &Path) -> Result<(), Failure> {
+    match fs::rename(from, to) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        result => result.map_err(|error| cannot_write(to, error)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::env;
+
+    use super::*;
+
+    struct Folder(PathBuf);
+
+    impl Drop for Folder {
+        fn drop(&mut self) {
+            let _ = fs::remove_dir_all(&self.0);
+        }
+    }
+
+    /// The old and new folders of three servers, of which some have been moved.
+    fn interrupted(old_moved: usize, new_moved: usize) -> (Folder, Vec<PathBuf>) {
+        let name = format!("synced-swap-{old_moved}-{new_moved}-{}", std::process::id());
+        let folder = Folder(env::temp_dir().join(name));
+        let places: Vec<_> = (0..3).map(|n| folder.0.join(format!("{n}/data"))).collect();
+        for (number, data) in places.iter().enumerate() {
+            let put = |path: PathBuf, content: &str| {
+                fs::create_dir_all(&path).unwrap();
+                fs::write(path.join("content"), content).unwrap();
+            };
+            let old = if number < old_moved {
+                PREVIOUS_SUFFIX.to_owned() + "1"
+            } else {
+                String::new()
+            };
+            let new = if number < new_moved { "" } else { NEW_SUFFIX };
+            put(beside(data, &old), "old");
+            put(beside(data, new), "new");
+        }
+        (folder, places)
+    }
+
+    fn content(data: &Path, ending: &str) -> String {
+        fs::read_to_string(beside(data, ending).join("content")).unwrap()
+    }
+
+    #[test]
+    fn an_interrupted_exchange_is_completed() {
+        for (old_moved, new_moved) in [(0, 0), (1, 0), (2, 0), (3, 0), (3, 1), (3, 2), (3, 3)] {
+            let (_folder, places) = interrupted(old_moved, new_moved);
+            let previous_suffix = format!("{PREVIOUS_SUFFIX}1");
+            FolderExchange { previous_suffix }
+                .exchange(&places)
+                .unwrap();
+            for data in &places {
+                assert_eq!(
+                    content(data, ""),
+                    "new",
+                    "{old_moved} and {new_moved} moved"
+                );
+                assert_eq!(content(data, ".before-recover-1"), "old");
+                assert!(!beside(data, NEW_SUFFIX).exists());
+            }
+        }
+    }
+}

@@ -1,0 +1,206 @@
+//! Reads the data that is left in each server's folder.
+
+use std::path::PathBuf;
+
+use synced_protocol::{
+    id::{GroupId, LogIndex, ServerId, Term},
+    store::{Durability, StoredGroup},
+};
+use synced_storage::{Salvage, StorageError, Store};
+
+use super::{Groups, storage};
+use crate::{
+    commands::cluster::folder::ClusterFolder,
+    config::settings::Settings,
+    exit::{Exit, Failure},
+};
+
+const SESSION: GroupId = GroupId(0);
+
+/// The folders of all servers, which are locked for as long as this lives.
+pub(crate) struct Survey {
+    pub(crate) servers: Vec<(ServerId, FolderState)>,
+}
+
+pub(crate) enum FolderState {
+    Here(DataFolder, Result<Salvage, StorageError>),
+    /// The folder is not on this machine.
+    Elsewhere,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct DataFolder {
+    pub(crate) server: ServerId,
+    pub(crate) data: PathBuf,
+    pub(crate) durability: Durability,
+}
+
+impl DataFolder {
+    /// The data folders on this machine.
+    ///
+    /// # Errors
+    /// When a configuration cannot be read.
+    pub(crate) fn all(folder: &ClusterFolder) -> Result<Vec<Self>, Failure> {
+        let places = servers(folder).map(|server| Self::of(folder, server));
+        places.filter_map(Result::transpose).collect()
+    }
+
+    fn of(folder: &ClusterFolder, server: ServerId) -> Result<Option<Self>, Failure> {
+        let config = folder.server_config(server);
+        if !config.exists() {
+            return Ok(None);
+        }
+        let settings = Settings::from_file(&config)?;
+        Ok(Some(Self {
+            server,
+            data: settings.data_dir.0,
+            durability: settings.cluster.durability.0,
+        }))
+    }
+}
+
+impl Survey {
+    /// Reads every folder.
+    pub(crate) fn of(folder: &ClusterFolder) -> Result<Self, Failure> {
+        let servers = servers(folder).map(|server| {
+            let found = match DataFolder::of(folder, server)? {
+                Some(place) => look(folder, place)?,
+                None => FolderState::Elsewhere,
+            };
+            Ok((server, found))
+        });
+        let servers = servers.collect::<Result<_, Failure>>();
+        servers.map(|servers| Self { servers })
+    }
+
+    /// The folders on this machine.
+    pub(crate) fn here(&self) -> impl Iterator<Item = &DataFolder> {
+        self.servers.iter().filter_map(|(_, found)| match found {
+            FolderState::Here(place, _) => Some(place),
+            FolderState::Elsewhere => None,
+        })
+    }
+
+    /// The data that could be read.
+    pub(crate) fn salvages(&self) -> impl Iterator<Item = &Salvage> {
+        self.servers.iter().filter_map(|(_, found)| match found {
+            FolderState::Here(_, Ok(salvage)) => Some(salvage),
+            _ => None,
+        })
+    }
+
+    /// The groups that have data.
+    pub(crate) fn groups(&self) -> Groups<'_> {
+        let with_data = self.salvages().filter(|salvage| salvage.has_data());
+        with_data
+            .filter_map(|salvage| Some((salvage.identity.server, group(salvage)?)))
+            .collect()
+    }
+
+    /// Whether a recovery is necessary and possible.
+    ///
+    /// # Errors
+    /// When enough servers could lead as they are, unless it is forced; when too few folders are here.
+    pub(crate) fn check(&self, forced: bool) -> Result<(), Failure> {
+        let able = self.able_to_lead();
+        if !forced && 2 * able.len() > self.servers.len() {
+            return Err(self.not_needed(&able));
+        }
+        let elsewhere: Vec<_> = self
+            .servers
+            .iter()
+            .filter(|(_, found)| matches!(found, FolderState::Elsewhere))
+            .map(|(server, _)| *server)
+            .collect();
+        if 2 * elsewhere.len() > self.servers.len() {
+            return Err(storage(format_args!(
+                "{} have no folder here, and more than half of the servers must begin anew together: copy their folders here, \
+                 stopped, and afterwards back",
+                listed(&elsewhere)
+            )));
+        }
+        Ok(())
+    }
+
+    /// The servers that can still vote as the same replicas, as far as is known here.
+    fn able_to_lead(&self) -> Vec<ServerId> {
+        let could = |found: &FolderState| match found {
+            FolderState::Elsewhere => true,
+            FolderState::Here(_, Ok(salvage)) => salvage.standing.is_ok() && votes(salvage),
+            FolderState::Here(_, Err(_)) => false,
+        };
+        let servers = self.servers.iter().filter(|(_, found)| could(found));
+        servers.map(|(server, _)| *server).collect()
+    }
+
+    fn not_needed(&self, able: &[ServerId]) -> Failure {
+        Failure::new(
+            Exit::Declined,
+            format_args!(
+                "{} of {} servers may remember everything, and are enough to lead as they are: {}; start them, with `synced cluster up` \
+                 or each with `synced serve`, and nothing is lost. If they cannot be started any more, repeat this with --force",
+                able.len(),
+                self.servers.len(),
+                listed(able)
+            ),
+        )
+    }
+}
+
+/// Servers, separated by commas.
+pub(crate) fn listed(servers: &[ServerId]) -> String {
+    let names: Vec<_> = servers.iter().map(ServerId::to_string).collect();
+    names.join(", ")
+}
+
+/// The session's log.
+pub(crate) fn group(salvage: &Salvage) -> Option<&StoredGroup> {
+    let mut groups = salvage.groups.iter();
+    groups.find(|group| group.group == SESSION)
+}
+
+/// The last entry's term and index, by which logs are compared (Raft, section 5.4.1).
+pub(crate) fn last(group: &StoredGroup) -> (Term, LogIndex) {
+    let last = group.entries.last();
+    last.map_or((group.snapshot.term, group.snapshot.index), |entry| {
+        (entry.term, entry.index)
+    })
+}
+
+/// A replica that knows of no voters has not caught up yet.
+fn votes(salvage: &Salvage) -> bool {
+    group(salvage).is_some_and(|group| !group.snapshot.members.voters.is_empty())
+}
+
+fn servers(folder: &ClusterFolder) -> impl Iterator<Item = ServerId> {
+    let servers = folder.file.servers.0.iter();
+    servers.map(|member| member.peer.server)
+}
+
+fn look(folder: &ClusterFolder, place: DataFolder) -> Result<FolderState, Failure> {
+    match Store::salvage(&place.data) {
+        Err(error @ StorageError::InUse { .. }) => Err(storage(format_args!(
+            "{} runs: {error}; all servers must be stopped first",
+            place.server
+        ))),
+        Ok(salvage) => {
+            is_of(folder, &place, &salvage)?;
+            Ok(FolderState::Here(place, Ok(salvage)))
+        }
+        Err(error) => Ok(FolderState::Here(place, Err(error))),
+    }
+}
+
+fn is_of(folder: &ClusterFolder, place: &DataFolder, salvage: &Salvage) -> Result<(), Failure> {
+    let (identity, id) = (&salvage.identity, folder.file.id.0.as_str());
+    if identity.server == place.server && identity.cluster == id {
+        return Ok(());
+    }
+    Err(storage(format_args!(
+        "{} belongs to {} of cluster {}, and not to {} of cluster {id}: put the right folder there, or remove it",
+        place.data.display(),
+        identity.server,
+        identity.cluster,
+        place.server
+    )))
+}

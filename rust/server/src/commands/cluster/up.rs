@@ -1,0 +1,183 @@
+//! `synced cluster up`: runs all servers of a cluster on this machine.
+
+use std::time::{Duration, Instant};
+
+use tokio::{runtime, time};
+
+use super::{
+    child::{ChildEvent, ServerChild},
+    folder::ClusterFolder,
+    init,
+    local::LocalServers,
+    recover,
+};
+use crate::{
+    cli::{NewCluster, Up},
+    commands::status_line,
+    config::values::Text,
+    exit::{Exit, Failure},
+    output,
+    runtime::signals::Signals,
+};
+
+/// How often the servers are checked.
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);
+/// How often a status line is printed at least.
+const LINE_INTERVAL: Duration = Duration::from_secs(30);
+
+/// Runs the servers until a signal.
+///
+/// # Errors
+/// When the cluster cannot be created or a server cannot be started; when all servers ended by themselves.
+pub(crate) fn up(options: &Up) -> Result<(), Failure> {
+    let folder = folder(options)?;
+    let runtime = runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = runtime.map_err(Failure::unforeseen)?;
+    runtime.block_on(async {
+        // Before the first child, so that an early signal leaves none behind.
+        let mut signals = Signals::listen().map_err(Failure::unforeseen)?;
+        let mut all = SupervisedServers::start(folder, options.restart)?;
+        let watched = all.watch(&mut signals).await;
+        if let Ok(signal) = &watched {
+            eprintln!("{signal}: stopping");
+        }
+        all.local.stop();
+        watched.map(drop)
+    })
+}
+
+fn folder(options: &Up) -> Result<ClusterFolder, Failure> {
+    let path = &options.directory.directory;
+    if !ClusterFolder::is_at(path) {
+        let folder = init::init(path, &options.new_cluster)?;
+        eprintln!(
+            "made {} with {} servers",
+            path.display(),
+            folder.file.servers.0.len()
+        );
+        return Ok(folder);
+    }
+    let folder = ClusterFolder::open(path)?;
+    check_game(&folder, &options.new_cluster)?;
+    let there = folder.file.servers.0.len();
+    match options.new_cluster.servers {
+        Some(wanted) if usize::from(wanted) != there => Err(Failure::configuration(format_args!(
+            "--servers {wanted}: the cluster in {} has {there} servers; leave the flag out, or change the cluster while it runs, with \
+             `synced cluster add` and `synced cluster remove`",
+            path.display()
+        ))),
+        _ => {
+            recover::complete(&folder)?;
+            Ok(folder)
+        }
+    }
+}
+
+/// Servers that are there already serve the game for which they were made.
+fn check_game(folder: &ClusterFolder, wanted: &NewCluster) -> Result<(), Failure> {
+    let settings = [
+        ("game", &wanted.game, &folder.file.game),
+        (
+            "game_version",
+            &wanted.game_version,
+            &folder.file.game_version,
+        ),
+    ];
+    for (key, wanted, there) in settings {
+        if let Some(Text(wanted)) = wanted
+            && wanted != there
+        {
+            return Err(Failure::configuration(format_args!(
+                "--{} {wanted:?}: the cluster in {path} serves {there:?}; leave the flag out, or change `{key}` in {path}/cluster.toml and in the \
+                 server.toml of each server",
+                key.replace('_', "-"),
+                path = folder.path.display()
+            )));
+        }
+    }
+    Ok(())
+}
+
+struct SupervisedServers {
+    local: LocalServers,
+    restarts: bool,
+    line: String,
+    line_at: Instant,
+    invited: bool,
+}
+
+impl SupervisedServers {
+    fn start(folder: ClusterFolder, restarts: bool) -> Result<Self, Failure> {
+        Ok(Self {
+            local: LocalServers::start(folder)?,
+            restarts,
+            line: String::new(),
+            line_at: Instant::now(),
+            invited: false,
+        })
+    }
+
+    /// Supervises them until a signal, and returns its name.
+    async fn watch(&mut self, signals: &mut Signals) -> Result<&'static str, Failure> {
+        let mut ticks = time::interval(CHECK_INTERVAL);
+        loop {
+            tokio::select! {
+                signal = signals.next() => return Ok(signal),
+                _ = ticks.tick() => self.check()?,
+            }
+        }
+    }
+
+    fn check(&mut self) -> Result<(), Failure> {
+        for child in &mut self.local.children {
+            match child.poll(self.restarts)? {
+                Some(ChildEvent::Ended(status)) => eprintln!("{}", end_message(child, status)),
+                Some(ChildEvent::Restarted) => eprintln!("{} is started again", child.server),
+                None => {}
+            }
+        }
+        if !self
+            .local
+            .children
+            .iter()
+            .any(|child| child.is_running() || child.is_coming_back())
+        {
+            return Err(Failure::new(
+                Exit::ServerEnded,
+                "all servers ended by themselves: their logs say why",
+            ));
+        }
+        self.tell()
+    }
+
+    fn tell(&mut self) -> Result<(), Failure> {
+        let last_statuses = self.local.last_statuses();
+        if !self.invited && status_line::leader(&last_statuses).is_some() {
+            self.invited = true;
+            output::print(&format!("invite {}\n", self.local.invitation()?))?;
+        }
+        // Until the first leader is elected there is nothing to tell, unless that takes long.
+        if !self.invited && self.line_at.elapsed() < LINE_INTERVAL {
+            return Ok(());
+        }
+        let line = status_line::line(&last_statuses);
+        if status_line::differs(&line, &self.line) || self.line_at.elapsed() > LINE_INTERVAL {
+            eprintln!("{line}");
+            (self.line, self.line_at) = (line, Instant::now());
+        }
+        Ok(())
+    }
+}
+
+fn end_message(child: &ServerChild, status: std::process::ExitStatus) -> String {
+    let then = if child.is_coming_back() {
+        "it will be started again".to_owned()
+    } else {
+        format!("start it again with `{}`", child.command_line())
+    };
+    format!(
+        "{} ended by itself ({status}); {} says why; {then}",
+        child.server,
+        child.log()
+    )
+}

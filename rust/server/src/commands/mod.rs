@@ -1,0 +1,14 @@
+//! The subcommands of `synced`.
+
+mod admin_client;
+pub(crate) mod backup;
+pub(crate) mod cluster;
+pub(crate) mod mods;
+pub(crate) mod players;
+pub(crate) mod repair;
+mod server_status;
+pub(crate) mod status;
+mod status_line;
+mod table;
+mod target;
+pub(crate) mod token;

@@ -1,0 +1,159 @@
+//! `synced kick` and `synced pardon`, and the players that `synced status` lists.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::{
+    server_status::ServerStatus,
+    table::Table,
+    target::{NamedAnswer, Operated},
+};
+use crate::{
+    cli::{Kick, Pardon, Whom},
+    exit::{Exit, Failure},
+    output,
+};
+
+/// A player, as the server says that the player is connected to.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct ListedPlayer {
+    player: u32,
+    name: String,
+    address: String,
+    roles: Vec<String>,
+}
+
+/// Ends the stay of players.
+///
+/// # Errors
+/// When nobody is meant, or a server does not answer.
+pub(crate) fn kick(options: &Kick) -> Result<(), Failure> {
+    let who = described(&options.whom);
+    let ban_s = options.ban.map_or(0, |ban| ban.0.as_secs());
+    let request = json!({"do": "kick", "who": who, "ban_s": ban_s, "reason": options.reason.0});
+    let answers = Operated::of(&options.place)?.ask_all(&request)?;
+    // Each server knows all players, and removes those who are connected to it.
+    let removed = answers
+        .iter()
+        .filter_map(|(_, answer)| answer.as_ref().ok());
+    let removed = removed
+        .filter_map(|answer| answer["removed"].as_array())
+        .flatten();
+    let removed: BTreeSet<_> = removed.map(description).collect();
+    let removed = removed.into_iter().collect::<Vec<_>>().join(", ");
+    let checked = check(&answers);
+    output::print(&match (removed.as_str(), ban_s) {
+        ("", _) if checked.is_err() => return checked,
+        ("", _) => "nobody had to leave; whoever it is may not join\n".to_owned(),
+        (removed, 0) => format!("removed: {removed}\n"),
+        (removed, _) => format!("removed and kept out: {removed}\n"),
+    })?;
+    checked
+}
+
+/// Whom a command means, for the server.
+pub(super) fn described(whom: &Whom) -> Value {
+    match (&whom.player, &whom.account, whom.address) {
+        (Some(player), ..) => match player.parse::<u32>() {
+            Ok(number) => json!({ "player": number }),
+            Err(_) => json!({ "name": player }),
+        },
+        (None, Some(account), _) => json!({ "account": account }),
+        (None, None, address) => json!({ "address": address }),
+    }
+}
+
+/// Lets in again who was kept out.
+///
+/// # Errors
+/// When nobody of that name was, or a server does not answer.
+pub(crate) fn pardon(options: &Pardon) -> Result<(), Failure> {
+    let request = json!({"do": "pardon", "who": options.who});
+    check(&Operated::of(&options.place)?.ask_all(&request)?)?;
+    output::print(&format!("{} may join again\n", options.who))
+}
+
+/// The players of all servers that answer.
+///
+/// # Errors
+/// When the server alone has ended.
+pub(crate) fn list(servers: &mut Operated) -> Result<Vec<ListedPlayer>, Failure> {
+    let answers = servers.ask_all(&json!({"do": "players"}))?;
+    let answers = answers.into_iter().filter_map(|(_, answer)| answer.ok());
+    let lists = answers.filter_map(|answer| serde_json::from_value::<Vec<_>>(answer).ok());
+    let mut players: Vec<ListedPlayer> = lists.flatten().collect();
+    players.sort_by_key(|player| player.player);
+    Ok(players)
+}
+
+/// A table of players, if there are any.
+pub(crate) fn table(players: &[ListedPlayer]) -> String {
+    let mut table = Table::with_left(&[1, 2, 3]);
+    table.row(["player", "name", "address", "roles"]);
+    for player in players {
+        let (number, name) = (player.player.to_string(), shown(&player.name));
+        table.row([
+            number,
+            name,
+            player.address.clone(),
+            player.roles.join(", "),
+        ]);
+    }
+    below(!players.is_empty(), &table)
+}
+
+/// A table of who is kept out by any of the servers, if somebody is.
+pub(crate) fn ban_table<'a>(answers: impl Iterator<Item = &'a ServerStatus>) -> String {
+    let mut bans: Vec<_> = answers.flat_map(|answer| &answer.bans).collect();
+    bans.sort();
+    bans.dedup_by_key(|ban| &ban.who);
+    let mut table = Table::with_left(&[2]);
+    table.row(["kept out", "minutes", "because"]);
+    for ban in &bans {
+        table.row([shown(&ban.who), ban.minutes.to_string(), ban.reason.clone()]);
+    }
+    below(!bans.is_empty(), &table)
+}
+
+fn below(is_needed: bool, table: &Table) -> String {
+    if is_needed {
+        format!("\n{table}")
+    } else {
+        String::new()
+    }
+}
+
+/// A player chooses the name, which must not move the cursor.
+fn shown(name: &str) -> String {
+    name.escape_debug().to_string()
+}
+
+fn description(player: &Value) -> String {
+    let name = player["name"].as_str().unwrap_or_default();
+    format!("player {} ({})", player["player"], shown(name))
+}
+
+/// One that is missing has not heard of it.
+fn check(answers: &[NamedAnswer]) -> Result<(), Failure> {
+    // What several servers say is told once.
+    let mut errors = BTreeMap::new();
+    for (server, answer) in answers {
+        if let Err(error) = answer {
+            errors.entry(error).or_insert(server);
+        }
+    }
+    if errors.is_empty() {
+        return Ok(());
+    }
+    let exit = if answers.iter().any(|(_, answer)| answer.is_ok()) {
+        Exit::Degraded
+    } else {
+        Exit::Declined
+    };
+    let errors = errors
+        .iter()
+        .map(|(error, server)| format!("{server}{error}"));
+    Err(Failure::new(exit, errors.collect::<Vec<_>>().join("; ")))
+}

@@ -1,0 +1,343 @@
+//! `synced status`: a table of a cluster's servers.
+
+use serde::{Deserialize as _, Serialize};
+use serde_json::{Value, json};
+use synced_protocol::store::MemberAddress;
+use synced_server_core::ServerStats;
+
+use super::{
+    admin_client::Operator,
+    cluster::{folder::ClusterFolder, hint, invite},
+    players, repair,
+    server_status::ServerStatus,
+    status_line::{self, LastStatus},
+    table::Table,
+    target::Operated,
+};
+use crate::{
+    cli::Status,
+    exit::{Exit, Failure},
+    output,
+};
+
+const UNKNOWN: &str = "-";
+
+/// A server's status, or why there is none.
+#[derive(Debug, Serialize)]
+pub(crate) struct ServerReply {
+    #[serde(flatten)]
+    pub(crate) member: MemberAddress,
+    pub(crate) answer: Option<ServerStatus>,
+    pub(crate) error: Option<String>,
+}
+
+/// Asks all servers and prints their status.
+///
+/// # Errors
+/// When none answers, there is no leader, a server is missing, or the log of a standalone server
+/// has failed.
+pub(crate) fn show(options: &Status) -> Result<(), Failure> {
+    let mut servers = Operated::of(&options.place)?;
+    let (json, text, checked) = match &mut servers {
+        Operated::Alone(_) => {
+            let answer = servers.ask_leader(&json!({"do": "status"}))?;
+            let status = ServerStatus::deserialize(&answer).map_err(Failure::unforeseen)?;
+            (answer, alone(&status), check_alone(&status))
+        }
+        Operated::Cluster(cluster) => {
+            let (folder, operator) = &mut **cluster;
+            let replies = replies(operator, folder.file.servers.0.clone());
+            let text = table(folder, &replies);
+            (json(folder, &replies)?, text, check(&replies))
+        }
+    };
+    print(options, &mut servers, json, &text)?;
+    checked
+}
+
+fn print(
+    options: &Status,
+    servers: &mut Operated,
+    mut json: Value,
+    text: &str,
+) -> Result<(), Failure> {
+    let players = if options.players {
+        players::list(servers)?
+    } else {
+        Vec::new()
+    };
+    if !options.json {
+        return output::print(&format!("{text}{}", players::table(&players)));
+    }
+    if options.players {
+        json["players"] = json!(players);
+    }
+    let text = serde_json::to_string_pretty(&json).unwrap_or_default();
+    output::print(&format!("{text}\n"))
+}
+
+/// What a server alone has answered.
+fn alone(status: &ServerStatus) -> String {
+    let ServerStats {
+        players,
+        nodes,
+        log_index,
+        ..
+    } = status.server;
+    let away = repair::remark(&status.server);
+    let bans = players::ban_table([status].into_iter());
+    format!(
+        "one server alone, version {}; players: {players}; synced nodes: {nodes}; {log_index} committed\n{away}{bans}",
+        status.version
+    )
+}
+
+fn check_alone(status: &ServerStatus) -> Result<(), Failure> {
+    let Some(failure) = &status.server.failure else {
+        return Ok(());
+    };
+    Err(Failure::new(
+        Exit::Storage,
+        format_args!(
+            "the server cannot write its world and serves no players: {failure}; free disk space or repair the disk, then restart the server"
+        ),
+    ))
+}
+
+/// The status of every server, including those that only other servers know.
+pub(crate) fn replies(operator: &Operator, known: Vec<MemberAddress>) -> Vec<ServerReply> {
+    let mut replies = ask(operator, known);
+    let answers = replies.iter().filter_map(|reply| reply.answer.as_ref());
+    let newest = answers.max_by_key(|answer| (answer.term(), answer.server.log_index));
+    let told: Vec<_> = newest.into_iter().flat_map(ServerStatus::others).collect();
+    let is_new = |member: &MemberAddress| {
+        replies
+            .iter()
+            .all(|reply| reply.member.peer.server != member.peer.server)
+    };
+    let further: Vec<_> = told.into_iter().filter(is_new).collect();
+    replies.extend(ask(operator, further));
+    replies.sort_by_key(|reply| reply.member.peer.server);
+    replies
+}
+
+/// The status of these servers, in their order.
+fn ask(operator: &Operator, members: Vec<MemberAddress>) -> Vec<ServerReply> {
+    let addresses: Vec<_> = members
+        .iter()
+        .map(|member| member.peer.address.clone())
+        .collect();
+    let answers = operator.ask_all(&addresses, &json!({"do": "status"}));
+    let reply = |(member, answer): (MemberAddress, Result<Value, String>)| {
+        let parsed = answer.and_then(|value| {
+            serde_json::from_value(value)
+                .map_err(|error| format!("its answer is not understood: {error}"))
+        });
+        match parsed {
+            Ok(answer) => ServerReply {
+                member,
+                answer: Some(answer),
+                error: None,
+            },
+            Err(error) => ServerReply {
+                member,
+                answer: None,
+                error: Some(error),
+            },
+        }
+    };
+    members.into_iter().zip(answers).map(reply).collect()
+}
+
+fn last_statuses(replies: &[ServerReply]) -> Vec<LastStatus> {
+    let last = |reply: &ServerReply| LastStatus {
+        server: reply.member.peer.server,
+        answer: reply.answer.clone(),
+    };
+    replies.iter().map(last).collect()
+}
+
+fn check(replies: &[ServerReply]) -> Result<(), Failure> {
+    if replies.iter().all(|reply| reply.answer.is_none()) {
+        return Err(Failure::new(
+            Exit::Unanswered,
+            "no server answers: start them with `synced cluster up`, or each with `synced serve`",
+        ));
+    }
+    let answers = replies.iter().filter_map(|reply| reply.answer.as_ref());
+    let newcomers = answers.filter(|answer| answer.is_newcomer());
+    if status_line::leader(&last_statuses(replies)).is_none() {
+        return Err(Failure::new(
+            Exit::Unanswered,
+            format_args!(
+                "no server leads, so nothing is confirmed: {}",
+                hint::where_nobody_leads(newcomers.count(), replies.len())
+            ),
+        ));
+    }
+    let is_well = |reply: &ServerReply| {
+        let cluster = reply.answer.as_ref().and_then(ServerStatus::cluster);
+        cluster.is_some_and(|cluster| cluster.failure.is_none())
+    };
+    let missing = replies.iter().filter(|reply| !is_well(reply));
+    let missing: Vec<_> = missing
+        .map(|reply| reply.member.peer.server.to_string())
+        .collect();
+    if missing.is_empty() {
+        return Ok(());
+    }
+    let problem = format_args!("players are served, but without {}", missing.join(", "));
+    Err(Failure::new(Exit::Degraded, problem))
+}
+
+fn json(folder: &ClusterFolder, replies: &[ServerReply]) -> Result<Value, Failure> {
+    let last_statuses = last_statuses(replies);
+    let leading = status_line::leading(&last_statuses);
+    Ok(json!({
+        "cluster": folder.file.id.0.as_str(),
+        "leader": leading.map(|(server, _)| server),
+        "term": leading.map(|(_, answer)| answer.term()),
+        "invite": invite::of(folder)?.to_string(),
+        "servers": replies,
+    }))
+}
+
+fn table(folder: &ClusterFolder, replies: &[ServerReply]) -> String {
+    let mut table = Table::with_left(&[1]);
+    table.row([
+        "server",
+        "role",
+        "term",
+        "committed",
+        "applied",
+        "lag",
+        "clock ms",
+        "region",
+        "players",
+        "connections",
+        "durability",
+        "version",
+    ]);
+    let last_statuses = last_statuses(replies);
+    let leader = status_line::leading(&last_statuses).map(|(_, answer)| answer);
+    for reply in replies {
+        table.row(row(reply, leader));
+    }
+    let remarks: String = replies.iter().filter_map(remark).collect();
+    let answers = replies.iter().filter_map(|reply| reply.answer.as_ref());
+    let bans = players::ban_table(answers);
+    let away = leader.map(|leader| repair::remark(&leader.server));
+    let away = away.unwrap_or_default();
+    format!(
+        "cluster {}: {}\n\n{table}{remarks}{away}{bans}",
+        folder.file.id.0,
+        status_line::line(&last_statuses)
+    )
+}
+
+fn row(reply: &ServerReply, leader: Option<&ServerStatus>) -> Vec<String> {
+    let server = reply.member.peer.server;
+    let Some((answer, cluster)) = reply
+        .answer
+        .as_ref()
+        .and_then(|answer| Some((answer, answer.cluster()?)))
+    else {
+        return vec![server.0.to_string(), "no answer".to_owned()];
+    };
+    let is_leader = leader.is_some_and(|leader| std::ptr::eq(leader, answer)) || answer.leads();
+    let lag = if is_leader {
+        Some(0)
+    } else {
+        leader.and_then(|leader| leader.lag_of(server))
+    };
+    let clock = if is_leader {
+        Some(0.0)
+    } else {
+        leader.and_then(|leader| leader.clock_ms_of(server))
+    };
+    vec![
+        server.0.to_string(),
+        format!(
+            "{}{}",
+            cluster.role,
+            if cluster.is_drained { ", drained" } else { "" }
+        ),
+        cluster.term.to_string(),
+        cluster.committed.to_string(),
+        cluster.applied.to_string(),
+        lag.map_or(UNKNOWN.to_owned(), |lag| lag.to_string()),
+        clock.map_or(UNKNOWN.to_owned(), |clock| format!("{clock:+.3}")),
+        if cluster.region.is_empty() {
+            UNKNOWN.to_owned()
+        } else {
+            cluster.region.clone()
+        },
+        answer.server.served.to_string(),
+        answer.connections.to_string(),
+        answer.durability.clone(),
+        answer.version.clone(),
+    ]
+}
+
+fn remark(reply: &ServerReply) -> Option<String> {
+    let server = reply.member.peer.server;
+    let error = reply.error.as_ref();
+    let error = error.map(|error| format!("\n{server}: {error}\n"));
+    error.or_else(|| {
+        let cluster = reply.answer.as_ref()?.cluster()?;
+        let failure = cluster.failure.as_ref();
+        let failure = failure.map(|failure| format!("\n{server} takes no part: {failure}\n"));
+        let trouble = cluster.clock_trouble.as_ref();
+        failure.or_else(|| trouble.map(|trouble| format!("\n{server}: {trouble}\n")))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use synced_protocol::{id::ServerId, peer::PeerAddress};
+    use synced_server_core::{ClusterStats, ServerStats};
+
+    use super::*;
+
+    fn reply(cluster: ClusterStats) -> ServerReply {
+        let peer = PeerAddress {
+            server: ServerId(3),
+            address: "h:1".to_owned(),
+        };
+        let server_stats = ServerStats {
+            cluster: Some(cluster),
+            ..ServerStats::default()
+        };
+        ServerReply {
+            member: MemberAddress {
+                peer,
+                players: "h:2".to_owned(),
+            },
+            answer: Some(ServerStatus {
+                server: server_stats,
+                ..ServerStatus::default()
+            }),
+            error: None,
+        }
+    }
+
+    #[test]
+    fn a_wrong_clock_is_shown_unless_the_server_has_failed() {
+        assert_eq!(remark(&reply(ClusterStats::default())), None);
+        let off = ClusterStats {
+            clock_trouble: Some("its clock is slow".to_owned()),
+            ..ClusterStats::default()
+        };
+        let shown = remark(&reply(off.clone()));
+        assert_eq!(shown.as_deref(), Some("\nserver 3: its clock is slow\n"));
+        let failed = ClusterStats {
+            failure: Some("no disk".to_owned()),
+            ..off
+        };
+        let shown = remark(&reply(failed));
+        assert_eq!(
+            shown.as_deref(),
+            Some("\nserver 3 takes no part: no disk\n")
+        );
+    }
+}

@@ -1,0 +1,251 @@
+//! The configuration of a server that belongs to a cluster.
+
+use std::{net::SocketAddr, path::PathBuf};
+
+use synced_protocol::{
+    id::ServerId,
+    peer::PeerAddress,
+    store::{Durability, MemberAddress},
+    time::Micros,
+};
+use synced_server_core::cluster::config::RegionName;
+use synced_transport::cluster::ClusterId;
+
+use super::{
+    checks,
+    layers::variable_of,
+    server_list::{ServerList, server_id},
+    settings::{ClusterSettings, Settings},
+};
+use crate::exit::Failure;
+
+/// The key of the players' resume tokens, the same on every server: any of them recognizes a returning player.
+pub(crate) const RESUME_KEY_FILE: &str = "resume.key";
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ClusterConfig {
+    pub(crate) id: ClusterId,
+    pub(crate) me: MemberAddress,
+    /// The original servers, or some of the current ones.
+    pub(crate) servers: Vec<MemberAddress>,
+    pub(crate) peer_listen: SocketAddr,
+    pub(crate) identity_dir: PathBuf,
+    pub(crate) store_dir: PathBuf,
+    pub(crate) durability: Durability,
+    pub(crate) tick: Micros,
+    pub(crate) heartbeat_ticks: u32,
+    pub(crate) election_ticks: u32,
+    pub(crate) clock_offset_max: Micros,
+    pub(crate) region: RegionName,
+}
+
+impl ClusterConfig {
+    /// `None` for a server alone, which has no id, number or servers.
+    ///
+    /// # Errors
+    /// What is missing or wrong, and what to write instead.
+    pub(crate) fn new(settings: &Settings) -> Result<Option<Self>, Failure> {
+        let s = &settings.cluster;
+        if s.id.is_none() && s.server.is_none() && s.servers.is_none() {
+            return Ok(None);
+        }
+        if settings.world_dir.is_some() {
+            return Err(Failure::configuration(
+                "world_dir is given, and this server is one of a cluster, which keeps the world in data_dir: leave world_dir out",
+            ));
+        }
+        let servers = s.servers.as_ref().ok_or_else(|| missing("servers"))?;
+        checks::servers(&servers.0)
+            .map_err(|what| Failure::configuration(format_args!("cluster.servers: {what}")))?;
+        ports_differ(settings.listen.0, s.peer_listen.0)?;
+        let id = s.id.as_ref().ok_or_else(|| missing("id"))?;
+        Ok(Some(Self {
+            id: id.0.clone(),
+            me: me(s, servers)?,
+            servers: servers.0.clone(),
+            peer_listen: s.peer_listen.0,
+            identity_dir: s.identity_dir.0.clone(),
+            store_dir: settings.data_dir.0.clone(),
+            durability: s.durability.0,
+            tick: Micros(s.tick_us.0.into()),
+            heartbeat_ticks: s.heartbeat_ticks.0,
+            election_ticks: election_ticks(s.heartbeat_ticks.0, s.election_ticks.0)?,
+            clock_offset_max: s.clock_offset_ms_max.0,
+            region: region(&s.region.0),
+        }))
+    }
+
+    /// The other servers in the configuration.
+    pub(crate) fn others(&self) -> impl Iterator<Item = &MemberAddress> {
+        let me = self.me.peer.server;
+        self.servers
+            .iter()
+            .filter(move |member| member.peer.server != me)
+    }
+}
+
+fn me(s: &ClusterSettings, servers: &ServerList) -> Result<MemberAddress, Failure> {
+    let server = server_id(s.server.ok_or_else(|| missing("server"))?);
+    let listed = servers.of(server);
+    let peer = s.peer_address.clone().map(|address| address.0);
+    let players = s.players_address.clone().map(|address| address.0);
+    let peer = peer.or_else(|| listed.map(|member| member.peer.address.clone()));
+    let players = players.or_else(|| listed.map(|member| member.players.clone()));
+    let (Some(address), Some(players)) = (peer, players) else {
+        return Err(unlisted(server, servers));
+    };
+    Ok(MemberAddress {
+        peer: PeerAddress { server, address },
+        players,
+    })
+}
+
+fn unlisted(server: ServerId, servers: &ServerList) -> Failure {
+    let numbers: Vec<_> = servers
+        .0
+        .iter()
+        .map(|member| member.peer.server.0.to_string())
+        .collect();
+    Failure::configuration(format_args!(
+        "cluster.server: {server} is not in cluster.servers, which has {}: write one of these, or, for a server that joined \
+         later, where it is reached as cluster.peer_address and cluster.players_address",
+        numbers.join(", ")
+    ))
+}
+
+/// The setting allows no longer name.
+fn region(name: &str) -> RegionName {
+    let mut region = RegionName::default();
+    region
+        .iter_mut()
+        .zip(name.bytes())
+        .for_each(|(to, byte)| *to = byte);
+    region
+}
+
+/// A follower must be able to miss a heartbeat.
+fn election_ticks(heartbeat: u32, election: u32) -> Result<u32, Failure> {
+    let least = 3 * heartbeat;
+    if election < least {
+        return Err(Failure::configuration(format_args!(
+            "cluster.election_ticks: must be at least {least} with heartbeats every {heartbeat}, got {election}: a late one \
+             would end a leadership"
+        )));
+    }
+    Ok(election)
+}
+
+fn ports_differ(players: SocketAddr, peers: SocketAddr) -> Result<(), Failure> {
+    let overlap =
+        players.ip() == peers.ip() || players.ip().is_unspecified() || peers.ip().is_unspecified();
+    if players.port() == 0 || players.port() != peers.port() || !overlap {
+        return Ok(());
+    }
+    let other = players.port().checked_add(100).unwrap_or(4970);
+    Err(Failure::configuration(format_args!(
+        "listen and cluster.peer_listen are both UDP port {}: players and servers need a port each, so write for example \
+         peer_listen = \"{}:{other}\"",
+        players.port(),
+        peers.ip()
+    )))
+}
+
+fn missing(key: &str) -> Failure {
+    Failure::configuration(format_args!(
+        "cluster.{key} is not given, and a server of a cluster needs it; set {key} in the section [cluster] of the \
+         configuration file, or {}",
+        variable_of(&format!("cluster.{key}"))
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const THREE: &str = "servers = [\"1 a:1 a:2\", \"2 b:1 b:2\", \"3 c:1 c:2\"]\n";
+
+    fn resolve(section: &str) -> Result<Option<ClusterConfig>, Failure> {
+        ClusterConfig::new(&Settings::parse(&format!("[cluster]\n{section}")).unwrap())
+    }
+
+    fn error(section: &str) -> String {
+        resolve(section).unwrap_err().to_string()
+    }
+
+    #[test]
+    fn a_server_without_the_section_is_alone() {
+        assert_eq!(resolve("").unwrap(), None);
+    }
+
+    #[test]
+    fn a_servers_own_addresses_come_from_the_list() {
+        let config = resolve(&format!("id = \"x\"\nserver = 2\n{THREE}"))
+            .unwrap()
+            .unwrap();
+        assert_eq!(
+            (config.me.peer.address.as_str(), config.me.players.as_str()),
+            ("b:1", "b:2")
+        );
+        let others: Vec<_> = config.others().map(|member| member.peer.server.0).collect();
+        assert_eq!(others, [1, 3]);
+    }
+
+    #[test]
+    fn a_server_that_joined_later_says_where_it_is() {
+        let section = format!("id = \"x\"\nserver = 6\n{THREE}");
+        let missing = error(&section);
+        for part in ["server 6 is not in", "1, 2, 3", "peer_address"] {
+            assert!(missing.contains(part), "{missing}");
+        }
+        let section = format!("{section}peer_address = \"f:1\"\nplayers_address = \"f:2\"");
+        let config = resolve(&section).unwrap().unwrap();
+        assert_eq!(
+            config.me.peer,
+            PeerAddress {
+                server: ServerId(6),
+                address: "f:1".to_owned()
+            }
+        );
+        assert_eq!(config.others().count(), 3);
+    }
+
+    #[test]
+    fn what_is_missing_is_named() {
+        for (section, key) in [
+            ("id = \"x\"\nserver = 1", "cluster.servers"),
+            (&format!("id = \"x\"\n{THREE}"), "cluster.server "),
+            (&format!("server = 1\n{THREE}"), "cluster.id"),
+        ] {
+            let error = error(section);
+            assert!(
+                error.contains(key) && error.contains("SYNCED_CLUSTER_"),
+                "{error}"
+            );
+        }
+    }
+
+    #[test]
+    fn an_invalid_list_is_answered_with_what_to_write_instead() {
+        let even = error("server = 1\nservers = [\"1 a:1 a:2\", \"2 b:1 b:2\"]");
+        assert!(
+            even.contains("cluster.servers: ") && even.contains("write 1 or 3"),
+            "{even}"
+        );
+    }
+
+    #[test]
+    fn players_and_servers_need_two_ports() {
+        let section = format!("id = \"x\"\nserver = 1\npeer_listen = \"127.0.0.1:4870\"\n{THREE}");
+        let error = error(&section);
+        for part in ["both UDP port 4870", "peer_listen = \"127.0.0.1:4970\""] {
+            assert!(error.contains(part), "{error}");
+        }
+    }
+
+    #[test]
+    fn an_election_waits_for_more_than_one_heartbeat() {
+        let section = format!("id = \"x\"\nserver = 1\nheartbeat_ticks = 3\n{THREE}");
+        let error = error(&section);
+        assert!(error.contains("must be at least 9"), "{error}");
+    }
+}

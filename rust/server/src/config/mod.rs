@@ -1,0 +1,89 @@
+//! What `synced serve` runs with, made from its settings.
+
+pub(crate) mod checks;
+pub(crate) mod cluster;
+pub(crate) mod layers;
+pub(crate) mod server_list;
+pub(crate) mod settings;
+pub(crate) mod values;
+
+use std::path::PathBuf;
+
+use synced_server_core::ServerConfig;
+use synced_transport::{ServerEndpointConfig, ServerIdentity};
+
+use self::{
+    cluster::ClusterConfig,
+    settings::{Settings, missing},
+    values::FilePath,
+};
+use crate::exit::Failure;
+
+#[derive(Debug)]
+pub(crate) struct Config {
+    pub(crate) settings: Settings,
+    pub(crate) certificate: Certificate,
+    pub(crate) server: ServerConfig,
+    /// `None` for a server alone.
+    pub(crate) cluster: Option<ClusterConfig>,
+}
+
+/// Where the server's certificate and key are.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Certificate {
+    /// In the data folder, made at the first start.
+    Own(PathBuf),
+    /// In files that the operator gives: the chain and the key.
+    Given(PathBuf, PathBuf),
+}
+
+impl Config {
+    /// Checks what depends on several settings.
+    ///
+    /// # Errors
+    /// What is missing or wrong, and what to write instead.
+    pub(crate) fn new(settings: Settings) -> Result<Self, Failure> {
+        Ok(Self {
+            certificate: certificate(&settings)?,
+            server: settings.server_config()?,
+            cluster: ClusterConfig::new(&settings)?,
+            settings,
+        })
+    }
+
+    /// The configuration of the endpoint for players.
+    pub(crate) fn player_endpoint(&self, identity: ServerIdentity) -> ServerEndpointConfig {
+        ServerEndpointConfig {
+            connections_max: self.settings.connections_max.0 as usize,
+            segmentation_offload: self.settings.segmentation_offload,
+            ..ServerEndpointConfig::new(self.settings.listen.0, identity)
+        }
+    }
+}
+
+fn certificate(settings: &Settings) -> Result<Certificate, Failure> {
+    match (&settings.certificate_file, &settings.key_file) {
+        (None, None) => Ok(Certificate::Own(settings.data_dir.0.clone())),
+        (Some(FilePath(chain)), Some(FilePath(key))) => {
+            Ok(Certificate::Given(chain.clone(), key.clone()))
+        }
+        (Some(_), None) => Err(missing("key_file", "it belongs to certificate_file")),
+        (None, Some(_)) => Err(missing("certificate_file", "it belongs to key_file")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_certificate_and_its_key_are_given_together() {
+        let with = |text: &str| certificate(&Settings::parse(text).unwrap());
+        let both = with("certificate_file = \"/c\"\nkey_file = \"/k\"").unwrap();
+        assert_eq!(both, Certificate::Given("/c".into(), "/k".into()));
+        let one = with("certificate_file = \"c\"").unwrap_err().to_string();
+        assert!(one.contains("key_file"), "{one}");
+        let other = with("key_file = \"k\"").unwrap_err().to_string();
+        assert!(other.contains("certificate_file"), "{other}");
+    }
+}

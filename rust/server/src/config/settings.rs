@@ -1,0 +1,366 @@
+//! Every setting of a server; `default.toml` documents them.
+
+use std::{env, path::Path};
+
+use serde::Deserialize;
+use synced_protocol::{limits::MAX_GAME_BYTES, message::Game, time::Micros};
+use synced_server_core::{
+    InputLimits, Limits, RateLimit, ServerConfig, cluster::config::RegionName,
+};
+use synced_transport::clock;
+
+use super::{
+    layers::{self, Layer, variable_of},
+    server_list::{ClusterName, HostPort, ServerList},
+    values::{
+        BoundedInt, DurabilitySetting, FilePath, ListenAddress, LogFilter, LogFormat, Millis, Text,
+    },
+};
+use crate::{
+    auth::{key_source::KeyPlace, verifier::TokenRules},
+    cli::Serve,
+    exit::Failure,
+};
+
+const HOUR_MS: u32 = 3_600_000;
+const YEAR_S: u32 = 31_536_000;
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Settings {
+    game: Option<Text<MAX_GAME_BYTES>>,
+    game_version: Text<MAX_GAME_BYTES>,
+    pub(crate) listen: ListenAddress,
+    pub(crate) public_host: Option<Text<255>>,
+    pub(crate) data_dir: FilePath,
+    pub(crate) world_dir: Option<FilePath>,
+    pub(crate) certificate_file: Option<FilePath>,
+    pub(crate) key_file: Option<FilePath>,
+    #[serde(default)]
+    pub(crate) mods: Vec<FilePath>,
+    pub(crate) mod_key_file: Option<FilePath>,
+    pub(crate) scene_rules_file: Option<FilePath>,
+    tokens: Option<KeyPlace>,
+    token_audience: Option<Text<255>>,
+    token_resume_s_max: BoundedInt<0, YEAR_S>,
+    pub(crate) stats_file: Option<FilePath>,
+    pub(crate) log: LogFilter,
+    pub(crate) log_format: LogFormat,
+    pub(crate) players_max: BoundedInt<1, 10_000>,
+    pub(crate) connections_max: BoundedInt<1, 65_536>,
+    resume_grace_ms: Millis<0, HOUR_MS>,
+    handshake_timeout_ms: Millis<100, HOUR_MS>,
+    global_data_update_interval_ms: Millis<10, HOUR_MS>,
+    proposals_per_second_max: BoundedInt<1, 1_000_000>,
+    proposals_burst_max: BoundedInt<1, 1_000_000>,
+    datagrams_per_second_max: BoundedInt<1, 1_000_000>,
+    datagrams_burst_max: BoundedInt<1, 1_000_000>,
+    bytes_per_second_max: BoundedInt<10_000, 1_000_000_000>,
+    bytes_burst_max: BoundedInt<100_000, 1_000_000_000>,
+    input_speed_mps_max: BoundedInt<1, 100_000>,
+    input_angular_speed_radps_max: BoundedInt<1, 100_000>,
+    input_area_m_max: BoundedInt<1, 1_000_000>,
+    input_age_ms_max: Millis<100, 16_000>,
+    input_samples_per_second_max: BoundedInt<1, 1_000_000>,
+    input_samples_burst_max: BoundedInt<64, 1_000_000>,
+    pub(crate) segmentation_offload: bool,
+    pub(crate) cluster: ClusterSettings,
+}
+
+/// The section of a server that belongs to a cluster.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ClusterSettings {
+    pub(crate) id: Option<ClusterName>,
+    pub(crate) server: Option<BoundedInt<1, 65_535>>,
+    pub(crate) servers: Option<ServerList>,
+    pub(crate) peer_address: Option<HostPort>,
+    pub(crate) players_address: Option<HostPort>,
+    pub(crate) peer_listen: ListenAddress,
+    pub(crate) identity_dir: FilePath,
+    pub(crate) durability: DurabilitySetting,
+    pub(crate) tick_us: BoundedInt<250, 100_000>,
+    pub(crate) heartbeat_ticks: BoundedInt<1, 100>,
+    pub(crate) election_ticks: BoundedInt<3, 10_000>,
+    pub(crate) clock_offset_ms_max: Millis<1, HOUR_MS>,
+    pub(crate) region: Text<{ size_of::<RegionName>() }>,
+}
+
+impl Settings {
+    /// Flags override environment variables, these the file, and this the defaults.
+    pub(crate) fn load(flags: &Serve) -> Result<Self, Failure> {
+        let mut layers = vec![Layer::defaults()];
+        if let Some(file) = &flags.config {
+            layers.push(Layer::file(file)?);
+        }
+        layers.push(Layer::environment(|name| {
+            env::var_os(name).map(|text| text.to_string_lossy().into_owned())
+        }));
+        layers.push(Layer::flags(&flags.settings)?);
+        layers::merge(&layers)
+    }
+
+    /// The settings of a configuration file, over the defaults.
+    pub(crate) fn from_file(path: &Path) -> Result<Self, Failure> {
+        layers::merge(&[Layer::defaults(), Layer::file(path)?])
+    }
+
+    /// What the server's logic runs with.
+    ///
+    /// # Errors
+    /// When the game is not given.
+    pub(crate) fn server_config(&self) -> Result<ServerConfig, Failure> {
+        let rate = RateLimit::new;
+        let limits = Limits {
+            proposals: rate(self.proposals_per_second_max.0, self.proposals_burst_max.0),
+            datagrams: rate(self.datagrams_per_second_max.0, self.datagrams_burst_max.0),
+            bytes: rate(self.bytes_per_second_max.0, self.bytes_burst_max.0),
+            input: InputLimits {
+                speed_mps_max: self.input_speed_mps_max.0,
+                angular_speed_radps_max: self.input_angular_speed_radps_max.0,
+                area_m_max: self.input_area_m_max.0,
+                age_max: self.input_age_ms_max.0,
+                samples: rate(
+                    self.input_samples_per_second_max.0,
+                    self.input_samples_burst_max.0,
+                ),
+            },
+            ..Limits::DEFAULT
+        };
+        Ok(ServerConfig {
+            players_max: self.players_max.0,
+            epoch_offset: clock::unix_now() - clock::now(),
+            resume_grace: self.resume_grace_ms.0,
+            handshake_timeout: self.handshake_timeout_ms.0,
+            global_data_update_interval: self.global_data_update_interval_ms.0,
+            limits,
+            ..ServerConfig::new(self.game()?)
+        })
+    }
+
+    /// What players' tokens must be, if they need some.
+    pub(crate) fn token_rules(&self) -> Option<TokenRules> {
+        Some(TokenRules {
+            keys: self.tokens.clone()?,
+            audience: self
+                .token_audience
+                .as_ref()
+                .map(|audience| audience.0.clone()),
+            resume_max: Micros::from_secs(self.token_resume_s_max.0.into()),
+        })
+    }
+
+    fn game(&self) -> Result<Game, Failure> {
+        let name = self.game.as_ref().filter(|name| !name.0.is_empty());
+        let name = name.ok_or_else(|| {
+            missing(
+                "game",
+                "clients of another game are refused, so the server must know it",
+            )
+        })?;
+        Ok(Game {
+            name: name.0.clone(),
+            version: self.game_version.0.clone(),
+        })
+    }
+}
+
+/// A setting without a default that is not given.
+pub(crate) fn missing(key: &str, reason: &str) -> Failure {
+    let (flag, variable) = (key.replace('_', "-"), variable_of(key));
+    Failure::configuration(format_args!(
+        "{key} is not given, and {reason}; set \"{key}\" in the configuration file, {variable}, or --{flag} where there is such a flag"
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        config::layers::{unknown_variables, variables},
+        exit::Exit,
+    };
+
+    impl Settings {
+        /// The settings of a file with this text, over the defaults.
+        pub(crate) fn parse(text: &str) -> Result<Self, Failure> {
+            let file = Layer::parse(Path::new("/srv/synced.toml"), text.to_owned())?;
+            layers::merge(&[Layer::defaults(), file])
+        }
+    }
+
+    fn error(text: &str) -> String {
+        Settings::parse(text).unwrap_err().to_string()
+    }
+
+    fn of_variable(variable: &str, value: &str) -> Result<Settings, Failure> {
+        let environment = Layer::environment(|name| (name == variable).then(|| value.to_owned()));
+        layers::merge(&[Layer::defaults(), environment])
+    }
+
+    #[test]
+    fn the_default_file_has_the_defaults_of_the_code() {
+        let settings = Settings::parse("game = \"g\"").unwrap();
+        let config = settings.server_config().unwrap();
+        let code = ServerConfig::new(config.game.clone());
+        let expected = ServerConfig {
+            epoch_offset: config.epoch_offset,
+            ..code
+        };
+        assert_eq!(format!("{config:?}"), format!("{expected:?}"));
+        assert_eq!(
+            settings.connections_max.0 as usize,
+            synced_transport::limits::CONNECTIONS_MAX
+        );
+        assert_eq!(settings.listen.0.port(), synced_transport::DEFAULT_PORT);
+    }
+
+    #[test]
+    fn the_default_file_documents_every_setting() {
+        let variables = variables();
+        for section in ["", "cluster."] {
+            let error = error(&format!("{section}x = 1"));
+            let keys = error.split('`').skip(3).step_by(2);
+            for key in keys.filter(|key| *key != "cluster") {
+                let variable = variable_of(&format!("{section}{key}"));
+                assert!(variables.contains(&variable), "{variable}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_examples_in_the_default_file_are_valid() {
+        let settings = Settings::deserialize(layers::documented()).unwrap();
+        assert_eq!(settings.game, Some(Text("My Game".to_owned())));
+        assert!(settings.stats_file.is_some() && settings.key_file.is_some());
+        assert_eq!(settings.cluster.server, Some(BoundedInt(1)));
+    }
+
+    #[test]
+    fn a_wrong_setting_is_named_with_its_file_line_and_what_is_allowed() {
+        for (line, allowed) in [
+            ("lisen = \"127.0.0.1:1\"", "`listen`"),
+            ("players_max = 0", "must be between 1 and 10000, got 0"),
+            (
+                "players_max = 10001",
+                "must be between 1 and 10000, got 10001",
+            ),
+            (
+                "players_max = \"many\"",
+                "must be a whole number between 1 and 10000, got \"many\"",
+            ),
+            (
+                "resume_grace_ms = -1",
+                "must be between 0 and 3600000, got -1",
+            ),
+            ("game = 3", "expected a string"),
+            ("log_format = \"xml\"", "`text` or `json`"),
+            ("listen = \"here\"", "must be an IP address and a port"),
+            ("segmentation_offload = 1", "expected a boolean"),
+            (
+                "cluster.durability = \"disk\"",
+                "quorum-memory or quorum-disk",
+            ),
+            (
+                "cluster.servers = [\"1 here\"]",
+                "like \"3 10.0.0.3:4970 10.0.0.3:4870\"",
+            ),
+            ("cluster.servers = [1]", "expected a string"),
+        ] {
+            let error = error(&format!("# A comment\n\n{line}"));
+            let key = line.split(" = ").next().unwrap();
+            let start = format!("/srv/synced.toml, line 3: {key}: ");
+            assert!(
+                error.starts_with(&start) && error.contains(allowed),
+                "{error}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_wrong_variable_is_named_with_what_is_allowed() {
+        for (variable, value, expected) in [
+            (
+                "SYNCED_PLAYERS_MAX",
+                "0",
+                "players_max: must be between 1 and 10000, got 0",
+            ),
+            (
+                "SYNCED_PLAYERS_MAX",
+                "x",
+                "players_max: must be a whole number between 1 and 10000, got \"x\"",
+            ),
+            (
+                "SYNCED_CLUSTER_TICK_US",
+                "1",
+                "cluster.tick_us: must be between 250 and 100000, got 1",
+            ),
+        ] {
+            let error = of_variable(variable, value).unwrap_err().to_string();
+            assert_eq!(
+                error,
+                format!("environment variable {variable}: {expected}")
+            );
+        }
+    }
+
+    #[test]
+    fn a_variable_gets_the_type_of_its_setting() {
+        let version = of_variable("SYNCED_GAME_VERSION", "1")
+            .unwrap()
+            .game_version;
+        assert_eq!(version, Text("1".to_owned()));
+        let offload = of_variable("SYNCED_SEGMENTATION_OFFLOAD", "false").unwrap();
+        assert!(!offload.segmentation_offload);
+        let server = of_variable("SYNCED_CLUSTER_SERVER", "3")
+            .unwrap()
+            .cluster
+            .server;
+        assert_eq!(server, Some(BoundedInt(3)));
+        let list = "1 a:1 a:2, 2 b:1 b:2";
+        let servers = of_variable("SYNCED_CLUSTER_SERVERS", list)
+            .unwrap()
+            .cluster
+            .servers;
+        assert_eq!(servers.unwrap().to_string(), list);
+    }
+
+    #[test]
+    fn a_misspelt_variable_is_found() {
+        let names = [
+            "SYNCED_LISTEN",
+            "SYNCED_CLUSTER_SERVER",
+            "SYNCED_LISTN",
+            "PATH",
+        ];
+        let unknown: Vec<_> = unknown_variables(names.map(str::to_owned).into_iter()).collect();
+        assert_eq!(unknown, ["SYNCED_LISTN"]);
+    }
+
+    #[test]
+    fn a_relative_path_in_a_file_starts_from_the_files_folder() {
+        let settings = Settings::parse("data_dir = \"data\"\nstats_file = \"/tmp/s\"").unwrap();
+        assert_eq!(settings.data_dir, FilePath("/srv/data".into()));
+        assert_eq!(settings.stats_file, Some(FilePath("/tmp/s".into())));
+    }
+
+    #[test]
+    fn a_later_layer_overrides_and_the_rest_stays() {
+        let layer = |text: &str| Layer::parse(Path::new("x"), text.to_owned()).unwrap();
+        let below = layer("players_max = 3\nconnections_max = 4\ncluster.tick_us = 300");
+        let above = layer("players_max = 2\ncluster.heartbeat_ticks = 7");
+        let merged: Settings = layers::merge(&[Layer::defaults(), below, above]).unwrap();
+        assert_eq!((merged.players_max.0, merged.connections_max.0), (2, 4));
+        let cluster = merged.cluster;
+        assert_eq!((cluster.tick_us.0, cluster.heartbeat_ticks.0), (300, 7));
+    }
+
+    #[test]
+    fn a_game_must_be_named() {
+        for text in ["", "game = \"\""] {
+            let failure = Settings::parse(text).unwrap().server_config().unwrap_err();
+            assert_eq!(failure.exit, Exit::Configuration);
+            assert!(failure.to_string().contains("--game"), "{failure}");
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! Keeps who may not join over a restart of the server.
+
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use synced_server_core::{Ban, Server};
+
+use crate::commands::cluster::folder::write as replace_file;
+
+const FILE: &str = "bans.json";
+
+#[derive(Debug)]
+pub(crate) struct BanFile {
+    path: PathBuf,
+    /// What it has.
+    written: Vec<Ban>,
+}
+
+impl BanFile {
+    /// Has the server keep out who is in the file of its folder.
+    pub(crate) fn of(folder: &Path, server: &mut Server) -> Self {
+        let path = folder.join(FILE);
+        let read = fs::read(&path).and_then(|text| Ok(serde_json::from_slice(&text)?));
+        let written: Vec<Ban> = read.unwrap_or_else(|error: io::Error| {
+            if error.kind() != io::ErrorKind::NotFound {
+                tracing::warn!("{}: {error}: nobody is kept out", path.display());
+            }
+            Vec::new()
+        });
+        server.restore_bans(written.clone());
+        Self { path, written }
+    }
+
+    /// Writes the file if the list is another one.
+    pub(crate) fn keep(&mut self, bans: Vec<Ban>) {
+        if bans == self.written {
+            return;
+        }
+        let text = serde_json::to_string_pretty(&bans).unwrap_or_default();
+        if let Err(failure) = replace_file(&self.path, &text) {
+            tracing::warn!("{failure}: bans end with this server");
+        }
+        self.written = bans;
+    }
+}

@@ -1,0 +1,173 @@
+//! Opens a server's store, or recreates it as a new replica's.
+
+use synced_protocol::{
+    id::{GroupId, ReplicaId},
+    store::{Members, StoredGroup},
+    time::Micros,
+};
+use synced_storage::{LastStop, OpenedStore, Store, StoreIdentity};
+
+use crate::{
+    commands::cluster::recover,
+    config::{cluster::ClusterConfig, values::DurabilitySetting},
+    exit::{Exit, Failure},
+};
+
+/// Opens a server's store. If there is none, or it cannot be trusted, the server starts as a new replica.
+///
+/// # Errors
+/// When the data is damaged, in use, or another server's.
+pub(crate) fn open(config: &ClusterConfig, unix_now: Micros) -> Result<OpenedStore, Failure> {
+    let folder = &config.store_dir;
+    if recover::is_interrupted(folder) {
+        return Err(Failure::new(
+            Exit::Storage,
+            format_args!(
+                "{} is away, since a recovery of the cluster was interrupted: run `synced cluster recover` again, and start all servers then",
+                folder.display()
+            ),
+        ));
+    }
+    match Store::open(folder) {
+        Ok(opened) => {
+            check_owner(config, &opened.identity)?;
+            log_last_stop(&opened);
+            Ok(opened)
+        }
+        Err(error) if error.needs_new_replica() => {
+            tracing::warn!("{error}");
+            let (identity, group) = new_replica(config, unix_now);
+            let opened = Store::recreate(folder, identity, &[group]).map_err(storage)?;
+            let replica = opened.identity.replica();
+            tracing::warn!(
+                "this server comes back as the new replica {replica:?} and gets everything from the others"
+            );
+            Ok(opened)
+        }
+        Err(error) => Err(storage(error)),
+    }
+}
+
+fn log_last_stop(opened: &OpenedStore) {
+    let last_stop = match opened.last_stop {
+        LastStop::Orderly => "stopped in an orderly way",
+        LastStop::Killed => "ended in the middle, and lost nothing",
+        LastStop::PowerLost => "went down with its machine, and had everything on disk",
+    };
+    let replica: ReplicaId = opened.identity.replica();
+    tracing::info!("the {replica} goes on: its last run {last_stop}");
+}
+
+fn check_owner(config: &ClusterConfig, found: &StoreIdentity) -> Result<(), Failure> {
+    let folder = config.store_dir.display();
+    let (server, cluster) = (config.me.peer.server, config.id.as_str());
+    if found.server != server || found.cluster != cluster {
+        return Err(Failure::new(
+            Exit::Storage,
+            format_args!(
+                "{folder} belongs to {} of cluster {}, and not to {server} of cluster {cluster}: set data_dir to this server's own \
+                 folder",
+                found.server, found.cluster
+            ),
+        ));
+    }
+    if found.durability != config.durability {
+        return Err(Failure::new(
+            Exit::Storage,
+            format_args!(
+                "{folder} was made for durability = \"{}\", which the configuration contradicts: set it so, or, to change it, stop this \
+                 server alone, delete the folder and start it, and then the next one",
+                DurabilitySetting(found.durability)
+            ),
+        ));
+    }
+    Ok(())
+}
+
+/// An empty replica that knows only the other servers' addresses.
+fn new_replica(config: &ClusterConfig, unix_now: Micros) -> (StoreIdentity, StoredGroup) {
+    let others = config.others().cloned();
+    let seconds = unix_now.0 / 1_000_000;
+    let identity = StoreIdentity {
+        cluster: config.id.to_string(),
+        server: config.me.peer.server,
+        incarnation: u32::try_from(seconds).unwrap_or(u32::MAX),
+        durability: config.durability,
+    };
+    let members = Members {
+        addresses: others.chain([config.me.clone()]).collect(),
+        ..Members::default()
+    };
+    (identity, StoredGroup::new(GroupId(0), members))
+}
+
+fn storage(error: synced_storage::StorageError) -> Failure {
+    Failure::new(Exit::Storage, error)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{env, fs, path::PathBuf};
+
+    use synced_protocol::{id::ServerId, store::Durability};
+
+    use super::*;
+    use crate::config::settings::Settings;
+
+    /// Server 1 of three, with a folder for this test.
+    fn config(test: &str) -> ClusterConfig {
+        let folder: PathBuf = env::temp_dir().join(format!("synced-{}-{test}", std::process::id()));
+        let _ = fs::remove_dir_all(&folder);
+        let section = "[cluster]\nid = \"x\"\nserver = 1\nservers = [\"1 a:1 a:2\", \"2 b:1 b:2\", \"3 c:1 c:2\"]";
+        let settings = format!("data_dir = {folder:?}\n{section}");
+        let settings = Settings::parse(&settings).unwrap();
+        ClusterConfig::new(&settings).unwrap().unwrap()
+    }
+
+    fn create(config: &ClusterConfig, change: impl FnOnce(&mut StoreIdentity)) {
+        let (mut identity, group) = new_replica(config, Micros::ZERO);
+        change(&mut identity);
+        Store::create(&config.store_dir, &identity, &[group]).unwrap();
+    }
+
+    fn refusal(config: &ClusterConfig) -> String {
+        let failure = open(config, Micros::ZERO).unwrap_err();
+        assert_eq!(failure.exit, Exit::Storage);
+        failure.to_string()
+    }
+
+    #[test]
+    fn a_server_without_data_starts_as_a_new_replica() {
+        let config = config("without");
+        let opened = open(&config, Micros::from_secs(77)).unwrap();
+        assert_eq!(opened.identity.replica(), ReplicaId::new(ServerId(1), 77));
+        let members = &opened.groups[0].snapshot.members;
+        assert!(members.voters.is_empty());
+        assert_eq!(members.addresses.len(), 3);
+        opened.store.close().unwrap();
+        let again = open(&config, Micros::from_secs(78)).unwrap();
+        assert_eq!(again.identity.incarnation, 77);
+        fs::remove_dir_all(config.store_dir).unwrap();
+    }
+
+    #[test]
+    fn data_of_another_server_is_refused() {
+        let config = config("another");
+        create(&config, |identity| identity.server = ServerId(2));
+        let text = refusal(&config);
+        assert!(
+            text.contains("server 2 of cluster x") && text.contains("set data_dir"),
+            "{text}"
+        );
+        fs::remove_dir_all(config.store_dir).unwrap();
+    }
+
+    #[test]
+    fn data_of_another_durability_is_refused() {
+        let config = config("durability");
+        create(&config, |identity| identity.durability = Durability::Disk);
+        let text = refusal(&config);
+        assert!(text.contains("durability = \"quorum-disk\""), "{text}");
+        fs::remove_dir_all(config.store_dir).unwrap();
+    }
+}

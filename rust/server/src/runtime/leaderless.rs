@@ -1,0 +1,80 @@
+//! Logs a warning with advice when there has been no leader for long.
+
+use synced_server_core::ClusterStats;
+
+use crate::commands::cluster::hint;
+
+/// After how many checks without a leader the first warning comes, and after how many more each further one.
+const CHECKS_FIRST: u32 = 15;
+const CHECKS_BETWEEN: u32 = 60;
+
+/// Counts checks without a leader in a row.
+#[derive(Debug, Default)]
+pub(crate) struct LeaderlessWarning {
+    checks: u32,
+}
+
+impl LeaderlessWarning {
+    /// To be called once a second; returns the warning when it is due. With a wrong clock a server hears no leader, which is reported
+    /// elsewhere.
+    pub(crate) fn check(&mut self, status: &ClusterStats) -> Option<&'static str> {
+        if status.leader.is_some() || status.clock_trouble.is_some() {
+            self.checks = 0;
+            return None;
+        }
+        self.checks += 1;
+        let since = self.checks.checked_sub(CHECKS_FIRST)?;
+        since
+            .is_multiple_of(CHECKS_BETWEEN)
+            .then(|| hint::to_server(status))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn said(
+        leaderless: &mut LeaderlessWarning,
+        status: &ClusterStats,
+        checks: u32,
+    ) -> Vec<&'static str> {
+        (0..checks)
+            .filter_map(|_| leaderless.check(status))
+            .collect()
+    }
+
+    #[test]
+    fn a_missing_leader_is_reported_after_a_while_and_again() {
+        let (mut leaderless, nobody) = (LeaderlessWarning::default(), ClusterStats::default());
+        let somebody = ClusterStats {
+            leader: Some(1),
+            ..ClusterStats::default()
+        };
+        assert!(said(&mut leaderless, &nobody, CHECKS_FIRST - 1).is_empty());
+        assert!(said(&mut leaderless, &somebody, 1_000).is_empty());
+        let twice = said(&mut leaderless, &nobody, CHECKS_FIRST + CHECKS_BETWEEN);
+        assert_eq!(twice.len(), 2);
+        assert!(twice[0].contains("synced cluster recover"));
+    }
+
+    #[test]
+    fn a_server_with_a_wrong_clock_gets_no_advice_to_recover_the_cluster() {
+        let wrong = ClusterStats {
+            clock_trouble: Some("its clock is slow".to_owned()),
+            ..ClusterStats::default()
+        };
+        assert!(said(&mut LeaderlessWarning::default(), &wrong, 1_000).is_empty());
+    }
+
+    #[test]
+    fn a_new_replica_gets_other_advice_than_a_voter() {
+        let voter = ClusterStats {
+            voters: vec![1, 2, 3],
+            ..ClusterStats::default()
+        };
+        let texts = [voter, ClusterStats::default()]
+            .map(|status| said(&mut LeaderlessWarning::default(), &status, CHECKS_FIRST));
+        assert_ne!(texts[0], texts[1]);
+    }
+}

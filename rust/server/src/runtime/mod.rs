@@ -1,0 +1,23 @@
+//! Starts, supervises and stops a server.
+
+pub(crate) mod admin_file;
+mod ban_file;
+mod certificate_files;
+mod cluster_member;
+mod cluster_store;
+mod disk;
+mod leaderless;
+pub(crate) mod logging;
+mod mod_files;
+mod monitored_server;
+pub(crate) mod name_lookup;
+mod scene_rules;
+pub(crate) mod signals;
+pub(crate) mod start;
+mod stats_file;
+mod stop_requests;
+mod supervisor;
+pub(crate) mod watched_file;
+#[cfg(windows)]
+pub(crate) mod windows_timer;
+pub(crate) mod world_dir;

@@ -1,0 +1,103 @@
+//! The files of the game's mods, which may be replaced while players play.
+
+use std::{fs, io};
+
+use synced_mods::Mod;
+use synced_server_core::{ModRules, RuleSet, Rules, Server};
+
+use super::watched_file::WatchedFile;
+use crate::{
+    commands::mods::{ModKeys, signature_file},
+    config::values::FilePath,
+    exit::Failure,
+};
+
+/// The mods that a server runs, in the order in which they are asked.
+#[derive(Debug)]
+pub(crate) struct ModFiles {
+    files: Vec<ModFile>,
+    /// Mods that are signed with one of them are translated.
+    keys: Option<ModKeys>,
+}
+
+#[derive(Debug)]
+struct ModFile {
+    program: WatchedFile,
+    signature: WatchedFile,
+}
+
+impl ModFiles {
+    /// The mods that the settings name: the server runs them from now on.
+    ///
+    /// # Errors
+    /// Why one cannot be loaded, or the keys cannot be read.
+    pub(crate) fn start(
+        files: &[FilePath],
+        key_file: Option<&FilePath>,
+        server: &mut Server,
+    ) -> Result<Self, Failure> {
+        let files = files.iter().map(|file| ModFile {
+            signature: WatchedFile::new(signature_file(&file.0)),
+            program: WatchedFile::new(file.0.clone()),
+        });
+        let keys = key_file.map(ModKeys::read);
+        let mut files = Self {
+            files: files.collect(),
+            keys: keys.transpose()?,
+        };
+        if let Some(rules) = files.load_new()? {
+            server.set_rules(rules);
+        }
+        Ok(files)
+    }
+
+    /// Loads all files, if one is another than it was last.
+    ///
+    /// # Errors
+    /// Why one cannot be loaded, once for each change.
+    pub(crate) fn load_new(&mut self) -> Result<Option<RuleSet>, Failure> {
+        let mut has_changed = false;
+        for file in &mut self.files {
+            has_changed |= file.program.has_changed();
+            has_changed |= self.keys.is_some() && file.signature.has_changed_or_gone();
+        }
+        if !has_changed {
+            return Ok(None);
+        }
+        let load = |file: &ModFile| self.load(file);
+        self.files
+            .iter()
+            .map(load)
+            .collect::<Result<_, _>>()
+            .map(Some)
+    }
+
+    fn load(&self, file: &ModFile) -> Result<Box<dyn Rules>, Failure> {
+        let path = file.program.path();
+        let failure =
+            |error| Failure::configuration(format_args!("the mod {}: {error}", path.display()));
+        let program = fs::read(path).map_err(failure)?;
+        let game_mod = Mod::load(&program).map_err(io::Error::other);
+        let mut game_mod = game_mod.map_err(failure)?;
+        let trusted = match &self.keys {
+            Some(keys) => keys.check(path, &program),
+            None => Err("no --mod-key says whose mods may be translated".to_owned()),
+        };
+        match trusted.map(|()| game_mod.translate()) {
+            Ok(Ok(())) => tracing::info!(
+                "this server runs the mod {} translated to machine code, since its signature is right",
+                path.display()
+            ),
+            Ok(Err(reason)) => tracing::warn!(
+                "this server runs the mod {} interpreted although its signature is valid: {reason}. Under systemd, remove MemoryDenyWriteExecute from the unit",
+                path.display()
+            ),
+            Err(reason) => tracing::info!(
+                "this server runs the mod {} interpreted: {reason}",
+                path.display()
+            ),
+        }
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        Ok(Box::new(ModRules::new(name.into_owned(), game_mod)))
+    }
+}

@@ -1,0 +1,44 @@
+//! Looks up the host names of a cluster's servers, to warn of wrong ones.
+
+use std::net::ToSocketAddrs as _;
+
+use synced_protocol::store::MemberAddress;
+
+/// What is wrong with the servers' host names, as seen from this machine. It may change at any time.
+pub(crate) fn unresolved<'a>(members: impl Iterator<Item = &'a MemberAddress>) -> Vec<String> {
+    members
+        .filter_map(|member| lookup_error(&member.peer.address, member))
+        .collect()
+}
+
+fn lookup_error(address: &str, member: &MemberAddress) -> Option<String> {
+    let why = match address.to_socket_addrs().map(|mut found| found.next()) {
+        Ok(Some(_)) => return None,
+        Ok(None) => "there is none".to_owned(),
+        Err(error) => error.to_string(),
+    };
+    let (host, port) = address.rsplit_once(':').unwrap_or((address, "4970"));
+    Some(format!(
+        "{} is to be reached at {address}, and the name {host} has no address here ({why}): see to the name, or write an address like \
+         10.0.0.3:{port} instead",
+        member.peer.server
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::server_list::ServerList;
+
+    #[test]
+    fn a_name_without_an_address_is_told_with_what_to_write_instead() {
+        let list: ServerList = "1 127.0.0.1:1 a:1, 2 [::1]:1 b:1, 3 nowhere.invalid:7 c:1"
+            .parse()
+            .unwrap();
+        let errors = unresolved(list.0.iter());
+        assert_eq!(errors.len(), 1);
+        for part in ["server 3", "nowhere.invalid:7", "like 10.0.0.3:7"] {
+            assert!(errors[0].contains(part), "{errors:?}");
+        }
+    }
+}

@@ -1,0 +1,40 @@
+//! Reads what the game's scenes say about their synced nodes, or tells the operator what it means that nobody does.
+
+use std::{fs, net::SocketAddr};
+
+use synced_server_core::{
+    Server,
+    scene_rules::{SceneRules, SceneRulesFile},
+};
+
+use crate::{config::values::FilePath, exit::Failure};
+
+/// Has the server follow the rules of an exported file, if there is one.
+///
+/// # Errors
+/// Why the file cannot be used.
+pub(crate) fn follow(
+    file: Option<&FilePath>,
+    listens_on: SocketAddr,
+    server: &mut Server,
+) -> Result<(), Failure> {
+    if let Some(FilePath(path)) = file {
+        let failure = |error: String| {
+            Failure::configuration(format_args!("the scene rules {}: {error}", path.display()))
+        };
+        let text = fs::read_to_string(path).map_err(|error| failure(error.to_string()))?;
+        let rules = SceneRules::new(SceneRulesFile::parse(&text).map_err(failure)?);
+        tracing::info!(
+            "{} synced nodes follow the scene rules {}",
+            rules.len(),
+            path.display()
+        );
+        server.follow_scenes(rules);
+    } else if !listens_on.ip().is_loopback() {
+        tracing::warn!(
+            "whoever opens a scene of the game first decides who may change what is in it: --scene-rules FILE leaves that to the \
+             scene itself, by a file that the addon exports (in the editor, Project > Tools)"
+        );
+    }
+    Ok(())
+}

@@ -1,0 +1,82 @@
+//! The file with the server's statistics.
+
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+    time::Instant,
+};
+
+use serde::Serialize;
+use synced_transport::{TransportCounters, process_usage};
+
+use super::monitored_server::ServerReport;
+use crate::exit::{Exit, Failure};
+
+/// Replaces the file with each report atomically.
+#[derive(Debug)]
+pub(crate) struct StatsFile {
+    path: PathBuf,
+    draft: PathBuf,
+    started: Instant,
+}
+
+#[derive(Debug, Serialize)]
+struct Content<'a> {
+    uptime_s: f64,
+    /// The processor time of the process, where the system tells.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cpu_s: Option<f64>,
+    /// The resident memory of the process, where the system tells.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    resident_bytes: Option<u64>,
+    #[serde(flatten)]
+    report: &'a ServerReport,
+    transport: TransportCounters,
+    /// In a cluster, the socket for the other servers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    peers: Option<TransportCounters>,
+}
+
+impl StatsFile {
+    pub(crate) fn new(path: &Path) -> Self {
+        let mut draft = path.as_os_str().to_owned();
+        draft.push(format!(".{}.tmp", std::process::id()));
+        Self {
+            path: path.to_owned(),
+            draft: draft.into(),
+            started: Instant::now(),
+        }
+    }
+
+    pub(crate) fn write(
+        &self,
+        report: &ServerReport,
+        transport: TransportCounters,
+        peers: Option<TransportCounters>,
+    ) -> Result<(), Failure> {
+        let content = Content {
+            uptime_s: self.started.elapsed().as_secs_f64(),
+            cpu_s: process_usage::cpu_s(),
+            resident_bytes: process_usage::resident_bytes(),
+            report,
+            transport,
+            peers,
+        };
+        self.replace(&content).map_err(|error| {
+            let message = format!("{}: cannot be written: {error}", self.path.display());
+            Failure::new(Exit::Stats, message)
+        })
+    }
+
+    fn replace(&self, content: &Content<'_>) -> io::Result<()> {
+        let mut text = serde_json::to_string_pretty(content)?;
+        text.push('\n');
+        let replaced =
+            fs::write(&self.draft, text).and_then(|()| fs::rename(&self.draft, &self.path));
+        if replaced.is_err() {
+            // The temporary file is useless now.
+            let _ = fs::remove_file(&self.draft);
+        }
+        replaced
+    }
+}

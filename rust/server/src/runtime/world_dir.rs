@@ -1,0 +1,110 @@
+//! The folder in which a server alone keeps its world.
+
+use std::{fmt, fs, io, path::Path};
+
+use synced_protocol::{
+    id::{GroupId, ServerId},
+    store::{Durability, Members, StoredGroup},
+};
+use synced_storage::{OpenedStore, StorageError, StorageResult, Store, StoreIdentity};
+
+use crate::{
+    auth::random_secret::random_secret,
+    commands::cluster::server_file::write_private,
+    config::cluster::RESUME_KEY_FILE,
+    exit::{Exit, Failure},
+};
+
+/// A world that goes on, or a new one.
+#[derive(Debug)]
+pub(crate) struct KeptWorld {
+    pub(crate) opened: OpenedStore,
+    /// The key of the players' resume tokens: players know the server again after its restart.
+    pub(crate) resume_key: [u8; 32],
+}
+
+impl KeptWorld {
+    /// Opens the world of a game, or creates it.
+    ///
+    /// # Errors
+    /// When the folder holds something else, is in use, or is damaged.
+    pub(crate) fn open(folder: &Path, game: &str) -> Result<Self, Failure> {
+        let opened = match Store::open(folder) {
+            Err(StorageError::NotCreated { .. }) => create(folder, game, |members| {
+                StoredGroup::new(GroupId(0), members)
+            })
+            .and_then(|()| Store::open(folder)),
+            opened => opened,
+        };
+        let opened = opened.map_err(|error| storage(&error))?;
+        let kept = &opened.identity.cluster;
+        if kept != game {
+            return Err(Failure::new(
+                Exit::Storage,
+                format_args!(
+                    "{} keeps the world of the game {kept:?}, and this is {game:?}: name another folder as world_dir",
+                    folder.display()
+                ),
+            ));
+        }
+        Ok(Self {
+            opened,
+            resume_key: resume_key(folder)?,
+        })
+    }
+}
+
+/// Makes the folder of a game's world, with the group that `make` builds for its only member.
+///
+/// # Errors
+/// When it has one already, or the system refuses.
+pub(crate) fn create(
+    folder: &Path,
+    game: &str,
+    make: impl FnOnce(Members) -> StoredGroup,
+) -> StorageResult<()> {
+    let identity = StoreIdentity {
+        cluster: game.to_owned(),
+        server: ServerId(1),
+        incarnation: 0,
+        durability: Durability::Disk,
+    };
+    let members = Members {
+        voters: vec![identity.replica()],
+        ..Members::default()
+    };
+    Store::create(folder, &identity, &[make(members)])
+}
+
+/// The key of the players' resume tokens, by which they are known again after a restart. It is made if there is none.
+fn resume_key(folder: &Path) -> Result<[u8; 32], Failure> {
+    let path = folder.join(RESUME_KEY_FILE);
+    let cannot = |what: &dyn fmt::Display| {
+        Failure::new(Exit::Storage, format_args!("{}: {what}", path.display()))
+    };
+    match fs::read(&path) {
+        Ok(key) => key
+            .try_into()
+            .map_err(|_| cannot(&"does not hold 32 bytes: delete it")),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            let key = random_secret()?;
+            write_private(&path, &key).map_err(|error| cannot(&error))?;
+            Ok(key)
+        }
+        Err(error) => Err(cannot(&error)),
+    }
+}
+
+/// A damaged folder of a cluster's server is made anew by the others. There are none here.
+fn storage(error: &StorageError) -> Failure {
+    match error {
+        StorageError::Corrupt { file, what } => Failure::new(
+            Exit::Storage,
+            format_args!(
+                "{} is damaged: {what}; check the disk, then bring back a copy of the folder, or name another one as world_dir",
+                file.display()
+            ),
+        ),
+        error => Failure::new(Exit::Storage, error),
+    }
+}
