@@ -2,10 +2,7 @@
 
 use synced_transport::ClientThread;
 
-use super::{
-    Crowd,
-    player::{CrowdPlayer, JoiningPlayer},
-};
+use super::player::{CrowdPlayer, JoiningPlayer};
 use crate::{BenchError, BenchResult};
 
 /// How many players of one process join at once.
@@ -13,13 +10,15 @@ const CONCURRENT_JOINS_MAX: usize = 4;
 /// Attempts per player: during an election there may be no leader to join.
 const ATTEMPTS_MAX: u32 = 3;
 
-pub(super) struct JoinQueue<'a> {
-    crowd: &'a Crowd,
+pub(super) struct JoinQueue<F> {
+    players: usize,
+    /// Starts the join of the player with the given number.
+    start_player: F,
     network: ClientThread,
     started: usize,
     attempts: Vec<JoinAttempt>,
     /// Retries of all players.
-    pub(super) retries: u64,
+    retries: u64,
 }
 
 struct JoinAttempt {
@@ -28,10 +27,11 @@ struct JoinAttempt {
     attempts: u32,
 }
 
-impl<'a> JoinQueue<'a> {
-    pub(super) fn new(crowd: &'a Crowd) -> BenchResult<Self> {
+impl<F: Fn(&ClientThread, usize) -> BenchResult<JoiningPlayer>> JoinQueue<F> {
+    pub(super) fn new(players: usize, start_player: F) -> BenchResult<Self> {
         Ok(Self {
-            crowd,
+            players,
+            start_player,
             network: ClientThread::start().map_err(BenchError::new)?,
             started: 0,
             attempts: Vec::new(),
@@ -41,7 +41,7 @@ impl<'a> JoinQueue<'a> {
 
     /// Starts the next joins, and moves players who have joined to `joined`.
     pub(super) fn poll(&mut self, joined: &mut Vec<CrowdPlayer>) -> BenchResult {
-        while self.started < self.crowd.players && self.attempts.len() < CONCURRENT_JOINS_MAX {
+        while self.started < self.players && self.attempts.len() < CONCURRENT_JOINS_MAX {
             self.attempts.push(JoinAttempt {
                 player: self.start(self.started)?,
                 number: self.started,
@@ -61,6 +61,10 @@ impl<'a> JoinQueue<'a> {
         Ok(())
     }
 
+    pub(super) const fn retries(&self) -> u64 {
+        self.retries
+    }
+
     fn retry(&mut self, index: usize) -> BenchResult {
         let player = self.start(self.attempts[index].number)?;
         let attempt = &mut self.attempts[index];
@@ -71,10 +75,6 @@ impl<'a> JoinQueue<'a> {
     }
 
     fn start(&self, number: usize) -> BenchResult<JoiningPlayer> {
-        let crowd = self.crowd;
-        // Spreads the writes of all players evenly over the interval.
-        let phase = number as f64 / crowd.players as f64;
-        let session = crowd.session(number);
-        JoiningPlayer::start(&self.network, &crowd.server, session, crowd.workload, phase)
+        (self.start_player)(&self.network, number)
     }
 }

@@ -1,0 +1,255 @@
+//! Runs the players of one process through the phases of a measurement.
+
+use std::{
+    thread,
+    time::{Duration, Instant},
+};
+
+use synced_client::SessionConfig;
+use synced_protocol::message::Game;
+use synced_transport::{
+    ClientThread, ServerAddress,
+    process_usage::{cpu_s, resident_bytes},
+};
+
+use super::{
+    joining::JoinQueue,
+    player::{CrowdPlayer, JoiningPlayer},
+    progress::{CrowdPhase, Progress},
+    result::CrowdResult,
+    workload::Workload,
+};
+use crate::{BenchError, BenchResult, Traffic, clock::MachineClock, file_limit};
+
+/// While players join, one of them must see one more player within this time.
+const JOIN_STALL_TIMEOUT: Duration = Duration::from_secs(30);
+/// Timeout for receiving the last operations, and for the other processes to finish.
+const COOL_DOWN_TIMEOUT: Duration = Duration::from_secs(30);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
+/// The players of a process are split into at most this many groups, whose frames are spread evenly over a frame's time.
+const FRAME_GROUPS_MAX: usize = 8;
+
+/// What players do, and for how long.
+#[derive(Debug, Clone)]
+pub struct Crowd {
+    /// The servers to join.
+    pub server: ServerAddress,
+    /// The game that is served there.
+    pub game: Game,
+    /// Players of this process.
+    pub players: usize,
+    /// Players of all processes.
+    pub expected: usize,
+    /// What each player writes.
+    pub workload: Workload,
+    /// Frames of the game per second.
+    pub frames_hz: f64,
+    /// How long players write before the measurement.
+    pub warm_up: Duration,
+    /// Duration of the measurement.
+    pub span: Duration,
+}
+
+impl Crowd {
+    /// Joins, waits for all players, plays and leaves; calls `report` about once a second.
+    ///
+    /// # Errors
+    /// When a player cannot join or is disconnected, too few join in time, or `report` fails.
+    pub fn run(
+        &self,
+        mut report: impl FnMut(&Progress) -> BenchResult,
+    ) -> BenchResult<CrowdResult> {
+        let mut run = CrowdRun::new(self, &mut report);
+        run.join()?;
+        run.play(CrowdPhase::WarmUp, self.warm_up)?;
+        run.measure()?;
+        run.cool_down()?;
+        run.leave()
+    }
+
+    fn start_player(&self, network: &ClientThread, number: usize) -> BenchResult<JoiningPlayer> {
+        // Spreads the writes of all players evenly over the interval.
+        let phase = number as f64 / self.players as f64;
+        let session = SessionConfig::new(self.game.clone(), format!("player {number}"));
+        JoiningPlayer::start(network, &self.server, session, self.workload, phase)
+    }
+}
+
+struct CrowdRun<'a> {
+    crowd: &'a Crowd,
+    clock: MachineClock,
+    players: Vec<CrowdPlayer>,
+    frame_groups: usize,
+    next_group: usize,
+    next_frame_at: Instant,
+    result: CrowdResult,
+    report: &'a mut dyn FnMut(&Progress) -> BenchResult,
+    next_report_at: Instant,
+}
+
+impl<'a> CrowdRun<'a> {
+    fn new(crowd: &'a Crowd, report: &'a mut dyn FnMut(&Progress) -> BenchResult) -> Self {
+        Self {
+            crowd,
+            clock: MachineClock::read(),
+            players: Vec::with_capacity(crowd.players),
+            frame_groups: crowd.players.clamp(1, FRAME_GROUPS_MAX),
+            next_group: 0,
+            next_frame_at: Instant::now(),
+            result: CrowdResult::new(crowd.players, crowd.span),
+            report,
+            next_report_at: Instant::now(),
+        }
+    }
+
+    /// All players join, and run frames until everybody sees everybody.
+    fn join(&mut self) -> BenchResult {
+        self.result.resident_before_bytes = resident_bytes().unwrap_or_default();
+        self.result.joined_from_us = self.clock.now().0;
+        file_limit::raise_for(self.crowd.players)?;
+        let crowd = self.crowd;
+        let start = |network: &ClientThread, number| crowd.start_player(network, number);
+        let mut queue = JoinQueue::new(crowd.players, start)?;
+        let (mut seen, mut deadline) = (0, Instant::now() + JOIN_STALL_TIMEOUT);
+        while !self.is_complete() {
+            queue.poll(&mut self.players)?;
+            self.run_frames(CrowdPhase::Gather)?;
+            let sees = self.players.iter().map(CrowdPlayer::players_seen).sum();
+            if sees > seen {
+                (seen, deadline) = (sees, Instant::now() + JOIN_STALL_TIMEOUT);
+            }
+            if Instant::now() > deadline {
+                return Err(self.join_timeout());
+            }
+        }
+        self.result.rejoins += queue.retries();
+        self.result.joined_until_us = self.clock.now().0;
+        Ok(())
+    }
+
+    fn is_complete(&self) -> bool {
+        let expected = self.crowd.expected;
+        let all_joined = self.players.len() == self.crowd.players;
+        all_joined
+            && self
+                .players
+                .iter()
+                .all(|player| player.players_seen() >= expected)
+    }
+
+    fn join_timeout(&self) -> BenchError {
+        BenchError::new(format_args!(
+            "{} of this process's {} players are in the session, one of them sees {} of {} players, and for {} s nobody saw one more",
+            self.players.len(),
+            self.crowd.players,
+            self.sees_min().unwrap_or_default(),
+            self.crowd.expected,
+            JOIN_STALL_TIMEOUT.as_secs()
+        ))
+    }
+
+    fn sees_min(&self) -> Option<usize> {
+        self.players.iter().map(CrowdPlayer::players_seen).min()
+    }
+
+    fn play(&mut self, phase: CrowdPhase, span: Duration) -> BenchResult {
+        let end = Instant::now() + span;
+        while Instant::now() < end {
+            self.run_frames(phase)?;
+        }
+        Ok(())
+    }
+
+    fn measure(&mut self) -> BenchResult {
+        self.result.counted_from_us = self.clock.now().0;
+        let (cpu_before_s, traffic_before) = (cpu_s().unwrap_or_default(), self.traffic());
+        self.play(CrowdPhase::Counted, self.crowd.span)?;
+        self.result.cpu_s = cpu_s().unwrap_or_default() - cpu_before_s;
+        self.result.traffic = self.traffic() - traffic_before;
+        self.result.resident_end_bytes = resident_bytes().unwrap_or_default();
+        Ok(())
+    }
+
+    /// Runs frames until everybody has received everything that anybody wrote.
+    fn cool_down(&mut self) -> BenchResult {
+        self.players.iter_mut().for_each(CrowdPlayer::write_last);
+        let deadline = Instant::now() + COOL_DOWN_TIMEOUT;
+        while self.unseen() > 0 && Instant::now() < deadline {
+            self.run_frames(CrowdPhase::CoolDown)?;
+        }
+        self.result.broken.unseen = self.unseen();
+        Ok(())
+    }
+
+    /// Sum over all players: of how many players the last operation is still missing.
+    fn unseen(&self) -> u64 {
+        let expected = self.crowd.expected;
+        let missing =
+            |player: &CrowdPlayer| expected.saturating_sub(player.players_seen_to_the_end()) as u64;
+        self.players.iter().map(missing).sum()
+    }
+
+    /// Runs the frames of the next group when they are due. Like a game that is too slow, a group that is late by more than a frame drops
+    /// frames.
+    fn run_frames(&mut self, phase: CrowdPhase) -> BenchResult {
+        let frame = Duration::from_secs_f64(1.0 / self.crowd.frames_hz);
+        thread::sleep(self.next_frame_at.saturating_duration_since(Instant::now()));
+        let late = self.next_frame_at.elapsed();
+        if phase == CrowdPhase::Counted {
+            self.result.add_frame_delay(late);
+        }
+        if late > frame {
+            self.next_frame_at = Instant::now();
+        }
+        self.next_frame_at += frame / self.frame_groups as u32;
+        let group = self
+            .players
+            .iter_mut()
+            .skip(self.next_group)
+            .step_by(self.frame_groups);
+        for player in group {
+            player.run_frame(self.clock, phase, &mut self.result)?;
+        }
+        self.next_group = (self.next_group + 1) % self.frame_groups;
+        self.report_progress(phase)
+    }
+
+    fn report_progress(&mut self, phase: CrowdPhase) -> BenchResult {
+        if Instant::now() < self.next_report_at {
+            return Ok(());
+        }
+        self.next_report_at = Instant::now() + PROGRESS_INTERVAL;
+        let progress = self.progress(phase);
+        (self.report)(&progress)
+    }
+
+    fn progress(&self, phase: CrowdPhase) -> Progress {
+        let result = &self.result;
+        Progress {
+            phase,
+            joined: self.players.len(),
+            sees_min: self.sees_min(),
+            confirmed_made: result.confirmed_made,
+            confirmed_seen: result.confirmed.whole.count(),
+            live_seen: result.live.count(),
+            broken: result.broken,
+            resident_bytes: resident_bytes().unwrap_or_default(),
+        }
+    }
+
+    fn traffic(&self) -> Traffic {
+        let mut all = Traffic::default();
+        for player in &self.players {
+            all += player.traffic();
+        }
+        all
+    }
+
+    fn leave(mut self) -> BenchResult<CrowdResult> {
+        self.players.iter_mut().for_each(CrowdPlayer::begin_leave);
+        for player in self.players {
+            player.leave(&mut self.result)?;
+        }
+        Ok(self.result)
+    }
+}
