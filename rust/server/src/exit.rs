@@ -1,6 +1,6 @@
 //! The exit codes, and errors that have one.
 
-use std::{fmt, process::ExitCode};
+use std::{fmt, path::Path, process::ExitCode};
 
 use synced_transport::TransportError;
 
@@ -40,7 +40,7 @@ Exit codes:
 /// An error that ends the program with an exit code.
 #[derive(Debug)]
 pub(crate) struct Failure {
-    pub(crate) exit: Exit,
+    exit: Exit,
     message: String,
 }
 
@@ -55,6 +55,20 @@ impl Failure {
     /// A wrong configuration or flag.
     pub(crate) fn configuration(message: impl fmt::Display) -> Self {
         Self::new(Exit::Configuration, message)
+    }
+
+    /// An unusable folder, file or log.
+    pub(crate) fn storage(message: impl fmt::Display) -> Self {
+        Self::new(Exit::Storage, message)
+    }
+
+    /// An error in a mod, or in one of its files.
+    pub(crate) fn in_mod(file: &Path, error: impl fmt::Display) -> Self {
+        Self::new(Exit::Mod, format_args!("{}: {error}", file.display()))
+    }
+
+    pub(crate) const fn exit(&self) -> Exit {
+        self.exit
     }
 
     pub(crate) fn unforeseen(error: impl fmt::Display) -> Self {

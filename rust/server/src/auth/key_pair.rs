@@ -7,8 +7,8 @@ use rcgen::{KeyPair, PKCS_ED25519};
 
 use super::ring_provider;
 use crate::{
-    commands::cluster::server_file::write_private,
     exit::{Exit, Failure},
+    files::write_private,
 };
 
 const PRIVATE_FILE: &str = "private.pem";
@@ -47,9 +47,9 @@ fn create_keys(folder: &Path) -> Result<(), Failure> {
         .and_then(|()| fs::write(folder.join(PUBLIC_FILE), keys.public_key_pem()))
         .and_then(|()| write_private(&folder.join(PRIVATE_FILE), keys.serialize_pem().as_bytes()));
     written.map_err(|error| {
-        Failure::new(
-            Exit::Storage,
-            format_args!("{} cannot be written: {error}", folder.display()),
-        )
+        Failure::storage(format_args!(
+            "{} cannot be written: {error}",
+            folder.display()
+        ))
     })
 }

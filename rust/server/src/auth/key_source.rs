@@ -1,24 +1,19 @@
 //! Where the public keys come from. They are read again in a thread of their own, so that the server never waits.
 
 use std::{
-    fmt, fs,
+    fs,
     io::{self, Read as _},
     path::PathBuf,
-    str::FromStr,
     sync::mpsc::{self, Receiver, TryRecvError},
     thread,
     time::{Duration, Instant},
 };
 
-use serde::Serialize;
 use synced_transport::crypto_provider;
 use ureq::tls::{Certificate, RootCerts, TlsConfig, TlsProvider};
 
 use super::keys::{self, PublicKey};
-use crate::{
-    config::values::{InvalidValue, deserialize_from_text},
-    exit::Failure,
-};
+use crate::{config::values::KeyPlace, exit::Failure};
 
 /// The shortest time between two readings that players cause.
 const READ_INTERVAL_MIN: Duration = Duration::from_secs(10);
@@ -28,50 +23,12 @@ const KEYS_AGE_MAX: Duration = Duration::from_secs(600);
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(3);
 const KEYS_BYTES_MAX: u64 = 1 << 20;
 
-/// A file with public keys, or the address of a JSON Web Key Set.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[serde(untagged)]
-pub(crate) enum KeyPlace {
-    File(PathBuf),
-    Address(String),
-}
-
-deserialize_from_text!([] KeyPlace);
-
-impl FromStr for KeyPlace {
-    type Err = InvalidValue;
-
-    fn from_str(text: &str) -> Result<Self, InvalidValue> {
-        if text.starts_with("https://") {
-            Ok(Self::Address(text.to_owned()))
-        } else if text.is_empty() || text.contains("://") {
-            Err(InvalidValue::new(
-                text,
-                "a file, or an address that begins with https://",
-            ))
-        } else {
-            Ok(Self::File(text.into()))
-        }
-    }
-}
-
-impl fmt::Display for KeyPlace {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::File(path) => path.display().fmt(f),
-            Self::Address(address) => f.write_str(address),
-        }
-    }
-}
-
-impl KeyPlace {
-    fn read(&self) -> Result<Vec<PublicKey>, String> {
-        let text = match self {
-            Self::File(path) => read_file(path).map_err(|error| error.to_string()),
-            Self::Address(address) => download(address).map_err(|error| error.to_string()),
-        };
-        keys::parse(&text?)
-    }
+fn read_keys(place: &KeyPlace) -> Result<Vec<PublicKey>, String> {
+    let text = match place {
+        KeyPlace::File(path) => read_file(path).map_err(|error| error.to_string()),
+        KeyPlace::Address(address) => download(address).map_err(|error| error.to_string()),
+    };
+    keys::parse(&text?)
 }
 
 fn read_file(path: &PathBuf) -> io::Result<String> {
@@ -126,7 +83,7 @@ impl KeySource {
         };
         match &source.place {
             KeyPlace::File(path) => {
-                source.keys = source.place.read().map_err(|error| {
+                source.keys = read_keys(&source.place).map_err(|error| {
                     Failure::configuration(format_args!(
                         "tokens: {}: {error}; `synced token --player NAME` makes keys to begin with",
                         path.display()
@@ -192,7 +149,7 @@ impl KeySource {
         self.read_at = Instant::now();
         let (sender, receiver) = mpsc::channel();
         let place = self.place.clone();
-        let read = move || drop(sender.send(place.read()));
+        let read = move || drop(sender.send(read_keys(&place)));
         let thread = thread::Builder::new()
             .name("synced-keys".to_owned())
             .spawn(read);

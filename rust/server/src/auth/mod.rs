@@ -1,26 +1,26 @@
 //! Signed tokens: the server lets in players who bring one, and `synced token` makes some for development.
 
 pub(crate) mod key_pair;
-pub(crate) mod key_source;
-pub(crate) mod keys;
+mod key_source;
+mod keys;
+pub(crate) mod mod_keys;
 pub(crate) mod random_secret;
-pub(crate) mod ring_provider;
+mod ring_provider;
 #[cfg(test)]
 mod tests;
-pub(crate) mod verifier;
+mod verifier;
 
 use std::net::SocketAddr;
 
 use synced_server_core::Server;
 
-use self::verifier::TokenRules;
-use crate::exit::Failure;
+use crate::{config::settings::TokenRules, exit::Failure};
 
 /// Has the server ask for tokens, or tells the operator what it means that it does not.
 ///
 /// # Errors
 /// When there are no keys to check tokens with.
-pub(crate) fn require(
+pub(crate) fn require_tokens(
     rules: Option<TokenRules>,
     secret: &[u8],
     listens_on: SocketAddr,

@@ -8,10 +8,8 @@ use serde_json::{Value, json};
 use synced_protocol::{message::TokenFault, time::Micros};
 use synced_server_core::{Grant, TokenVerdict, TokenVerifier as _};
 
-use super::{
-    keys, ring_provider,
-    verifier::{JwtVerifier, TokenRules},
-};
+use super::{keys, ring_provider, verifier::JwtVerifier};
+use crate::config::settings::TokenRules;
 
 /// A key set and a token for each algorithm, made with Python's `cryptography`; the tokens expire in 2100.
 const OTHERS: &str = include_str!("signed_by_others.json");

@@ -14,25 +14,11 @@ use synced_protocol::{
 };
 use synced_server_core::{Grant, TokenVerdict, TokenVerifier};
 
-use super::{
-    key_source::{KeyPlace, KeySource},
-    keys::PublicKey,
-    ring_provider,
-};
-use crate::exit::Failure;
+use super::{key_source::KeySource, keys::PublicKey, ring_provider};
+use crate::{config::settings::TokenRules, exit::Failure};
 
 /// How far the clocks of who signs tokens and of this server may differ.
 const CLOCK_LEEWAY_S: u64 = 10;
-
-/// What a server asks of tokens.
-#[derive(Debug, Clone)]
-pub(crate) struct TokenRules {
-    pub(crate) keys: KeyPlace,
-    /// Whom tokens must be for, if for somebody.
-    pub(crate) audience: Option<String>,
-    /// How long after its token has expired a player may resume the session.
-    pub(crate) resume_max: Micros,
-}
 
 #[derive(Debug)]
 pub(crate) struct JwtVerifier {

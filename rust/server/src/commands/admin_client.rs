@@ -1,4 +1,4 @@
-//! Sends the operator's requests to the servers of a cluster.
+//! Sends admin requests to a standalone server or to the servers of a cluster, over QUIC.
 
 use std::{
     thread,
@@ -6,35 +6,35 @@ use std::{
 };
 
 use serde_json::{Value, json};
-use synced_protocol::{id::ServerId, store::MemberAddress};
-use synced_transport::{
-    cluster::{Credentials, OPERATOR_FILES},
-    limits::OPERATOR_REQUEST_BYTES_MAX,
-    operator,
-};
+use synced_protocol::{id::ServerId, peer::PeerAddress};
+use synced_transport::{cluster::Credentials, limits::OPERATOR_REQUEST_BYTES_MAX, operator};
 use tokio::{runtime, runtime::Runtime};
 
-use super::{cluster::folder::ClusterFolder, server_status::ServerStatus};
+use super::server_status::ServerStatus;
 use crate::exit::{Exit, Failure};
 
 /// How long one server may take to answer.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(3);
 /// How long to look for a leader.
-pub(super) const LEADER_TIME_MAX: Duration = Duration::from_secs(10);
-pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(200);
+const LEADER_TIME_MAX: Duration = Duration::from_secs(10);
+const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A client with the operator's certificate.
-pub(crate) struct Operator {
+pub(crate) struct AdminClient {
     credentials: Credentials,
+    servers: Vec<PeerAddress>,
     runtime: Runtime,
 }
 
-impl Operator {
-    /// Loads the certificate from a cluster's folder.
-    pub(crate) fn of(folder: &ClusterFolder) -> Result<Self, Failure> {
+impl AdminClient {
+    pub(crate) fn new(
+        credentials: Credentials,
+        servers: Vec<PeerAddress>,
+    ) -> Result<Self, Failure> {
         let runtime = runtime::Builder::new_current_thread().enable_all().build();
         Ok(Self {
-            credentials: Credentials::load(&folder.path, OPERATOR_FILES)?,
+            credentials,
+            servers,
             runtime: runtime.map_err(Failure::unforeseen)?,
         })
     }
@@ -66,18 +66,14 @@ impl Operator {
     ///
     /// # Errors
     /// When there is no leader, or it declines.
-    pub(crate) fn ask_leader(
-        &self,
-        known: &[MemberAddress],
-        order: &Value,
-    ) -> Result<Value, Failure> {
+    pub(crate) fn ask_leader(&self, order: &Value) -> Result<Value, Failure> {
         if order.to_string().len() > OPERATOR_REQUEST_BYTES_MAX {
             return Err(Failure::configuration(format_args!(
                 "that is too long: a server takes requests of up to {OPERATOR_REQUEST_BYTES_MAX} bytes"
             )));
         }
         let deadline = Instant::now() + LEADER_TIME_MAX;
-        let mut addresses = addresses_of(known).into_iter().cycle();
+        let mut addresses = self.addresses().into_iter().cycle();
         // The problem to report is that of the server which others name as leader.
         let (mut redirect, mut problem) = (None, None);
         loop {
@@ -106,14 +102,19 @@ impl Operator {
     }
 
     /// The leader and its status.
-    pub(crate) fn leader(&self, known: &[MemberAddress]) -> Option<(ServerId, ServerStatus)> {
-        let answers = self.ask_all(&addresses_of(known), &json!({"do": "status"}));
-        let servers = known.iter().map(|member| member.peer.server);
+    pub(crate) fn leader(&self) -> Option<(ServerId, ServerStatus)> {
+        let answers = self.ask_all(&self.addresses(), &json!({"do": "status"}));
+        let servers = self.servers.iter().map(|peer| peer.server);
         let parsed = servers.zip(answers).filter_map(|(server, answer)| {
             let answer: ServerStatus = serde_json::from_value(answer.ok()?).ok()?;
             answer.leads().then_some((server, answer))
         });
         parsed.max_by_key(|(_, answer)| answer.term())
+    }
+
+    /// Returns the addresses of the known servers.
+    pub(crate) fn addresses(&self) -> Vec<String> {
+        self.servers.iter().map(|it| it.address.clone()).collect()
     }
 
     fn raw_all(&self, addresses: &[String], question: &Value) -> Vec<Result<Value, String>> {
@@ -138,7 +139,7 @@ impl Operator {
 
 /// The answer to a request to the leader.
 #[derive(Debug, PartialEq)]
-pub(crate) enum CommandReply {
+enum CommandReply {
     Done(Value),
     /// With the reason.
     Declined(String),
@@ -149,7 +150,7 @@ pub(crate) enum CommandReply {
 }
 
 impl CommandReply {
-    pub(crate) fn of(answer: Option<Result<Value, String>>) -> Self {
+    fn of(answer: Option<Result<Value, String>>) -> Self {
         let mut answer = match answer {
             Some(Ok(answer)) => answer,
             Some(Err(error)) => return Self::Nowhere(error),
@@ -165,13 +166,6 @@ impl CommandReply {
             (None, None) => Self::Declined(why),
         }
     }
-}
-
-fn addresses_of(members: &[MemberAddress]) -> Vec<String> {
-    members
-        .iter()
-        .map(|member| member.peer.address.clone())
-        .collect()
 }
 
 async fn one(credentials: &Credentials, address: &str, question: String) -> Result<Value, String> {

@@ -12,13 +12,11 @@ use synced_protocol::{
     store::{Members, StoredGroup},
 };
 
-use super::{
-    cluster::{folder::write as replace_file, restore::restore_cluster},
-    target::Operated,
-};
+use super::{cluster::restore::restore_cluster, target::Target};
 use crate::{
     cli::{Backup, Restore},
-    exit::{Exit, Failure},
+    exit::Failure,
+    files::replace_file,
     output,
     runtime::world_dir,
 };
@@ -46,10 +44,12 @@ struct Answer {
 /// # Errors
 /// When no server leads, or the file cannot be written.
 pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
-    let mut servers = Operated::of(&options.place)?;
+    let target = Target::find(&options.place)?;
     let mut parts = Vec::new();
     let file = loop {
-        let answer = servers.ask_leader(&json!({"do": "backup", "from": parts.len()}))?;
+        let answer = target
+            .client()
+            .ask_leader(&json!({"do": "backup", "from": parts.len()}))?;
         let Answer { file, whole } = serde_json::from_value(answer).map_err(Failure::unforeseen)?;
         parts.extend(file.parts);
         if whole {
@@ -110,5 +110,5 @@ pub(crate) fn restore(options: &Restore) -> Result<(), Failure> {
 }
 
 fn storage(path: &Path, error: &dyn fmt::Display) -> Failure {
-    Failure::new(Exit::Storage, format_args!("{}: {error}", path.display()))
+    Failure::storage(format_args!("{}: {error}", path.display()))
 }

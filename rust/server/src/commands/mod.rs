@@ -6,6 +6,7 @@ pub(crate) mod cluster;
 pub(crate) mod mods;
 pub(crate) mod players;
 pub(crate) mod repair;
+pub(crate) mod serve;
 mod server_status;
 pub(crate) mod status;
 mod status_line;

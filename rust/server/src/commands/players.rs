@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::{
     server_status::ServerStatus,
     table::Table,
-    target::{NamedAnswer, Operated},
+    target::{NamedAnswer, Target},
 };
 use crate::{
     cli::{Kick, Pardon, Whom},
@@ -33,7 +33,7 @@ pub(crate) fn kick(options: &Kick) -> Result<(), Failure> {
     let who = described(&options.whom);
     let ban_s = options.ban.map_or(0, |ban| ban.0.as_secs());
     let request = json!({"do": "kick", "who": who, "ban_s": ban_s, "reason": options.reason.0});
-    let answers = Operated::of(&options.place)?.ask_all(&request)?;
+    let answers = Target::find(&options.place)?.ask_all(&request)?;
     // Each server knows all players, and removes those who are connected to it.
     let removed = answers
         .iter()
@@ -71,7 +71,7 @@ pub(super) fn described(whom: &Whom) -> Value {
 /// When nobody of that name was, or a server does not answer.
 pub(crate) fn pardon(options: &Pardon) -> Result<(), Failure> {
     let request = json!({"do": "pardon", "who": options.who});
-    check(&Operated::of(&options.place)?.ask_all(&request)?)?;
+    check(&Target::find(&options.place)?.ask_all(&request)?)?;
     output::print(&format!("{} may join again\n", options.who))
 }
 
@@ -79,7 +79,7 @@ pub(crate) fn pardon(options: &Pardon) -> Result<(), Failure> {
 ///
 /// # Errors
 /// When the server alone has ended.
-pub(crate) fn list(servers: &mut Operated) -> Result<Vec<ListedPlayer>, Failure> {
+pub(crate) fn list(servers: &Target) -> Result<Vec<ListedPlayer>, Failure> {
     let answers = servers.ask_all(&json!({"do": "players"}))?;
     let answers = answers.into_iter().filter_map(|(_, answer)| answer.ok());
     let lists = answers.filter_map(|answer| serde_json::from_value::<Vec<_>>(answer).ok());

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use synced_server_core::ServerStats;
 
-use super::{players, target::Operated};
+use super::{players, target::Target};
 use crate::{
     cli::{Despawn, Place, Respawn},
     exit::Failure,
@@ -42,7 +42,7 @@ pub(super) fn remark(server: &ServerStats) -> String {
 }
 
 fn ask(place: &Place, request: &Value) -> Result<u64, Failure> {
-    let answer = Operated::of(place)?.ask_leader(request)?;
+    let answer = Target::find(place)?.client().ask_leader(request)?;
     Ok(answer["nodes"].as_u64().unwrap_or_default())
 }
 

@@ -1,9 +1,7 @@
 //! A server's status, from its answer to the operator or from its statistics file.
 
 use serde::{Deserialize, Serialize};
-use synced_protocol::{
-    id::ServerId, latency::LatencySummary, peer::PeerAddress, store::MemberAddress,
-};
+use synced_protocol::{id::ServerId, peer::PeerAddress, store::MemberAddress};
 use synced_server_core::{ClusterStats, ServerStats};
 
 /// Who is kept out by the operator.
@@ -18,12 +16,6 @@ pub(crate) struct ListedBan {
 pub(crate) struct ServerStatus {
     #[serde(rename = "node")]
     pub(crate) server: ServerStats,
-    /// From the arrival of something until all output for it was handed to QUIC; only in the statistics file.
-    #[serde(default)]
-    pub(crate) leader: LatencySummary,
-    /// The processor time of the process; only in the statistics file.
-    #[serde(default)]
-    pub(crate) cpu_s: f64,
     /// Players' connections, including those that only watch.
     #[serde(default)]
     pub(crate) connections: u64,

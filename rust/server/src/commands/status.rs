@@ -6,13 +6,13 @@ use synced_protocol::store::MemberAddress;
 use synced_server_core::ServerStats;
 
 use super::{
-    admin_client::Operator,
-    cluster::{folder::ClusterFolder, hint, invite},
+    admin_client::AdminClient,
+    cluster::folder::ClusterFolder,
     players, repair,
     server_status::ServerStatus,
     status_line::{self, LastStatus},
     table::Table,
-    target::Operated,
+    target::Target,
 };
 use crate::{
     cli::Status,
@@ -37,30 +37,27 @@ pub(crate) struct ServerReply {
 /// When none answers, there is no leader, a server is missing, or the log of a standalone server
 /// has failed.
 pub(crate) fn show(options: &Status) -> Result<(), Failure> {
-    let mut servers = Operated::of(&options.place)?;
-    let (json, text, checked) = match &mut servers {
-        Operated::Alone(_) => {
-            let answer = servers.ask_leader(&json!({"do": "status"}))?;
+    let target = Target::find(&options.place)?;
+    let (json, text, checked) = match target.cluster() {
+        None => {
+            let answer = target.client().ask_leader(&json!({"do": "status"}))?;
             let status = ServerStatus::deserialize(&answer).map_err(Failure::unforeseen)?;
             (answer, alone(&status), check_alone(&status))
         }
-        Operated::Cluster(cluster) => {
-            let (folder, operator) = &mut **cluster;
-            let replies = replies(operator, folder.file.servers.0.clone());
-            let text = table(folder, &replies);
-            (json(folder, &replies)?, text, check(&replies))
+        Some(folder) => {
+            let replies = replies(target.client(), folder.servers().to_vec());
+            (
+                json(folder, &replies)?,
+                table(folder, &replies),
+                check(&replies),
+            )
         }
     };
-    print(options, &mut servers, json, &text)?;
+    print(options, &target, json, &text)?;
     checked
 }
 
-fn print(
-    options: &Status,
-    servers: &mut Operated,
-    mut json: Value,
-    text: &str,
-) -> Result<(), Failure> {
+fn print(options: &Status, servers: &Target, mut json: Value, text: &str) -> Result<(), Failure> {
     let players = if options.players {
         players::list(servers)?
     } else {
@@ -96,16 +93,13 @@ fn check_alone(status: &ServerStatus) -> Result<(), Failure> {
     let Some(failure) = &status.server.failure else {
         return Ok(());
     };
-    Err(Failure::new(
-        Exit::Storage,
-        format_args!(
-            "the server cannot write its world and serves no players: {failure}; free disk space or repair the disk, then restart the server"
-        ),
-    ))
+    Err(Failure::storage(format_args!(
+        "the server cannot write its world and serves no players: {failure}; free disk space or repair the disk, then restart the server"
+    )))
 }
 
 /// The status of every server, including those that only other servers know.
-pub(crate) fn replies(operator: &Operator, known: Vec<MemberAddress>) -> Vec<ServerReply> {
+pub(crate) fn replies(operator: &AdminClient, known: Vec<MemberAddress>) -> Vec<ServerReply> {
     let mut replies = ask(operator, known);
     let answers = replies.iter().filter_map(|reply| reply.answer.as_ref());
     let newest = answers.max_by_key(|answer| (answer.term(), answer.server.log_index));
@@ -122,7 +116,7 @@ pub(crate) fn replies(operator: &Operator, known: Vec<MemberAddress>) -> Vec<Ser
 }
 
 /// The status of these servers, in their order.
-fn ask(operator: &Operator, members: Vec<MemberAddress>) -> Vec<ServerReply> {
+fn ask(operator: &AdminClient, members: Vec<MemberAddress>) -> Vec<ServerReply> {
     let addresses: Vec<_> = members
         .iter()
         .map(|member| member.peer.address.clone())
@@ -171,7 +165,7 @@ fn check(replies: &[ServerReply]) -> Result<(), Failure> {
             Exit::Unanswered,
             format_args!(
                 "no server leads, so nothing is confirmed: {}",
-                hint::where_nobody_leads(newcomers.count(), replies.len())
+                leaderless_advice(newcomers.count(), replies.len())
             ),
         ));
     }
@@ -194,10 +188,10 @@ fn json(folder: &ClusterFolder, replies: &[ServerReply]) -> Result<Value, Failur
     let last_statuses = last_statuses(replies);
     let leading = status_line::leading(&last_statuses);
     Ok(json!({
-        "cluster": folder.file.id.0.as_str(),
+        "cluster": folder.file().id.0.as_str(),
         "leader": leading.map(|(server, _)| server),
         "term": leading.map(|(_, answer)| answer.term()),
-        "invite": invite::of(folder)?.to_string(),
+        "invite": folder.invitation()?.to_string(),
         "servers": replies,
     }))
 }
@@ -230,7 +224,7 @@ fn table(folder: &ClusterFolder, replies: &[ServerReply]) -> String {
     let away = away.unwrap_or_default();
     format!(
         "cluster {}: {}\n\n{table}{remarks}{away}{bans}",
-        folder.file.id.0,
+        folder.file().id.0,
         status_line::line(&last_statuses)
     )
 }
@@ -292,6 +286,16 @@ fn remark(reply: &ServerReply) -> Option<String> {
     })
 }
 
+/// To a person who sees all servers: so many, of which `newcomers` have lost their memory and do not vote yet.
+fn leaderless_advice(newcomers: usize, servers: usize) -> &'static str {
+    if 2 * newcomers > servers {
+        "more than half of the servers have lost their memory, so that no leader can be elected any more: stop all of them and run \
+         `synced cluster recover`, which begins anew with what their folders still hold"
+    } else {
+        "more than half of the voters must be up and reach one another"
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use synced_protocol::{id::ServerId, peer::PeerAddress};
@@ -339,5 +343,19 @@ mod tests {
             shown.as_deref(),
             Some("\nserver 3 takes no part: no disk\n")
         );
+    }
+
+    #[test]
+    fn only_where_no_quorum_is_left_recovery_is_the_way() {
+        for (newcomers, servers, is_lost) in
+            [(0, 5, false), (2, 5, false), (3, 5, true), (1, 1, true)]
+        {
+            let hint = leaderless_advice(newcomers, servers);
+            assert_eq!(
+                hint.contains("synced cluster recover"),
+                is_lost,
+                "{newcomers} of {servers}"
+            );
+        }
     }
 }

@@ -1,112 +1,95 @@
-//! The servers that a command is for: those of a cluster, or one alone.
+//! Finds the standalone server or the cluster that an admin command is for.
 
-use std::{path::Path, thread, time::Instant};
+use std::path::Path;
 
 use serde_json::Value;
+use synced_protocol::{id::ServerId, peer::PeerAddress};
 
-use super::{
-    admin_client::{CommandReply, LEADER_TIME_MAX, Operator, RETRY_INTERVAL},
-    cluster::folder::ClusterFolder,
-};
-use crate::{
-    cli::Place,
-    exit::{Exit, Failure},
-    runtime::admin_file::LocalServer,
-};
+use super::{admin_client::AdminClient, cluster::folder::ClusterFolder};
+use crate::{cli::Place, exit::Failure, runtime::admin_file};
 
 const CLUSTER_DIR: &str = "synced-cluster";
 const DATA_DIR: &str = "synced-data";
 
-/// The name of a server, if there are several, and what it has answered.
+/// A server's response, after a prefix that names the server if it is in a cluster.
 pub(crate) type NamedAnswer = (String, Result<Value, String>);
 
-pub(crate) enum Operated {
-    Cluster(Box<(ClusterFolder, Operator)>),
-    Alone(LocalServer),
+pub(crate) struct Target {
+    client: AdminClient,
+    cluster: Option<ClusterFolder>,
 }
 
-impl Operated {
-    /// The servers of the folder that is given, or else of those that `synced` itself makes here.
+impl Target {
+    /// Uses the given folder, or else a default folder in the working directory.
     ///
     /// # Errors
-    /// When there is no such folder, or its server does not run.
-    pub(crate) fn of(place: &Place) -> Result<Self, Failure> {
+    /// Fails if there is no such folder, or if its standalone server is not running.
+    pub(crate) fn find(place: &Place) -> Result<Self, Failure> {
         let given = place.directory.as_deref();
-        let cluster = given.unwrap_or(Path::new(CLUSTER_DIR));
-        let alone = given.unwrap_or(Path::new(DATA_DIR));
-        if LocalServer::is_at(alone) {
-            let reached = LocalServer::reach(alone).map(Self::Alone);
-            if !ClusterFolder::is_at(cluster) {
-                return reached;
+        let cluster_dir = given.unwrap_or(Path::new(CLUSTER_DIR));
+        let data_dir = given.unwrap_or(Path::new(DATA_DIR));
+        if admin_file::exists_in(data_dir) {
+            let standalone = Self::standalone(data_dir);
+            if !ClusterFolder::is_at(cluster_dir) {
+                return standalone;
             }
-            // The cluster may have been a trial, and what plays now a server alone.
-            if reached.is_ok() {
+            // Prefer the running server, since the cluster's folder may be left from a trial.
+            if standalone.is_ok() {
                 eprintln!(
-                    "asking the server of {DATA_DIR}; for the cluster: --directory {CLUSTER_DIR}"
+                    "using the server in {DATA_DIR}; pass --directory {CLUSTER_DIR} for the cluster"
                 );
-                return reached;
+                return standalone;
             }
         }
-        if given.is_none() && !ClusterFolder::is_at(cluster) {
+        if given.is_none() && !ClusterFolder::is_at(cluster_dir) {
             return Err(Failure::configuration(format_args!(
-                "neither {DATA_DIR} nor {CLUSTER_DIR} is here: name the data_dir of a server alone or the folder of a cluster with --directory, or make a \
-                 cluster with `synced cluster init`"
+                "found neither {DATA_DIR} nor {CLUSTER_DIR}: pass --directory with the data_dir of a standalone server or the \
+                 folder of a cluster, or create a cluster with `synced cluster init`"
             )));
         }
-        let folder = ClusterFolder::open(cluster)?;
-        let operator = Operator::of(&folder)?;
-        Ok(Self::Cluster(Box::new((folder, operator))))
+        let folder = ClusterFolder::open(cluster_dir)?;
+        Ok(Self {
+            client: folder.admin_client()?,
+            cluster: Some(folder),
+        })
     }
 
-    /// Asks every server. Each answer or error comes with the server that it is from, if there are several.
+    fn standalone(data_dir: &Path) -> Result<Self, Failure> {
+        let (address, credentials) = admin_file::read(data_dir)?;
+        let server = PeerAddress {
+            server: ServerId(1),
+            address: address.to_string(),
+        };
+        Ok(Self {
+            client: AdminClient::new(credentials, vec![server])?,
+            cluster: None,
+        })
+    }
+
+    pub(crate) const fn client(&self) -> &AdminClient {
+        &self.client
+    }
+
+    /// Returns `None` for a standalone server.
+    pub(crate) const fn cluster(&self) -> Option<&ClusterFolder> {
+        self.cluster.as_ref()
+    }
+
+    /// Sends a request to every server.
     ///
     /// # Errors
-    /// When the server alone has ended.
-    pub(crate) fn ask_all(&mut self, request: &Value) -> Result<Vec<NamedAnswer>, Failure> {
-        match self {
-            Self::Alone(server) => Ok(vec![(String::new(), ask_alone(server, request)?)]),
-            Self::Cluster(cluster) => {
-                let (folder, operator) = &mut **cluster;
-                let servers = folder.servers().iter();
-                let addresses: Vec<_> = servers
-                    .clone()
-                    .map(|member| member.peer.address.clone())
-                    .collect();
-                let names = servers.map(|member| format!("{}: ", member.peer.server));
-                Ok(names.zip(operator.ask_all(&addresses, request)).collect())
-            }
-        }
-    }
-
-    /// Asks the server that leads.
-    ///
-    /// # Errors
-    /// When there is none, or it declines.
-    pub(crate) fn ask_leader(&mut self, request: &Value) -> Result<Value, Failure> {
-        match self {
-            Self::Cluster(cluster) => {
-                let (folder, operator) = &mut **cluster;
-                operator.ask_leader(folder.servers(), request)
-            }
-            Self::Alone(_) => {
-                let answer = self.ask_all(request)?.pop().map(|(_, answer)| answer);
-                let answer = answer.unwrap_or_else(|| Err("nobody was asked".to_owned()));
-                answer.map_err(|why| Failure::new(Exit::Declined, why))
-            }
-        }
-    }
-}
-
-/// A server that has just started reads its log before it leads.
-fn ask_alone(server: &mut LocalServer, request: &Value) -> Result<Result<Value, String>, Failure> {
-    let deadline = Instant::now() + LEADER_TIME_MAX;
-    loop {
-        match CommandReply::of(Some(Ok(server.ask(request)?))) {
-            CommandReply::Done(answer) => return Ok(Ok(answer)),
-            CommandReply::Nowhere(_) if Instant::now() < deadline => thread::sleep(RETRY_INTERVAL),
-            CommandReply::Declined(why)
-            | CommandReply::Elsewhere(_, why)
-            | CommandReply::Nowhere(why) => return Ok(Err(why)),
-        }
+    /// Fails if a standalone server rejects the request or does not respond. The errors of a
+    /// cluster's servers are part of the result.
+    pub(crate) fn ask_all(&self, request: &Value) -> Result<Vec<NamedAnswer>, Failure> {
+        let Some(folder) = &self.cluster else {
+            return Ok(vec![(String::new(), Ok(self.client.ask_leader(request)?))]);
+        };
+        let names = folder
+            .servers()
+            .iter()
+            .map(|it| format!("{}: ", it.peer.server));
+        Ok(names
+            .zip(self.client.ask_all(&self.client.addresses(), request))
+            .collect())
     }
 }

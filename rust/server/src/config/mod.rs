@@ -32,7 +32,7 @@ pub(crate) struct Config {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Certificate {
     /// In the data folder, made at the first start.
-    Own(PathBuf),
+    Own,
     /// In files that the operator gives: the chain and the key.
     Given(PathBuf, PathBuf),
 }
@@ -63,7 +63,7 @@ impl Config {
 
 fn certificate(settings: &Settings) -> Result<Certificate, Failure> {
     match (&settings.certificate_file, &settings.key_file) {
-        (None, None) => Ok(Certificate::Own(settings.data_dir.0.clone())),
+        (None, None) => Ok(Certificate::Own),
         (Some(FilePath(chain)), Some(FilePath(key))) => {
             Ok(Certificate::Given(chain.clone(), key.clone()))
         }

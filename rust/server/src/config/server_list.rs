@@ -6,9 +6,10 @@ use serde::{Deserialize, Deserializer, de};
 use synced_protocol::{
     id::ServerId, limits::MAX_NAME_BYTES, peer::PeerAddress, store::MemberAddress,
 };
-use synced_transport::cluster::ClusterId;
+use synced_transport::{Fingerprint, ServerAddress, cluster::ClusterId};
 
 use super::values::{BoundedInt, InvalidValue, deserialize_from_text};
+use crate::exit::Failure;
 
 /// The cluster's name in its servers' certificates.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -104,6 +105,19 @@ impl<'de> Deserialize<'de> for ServerList {
         let lines = Vec::<String>::deserialize(deserializer)?;
         Self::from_lines(lines.iter().map(String::as_str)).map_err(de::Error::custom)
     }
+}
+
+/// Returns the URL that lists these servers and pins the cluster's certificate authority.
+pub(crate) fn invitation_url<'a>(
+    servers: impl IntoIterator<Item = &'a MemberAddress>,
+    authority: Fingerprint,
+) -> Result<ServerAddress, Failure> {
+    let hosts: Vec<_> = servers.into_iter().map(|it| it.players.as_str()).collect();
+    let address: ServerAddress = hosts
+        .join(",")
+        .parse()
+        .map_err(|error| Failure::configuration(format_args!("cluster.servers: {error}")))?;
+    Ok(address.pinned(authority))
 }
 
 /// The id for a server's number in a setting or flag.

@@ -2,7 +2,7 @@
 
 use std::{env, path::Path};
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use synced_protocol::{limits::MAX_GAME_BYTES, message::Game, time::Micros};
 use synced_server_core::{
     InputLimits, Limits, RateLimit, ServerConfig, cluster::config::RegionName,
@@ -13,14 +13,11 @@ use super::{
     layers::{self, Layer, variable_of},
     server_list::{ClusterName, HostPort, ServerList},
     values::{
-        BoundedInt, DurabilitySetting, FilePath, ListenAddress, LogFilter, LogFormat, Millis, Text,
+        BoundedInt, DurabilitySetting, FilePath, KeyPlace, ListenAddress, LogFilter, LogFormat,
+        Millis, Text,
     },
 };
-use crate::{
-    auth::{key_source::KeyPlace, verifier::TokenRules},
-    cli::Serve,
-    exit::Failure,
-};
+use crate::exit::Failure;
 
 const HOUR_MS: u32 = 3_600_000;
 const YEAR_S: u32 = 31_536_000;
@@ -86,17 +83,27 @@ pub(crate) struct ClusterSettings {
     pub(crate) region: Text<{ size_of::<RegionName>() }>,
 }
 
+/// What a server asks of tokens.
+#[derive(Debug, Clone)]
+pub(crate) struct TokenRules {
+    pub(crate) keys: KeyPlace,
+    /// Whom tokens must be for, if for somebody.
+    pub(crate) audience: Option<String>,
+    /// How long after its token has expired a player may resume the session.
+    pub(crate) resume_max: Micros,
+}
+
 impl Settings {
     /// Flags override environment variables, these the file, and this the defaults.
-    pub(crate) fn load(flags: &Serve) -> Result<Self, Failure> {
+    pub(crate) fn load(file: Option<&Path>, flags: &impl Serialize) -> Result<Self, Failure> {
         let mut layers = vec![Layer::defaults()];
-        if let Some(file) = &flags.config {
+        if let Some(file) = file {
             layers.push(Layer::file(file)?);
         }
         layers.push(Layer::environment(|name| {
             env::var_os(name).map(|text| text.to_string_lossy().into_owned())
         }));
-        layers.push(Layer::flags(&flags.settings)?);
+        layers.push(Layer::flags(flags)?);
         layers::merge(&layers)
     }
 
@@ -359,7 +366,7 @@ mod tests {
     fn a_game_must_be_named() {
         for text in ["", "game = \"\""] {
             let failure = Settings::parse(text).unwrap().server_config().unwrap_err();
-            assert_eq!(failure.exit, Exit::Configuration);
+            assert_eq!(failure.exit(), Exit::Configuration);
             assert!(failure.to_string().contains("--game"), "{failure}");
         }
     }

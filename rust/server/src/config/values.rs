@@ -223,6 +223,42 @@ impl fmt::Display for DurabilitySetting {
     }
 }
 
+/// A file with public keys, or the address of a JSON Web Key Set.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(untagged)]
+pub(crate) enum KeyPlace {
+    File(PathBuf),
+    Address(String),
+}
+
+deserialize_from_text!([] KeyPlace);
+
+impl FromStr for KeyPlace {
+    type Err = InvalidValue;
+
+    fn from_str(text: &str) -> Result<Self, InvalidValue> {
+        if text.starts_with("https://") {
+            Ok(Self::Address(text.to_owned()))
+        } else if text.is_empty() || text.contains("://") {
+            Err(InvalidValue::new(
+                text,
+                "a file, or an address that begins with https://",
+            ))
+        } else {
+            Ok(Self::File(text.into()))
+        }
+    }
+}
+
+impl fmt::Display for KeyPlace {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::File(path) => path.display().fmt(f),
+            Self::Address(address) => f.write_str(address),
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -7,7 +7,7 @@ use std::{
 
 use synced_server_core::{Ban, Server};
 
-use crate::commands::cluster::folder::write as replace_file;
+use crate::files::replace_file;
 
 const FILE: &str = "bans.json";
 

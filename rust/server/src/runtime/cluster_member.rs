@@ -1,33 +1,24 @@
-//! Runs a server of a cluster, from its start to its stop.
+//! The startup steps of a member of a cluster.
 
-use std::{fs, thread};
+use std::{fs, net::SocketAddr, thread};
 
 use synced_consensus::RaftConfig;
-use synced_server_core::{ClusterConfig as CoreClusterConfig, Server};
+use synced_server_core::{ClusterConfig as CoreClusterConfig, Server, ServerConfig};
 use synced_transport::{
-    ClusterEndpoint, Fingerprint, PeerEndpointConfig, ServerAddress, ServerIdentity, Waker, clock,
+    PeerEndpointConfig, ServerAddress, ServerEndpoint, ServerIdentity, clock,
     cluster::{Credentials, SERVER_FILES, Subject},
 };
-use tokio::runtime::Runtime;
 
 use super::{
-    ban_file::BanFile,
-    certificate_files::CertificateFiles,
     cluster_store,
+    deployment::{Deployment, OpenedServer},
     disk::StoreDisk,
-    mod_files::ModFiles,
-    monitored_server::{MonitoredServer, ServerControl},
-    name_lookup, scene_rules,
-    stats_file::StatsFile,
-    stop_requests::StopRequests,
-    supervisor::{RunningServer, TransportMeters},
+    name_lookup,
 };
 use crate::{
-    auth,
-    commands::cluster::invite::url as invite_url,
     config::{
-        Certificate, Config,
         cluster::{ClusterConfig, RESUME_KEY_FILE},
+        server_list::invitation_url,
     },
     exit::{Exit, Failure},
 };
@@ -35,78 +26,58 @@ use crate::{
 /// A leader steps down after so many election timeouts without a quorum.
 const QUORUM_SILENCE_ELECTIONS: u32 = 4;
 
-/// Runs until a signal; a leader first transfers the leadership.
-///
-/// # Errors
-/// When the configuration does not fit the folder, or the system refuses something.
-pub(crate) fn serve(
-    config: Config,
+pub(super) struct ClusterMember {
     cluster: ClusterConfig,
-    runtime: &Runtime,
-    stops: StopRequests,
-    stats_file: Option<StatsFile>,
-) -> Result<(), Failure> {
-    let credentials = credentials(&cluster)?;
-    let secret = secret(&cluster)?;
-    let endpoint = bind(&config, &cluster, credentials.clone())?;
-    let opened = cluster_store::open(&cluster, clock::unix_now())?;
-    let server = CoreClusterConfig {
-        max_offset: cluster.clock_offset_max,
-        region: cluster.region,
-        ..CoreClusterConfig::new(cluster.id.as_str(), raft_config(&cluster, &opened.identity))
-    };
-    let server = Server::clustered(config.server, server, opened.groups, secret, clock::now());
-    let mut server = server.map_err(|error| Failure::new(Exit::Storage, error))?;
-    let local = endpoint.players().local_addr();
-    auth::require(config.settings.token_rules(), &secret, local, &mut server)?;
-    let mod_files = ModFiles::start(
-        &config.settings.mods,
-        config.settings.mod_key_file.as_ref(),
-        &mut server,
-    )?;
-    let scene_rules = config.settings.scene_rules_file.as_ref();
-    scene_rules::follow(scene_rules, local, &mut server)?;
-    let ban_file = BanFile::of(&config.settings.data_dir.0, &mut server);
-    let (control, waker) = (ServerControl::default(), Waker::new());
-    let monitored = MonitoredServer::new(server, control.clone());
-    let meters = TransportMeters {
-        players: endpoint.players().stats(),
-        peers: Some(endpoint.peer_stats()),
-    };
-    meters.write(stats_file.as_ref(), &monitored.report())?;
-    let invitation = invitation(&cluster, credentials.authority_fingerprint())?;
-    let fingerprint = endpoint.players().fingerprint();
-    tracing::info!(
-        "{} of cluster {} hears the others at {}",
-        cluster.me.peer.server,
-        cluster.id,
-        endpoint.peer_addr()
-    );
-    let certificate_files =
-        CertificateFiles::of(&config.certificate, endpoint.players().certificate());
-    let handle = endpoint.spawn(monitored, StoreDisk::new(opened.store), waker.clone());
-    let running = RunningServer {
-        handle: handle?,
-        control,
-        waker,
-        meters,
-        stats_file,
-        mod_files,
-        certificate_files,
-        ban_file,
-    };
-    running.print_addresses(local, fingerprint, &invitation)?;
-    look_names_up(&cluster)?;
-    running.until_stopped(runtime, stops)
+    credentials: Credentials,
+    secret: [u8; 32],
 }
 
-/// One URL for all servers in the configuration.
-fn invitation(cluster: &ClusterConfig, authority: Fingerprint) -> Result<ServerAddress, Failure> {
-    let others = cluster.others().map(|member| member.players.as_str());
-    invite_url(
-        [cluster.me.players.as_str()].into_iter().chain(others),
-        authority,
-    )
+impl ClusterMember {
+    /// Loads the server's certificate and the cluster's resume key.
+    pub(super) fn load(cluster: ClusterConfig) -> Result<Self, Failure> {
+        Ok(Self {
+            credentials: credentials(&cluster)?,
+            secret: secret(&cluster)?,
+            cluster,
+        })
+    }
+}
+
+impl Deployment for ClusterMember {
+    fn peer_endpoint(&self) -> PeerEndpointConfig {
+        PeerEndpointConfig::new(self.cluster.peer_listen, self.credentials.clone())
+    }
+
+    fn default_identity(&self) -> Result<ServerIdentity, Failure> {
+        Ok(self.credentials.identity().clone())
+    }
+
+    fn invitation(&self, _: &ServerEndpoint) -> Result<ServerAddress, Failure> {
+        let servers = [&self.cluster.me].into_iter().chain(self.cluster.others());
+        invitation_url(servers, self.credentials.authority_fingerprint())
+    }
+
+    fn open(&self, config: ServerConfig) -> Result<OpenedServer, Failure> {
+        let cluster = &self.cluster;
+        let opened = cluster_store::open(cluster, clock::unix_now())?;
+        let core = CoreClusterConfig {
+            max_offset: cluster.clock_offset_max,
+            region: cluster.region,
+            ..CoreClusterConfig::new(cluster.id.as_str(), raft_config(cluster, &opened.identity))
+        };
+        let server = Server::clustered(config, core, opened.groups, self.secret, clock::now());
+        Ok(OpenedServer {
+            server: server.map_err(Failure::storage)?,
+            disk: StoreDisk::new(opened.store),
+            secret: self.secret,
+        })
+    }
+
+    fn on_started(&self, peer_addr: SocketAddr) -> Result<(), Failure> {
+        let (server, id) = (self.cluster.me.peer.server, &self.cluster.id);
+        tracing::info!("{server} of cluster {id} hears the others at {peer_addr}");
+        look_names_up(&self.cluster)
+    }
 }
 
 /// In a thread of its own, since a lookup may take long.
@@ -156,22 +127,6 @@ fn secret(cluster: &ClusterConfig) -> Result<[u8; 32], Failure> {
     bytes.try_into().map_err(|bytes: Vec<u8>| {
         failure(&format_args!("holds {} bytes instead of 32", bytes.len()))
     })
-}
-
-fn bind(
-    config: &Config,
-    cluster: &ClusterConfig,
-    credentials: Credentials,
-) -> Result<ClusterEndpoint, Failure> {
-    let identity = match &config.certificate {
-        Certificate::Own(_) => credentials.identity().clone(),
-        Certificate::Given(chain, key) => ServerIdentity::load(chain, key)?,
-    };
-    let peers = PeerEndpointConfig {
-        segmentation_offload: config.settings.segmentation_offload,
-        ..PeerEndpointConfig::new(cluster.peer_listen, credentials)
-    };
-    ClusterEndpoint::bind(config.player_endpoint(identity), peers).map_err(Failure::from)
 }
 
 fn raft_config(cluster: &ClusterConfig, identity: &synced_storage::StoreIdentity) -> RaftConfig {

@@ -1,5 +1,7 @@
 //! Opens a server's store, or recreates it as a new replica's.
 
+use std::path::Path;
+
 use synced_protocol::{
     id::{GroupId, ReplicaId},
     store::{Members, StoredGroup},
@@ -8,10 +10,19 @@ use synced_protocol::{
 use synced_storage::{LastStop, OpenedStore, Store, StoreIdentity};
 
 use crate::{
-    commands::cluster::recover,
     config::{cluster::ClusterConfig, values::DurabilitySetting},
-    exit::{Exit, Failure},
+    exit::Failure,
+    files::with_suffix,
 };
+
+/// Marks a data folder that `synced cluster recover` has prepared but not yet moved into place.
+pub(crate) const RECOVERED_SUFFIX: &str = ".recovered";
+
+/// Returns whether a recovery stopped while this data folder was moved aside. Starting a new replica
+/// in its place would hide the interruption.
+pub(crate) fn is_recovery_interrupted(data: &Path) -> bool {
+    !data.exists() && with_suffix(data, RECOVERED_SUFFIX).exists()
+}
 
 /// Opens a server's store. If there is none, or it cannot be trusted, the server starts as a new replica.
 ///
@@ -19,14 +30,11 @@ use crate::{
 /// When the data is damaged, in use, or another server's.
 pub(crate) fn open(config: &ClusterConfig, unix_now: Micros) -> Result<OpenedStore, Failure> {
     let folder = &config.store_dir;
-    if recover::is_interrupted(folder) {
-        return Err(Failure::new(
-            Exit::Storage,
-            format_args!(
-                "{} is away, since a recovery of the cluster was interrupted: run `synced cluster recover` again, and start all servers then",
-                folder.display()
-            ),
-        ));
+    if is_recovery_interrupted(folder) {
+        return Err(Failure::storage(format_args!(
+            "{} is away, since a recovery of the cluster was interrupted: run `synced cluster recover` again, and start all servers then",
+            folder.display()
+        )));
     }
     match Store::open(folder) {
         Ok(opened) => {
@@ -37,14 +45,14 @@ pub(crate) fn open(config: &ClusterConfig, unix_now: Micros) -> Result<OpenedSto
         Err(error) if error.needs_new_replica() => {
             tracing::warn!("{error}");
             let (identity, group) = new_replica(config, unix_now);
-            let opened = Store::recreate(folder, identity, &[group]).map_err(storage)?;
+            let opened = Store::recreate(folder, identity, &[group]).map_err(Failure::storage)?;
             let replica = opened.identity.replica();
             tracing::warn!(
                 "this server comes back as the new replica {replica:?} and gets everything from the others"
             );
             Ok(opened)
         }
-        Err(error) => Err(storage(error)),
+        Err(error) => Err(Failure::storage(error)),
     }
 }
 
@@ -62,24 +70,18 @@ fn check_owner(config: &ClusterConfig, found: &StoreIdentity) -> Result<(), Fail
     let folder = config.store_dir.display();
     let (server, cluster) = (config.me.peer.server, config.id.as_str());
     if found.server != server || found.cluster != cluster {
-        return Err(Failure::new(
-            Exit::Storage,
-            format_args!(
-                "{folder} belongs to {} of cluster {}, and not to {server} of cluster {cluster}: set data_dir to this server's own \
+        return Err(Failure::storage(format_args!(
+            "{folder} belongs to {} of cluster {}, and not to {server} of cluster {cluster}: set data_dir to this server's own \
                  folder",
-                found.server, found.cluster
-            ),
-        ));
+            found.server, found.cluster
+        )));
     }
     if found.durability != config.durability {
-        return Err(Failure::new(
-            Exit::Storage,
-            format_args!(
-                "{folder} was made for durability = \"{}\", which the configuration contradicts: set it so, or, to change it, stop this \
+        return Err(Failure::storage(format_args!(
+            "{folder} was made for durability = \"{}\", which the configuration contradicts: set it so, or, to change it, stop this \
                  server alone, delete the folder and start it, and then the next one",
-                DurabilitySetting(found.durability)
-            ),
-        ));
+            DurabilitySetting(found.durability)
+        )));
     }
     Ok(())
 }
@@ -99,10 +101,6 @@ fn new_replica(config: &ClusterConfig, unix_now: Micros) -> (StoreIdentity, Stor
         ..Members::default()
     };
     (identity, StoredGroup::new(GroupId(0), members))
-}
-
-fn storage(error: synced_storage::StorageError) -> Failure {
-    Failure::new(Exit::Storage, error)
 }
 
 #[cfg(test)]
@@ -132,7 +130,7 @@ mod tests {
 
     fn refusal(config: &ClusterConfig) -> String {
         let failure = open(config, Micros::ZERO).unwrap_err();
-        assert_eq!(failure.exit, Exit::Storage);
+        assert_eq!(failure.exit(), crate::exit::Exit::Storage);
         failure.to_string()
     }
 

@@ -2,8 +2,6 @@
 
 use synced_server_core::ClusterStats;
 
-use crate::commands::cluster::hint;
-
 /// After how many checks without a leader the first warning comes, and after how many more each further one.
 const CHECKS_FIRST: u32 = 15;
 const CHECKS_BETWEEN: u32 = 60;
@@ -24,9 +22,18 @@ impl LeaderlessWarning {
         }
         self.checks += 1;
         let since = self.checks.checked_sub(CHECKS_FIRST)?;
-        since
-            .is_multiple_of(CHECKS_BETWEEN)
-            .then(|| hint::to_server(status))
+        since.is_multiple_of(CHECKS_BETWEEN).then(|| advice(status))
+    }
+}
+
+/// In the log of a server, which sees itself alone.
+fn advice(status: &ClusterStats) -> &'static str {
+    if status.voters.is_empty() {
+        "this server came back without its memory and finds no leader to get everything from: more than half of the servers must be up \
+         that have theirs. If more than half lost it at once, stop all servers and run `synced cluster recover`"
+    } else {
+        "nobody leads: more than half of the voters must be up and reach one another. If more than half came back without their memory, \
+         stop all servers and run `synced cluster recover`"
     }
 }
 

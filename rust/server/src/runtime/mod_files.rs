@@ -7,7 +7,7 @@ use synced_server_core::{ModRules, RuleSet, Rules, Server};
 
 use super::watched_file::WatchedFile;
 use crate::{
-    commands::mods::{ModKeys, signature_file},
+    auth::mod_keys::{ModKeys, signature_file},
     config::values::FilePath,
     exit::Failure,
 };

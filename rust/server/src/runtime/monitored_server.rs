@@ -1,15 +1,10 @@
 //! A server whose statistics can be read, and whose stop can be requested, from another thread.
 
-use std::{
-    mem,
-    sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
-        atomic::{AtomicBool, Ordering},
-        mpsc::Sender,
-    },
+use std::sync::{
+    Arc, Mutex, MutexGuard, PoisonError,
+    atomic::{AtomicBool, Ordering},
 };
 
-use bytes::Bytes;
 use serde::Serialize;
 use synced_protocol::{
     latency::{LatencyHistogram, LatencySummary},
@@ -36,9 +31,6 @@ pub(crate) struct ServerReport {
     pub(crate) bans: Vec<Ban>,
 }
 
-/// A request of the operator, and where the answer goes.
-type Question = (Vec<u8>, Sender<Bytes>);
-
 /// Shared with the main thread: the last report, and the request to stop.
 #[derive(Debug, Default, Clone)]
 pub(crate) struct ServerControl {
@@ -46,7 +38,6 @@ pub(crate) struct ServerControl {
     stop_requested: Arc<AtomicBool>,
     new_rules: Arc<Mutex<Option<RuleSet>>>,
     has_new_rules: Arc<AtomicBool>,
-    questions: Arc<Mutex<Vec<Question>>>,
 }
 
 impl ServerControl {
@@ -66,17 +57,6 @@ impl ServerControl {
     pub(crate) fn replace_rules(&self, rules: RuleSet) {
         *self.new_rules() = Some(rules);
         self.has_new_rules.store(true, Ordering::Release);
-    }
-
-    /// Has the server answer a request of the operator; its thread must be woken to do it.
-    pub(crate) fn ask(&self, request: Vec<u8>, answer: Sender<Bytes>) {
-        self.questions().push((request, answer));
-    }
-
-    fn questions(&self) -> MutexGuard<'_, Vec<Question>> {
-        self.questions
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
     }
 
     fn new_rules(&self) -> MutexGuard<'_, Option<RuleSet>> {
@@ -155,13 +135,6 @@ impl Logic for MonitoredServer {
         if self.control.has_new_rules.swap(false, Ordering::Acquire) {
             let rules = self.control.new_rules().take();
             self.server.set_rules(rules.unwrap_or_default());
-        }
-        if matches!(event, Event::Woken) {
-            let questions = mem::take(&mut *self.control.questions());
-            for (request, answer) in questions {
-                // Who has asked may be gone.
-                let _ = answer.send(self.server.answer_operator(now, &request));
-            }
         }
         self.server.handle(now, event);
         if self.control.stop_requested.swap(false, Ordering::Acquire) {

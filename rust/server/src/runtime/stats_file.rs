@@ -3,14 +3,18 @@
 use std::{
     fs, io,
     path::{Path, PathBuf},
+    sync::Arc,
     time::Instant,
 };
 
 use serde::Serialize;
-use synced_transport::{TransportCounters, process_usage};
+use synced_transport::{TransportCounters, TransportStats, process_usage};
 
 use super::monitored_server::ServerReport;
-use crate::exit::{Exit, Failure};
+use crate::{
+    exit::{Exit, Failure},
+    files::with_suffix,
+};
 
 /// Replaces the file with each report atomically.
 #[derive(Debug)]
@@ -18,6 +22,9 @@ pub(crate) struct StatsFile {
     path: PathBuf,
     draft: PathBuf,
     started: Instant,
+    players: Arc<TransportStats>,
+    /// `None` for a standalone server.
+    peers: Option<Arc<TransportStats>>,
 }
 
 #[derive(Debug, Serialize)]
@@ -38,29 +45,28 @@ struct Content<'a> {
 }
 
 impl StatsFile {
-    pub(crate) fn new(path: &Path) -> Self {
-        let mut draft = path.as_os_str().to_owned();
-        draft.push(format!(".{}.tmp", std::process::id()));
+    pub(crate) fn new(
+        path: &Path,
+        players: Arc<TransportStats>,
+        peers: Option<Arc<TransportStats>>,
+    ) -> Self {
         Self {
             path: path.to_owned(),
-            draft: draft.into(),
+            draft: with_suffix(path, &format!(".{}.tmp", std::process::id())),
             started: Instant::now(),
+            players,
+            peers,
         }
     }
 
-    pub(crate) fn write(
-        &self,
-        report: &ServerReport,
-        transport: TransportCounters,
-        peers: Option<TransportCounters>,
-    ) -> Result<(), Failure> {
+    pub(crate) fn write(&self, report: &ServerReport) -> Result<(), Failure> {
         let content = Content {
             uptime_s: self.started.elapsed().as_secs_f64(),
             cpu_s: process_usage::cpu_s(),
             resident_bytes: process_usage::resident_bytes(),
             report,
-            transport,
-            peers,
+            transport: self.players.counters(),
+            peers: self.peers.as_ref().map(|peers| peers.counters()),
         };
         self.replace(&content).map_err(|error| {
             let message = format!("{}: cannot be written: {error}", self.path.display());

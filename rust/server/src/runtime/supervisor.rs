@@ -1,10 +1,8 @@
 //! A running server, supervised from the main thread: writes its statistics, and stops it.
 
-use std::{net::SocketAddr, sync::Arc, time::Duration};
+use std::time::Duration;
 
-use synced_transport::{
-    DriverHandle, Fingerprint, ServerAddress, TransportStats, Waker, limits::CLOSE_FLUSH_TIMEOUT,
-};
+use synced_transport::{DriverHandle, Waker, limits::CLOSE_FLUSH_TIMEOUT};
 use tokio::{runtime::Runtime, time};
 
 use super::{
@@ -13,11 +11,11 @@ use super::{
     leaderless::LeaderlessWarning,
     logging,
     mod_files::ModFiles,
-    monitored_server::{MonitoredServer, ServerControl, ServerReport},
+    monitored_server::{MonitoredServer, ServerControl},
     stats_file::StatsFile,
     stop_requests::StopRequests,
 };
-use crate::{exit::Failure, output};
+use crate::exit::Failure;
 
 /// How often statistics are written and the server's thread is checked.
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
@@ -25,58 +23,41 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 const STOP_TIME_MAX: Duration = CLOSE_FLUSH_TIMEOUT.saturating_add(Duration::from_secs(2));
 const STOP_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-pub(crate) struct RunningServer {
-    pub(crate) handle: DriverHandle<MonitoredServer>,
-    pub(crate) control: ServerControl,
-    pub(crate) waker: Waker,
-    pub(crate) meters: TransportMeters,
-    pub(crate) stats_file: Option<StatsFile>,
-    pub(crate) mod_files: ModFiles,
-    pub(crate) certificate_files: Option<CertificateFiles>,
-    pub(crate) ban_file: BanFile,
+/// The files that a running server watches or writes.
+pub(super) struct ServerFiles {
+    pub(super) mods: ModFiles,
+    pub(super) certificate: Option<CertificateFiles>,
+    pub(super) bans: BanFile,
+    pub(super) stats: Option<StatsFile>,
 }
 
-/// The counters of the server's sockets.
-pub(crate) struct TransportMeters {
-    pub(crate) players: Arc<TransportStats>,
-    /// In a cluster, of the socket for the other servers.
-    pub(crate) peers: Option<Arc<TransportStats>>,
+pub(super) struct Supervisor {
+    handle: DriverHandle<MonitoredServer>,
+    control: ServerControl,
+    waker: Waker,
+    files: ServerFiles,
 }
 
-impl TransportMeters {
-    pub(crate) fn write(
-        &self,
-        file: Option<&StatsFile>,
-        report: &ServerReport,
-    ) -> Result<(), Failure> {
-        let peers = self.peers.as_ref().map(|peers| peers.counters());
-        file.map_or(Ok(()), |file| {
-            file.write(report, self.players.counters(), peers)
-        })
-    }
-}
-
-impl RunningServer {
-    /// Prints the address, the fingerprint and the invitation, for scripts.
-    ///
-    /// # Errors
-    /// When the standard output is closed.
-    pub(crate) fn print_addresses(
-        &self,
-        local: SocketAddr,
-        fingerprint: Fingerprint,
-        invitation: &ServerAddress,
-    ) -> Result<(), Failure> {
-        output::print(&format!(
-            "listening on {local} fingerprint sha256={fingerprint}\ninvite {invitation}\n"
-        ))
+impl Supervisor {
+    pub(super) const fn new(
+        handle: DriverHandle<MonitoredServer>,
+        control: ServerControl,
+        waker: Waker,
+        files: ServerFiles,
+    ) -> Self {
+        Self {
+            handle,
+            control,
+            waker,
+            files,
+        }
     }
 
     /// Runs until a stop is requested or the server's thread ends, then stops in an orderly way.
     ///
     /// # Errors
     /// When the thread panicked, or the last statistics cannot be written.
-    pub(crate) fn until_stopped(
+    pub(super) fn run_until_stopped(
         mut self,
         runtime: &Runtime,
         stops: StopRequests,
@@ -95,15 +76,17 @@ impl RunningServer {
             }
         });
         let report = self.handle.join()?.report();
-        self.ban_file.keep(report.bans.clone());
-        self.meters.write(self.stats_file.as_ref(), &report)?;
+        self.files.bans.keep(report.bans.clone());
+        if let Some(stats) = &self.files.stats {
+            stats.write(&report)?;
+        }
         tracing::info!("stopped");
         Ok(())
     }
 
     /// A mod that cannot be loaded leaves the former one in force.
     fn take_new_mod(&mut self) {
-        match self.mod_files.load_new() {
+        match self.files.mods.load_new() {
             Ok(Some(rules)) => {
                 self.control.replace_rules(rules);
                 self.waker.wake();
@@ -117,7 +100,8 @@ impl RunningServer {
     /// One that cannot be used leaves the former one in force.
     fn take_new_certificate(&mut self) {
         match self
-            .certificate_files
+            .files
+            .certificate
             .as_mut()
             .map(CertificateFiles::take_new)
         {
@@ -142,13 +126,14 @@ impl RunningServer {
             self.take_new_mod();
             self.take_new_certificate();
             let report = self.control.read();
-            self.ban_file.keep(report.bans.clone());
+            self.files.bans.keep(report.bans.clone());
             let status = report.server.cluster.as_ref();
             if let Some(advice) = status.and_then(|status| leaderless.check(status)) {
                 tracing::warn!("{advice}");
             }
-            let written = self.meters.write(self.stats_file.as_ref(), &report);
-            if let Err(failure) = written {
+            if let Some(stats) = &self.files.stats
+                && let Err(failure) = stats.write(&report)
+            {
                 tracing::warn!("{failure}");
             }
         }

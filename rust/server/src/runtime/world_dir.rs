@@ -9,10 +9,8 @@ use synced_protocol::{
 use synced_storage::{OpenedStore, StorageError, StorageResult, Store, StoreIdentity};
 
 use crate::{
-    auth::random_secret::random_secret,
-    commands::cluster::server_file::write_private,
-    config::cluster::RESUME_KEY_FILE,
-    exit::{Exit, Failure},
+    auth::random_secret::random_secret, config::cluster::RESUME_KEY_FILE, exit::Failure,
+    files::write_private,
 };
 
 /// A world that goes on, or a new one.
@@ -39,13 +37,10 @@ impl KeptWorld {
         let opened = opened.map_err(|error| storage(&error))?;
         let kept = &opened.identity.cluster;
         if kept != game {
-            return Err(Failure::new(
-                Exit::Storage,
-                format_args!(
-                    "{} keeps the world of the game {kept:?}, and this is {game:?}: name another folder as world_dir",
-                    folder.display()
-                ),
-            ));
+            return Err(Failure::storage(format_args!(
+                "{} keeps the world of the game {kept:?}, and this is {game:?}: name another folder as world_dir",
+                folder.display()
+            )));
         }
         Ok(Self {
             opened,
@@ -79,9 +74,8 @@ pub(crate) fn create(
 /// The key of the players' resume tokens, by which they are known again after a restart. It is made if there is none.
 fn resume_key(folder: &Path) -> Result<[u8; 32], Failure> {
     let path = folder.join(RESUME_KEY_FILE);
-    let cannot = |what: &dyn fmt::Display| {
-        Failure::new(Exit::Storage, format_args!("{}: {what}", path.display()))
-    };
+    let cannot =
+        |what: &dyn fmt::Display| Failure::storage(format_args!("{}: {what}", path.display()));
     match fs::read(&path) {
         Ok(key) => key
             .try_into()
@@ -98,13 +92,10 @@ fn resume_key(folder: &Path) -> Result<[u8; 32], Failure> {
 /// A damaged folder of a cluster's server is made anew by the others. There are none here.
 fn storage(error: &StorageError) -> Failure {
     match error {
-        StorageError::Corrupt { file, what } => Failure::new(
-            Exit::Storage,
-            format_args!(
-                "{} is damaged: {what}; check the disk, then bring back a copy of the folder, or name another one as world_dir",
-                file.display()
-            ),
-        ),
-        error => Failure::new(Exit::Storage, error),
+        StorageError::Corrupt { file, what } => Failure::storage(format_args!(
+            "{} is damaged: {what}; check the disk, then bring back a copy of the folder, or name another one as world_dir",
+            file.display()
+        )),
+        error => Failure::storage(error),
     }
 }

@@ -102,18 +102,6 @@ fn a_wrong_flag_is_named_with_what_is_allowed() {
 }
 
 #[test]
-fn a_flag_by_its_former_name_is_answered_with_the_new_one() {
-    let folder = folder("a_former_name");
-    for command in [&["cluster", "init"][..], &["cluster", "up"]] {
-        let text = fails(&folder, &[command, &["--nodes", "3"]].concat(), 2);
-        assert!(
-            text.contains("--nodes") && text.contains("'--servers'"),
-            "{text}"
-        );
-    }
-}
-
-#[test]
 fn without_a_game_it_says_how_to_name_one() {
     let folder = folder("without_a_game");
     let text = fails(&folder, &["serve"], 3);

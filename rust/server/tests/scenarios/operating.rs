@@ -1,11 +1,6 @@
 //! What an operator asks of a server that runs alone.
 
-use std::{
-    fs,
-    io::{Read as _, Write as _},
-    net::TcpStream,
-    path::Path,
-};
+use std::{fs, net::UdpSocket, os::unix::fs::PermissionsExt as _, path::Path};
 
 use synced_protocol::{
     link::{CloseCode, CloseReason},
@@ -95,7 +90,7 @@ fn who_cannot_be_removed_is_named_with_what_to_do() {
     assert_eq!(ask(&folder, &["kick", "1"]).1, Some(0));
     server.stop();
     let (text, code) = ask(&folder, &["status"]);
-    assert!(text.contains("does it run?"), "{text}");
+    assert!(text.contains("is not running"), "{text}");
     assert_eq!(code, Some(8));
 }
 
@@ -141,25 +136,33 @@ fn the_status_of_a_server_that_cannot_write_its_world_is_an_error_with_the_reaso
 }
 
 #[test]
-fn local_users_without_the_password_do_not_keep_the_operator_out() {
-    let folder = folder("without_the_password");
+fn admin_requests_need_the_private_credentials_of_the_current_run() {
+    let folder = folder("admin_credentials");
+    let file = folder.join("synced-data/operator");
+    let earlier_run = Server::start(&folder, &[]);
+    let earlier = fs::read_to_string(&file).unwrap();
+    earlier_run.stop();
+
     let server = Server::start(&folder, &[]);
-    let file = fs::read_to_string(folder.join("synced-data/operator")).unwrap();
-    let (address, _) = file.split_once(' ').unwrap();
-    let begin_line = |_| {
-        let mut stream = TcpStream::connect(address).unwrap();
-        stream.write_all(b"x").unwrap();
-        stream
-    };
-    let mut strangers: Vec<_> = (0..100).map(begin_line).collect();
+    assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o077, 0);
+    let current = fs::read_to_string(&file).unwrap();
+    let (address, _) = current.split_once('\n').unwrap();
+    assert!(address.starts_with("127.0.0.1:"), "{address}");
+    assert!(UdpSocket::bind(address).is_err(), "the endpoint uses UDP");
+    let (_player, hears) = connect(&server.invitation, "", "");
+    assert_eq!(hears.recv(), Ok(Heard::Welcome));
+
+    let (_, stale_credentials) = earlier.split_once('\n').unwrap();
+    fs::create_dir(folder.join("stranger")).unwrap();
+    fs::write(
+        folder.join("stranger/operator"),
+        format!("{address}\n{stale_credentials}"),
+    )
+    .unwrap();
+    let (text, code) = ask(&folder, &["kick", "1", "--directory", "stranger"]);
+    assert_eq!(code, Some(8), "{text}");
     let (text, code) = ask(&folder, &["status"]);
-    assert_eq!(code, Some(0), "{text}");
-    // The oldest were closed, so that they take no thread.
-    for stranger in &mut strangers[..60] {
-        stranger.set_nonblocking(true).unwrap();
-        let read = stranger.read(&mut [0]).map_err(|error| error.kind());
-        assert_ne!(read, Err(std::io::ErrorKind::WouldBlock));
-    }
+    assert!(code == Some(0) && text.contains("players: 1;"), "{text}");
     server.stop();
 }
 

@@ -197,6 +197,12 @@ pub struct IssuedCertificate {
 }
 
 impl IssuedCertificate {
+    /// Returns the certificate chain followed by the private key, in PEM format.
+    #[must_use]
+    pub fn to_pem(&self) -> String {
+        format!("{}{}", self.certificates_pem, self.key_pem)
+    }
+
     /// Writes both into the folder `dir`, which is created if necessary, readable by the owner only.
     ///
     /// # Errors

@@ -11,7 +11,7 @@ use synced_protocol::{id::ServerId, store::MemberAddress};
 use super::{folder::ClusterFolder, new_servers::new_servers};
 use crate::{
     cli::{Add, Drain, Remove, Transfer},
-    commands::admin_client::Operator,
+    commands::admin_client::AdminClient,
     config::{
         checks,
         server_list::{ServerList, server_id},
@@ -37,7 +37,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 pub(crate) fn add(options: &Add) -> Result<(), Failure> {
     let mut folder = ClusterFolder::open(&options.directory.directory)?;
     let new_servers = new_servers(&folder, options)?;
-    let operator = Operator::of(&folder)?;
+    let operator = folder.admin_client()?;
     for member in &new_servers {
         must_run(&folder, &operator, member)?;
     }
@@ -48,10 +48,10 @@ pub(crate) fn add(options: &Add) -> Result<(), Failure> {
         .map(|member| member.peer.server.0)
         .collect();
     let all_vote = |voters: &[u16]| numbers.iter().all(|number| voters.contains(number));
-    let voters = change(&operator, &folder, &order, all_vote)?;
-    folder.file.servers = folder.file.servers.without(&numbers);
-    folder.file.servers.0.extend(new_servers);
-    folder.write_file()?;
+    let voters = change(&operator, &order, all_vote)?;
+    let mut servers = folder.file().servers.without(&numbers);
+    servers.0.extend(new_servers);
+    folder.save_servers(servers)?;
     output::print(&format!(
         "{} take part; {voters} vote\n",
         in_words(&numbers)
@@ -69,15 +69,14 @@ pub(crate) fn remove(options: &Remove) -> Result<(), Failure> {
     for number in &numbers {
         member(&folder, ServerId(*number))?;
     }
-    let stay: ServerList = folder.file.servers.without(&numbers);
+    let stay: ServerList = folder.file().servers.without(&numbers);
     checks::number(stay.0.len())
         .map_err(|what| Failure::configuration(format_args!("--server: {what} in all")))?;
-    let operator = Operator::of(&folder)?;
+    let operator = folder.admin_client()?;
     let order = json!({"do": "remove", "servers": numbers});
     let none_votes = |voters: &[u16]| numbers.iter().all(|number| !voters.contains(number));
-    let voters = change(&operator, &folder, &order, none_votes)?;
-    folder.file.servers = stay;
-    folder.write_file()?;
+    let voters = change(&operator, &order, none_votes)?;
+    folder.save_servers(stay)?;
     let numbers = in_words(&numbers);
     output::print(&format!(
         "{numbers} take part no more and can be stopped; {voters} vote\n"
@@ -87,7 +86,7 @@ pub(crate) fn remove(options: &Remove) -> Result<(), Failure> {
 /// Transfers the leadership.
 pub(crate) fn transfer(options: &Transfer) -> Result<(), Failure> {
     let folder = ClusterFolder::open(&options.directory.directory)?;
-    let operator = Operator::of(&folder)?;
+    let operator = folder.admin_client()?;
     let order = match options.to {
         Some(to) => json!({"do": "transfer", "to": server_id(to)}),
         None => json!({"do": "transfer"}),
@@ -96,14 +95,14 @@ pub(crate) fn transfer(options: &Transfer) -> Result<(), Failure> {
     let deadline = Instant::now() + CHANGE_TIME_MAX;
     let mut tries = 0;
     while Instant::now() < deadline {
-        let to = match (operator.ask_leader(folder.servers(), &order), wanted) {
+        let to = match (operator.ask_leader(&order), wanted) {
             (Ok(answer), _) => serde_json::from_value(answer["to"].clone()).unwrap_or_default(),
             // It leads already, or cannot be reached at the moment.
             (Err(_), Some(wanted)) if tries < DECLINED_MAX => wanted,
             (Err(failure), _) => return Err(failure),
         };
         tries += 1;
-        if leads_within(&operator, &folder, to, TRANSFER_TIME_MAX) {
+        if leads_within(&operator, to, TRANSFER_TIME_MAX) {
             return output::print(&format!("{to} leads\n"));
         }
     }
@@ -115,7 +114,7 @@ pub(crate) fn drain(options: &Drain) -> Result<(), Failure> {
     let folder = ClusterFolder::open(&options.directory.directory)?;
     let server = server_id(options.server);
     let member = member(&folder, server)?;
-    let operator = Operator::of(&folder)?;
+    let operator = folder.admin_client()?;
     let ask = |what: &str| {
         let answer = operator.ask(&member.peer.address, &json!({ "do": what }));
         answer.map_err(|error| Failure::new(Exit::Unanswered, format_args!("{server}: {error}")))
@@ -139,21 +138,16 @@ fn member(folder: &ClusterFolder, server: ServerId) -> Result<&MemberAddress, Fa
     member.ok_or_else(|| {
         Failure::configuration(format_args!(
             "{server} is not in cluster {}: see synced status",
-            folder.file.id.0
+            folder.file().id.0
         ))
     })
 }
 
 /// Whether a server becomes the leader in time.
-fn leads_within(
-    operator: &Operator,
-    folder: &ClusterFolder,
-    server: ServerId,
-    time_max: Duration,
-) -> bool {
+fn leads_within(operator: &AdminClient, server: ServerId, time_max: Duration) -> bool {
     let deadline = Instant::now() + time_max;
     loop {
-        let leader = operator.leader(folder.servers());
+        let leader = operator.leader();
         if leader.is_some_and(|(leader, _)| leader == server) {
             return true;
         }
@@ -166,7 +160,7 @@ fn leads_within(
 
 fn must_run(
     folder: &ClusterFolder,
-    operator: &Operator,
+    operator: &AdminClient,
     member: &MemberAddress,
 ) -> Result<(), Failure> {
     let status = operator.ask(&member.peer.address, &json!({"do": "status"}));
@@ -186,16 +180,15 @@ fn must_run(
 /// Requests a membership change from the leader, and returns the number of voters once it is complete. The request is repeated, since a
 /// leader that loses the leadership meanwhile leaves the change undone.
 fn change(
-    operator: &Operator,
-    folder: &ClusterFolder,
+    operator: &AdminClient,
     order: &Value,
     is_so: impl Fn(&[u16]) -> bool,
 ) -> Result<usize, Failure> {
-    operator.ask_leader(folder.servers(), order)?;
+    operator.ask_leader(order)?;
     let deadline = Instant::now() + CHANGE_TIME_MAX;
     let mut asked_at = Instant::now();
     while Instant::now() < deadline {
-        let leader = operator.leader(folder.servers());
+        let leader = operator.leader();
         if let Some(cluster) = leader.as_ref().and_then(|(_, answer)| answer.cluster())
             && !cluster.changing
             && is_so(&cluster.voters)
@@ -205,7 +198,7 @@ fn change(
         if asked_at.elapsed() > CHANGE_ASKED_AGAIN_AFTER {
             asked_at = Instant::now();
             // It is declined while the change is under way.
-            let _ = operator.ask_leader(folder.servers(), order);
+            let _ = operator.ask_leader(order);
         }
         thread::sleep(CHECK_INTERVAL);
     }

@@ -11,10 +11,11 @@ use std::{
 
 use synced_protocol::id::ServerId;
 
-use super::folder::{ClusterFolder, cannot_write};
+use super::folder::ClusterFolder;
 use crate::{
     config::layers::{self, variable_of},
     exit::{Exit, Failure},
+    files::cannot_write,
 };
 
 /// The wait before the first restart; each further one is twice as long.
@@ -25,7 +26,7 @@ const RESTART_WAIT_MAX: Duration = Duration::from_secs(15);
 const RECOVERED_AFTER: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub(crate) struct ServerChild {
-    pub(crate) server: ServerId,
+    server: ServerId,
     config: PathBuf,
     log: PathBuf,
     process: Option<Child>,
@@ -80,6 +81,10 @@ impl ServerChild {
         self.restart_wait = (self.restart_wait * 2).min(RESTART_WAIT_MAX);
         self.spawn()?;
         Ok(Some(ChildEvent::Restarted))
+    }
+
+    pub(crate) const fn server(&self) -> ServerId {
+        self.server
     }
 
     pub(crate) const fn is_running(&self) -> bool {

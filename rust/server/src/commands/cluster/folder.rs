@@ -7,13 +7,19 @@ use std::{
 
 use serde::Deserialize;
 use synced_protocol::{id::ServerId, store::MemberAddress};
+use synced_transport::{
+    ServerAddress,
+    cluster::{Credentials, OPERATOR_FILES},
+};
 
 use crate::{
+    commands::admin_client::AdminClient,
     config::{
-        server_list::{ClusterName, ServerList},
+        server_list::{ClusterName, ServerList, invitation_url},
         values::DurabilitySetting,
     },
-    exit::{Exit, Failure},
+    exit::Failure,
+    files::replace_file,
 };
 
 const CLUSTER_FILE: &str = "cluster.toml";
@@ -24,8 +30,8 @@ pub(crate) const STATS_FILE: &str = "stats.json";
 
 #[derive(Debug, Clone)]
 pub(crate) struct ClusterFolder {
-    pub(crate) path: PathBuf,
-    pub(crate) file: ClusterFile,
+    path: PathBuf,
+    file: ClusterFile,
 }
 
 /// The content of `cluster.toml`.
@@ -40,6 +46,10 @@ pub(crate) struct ClusterFile {
 }
 
 impl ClusterFolder {
+    pub(crate) const fn new(path: PathBuf, file: ClusterFile) -> Self {
+        Self { path, file }
+    }
+
     /// Opens a folder that `synced cluster init` created.
     ///
     /// # Errors
@@ -67,7 +77,34 @@ impl ClusterFolder {
 
     /// Writes `cluster.toml`.
     pub(crate) fn write_file(&self) -> Result<(), Failure> {
-        write(&self.path.join(CLUSTER_FILE), &self.file.to_toml())
+        replace_file(&self.path.join(CLUSTER_FILE), &self.file.to_toml())
+    }
+
+    /// Replaces the list of servers in `cluster.toml`.
+    pub(crate) fn save_servers(&mut self, servers: ServerList) -> Result<(), Failure> {
+        self.file.servers = servers;
+        self.write_file()
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.path
+    }
+
+    pub(crate) const fn file(&self) -> &ClusterFile {
+        &self.file
+    }
+
+    /// Returns a client that authenticates with the operator's certificate in this folder.
+    pub(crate) fn admin_client(&self) -> Result<AdminClient, Failure> {
+        let credentials = Credentials::load(&self.path, OPERATOR_FILES)?;
+        let servers = self.servers().iter().map(|member| member.peer.clone());
+        AdminClient::new(credentials, servers.collect())
+    }
+
+    /// Returns the URL that players connect to.
+    pub(crate) fn invitation(&self) -> Result<ServerAddress, Failure> {
+        let operator = Credentials::load(&self.path, OPERATOR_FILES)?;
+        invitation_url(self.servers(), operator.authority_fingerprint())
     }
 
     /// The current servers, as far as the operator knows.
@@ -77,7 +114,7 @@ impl ClusterFolder {
 
     /// The folder of one server.
     pub(crate) fn server(&self, server: ServerId) -> PathBuf {
-        server_folder(&self.path, server)
+        self.path.join(format!("server-{}", server.0))
     }
 
     /// The configuration of one server.
@@ -107,28 +144,9 @@ impl ClusterFile {
     }
 }
 
-/// The folder of one server within that of its cluster.
-pub(crate) fn server_folder(cluster: &Path, server: ServerId) -> PathBuf {
-    cluster.join(format!("server-{}", server.0))
-}
-
 /// Text as a TOML string.
 pub(crate) fn quoted(text: &str) -> String {
     toml::Value::String(text.to_owned()).to_string()
-}
-
-/// Replaces a file atomically.
-pub(crate) fn write(path: &Path, text: &str) -> Result<(), Failure> {
-    let draft = path.with_extension("draft");
-    let written = fs::write(&draft, text).and_then(|()| fs::rename(&draft, path));
-    written.map_err(|error| cannot_write(path, error))
-}
-
-pub(crate) fn cannot_write(path: &Path, error: std::io::Error) -> Failure {
-    Failure::new(
-        Exit::Storage,
-        format_args!("{}: cannot be written: {error}", path.display()),
-    )
 }
 
 #[cfg(test)]

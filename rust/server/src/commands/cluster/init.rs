@@ -16,15 +16,15 @@ use synced_transport::cluster::{CertificateAuthority, ClusterId, OPERATOR_FILES,
 
 use super::{
     addresses,
-    folder::{self, ClusterFile, ClusterFolder, DATA_DIR, cannot_write, server_folder},
-    invite,
-    server_file::{self, ServerConfigFile},
+    folder::{ClusterFile, ClusterFolder, DATA_DIR},
+    server_file::server_toml,
 };
 use crate::{
     auth::random_secret::random_secret,
     cli::NewCluster,
     config::{checks, cluster::RESUME_KEY_FILE, layers::variable_of, server_list::ClusterName},
-    exit::{Exit, Failure},
+    exit::Failure,
+    files::{cannot_write, replace_file, write_private},
 };
 
 /// The default number of servers.
@@ -41,19 +41,13 @@ pub(crate) fn init(path: &Path, new_cluster: &NewCluster) -> Result<ClusterFolde
     fs::create_dir_all(path.parent().unwrap_or(path))
         .and_then(|()| fs::create_dir(&draft))
         .map_err(|error| cannot_write(&draft, error))?;
-    let made = fill(&ClusterFolder {
-        path: draft.clone(),
-        file: file.clone(),
-    })
-    .and_then(|()| fs::rename(&draft, path).map_err(|error| cannot_write(path, error)));
+    let made = fill(&ClusterFolder::new(draft.clone(), file.clone()))
+        .and_then(|()| fs::rename(&draft, path).map_err(|error| cannot_write(path, error)));
     if made.is_err() {
         // A half-created cluster is useless.
         let _ = fs::remove_dir_all(&draft);
     }
-    made.map(|()| ClusterFolder {
-        path: path.to_owned(),
-        file,
-    })
+    made.map(|()| ClusterFolder::new(path.to_owned(), file))
 }
 
 /// A folder beside the cluster's own that nobody else uses.
@@ -72,12 +66,12 @@ fn draft_folder(path: &Path) -> Result<PathBuf, Failure> {
 
 /// The commands that start the servers, and the invitation.
 pub(crate) fn instructions(folder: &ClusterFolder) -> Result<String, Failure> {
-    let servers = folder.file.servers.0.iter().map(|member| {
+    let servers = folder.servers().iter().map(|member| {
         let config = folder.server_config(member.peer.server);
         format!("synced serve --config {}\n", config.display())
     });
     let servers: String = servers.collect();
-    Ok(format!("{servers}invite {}\n", invite::of(folder)?))
+    Ok(format!("{servers}invite {}\n", folder.invitation()?))
 }
 
 fn cluster_file(new_cluster: &NewCluster) -> Result<ClusterFile, Failure> {
@@ -128,21 +122,18 @@ fn refuse_taken(path: &Path) -> Result<(), Failure> {
     } else {
         "is not empty"
     };
-    Err(Failure::new(
-        Exit::Storage,
-        format_args!(
-            "{} {what}; name another folder with --directory",
-            path.display()
-        ),
-    ))
+    Err(Failure::storage(format_args!(
+        "{} {what}; name another folder with --directory",
+        path.display()
+    )))
 }
 
 fn fill(folder: &ClusterFolder) -> Result<(), Failure> {
-    let authority = CertificateAuthority::create(&folder.path, &folder.file.id.0)?;
+    let authority = CertificateAuthority::create(folder.path(), &folder.file().id.0)?;
     let operator = authority.operator()?;
-    operator.write(&folder.path, OPERATOR_FILES)?;
-    write_resume_key(&folder.path, &random_secret()?)?;
-    for member in &folder.file.servers.0 {
+    operator.write(folder.path(), OPERATOR_FILES)?;
+    write_resume_key(folder.path(), &random_secret()?)?;
+    for member in folder.servers() {
         create_server_folder(folder, &authority, member, true)?;
         create_store(folder, member.peer.server)?;
     }
@@ -164,28 +155,23 @@ pub(crate) fn create_server_folder(
     let hosts = hosts_of(member);
     let certificate = authority.server(server, &hosts)?;
     certificate.write(&place, SERVER_FILES)?;
-    let key = folder.path.join(RESUME_KEY_FILE);
+    let key = folder.path().join(RESUME_KEY_FILE);
     let key = fs::read(&key).map_err(|error| cannot_write(&key, error))?;
     write_resume_key(&place, &key)?;
-    let text = ServerConfigFile {
-        file: &folder.file,
-        member,
-        is_original,
-    }
-    .to_toml();
-    folder::write(&folder.server_config(server), &text)
+    let text = server_toml(folder.file(), member, is_original);
+    replace_file(&folder.server_config(server), &text)
 }
 
 fn create_store(folder: &ClusterFolder, server: ServerId) -> Result<(), Failure> {
     let identity = StoreIdentity {
-        cluster: folder.file.id.0.to_string(),
+        cluster: folder.file().id.0.to_string(),
         server,
         incarnation: 0,
-        durability: folder.file.durability.0,
+        durability: folder.file().durability.0,
     };
-    let group = StoredGroup::new(GroupId(0), original_members(&folder.file.servers.0));
-    let data = server_folder(&folder.path, server).join(DATA_DIR);
-    Store::create(&data, &identity, &[group]).map_err(|error| Failure::new(Exit::Storage, error))
+    let group = StoredGroup::new(GroupId(0), original_members(folder.servers()));
+    let data = folder.server(server).join(DATA_DIR);
+    Store::create(&data, &identity, &[group]).map_err(|error| Failure::storage(error))
 }
 
 fn original_members(servers: &[MemberAddress]) -> Members {
@@ -212,5 +198,5 @@ fn hosts_of(member: &MemberAddress) -> Vec<String> {
 
 fn write_resume_key(folder: &Path, key: &[u8]) -> Result<(), Failure> {
     let path = folder.join(RESUME_KEY_FILE);
-    server_file::write_private(&path, key).map_err(|error| cannot_write(&path, error))
+    write_private(&path, key).map_err(|error| cannot_write(&path, error))
 }

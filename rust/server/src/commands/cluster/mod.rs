@@ -4,14 +4,11 @@ mod addresses;
 mod change;
 mod child;
 pub(crate) mod folder;
-pub(crate) mod hint;
 mod init;
-pub(crate) mod invite;
-mod local;
 mod new_servers;
-pub(crate) mod recover;
+mod recover;
 pub(crate) mod restore;
-pub(crate) mod server_file;
+mod server_file;
 mod up;
 
 use crate::{cli::ClusterCommand, exit::Failure, output, runtime::name_lookup};
@@ -21,7 +18,7 @@ pub(crate) fn run(command: ClusterCommand) -> Result<(), Failure> {
     match command {
         ClusterCommand::Init(options) => {
             let folder = init::init(&options.directory.directory, &options.new_cluster)?;
-            for complaint in name_lookup::unresolved(folder.file.servers.0.iter()) {
+            for complaint in name_lookup::unresolved(folder.servers().iter()) {
                 eprintln!("warning: {complaint}");
             }
             output::print(&init::instructions(&folder)?)

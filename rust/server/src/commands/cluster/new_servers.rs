@@ -19,7 +19,7 @@ pub(crate) fn new_servers(
     folder: &ClusterFolder,
     options: &Add,
 ) -> Result<Vec<MemberAddress>, Failure> {
-    let mut known = folder.file.servers.0.clone();
+    let mut known = folder.servers().to_vec();
     let servers = wanted(&known, options)?;
     let mut new_servers = Vec::new();
     for (place, server) in servers.into_iter().enumerate() {
@@ -88,7 +88,7 @@ fn existing_or_created(
         };
     }
     let member = member(server, given, known)?;
-    let authority = CertificateAuthority::load(&folder.path)?;
+    let authority = CertificateAuthority::load(folder.path())?;
     init::create_server_folder(folder, &authority, &member, false)?;
     Ok(member)
 }
@@ -105,7 +105,7 @@ fn addresses_in(
         .zip(settings.cluster.players_address.clone());
     // A founding server that was removed is still in its own list.
     let founding = settings.cluster.servers.as_ref();
-    let listed = folder.file.servers.of(server);
+    let listed = folder.file().servers.of(server);
     let listed = listed.or_else(|| founding?.of(server)).cloned();
     own.map(|own| place(server, own)).or(listed).ok_or_else(|| {
         Failure::configuration(format_args!(

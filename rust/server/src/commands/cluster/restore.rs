@@ -5,8 +5,8 @@ use std::{fs, path::Path};
 use synced_protocol::store::{Members, StoredGroup};
 use synced_storage::Store;
 
-use super::folder::{ClusterFolder, DATA_DIR, cannot_write};
-use crate::exit::{Exit, Failure};
+use super::folder::{ClusterFolder, DATA_DIR};
+use crate::{exit::Failure, files::cannot_write};
 
 /// Has all servers begin with a group that `make` builds for their members.
 ///
@@ -17,7 +17,7 @@ pub(crate) fn restore_cluster(
     make: impl Fn(Members) -> StoredGroup,
 ) -> Result<(), Failure> {
     let folder = ClusterFolder::open(folder)?;
-    let storage = |what: &dyn std::fmt::Display| Failure::new(Exit::Storage, what);
+    let storage = |what: &dyn std::fmt::Display| Failure::storage(what);
     let mut replaced = Vec::new();
     for member in folder.servers() {
         let data = folder.server(member.peer.server).join(DATA_DIR);

@@ -1,19 +1,20 @@
 //! `synced cluster up`: runs all servers of a cluster on this machine.
 
-use std::time::{Duration, Instant};
+use std::{
+    fs,
+    time::{Duration, Instant},
+};
 
 use tokio::{runtime, time};
 
 use super::{
     child::{ChildEvent, ServerChild},
-    folder::ClusterFolder,
-    init,
-    local::LocalServers,
-    recover,
+    folder::{ClusterFolder, STATS_FILE},
+    init, recover,
 };
 use crate::{
     cli::{NewCluster, Up},
-    commands::status_line,
+    commands::status_line::{self, LastStatus},
     config::values::Text,
     exit::{Exit, Failure},
     output,
@@ -24,6 +25,8 @@ use crate::{
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// How often a status line is printed at least.
 const LINE_INTERVAL: Duration = Duration::from_secs(30);
+/// How long one server may take to stop.
+const STOP_TIME_MAX: Duration = Duration::from_secs(10);
 
 /// Runs the servers until a signal.
 ///
@@ -41,7 +44,7 @@ pub(crate) fn up(options: &Up) -> Result<(), Failure> {
         if let Ok(signal) = &watched {
             eprintln!("{signal}: stopping");
         }
-        all.local.stop();
+        all.stop();
         watched.map(drop)
     })
 }
@@ -53,13 +56,13 @@ fn folder(options: &Up) -> Result<ClusterFolder, Failure> {
         eprintln!(
             "made {} with {} servers",
             path.display(),
-            folder.file.servers.0.len()
+            folder.servers().len()
         );
         return Ok(folder);
     }
     let folder = ClusterFolder::open(path)?;
     check_game(&folder, &options.new_cluster)?;
-    let there = folder.file.servers.0.len();
+    let there = folder.servers().len();
     match options.new_cluster.servers {
         Some(wanted) if usize::from(wanted) != there => Err(Failure::configuration(format_args!(
             "--servers {wanted}: the cluster in {} has {there} servers; leave the flag out, or change the cluster while it runs, with \
@@ -76,11 +79,11 @@ fn folder(options: &Up) -> Result<ClusterFolder, Failure> {
 /// Servers that are there already serve the game for which they were made.
 fn check_game(folder: &ClusterFolder, wanted: &NewCluster) -> Result<(), Failure> {
     let settings = [
-        ("game", &wanted.game, &folder.file.game),
+        ("game", &wanted.game, &folder.file().game),
         (
             "game_version",
             &wanted.game_version,
-            &folder.file.game_version,
+            &folder.file().game_version,
         ),
     ];
     for (key, wanted, there) in settings {
@@ -91,7 +94,7 @@ fn check_game(folder: &ClusterFolder, wanted: &NewCluster) -> Result<(), Failure
                 "--{} {wanted:?}: the cluster in {path} serves {there:?}; leave the flag out, or change `{key}` in {path}/cluster.toml and in the \
                  server.toml of each server",
                 key.replace('_', "-"),
-                path = folder.path.display()
+                path = folder.path().display()
             )));
         }
     }
@@ -99,7 +102,9 @@ fn check_game(folder: &ClusterFolder, wanted: &NewCluster) -> Result<(), Failure
 }
 
 struct SupervisedServers {
-    local: LocalServers,
+    folder: ClusterFolder,
+    /// The servers that have a folder on this machine.
+    children: Vec<ServerChild>,
     restarts: bool,
     line: String,
     line_at: Instant,
@@ -108,8 +113,20 @@ struct SupervisedServers {
 
 impl SupervisedServers {
     fn start(folder: ClusterFolder, restarts: bool) -> Result<Self, Failure> {
+        let mut children = Vec::new();
+        for server in folder.servers().iter().map(|member| member.peer.server) {
+            if folder.server_config(server).exists() {
+                children.push(ServerChild::start(&folder, server)?);
+            } else {
+                eprintln!(
+                    "{server} is not run here: it has no folder in {}",
+                    folder.path().display()
+                );
+            }
+        }
         Ok(Self {
-            local: LocalServers::start(folder)?,
+            folder,
+            children,
             restarts,
             line: String::new(),
             line_at: Instant::now(),
@@ -129,15 +146,14 @@ impl SupervisedServers {
     }
 
     fn check(&mut self) -> Result<(), Failure> {
-        for child in &mut self.local.children {
+        for child in &mut self.children {
             match child.poll(self.restarts)? {
                 Some(ChildEvent::Ended(status)) => eprintln!("{}", end_message(child, status)),
-                Some(ChildEvent::Restarted) => eprintln!("{} is started again", child.server),
+                Some(ChildEvent::Restarted) => eprintln!("{} is started again", child.server()),
                 None => {}
             }
         }
         if !self
-            .local
             .children
             .iter()
             .any(|child| child.is_running() || child.is_coming_back())
@@ -150,11 +166,41 @@ impl SupervisedServers {
         self.tell()
     }
 
+    /// Reads the statistics file of each running server.
+    fn last_statuses(&self) -> Vec<LastStatus> {
+        let read = |server| {
+            let text = fs::read(self.folder.server(server).join(STATS_FILE)).ok()?;
+            serde_json::from_slice(&text).ok()
+        };
+        let last = |child: &ServerChild| LastStatus {
+            server: child.server(),
+            answer: child.is_running().then(|| read(child.server())).flatten(),
+        };
+        self.children.iter().map(last).collect()
+    }
+
+    /// Stops them, the leader last, so that there is a quorum for as long as possible.
+    fn stop(&mut self) {
+        let leader = status_line::leader(&self.last_statuses());
+        self.children
+            .sort_by_key(|child| Some(child.server()) == leader);
+        for child in &mut self.children {
+            child.ask_to_stop();
+            if !child.wait(STOP_TIME_MAX) {
+                let seconds = STOP_TIME_MAX.as_secs();
+                eprintln!(
+                    "{} was ended, since it did not stop within {seconds} s",
+                    child.server()
+                );
+            }
+        }
+    }
+
     fn tell(&mut self) -> Result<(), Failure> {
-        let last_statuses = self.local.last_statuses();
+        let last_statuses = self.last_statuses();
         if !self.invited && status_line::leader(&last_statuses).is_some() {
             self.invited = true;
-            output::print(&format!("invite {}\n", self.local.invitation()?))?;
+            output::print(&format!("invite {}\n", self.folder.invitation()?))?;
         }
         // Until the first leader is elected there is nothing to tell, unless that takes long.
         if !self.invited && self.line_at.elapsed() < LINE_INTERVAL {
@@ -177,7 +223,7 @@ fn end_message(child: &ServerChild, status: std::process::ExitStatus) -> String 
     };
     format!(
         "{} ended by itself ({status}); {} says why; {then}",
-        child.server,
+        child.server(),
         child.log()
     )
 }

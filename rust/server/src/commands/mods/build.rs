@@ -9,7 +9,7 @@ use std::{
 
 use synced_mods::Mod;
 
-use super::{failure, language::Language};
+use super::language::Language;
 use crate::exit::Failure;
 
 /// Leaves out what a debugger would need of the compiler's own functions: a hundred times as much as most mods have.
@@ -22,7 +22,7 @@ const LINKER_SCRIPT: &str = "SECTIONS { /DISCARD/ : { *(.debug*) } } INSERT AFTE
 pub(super) fn build(source: &Path, output: Option<PathBuf>) -> Result<PathBuf, Failure> {
     let language = Language::of(source)?;
     if !source.is_file() {
-        return Err(failure(
+        return Err(Failure::in_mod(
             source,
             "there is no such file; synced mod new makes one",
         ));
@@ -34,9 +34,11 @@ pub(super) fn build(source: &Path, output: Option<PathBuf>) -> Result<PathBuf, F
     let draft = PathBuf::from(draft);
     let script = draft.with_extension("ld");
     let built = fs::write(&script, LINKER_SCRIPT)
-        .map_err(|error| failure(&script, error))
+        .map_err(|error| Failure::in_mod(&script, error))
         .and_then(|()| compile(source, language, &script, &draft))
-        .and_then(|()| fs::rename(&draft, &target).map_err(|error| failure(&target, error)));
+        .and_then(|()| {
+            fs::rename(&draft, &target).map_err(|error| Failure::in_mod(&target, error))
+        });
     let _ = fs::remove_file(&script);
     if built.is_err() {
         let _ = fs::remove_file(&draft);
@@ -51,7 +53,7 @@ pub(super) fn write_interface(source: &Path, language: &Language) -> Result<(), 
     if fs::read(&file).is_ok_and(|there| there == interface.as_bytes()) {
         return Ok(());
     }
-    fs::write(&file, interface).map_err(|error| failure(&file, error))
+    fs::write(&file, interface).map_err(|error| Failure::in_mod(&file, error))
 }
 
 fn compile(
@@ -64,11 +66,13 @@ fn compile(
     let mut script_flag = OsString::from(language.script_flag);
     script_flag.push(script);
     let compiler = compiler.arg(script_flag).arg("-o").arg(target).arg(source);
-    let status = compiler.status().map_err(|error| failure(source, error))?;
+    let status = compiler
+        .status()
+        .map_err(|error| Failure::in_mod(source, error))?;
     if !status.success() {
-        return Err(failure(source, "cannot be compiled, see above"));
+        return Err(Failure::in_mod(source, "cannot be compiled, see above"));
     }
-    let file = fs::read(target).map_err(|error| failure(target, error))?;
+    let file = fs::read(target).map_err(|error| Failure::in_mod(target, error))?;
     let loaded = Mod::load(&file).map(drop);
-    loaded.map_err(|error| failure(source, format_args!("makes no mod: {error}")))
+    loaded.map_err(|error| Failure::in_mod(source, format_args!("makes no mod: {error}")))
 }

@@ -7,7 +7,6 @@ use std::{
 
 use synced_mods::{C_INTERFACE, RUST_INTERFACE};
 
-use super::failure;
 use crate::exit::{Exit, Failure};
 
 /// A language in which mods are written.
@@ -50,7 +49,9 @@ impl Language {
     pub(super) fn of(source: &Path) -> Result<&'static Self, Failure> {
         let ending = source.extension().unwrap_or_default();
         let found = LANGUAGES.iter().find(|language| ending == language.ending);
-        found.ok_or_else(|| failure(source, "a mod's source ends with .c, or with .rs for Rust"))
+        found.ok_or_else(|| {
+            Failure::in_mod(source, "a mod's source ends with .c, or with .rs for Rust")
+        })
     }
 }
 

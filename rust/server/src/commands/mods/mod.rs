@@ -6,15 +6,10 @@ mod replay;
 mod run;
 mod signature;
 
-use std::{fmt, fs, path::Path};
+use std::{fs, path::Path};
 
-use crate::{
-    cli::ModCommand,
-    exit::{Exit, Failure},
-    output,
-};
+use crate::{cli::ModCommand, exit::Failure, output};
 use language::Language;
-pub(crate) use signature::{ModKeys, signature_file};
 
 /// Runs a command.
 ///
@@ -40,14 +35,10 @@ fn print_written(file: &Path) -> Result<(), Failure> {
 fn begin(file: &Path) -> Result<(), Failure> {
     let language = Language::of(file)?;
     if file.exists() {
-        return Err(failure(file, "is there already"));
+        return Err(Failure::in_mod(file, "is there already"));
     }
     let folder = file.parent().unwrap_or(Path::new(""));
     let written = fs::create_dir_all(folder).and_then(|()| fs::write(file, language.template));
-    written.map_err(|error| failure(file, error))?;
+    written.map_err(|error| Failure::in_mod(file, error))?;
     build::write_interface(file, language)
-}
-
-fn failure(file: &Path, what: impl fmt::Display) -> Failure {
-    Failure::new(Exit::Mod, format_args!("{}: {what}", file.display()))
 }

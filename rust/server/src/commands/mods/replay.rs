@@ -17,11 +17,8 @@ use synced_server_core::StoredSession;
 use synced_storage::{StorageError, Store};
 use synced_world::World;
 
-use super::{build::build, failure, language::Language};
-use crate::{
-    exit::{Exit, Failure},
-    output,
-};
+use super::{build::build, language::Language};
+use crate::{exit::Failure, output};
 
 /// What a mod has made of a session.
 #[derive(Debug, Default)]
@@ -43,14 +40,14 @@ pub(super) fn test(file: &Path, world_dir: &Path) -> Result<(), Failure> {
         Ok(_) => build(file, None)?,
         Err(_) => file.to_owned(),
     };
-    let bytes = fs::read(&built).map_err(|error| failure(&built, error))?;
-    let mut game_mod = Mod::load(&bytes).map_err(|error| failure(file, error))?;
+    let bytes = fs::read(&built).map_err(|error| Failure::in_mod(&built, error))?;
+    let mut game_mod = Mod::load(&bytes).map_err(|error| Failure::in_mod(file, error))?;
     let kept = Store::salvage(world_dir).map_err(|error| match error {
         StorageError::NotCreated(folder) => Failure::configuration(format_args!(
             "--world-dir: {} has no session in it: name the folder that a server was given as --world-dir",
             folder.display()
         )),
-        error => Failure::new(Exit::Storage, error),
+        error => Failure::storage(error),
     })?;
     if kept.groups.is_empty() {
         return Err(damaged(world_dir, "it has no log"));
@@ -83,7 +80,7 @@ pub(super) fn test(file: &Path, world_dir: &Path) -> Result<(), Failure> {
     }
     output::print(&format!("{tally}\n"))?;
     if tally.failed > 0 {
-        return Err(failure(
+        return Err(Failure::in_mod(
             file,
             format_args!("the mod failed on {} changes, see above", tally.failed),
         ));
@@ -99,7 +96,7 @@ fn committed(mut group: StoredGroup) -> StoredGroup {
 }
 
 fn damaged(folder: &Path, what: impl fmt::Display) -> Failure {
-    Failure::new(Exit::Storage, format_args!("{}: {what}", folder.display()))
+    Failure::storage(format_args!("{}: {what}", folder.display()))
 }
 
 impl Tally {

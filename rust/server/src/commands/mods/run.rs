@@ -8,7 +8,8 @@ use std::{
 
 use super::build::build;
 use crate::{
-    cli::Serve, config::values::FilePath, exit::Failure, runtime::watched_file::WatchedFile,
+    cli::Serve, commands::serve, config::values::FilePath, exit::Failure,
+    runtime::watched_file::WatchedFile,
 };
 
 /// How often the source is looked at.
@@ -18,13 +19,13 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(300);
 ///
 /// # Errors
 /// When the mod cannot be compiled at first, or as `synced serve`.
-pub(super) fn run(source: PathBuf, mut serve: Serve) -> Result<(), Failure> {
+pub(super) fn run(source: PathBuf, mut flags: Serve) -> Result<(), Failure> {
     let mut watched = WatchedFile::new(source.clone());
     watched.has_changed();
-    serve.settings.mods.push(FilePath(build(&source, None)?));
+    flags.settings.mods.push(FilePath(build(&source, None)?));
     // It ends with the process. The server notices a new file by itself.
     thread::spawn(move || rebuild_forever(&source, watched));
-    crate::run(&serve)
+    serve::run(&flags)
 }
 
 fn rebuild_forever(source: &Path, mut watched: WatchedFile) {

@@ -7,7 +7,7 @@ use std::{
 
 use synced_storage::Background;
 
-use super::WriteReport;
+use super::report::WriteReport;
 
 /// How much nicer the thread is than others: it gets a tenth of another's processor time where there is not enough for all, so that players
 /// are served first.

@@ -7,7 +7,7 @@ use synced_storage::Store;
 use synced_transport::WriteOutcome;
 
 use super::{
-    WriteReport,
+    report::WriteReport,
     write_queue::{WriteQueue, entry_bytes},
 };
 

@@ -6,34 +6,19 @@
 
 mod background;
 mod disk_writer;
+mod report;
 mod write_queue;
 
-use std::{fmt, io, sync::Arc, thread::JoinHandle};
+use std::{io, thread::JoinHandle};
 
-use synced_protocol::store::{StoreWrite, WriteId};
+use synced_protocol::store::StoreWrite;
 use synced_storage::Store;
 use synced_transport::{Disk, DiskReports, WriteOutcome};
 
-use self::disk_writer::DiskWriter;
-
-/// The last write that is as durable as it asked to be, or the error after which no other is tried.
-type WriteResult = Result<WriteId, String>;
-
-/// Receives the results.
-#[derive(Clone)]
-struct WriteReport(Arc<dyn Fn(WriteResult) + Send + Sync>);
-
-impl WriteReport {
-    fn send(&self, ended: WriteResult) {
-        (self.0)(ended);
-    }
-}
-
-impl fmt::Debug for WriteReport {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Report")
-    }
-}
+use self::{
+    disk_writer::DiskWriter,
+    report::{WriteReport, WriteResult},
+};
 
 /// A server's store.
 #[derive(Debug)]
@@ -43,6 +28,8 @@ pub(crate) struct StoreDisk {
 
 #[derive(Debug)]
 enum DiskState {
+    /// The world is not persisted, so every write is complete at once.
+    InMemory,
     Idle(Store),
     Begun(DiskWriter, JoinHandle<()>),
     Over,
@@ -55,10 +42,18 @@ impl StoreDisk {
         }
     }
 
+    /// Creates a disk that stores nothing.
+    pub(crate) const fn in_memory() -> Self {
+        Self {
+            state: DiskState::InMemory,
+        }
+    }
+
     fn start(&mut self, report: impl Fn(WriteResult) + Send + Sync + 'static) {
-        let report = WriteReport(Arc::new(report));
-        let DiskState::Idle(store) = std::mem::replace(&mut self.state, DiskState::Over) else {
-            return;
+        let report = WriteReport::new(report);
+        let store = match std::mem::replace(&mut self.state, DiskState::Over) {
+            DiskState::Idle(store) => store,
+            other => return self.state = other,
         };
         match begin(store, &report) {
             Ok(state) => self.state = state,
@@ -92,6 +87,7 @@ impl Disk for StoreDisk {
 
     fn write(&mut self, write: StoreWrite) -> Result<WriteOutcome, String> {
         match &mut self.state {
+            DiskState::InMemory => Ok(WriteOutcome::Already),
             DiskState::Begun(writer, _) => writer.write(write),
             DiskState::Idle(_) | DiskState::Over => {
                 Err("the store is not open for writing".to_owned())
@@ -109,7 +105,7 @@ impl Disk for StoreDisk {
                 // It cannot panic.
                 let _ = background.join();
             }
-            DiskState::Over => {}
+            DiskState::InMemory | DiskState::Over => {}
         }
     }
 }

@@ -9,7 +9,7 @@ use std::{
 
 use synced_protocol::{
     id::{GroupId, LogIndex, ServerId, Term},
-    store::{Durability, EntryKind, LogSnapshot, Members, RaftEntry, StoredGroup},
+    store::{Durability, EntryKind, LogSnapshot, Members, RaftEntry, StoredGroup, WriteId},
 };
 use synced_storage::{LastStop, StoreIdentity};
 

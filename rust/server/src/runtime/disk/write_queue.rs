@@ -13,7 +13,7 @@ use std::{
 use synced_protocol::store::StoreWrite;
 use synced_storage::Store;
 
-use super::WriteReport;
+use super::report::WriteReport;
 
 /// The most writes in the queue. A disk that falls further behind counts as broken.
 pub(super) const WAITING_WRITES_MAX: usize = 4096;

@@ -4,23 +4,20 @@
 //! old and new replicas can never be started side by side, whenever this is interrupted. [`complete`] does the rest the next time.
 
 use std::{
-    ffi::OsString,
     fs, io,
     path::{Path, PathBuf},
 };
 
 use synced_storage::StorageError;
 
-use super::{
-    storage,
-    survey::{DataFolder, Survey},
-};
+use super::survey::{DataFolder, Survey};
 use crate::{
-    commands::cluster::folder::{ClusterFolder, DATA_DIR, cannot_write},
+    commands::cluster::folder::{ClusterFolder, DATA_DIR},
     exit::Failure,
+    files::{cannot_write, with_suffix},
+    runtime::cluster_store::{RECOVERED_SUFFIX, is_recovery_interrupted},
 };
 
-const NEW_SUFFIX: &str = ".recovered";
 const PREVIOUS_SUFFIX: &str = ".before-recover-";
 
 /// The suffix of the old folders.
@@ -34,7 +31,7 @@ impl FolderExchange {
     pub(crate) fn new(survey: &Survey) -> Self {
         let is_free = |ending: &String| {
             let mut places = survey.here();
-            places.all(|place| !beside(&place.data, ending).exists())
+            places.all(|place| !with_suffix(&place.data, ending).exists())
         };
         let mut endings = (1..=u32::MAX).map(|number| format!("{PREVIOUS_SUFFIX}{number}"));
         let previous_suffix = endings.find(is_free);
@@ -54,12 +51,12 @@ impl FolderExchange {
         data: &Path,
         make: impl FnOnce(&Path) -> Result<(), StorageError>,
     ) -> Result<(), Failure> {
-        let draft = beside(data, NEW_SUFFIX);
+        let draft = with_suffix(data, RECOVERED_SUFFIX);
         match fs::remove_dir_all(&draft) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
                 Err(cannot_write(&draft, error))
             }
-            _ => make(&draft).map_err(storage),
+            _ => make(&draft).map_err(Failure::storage),
         }
     }
 
@@ -68,10 +65,10 @@ impl FolderExchange {
     /// # Errors
     /// What the system says. Everything is as before, or the next call completes it.
     pub(crate) fn exchange(&self, places: &[PathBuf]) -> Result<(), Failure> {
-        let kept = |data: &Path| beside(data, &self.previous_suffix);
+        let kept = |data: &Path| with_suffix(data, &self.previous_suffix);
         let drafted: Vec<_> = places
             .iter()
-            .filter(|data| beside(data, NEW_SUFFIX).exists())
+            .filter(|data| with_suffix(data, RECOVERED_SUFFIX).exists())
             .collect();
         let mut moves = drafted.iter();
         if let Err(failure) = moves.try_for_each(|data| move_if_there(data, &kept(data))) {
@@ -82,13 +79,8 @@ impl FolderExchange {
             return Err(failure);
         }
         let mut moves = drafted.iter();
-        moves.try_for_each(|data| move_if_there(&beside(data, NEW_SUFFIX), data))
+        moves.try_for_each(|data| move_if_there(&with_suffix(data, RECOVERED_SUFFIX), data))
     }
-}
-
-/// Whether an exchange was interrupted while this data folder was away. A server that began anew in its place would hide that.
-pub(crate) fn is_interrupted(data: &Path) -> bool {
-    !data.exists() && beside(data, NEW_SUFFIX).exists()
 }
 
 /// Completes an exchange that was interrupted.
@@ -99,23 +91,19 @@ pub(crate) fn complete(folder: &ClusterFolder) -> Result<(), Failure> {
     let places = DataFolder::all(folder)?.into_iter().map(|place| place.data);
     let places: Vec<_> = places.collect();
     let endings = (1..=u32::MAX).map(|number| format!("{PREVIOUS_SUFFIX}{number}"));
-    let was_used = |ending: &String| places.iter().any(|data| beside(data, ending).exists());
+    let was_used = |ending: &String| places.iter().any(|data| with_suffix(data, ending).exists());
     let Some(previous_suffix) = endings.take_while(was_used).last() else {
         return Ok(());
     };
-    let is_away = |data: &PathBuf| is_interrupted(data) && beside(data, &previous_suffix).exists();
+    let is_away = |data: &PathBuf| {
+        is_recovery_interrupted(data) && with_suffix(data, &previous_suffix).exists()
+    };
     if !places.iter().any(is_away) {
         return Ok(());
     }
     // Fails if a server runs.
     drop(Survey::of(folder)?);
     FolderExchange { previous_suffix }.exchange(&places)
-}
-
-fn beside(data: &Path, ending: &str) -> PathBuf {
-    let mut name = data.file_name().map_or_else(OsString::new, OsString::from);
-    name.push(ending);
-    data.with_file_name(name)
 }
 
 fn move_if_there(from: &Path, to: &Path) -> Result<(), Failure> {
@@ -154,15 +142,19 @@ mod tests {
             } else {
                 String::new()
             };
-            let new = if number < new_moved { "" } else { NEW_SUFFIX };
-            put(beside(data, &old), "old");
-            put(beside(data, new), "new");
+            let new = if number < new_moved {
+                ""
+            } else {
+                RECOVERED_SUFFIX
+            };
+            put(with_suffix(data, &old), "old");
+            put(with_suffix(data, new), "new");
         }
         (folder, places)
     }
 
     fn content(data: &Path, ending: &str) -> String {
-        fs::read_to_string(beside(data, ending).join("content")).unwrap()
+        fs::read_to_string(with_suffix(data, ending).join("content")).unwrap()
     }
 
     #[test]
@@ -180,7 +172,7 @@ mod tests {
                     "{old_moved} and {new_moved} moved"
                 );
                 assert_eq!(content(data, ".before-recover-1"), "old");
-                assert!(!beside(data, NEW_SUFFIX).exists());
+                assert!(!with_suffix(data, RECOVERED_SUFFIX).exists());
             }
         }
     }

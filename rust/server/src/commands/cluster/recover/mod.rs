@@ -8,20 +8,13 @@ mod folder_exchange;
 mod report;
 mod survey;
 
-use std::collections::BTreeMap;
-
-use synced_protocol::{id::ServerId, store::StoredGroup};
 use synced_storage::{Store, StoreIdentity};
 use synced_transport::clock;
 
-pub(crate) use self::folder_exchange::{complete, is_interrupted};
+pub(crate) use self::folder_exchange::complete;
 use self::{choose_log::RecoveredLog, folder_exchange::FolderExchange, survey::Survey};
 use super::folder::ClusterFolder;
-use crate::{
-    cli::Recover,
-    exit::{Exit, Failure},
-    output,
-};
+use crate::{cli::Recover, exit::Failure, output};
 
 /// Recreates the store of every server with the most advanced log that any of them holds.
 ///
@@ -32,11 +25,11 @@ pub(crate) fn recover(options: &Recover) -> Result<(), Failure> {
     complete(&folder)?;
     let survey = Survey::of(&folder)?;
     survey.check(options.force)?;
-    let (best, recovered) = RecoveredLog::of(&folder.file.servers.0, &survey, clock::unix_now())?;
+    let (best, recovered) = RecoveredLog::of(folder.servers(), &survey, clock::unix_now())?;
     let swap = FolderExchange::new(&survey);
     for place in survey.here() {
         let identity = StoreIdentity {
-            cluster: folder.file.id.0.to_string(),
+            cluster: folder.file().id.0.to_string(),
             server: place.server,
             incarnation: recovered.incarnation,
             durability: place.durability,
@@ -51,11 +44,4 @@ pub(crate) fn recover(options: &Recover) -> Result<(), Failure> {
     drop(survey);
     swap.exchange(&places)?;
     output::print(&report)
-}
-
-/// The session's log as each server has it.
-type Groups<'a> = BTreeMap<ServerId, &'a StoredGroup>;
-
-fn storage(what: impl std::fmt::Display) -> Failure {
-    Failure::new(Exit::Storage, what)
 }

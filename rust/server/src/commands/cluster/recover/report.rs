@@ -17,7 +17,7 @@ pub(crate) fn of(
     recovered: &RecoveredLog,
     swap: &FolderExchange,
 ) -> String {
-    let standings: String = survey.servers.iter().map(standing).collect();
+    let standings: String = survey.servers().iter().map(standing).collect();
     let at = last(&recovered.group);
     format!(
         "{standings}\nrecovered from {best}. All servers begin anew as replicas of incarnation {}, at {} of {}.\n\
@@ -29,7 +29,7 @@ pub(crate) fn of(
         at.1,
         at.0,
         swap.previous_name(),
-        folder.path.display(),
+        folder.path().display(),
         elsewhere(survey)
     )
 }
@@ -56,14 +56,7 @@ fn position_of(group: &StoredGroup) -> String {
 }
 
 fn elsewhere(survey: &Survey) -> String {
-    let is_elsewhere =
-        |(_, found): &&(ServerId, FolderState)| matches!(found, FolderState::Elsewhere);
-    let servers: Vec<_> = survey
-        .servers
-        .iter()
-        .filter(is_elsewhere)
-        .map(|(server, _)| *server)
-        .collect();
+    let servers = survey.remote();
     if servers.is_empty() {
         return String::new();
     }

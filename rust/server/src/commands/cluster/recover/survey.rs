@@ -1,6 +1,6 @@
 //! Reads the data that is left in each server's folder.
 
-use std::path::PathBuf;
+use std::{collections::BTreeMap, path::PathBuf};
 
 use synced_protocol::{
     id::{GroupId, LogIndex, ServerId, Term},
@@ -8,7 +8,6 @@ use synced_protocol::{
 };
 use synced_storage::{Salvage, StorageError, Store};
 
-use super::{Groups, storage};
 use crate::{
     commands::cluster::folder::ClusterFolder,
     config::settings::Settings,
@@ -19,7 +18,7 @@ const SESSION: GroupId = GroupId(0);
 
 /// The folders of all servers, which are locked for as long as this lives.
 pub(crate) struct Survey {
-    pub(crate) servers: Vec<(ServerId, FolderState)>,
+    servers: Vec<(ServerId, FolderState)>,
 }
 
 pub(crate) enum FolderState {
@@ -73,6 +72,19 @@ impl Survey {
         servers.map(|servers| Self { servers })
     }
 
+    pub(crate) fn servers(&self) -> &[(ServerId, FolderState)] {
+        &self.servers
+    }
+
+    /// Returns the servers whose folders are not on this machine.
+    pub(crate) fn remote(&self) -> Vec<ServerId> {
+        let remote = self
+            .servers
+            .iter()
+            .filter(|(_, state)| matches!(state, FolderState::Elsewhere));
+        remote.map(|(server, _)| *server).collect()
+    }
+
     /// The folders on this machine.
     pub(crate) fn here(&self) -> impl Iterator<Item = &DataFolder> {
         self.servers.iter().filter_map(|(_, found)| match found {
@@ -90,7 +102,7 @@ impl Survey {
     }
 
     /// The groups that have data.
-    pub(crate) fn groups(&self) -> Groups<'_> {
+    pub(crate) fn groups(&self) -> BTreeMap<ServerId, &StoredGroup> {
         let with_data = self.salvages().filter(|salvage| salvage.has_data());
         with_data
             .filter_map(|salvage| Some((salvage.identity.server, group(salvage)?)))
@@ -106,14 +118,9 @@ impl Survey {
         if !forced && 2 * able.len() > self.servers.len() {
             return Err(self.not_needed(&able));
         }
-        let elsewhere: Vec<_> = self
-            .servers
-            .iter()
-            .filter(|(_, found)| matches!(found, FolderState::Elsewhere))
-            .map(|(server, _)| *server)
-            .collect();
+        let elsewhere = self.remote();
         if 2 * elsewhere.len() > self.servers.len() {
-            return Err(storage(format_args!(
+            return Err(Failure::storage(format_args!(
                 "{} have no folder here, and more than half of the servers must begin anew together: copy their folders here, \
                  stopped, and afterwards back",
                 listed(&elsewhere)
@@ -173,13 +180,13 @@ fn votes(salvage: &Salvage) -> bool {
 }
 
 fn servers(folder: &ClusterFolder) -> impl Iterator<Item = ServerId> {
-    let servers = folder.file.servers.0.iter();
+    let servers = folder.servers().iter();
     servers.map(|member| member.peer.server)
 }
 
 fn look(folder: &ClusterFolder, place: DataFolder) -> Result<FolderState, Failure> {
     match Store::salvage(&place.data) {
-        Err(error @ StorageError::InUse { .. }) => Err(storage(format_args!(
+        Err(error @ StorageError::InUse { .. }) => Err(Failure::storage(format_args!(
             "{} runs: {error}; all servers must be stopped first",
             place.server
         ))),
@@ -192,11 +199,11 @@ fn look(folder: &ClusterFolder, place: DataFolder) -> Result<FolderState, Failur
 }
 
 fn is_of(folder: &ClusterFolder, place: &DataFolder, salvage: &Salvage) -> Result<(), Failure> {
-    let (identity, id) = (&salvage.identity, folder.file.id.0.as_str());
+    let (identity, id) = (&salvage.identity, folder.file().id.0.as_str());
     if identity.server == place.server && identity.cluster == id {
         return Ok(());
     }
-    Err(storage(format_args!(
+    Err(Failure::storage(format_args!(
         "{} belongs to {} of cluster {}, and not to {} of cluster {id}: put the right folder there, or remove it",
         place.data.display(),
         identity.server,

@@ -1,0 +1,70 @@
+//! Verifies the signatures of mods.
+
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use jsonwebtoken::crypto;
+
+use super::{
+    keys::{self, PublicKey},
+    ring_provider,
+};
+use crate::{config::values::FilePath, exit::Failure, files::with_suffix};
+
+/// Returns the path of a mod's signature file.
+pub(crate) fn signature_file(game_mod: &Path) -> PathBuf {
+    with_suffix(game_mod, ".sig")
+}
+
+/// The public keys of those whose mods are translated.
+#[derive(Debug)]
+pub(crate) struct ModKeys {
+    file: PathBuf,
+    keys: Vec<PublicKey>,
+}
+
+impl ModKeys {
+    /// # Errors
+    /// When the file has no public keys.
+    pub(crate) fn read(FilePath(file): &FilePath) -> Result<Self, Failure> {
+        ring_provider::install();
+        let text = fs::read_to_string(file).map_err(|error| error.to_string());
+        let keys = text.and_then(|text| keys::parse(&text)).map_err(|error| {
+            Failure::configuration(format_args!(
+                "mod_key_file: {}: {error}; `synced mod sign FILE` makes a key to begin with",
+                file.display()
+            ))
+        })?;
+        Ok(Self {
+            file: file.clone(),
+            keys,
+        })
+    }
+
+    /// Checks the signature beside a mod of which this is the content.
+    ///
+    /// # Errors
+    /// Why it is not right.
+    pub(crate) fn check(&self, game_mod: &Path, program: &[u8]) -> Result<(), String> {
+        let signature = fs::read_to_string(signature_file(game_mod)).map_err(|error| {
+            if error.kind() == io::ErrorKind::NotFound {
+                "it has no signature; `synced mod sign` makes one".to_owned()
+            } else {
+                format!("its signature cannot be read: {error}")
+            }
+        })?;
+        let is_signed_with = |key: &PublicKey| {
+            crypto::verify(signature.trim_end(), program, &key.key, key.algorithm)
+                .is_ok_and(|is_right| is_right)
+        };
+        if self.keys.iter().any(is_signed_with) {
+            return Ok(());
+        }
+        Err(format!(
+            "its signature is not of this file and a key of {}; `synced mod sign` makes a new one",
+            self.file.display()
+        ))
+    }
+}

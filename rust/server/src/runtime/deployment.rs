@@ -1,0 +1,33 @@
+//! The steps of the startup that differ between a standalone server and a member of a cluster.
+
+use std::net::SocketAddr;
+
+use synced_server_core::{Server, ServerConfig};
+use synced_transport::{PeerEndpointConfig, ServerAddress, ServerEndpoint, ServerIdentity};
+
+use super::disk::StoreDisk;
+use crate::exit::Failure;
+
+pub(super) trait Deployment {
+    /// Returns the configuration of the endpoint for admin requests and other servers.
+    fn peer_endpoint(&self) -> PeerEndpointConfig;
+
+    /// Returns the certificate to present to players if `certificate_file` is not set.
+    fn default_identity(&self) -> Result<ServerIdentity, Failure>;
+
+    /// Returns the URL that players connect to.
+    fn invitation(&self, players: &ServerEndpoint) -> Result<ServerAddress, Failure>;
+
+    /// Opens the store, and creates the server from it.
+    fn open(&self, config: ServerConfig) -> Result<OpenedServer, Failure>;
+
+    /// Called once the server runs, with the bound address of the peer endpoint.
+    fn on_started(&self, peer_addr: SocketAddr) -> Result<(), Failure>;
+}
+
+pub(super) struct OpenedServer {
+    pub(super) server: Server,
+    pub(super) disk: StoreDisk,
+    /// Signs resume tokens and hashes accounts. It lasts as long as the world.
+    pub(super) secret: [u8; 32],
+}

@@ -1,0 +1,28 @@
+//! Reports the results of writes from the disk threads.
+
+use std::{fmt, sync::Arc};
+
+use synced_protocol::store::WriteId;
+
+/// The last write that is as durable as it asked to be, or the error after which no other is tried.
+pub(super) type WriteResult = Result<WriteId, String>;
+
+/// Receives the results.
+#[derive(Clone)]
+pub(super) struct WriteReport(Arc<dyn Fn(WriteResult) + Send + Sync>);
+
+impl WriteReport {
+    pub(super) fn new(report: impl Fn(WriteResult) + Send + Sync + 'static) -> Self {
+        Self(Arc::new(report))
+    }
+
+    pub(super) fn send(&self, ended: WriteResult) {
+        (self.0)(ended);
+    }
+}
+
+impl fmt::Debug for WriteReport {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Report")
+    }
+}

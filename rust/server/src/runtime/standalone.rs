@@ -1,0 +1,103 @@
+//! The startup steps of a standalone server.
+//!
+//! A standalone server accepts admin requests on the same kind of QUIC endpoint as a member of a
+//! cluster. The endpoint listens on a free loopback port, and its certificate authority exists only
+//! in memory, for one run.
+
+use std::{
+    net::{Ipv4Addr, SocketAddr},
+    path::PathBuf,
+};
+
+use synced_consensus::RaftConfig;
+use synced_protocol::id::ServerId;
+use synced_server_core::{Server, ServerConfig};
+use synced_transport::{
+    PeerEndpointConfig, ServerAddress, ServerEndpoint, ServerIdentity, clock,
+    cluster::{CertificateAuthority, ClusterId, Credentials, IssuedCertificate},
+    reachable_ip,
+};
+
+use super::{
+    admin_file,
+    deployment::{Deployment, OpenedServer},
+    disk::StoreDisk,
+    world_dir::KeptWorld,
+};
+use crate::{auth::random_secret::random_secret, config::settings::Settings, exit::Failure};
+
+pub(super) struct Standalone {
+    data_dir: PathBuf,
+    world_dir: Option<PathBuf>,
+    public_host: Option<String>,
+    credentials: Credentials,
+    operator: IssuedCertificate,
+}
+
+impl Standalone {
+    pub(super) fn new(settings: &Settings) -> Result<Self, Failure> {
+        let authority = CertificateAuthority::new(&ClusterId::random()?)?;
+        Ok(Self {
+            data_dir: settings.data_dir.0.clone(),
+            world_dir: settings.world_dir.clone().map(|folder| folder.0),
+            public_host: settings.public_host.clone().map(|host| host.0),
+            credentials: Credentials::issued(&authority.server(ServerId(1), &[])?)?,
+            operator: authority.operator()?,
+        })
+    }
+}
+
+impl Deployment for Standalone {
+    fn peer_endpoint(&self) -> PeerEndpointConfig {
+        PeerEndpointConfig::new((Ipv4Addr::LOCALHOST, 0).into(), self.credentials.clone())
+    }
+
+    fn default_identity(&self) -> Result<ServerIdentity, Failure> {
+        Ok(ServerIdentity::load_or_create(&self.data_dir)?)
+    }
+
+    fn invitation(&self, players: &ServerEndpoint) -> Result<ServerAddress, Failure> {
+        let local = players.local_addr();
+        let host = self.public_host.clone();
+        let host = host.unwrap_or_else(|| reachable_ip(local.ip()).to_string());
+        let address = if host.contains(':') {
+            format!("[{host}]:{}", local.port())
+        } else {
+            format!("{host}:{}", local.port())
+        };
+        let address: ServerAddress = address
+            .parse()
+            .map_err(|error| Failure::configuration(format_args!("public_host: {error}")))?;
+        Ok(address.pinned(players.fingerprint()))
+    }
+
+    fn open(&self, config: ServerConfig) -> Result<OpenedServer, Failure> {
+        let Some(folder) = &self.world_dir else {
+            tracing::info!("the world ends with this server: --world-dir FOLDER keeps it");
+            let secret = random_secret()?;
+            return Ok(OpenedServer {
+                server: Server::new(config, secret).map_err(Failure::unforeseen)?,
+                disk: StoreDisk::in_memory(),
+                secret,
+            });
+        };
+        let KeptWorld { opened, resume_key } = KeptWorld::open(folder, &config.game.name)?;
+        let raft = RaftConfig {
+            durability: opened.identity.durability,
+            ..RaftConfig::new(opened.identity.replica())
+        };
+        let server = Server::stored(config, raft, opened.groups, resume_key, clock::now());
+        let server = server.map_err(Failure::storage)?;
+        let nodes = server.world().nodes().len();
+        tracing::info!("the world in {} has {nodes} nodes", folder.display());
+        Ok(OpenedServer {
+            server,
+            disk: StoreDisk::new(opened.store),
+            secret: resume_key,
+        })
+    }
+
+    fn on_started(&self, peer_addr: SocketAddr) -> Result<(), Failure> {
+        admin_file::write(&self.data_dir, peer_addr, &self.operator)
+    }
+}
