@@ -78,9 +78,9 @@ impl SnapshotWriter {
     /// Moves on from players to nodes to tombstones when all of a kind are written.
     fn skip_finished(&mut self) {
         if let Cursor::Player(from) = self.next
-            && self.world.players.range(from..).next().is_none()
+            && self.world.first_player_from(from).is_none()
         {
-            let top = self.world.tree.children(NodeId::ROOT);
+            let top = self.world.tree().children(NodeId::ROOT);
             self.next = Cursor::Nodes(top.rev().collect());
         }
         if let Cursor::Nodes(stack) = &self.next
@@ -89,7 +89,7 @@ impl SnapshotWriter {
             self.next = Cursor::Despawned(NodeId(0));
         }
         if let Cursor::Despawned(from) = self.next
-            && self.world.tree.tombstones(from..).next().is_none()
+            && self.world.tree().tombstones(from..).next().is_none()
         {
             self.next = Cursor::Nothing;
         }
@@ -99,12 +99,12 @@ impl SnapshotWriter {
     fn item(&self) -> Option<SnapshotItem<'_>> {
         match &self.next {
             Cursor::Player(from) => {
-                let (id, player) = self.world.players.range(*from..).next()?;
+                let (id, player) = self.world.first_player_from(*from)?;
                 Some(SnapshotItem::Player(*id, player))
             }
             Cursor::Nodes(stack) => self.world.node(*stack.last()?).map(SnapshotItem::Node),
             Cursor::Despawned(from) => {
-                let despawned = self.world.tree.tombstones(*from..).next()?;
+                let despawned = self.world.tree().tombstones(*from..).next()?;
                 Some(SnapshotItem::Despawned(despawned))
             }
             Cursor::Nothing => None,
@@ -116,16 +116,16 @@ impl SnapshotWriter {
         let world = &self.world;
         match &mut self.next {
             Cursor::Player(from) => {
-                let written = world.players.range(*from..).next();
+                let written = world.first_player_from(*from);
                 from.0 = written.map_or(from.0, |(id, _)| id.0) + 1;
             }
             Cursor::Nodes(stack) => {
                 if let Some(written) = stack.pop() {
-                    stack.extend(world.tree.children(written).rev());
+                    stack.extend(world.tree().children(written).rev());
                 }
             }
             Cursor::Despawned(from) => {
-                let written = world.tree.tombstones(*from..).next();
+                let written = world.tree().tombstones(*from..).next();
                 match written.and_then(|written| written.0.checked_add(1)) {
                     Some(following) => from.0 = following,
                     None => self.next = Cursor::Nothing,

@@ -1,11 +1,11 @@
 //! Executes a transaction. The caller rolls back the tree when a mutation fails.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, iter};
 
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     limits::{MAX_CALL_ARGUMENTS, MAX_PROPERTIES, MAX_TRANSACTION_STEPS},
-    mutation::{Guard, Lane, Limit, Mutation, ParentRef, Receivers, Rejection, Transaction},
+    mutation::{Guard, Lane, Limit, Mutation, ParentRef, Receivers, Rejection, Spawn, Transaction},
     simulation::{SimulationClaim, Simulator},
     value::Value,
 };
@@ -16,21 +16,41 @@ use crate::{
     node::{Node, check_name, encode_value},
     permissions::Proposer,
     player::Player,
+    spawn::check_spawn,
     tree::Tree,
 };
 
 pub(crate) struct TransactionExecutor<'a> {
-    pub(crate) tree: &'a mut Tree,
-    pub(crate) players: &'a BTreeMap<PlayerId, Player>,
-    pub(crate) proposer: Proposer<'a>,
+    tree: &'a mut Tree,
+    players: &'a BTreeMap<PlayerId, Player>,
+    proposer: Proposer<'a>,
     /// The counter of the last node that the proposer spawned.
-    pub(crate) spawn_counter: u32,
-    pub(crate) version: LogIndex,
-    pub(crate) effects: &'a mut Vec<Effect>,
+    spawn_counter: u32,
+    version: LogIndex,
+    effects: &'a mut Vec<Effect>,
 }
 
-impl TransactionExecutor<'_> {
-    pub(crate) fn execute(&mut self, transaction: &Transaction) -> Result<(), Rejection> {
+impl<'a> TransactionExecutor<'a> {
+    pub(crate) const fn new(
+        tree: &'a mut Tree,
+        players: &'a BTreeMap<PlayerId, Player>,
+        proposer: Proposer<'a>,
+        spawn_counter: u32,
+        version: LogIndex,
+        effects: &'a mut Vec<Effect>,
+    ) -> Self {
+        Self {
+            tree,
+            players,
+            proposer,
+            spawn_counter,
+            version,
+            effects,
+        }
+    }
+
+    /// Executes the transaction and returns the proposer's new spawn counter.
+    pub(crate) fn execute(mut self, transaction: &Transaction) -> Result<u32, Rejection> {
         let Transaction { guards, steps } = transaction;
         if guards.len() > MAX_TRANSACTION_STEPS
             || !(1..=MAX_TRANSACTION_STEPS).contains(&steps.len())
@@ -45,7 +65,7 @@ impl TransactionExecutor<'_> {
         for (index, step) in steps.iter().enumerate() {
             self.step(index, step)?;
         }
-        Ok(())
+        Ok(self.spawn_counter)
     }
 
     fn guard_holds(&self, guard: &Guard) -> bool {
@@ -85,6 +105,16 @@ impl TransactionExecutor<'_> {
                 self.call(index, *node, method, arguments)
             }
         }
+    }
+
+    fn spawn(&mut self, spawn: &Spawn) -> Result<(), Rejection> {
+        check_spawn(self.tree, &self.proposer, &mut self.spawn_counter, spawn)?;
+        let versions = iter::repeat(self.version);
+        let mut node = Node::build(spawn.clone(), versions, self.tree.scratch())?;
+        node.set_creator(self.proposer.network);
+        self.tree.insert(node)?;
+        self.effects.push(Effect::Spawned { node: spawn.node });
+        Ok(())
     }
 
     fn despawn(&mut self, node: NodeId) -> Result<(), Rejection> {

@@ -67,7 +67,7 @@ impl SampledSession {
     /// # Errors
     /// Returns a message if the thread cannot be spawned.
     pub fn start(&mut self, play_space: PlaySpace) -> Result<(), String> {
-        let thread = SamplerThread::start(self.functions, self.spaces.base)?;
+        let thread = SamplerThread::start(self.functions, self.spaces.base())?;
         self.meter = Some(PaceMeter::new(thread.pace_counters()));
         self.thread = Some(thread);
         self.mapping = SpaceMapping::default();
@@ -85,7 +85,7 @@ impl SampledSession {
         let Some(thread) = &mut self.thread else {
             return;
         };
-        let Some(mapping) = mapping_now(self.functions, self.spaces.base, play_space) else {
+        let Some(mapping) = mapping_now(self.functions, self.spaces.base(), play_space) else {
             return;
         };
         let change = mapping.change_from(&self.mapping);
@@ -99,7 +99,7 @@ impl SampledSession {
     /// Marks the next samples as jumps if recentering has moved the base space. The stage space
     /// does not move; [`Self::follow`] detects the change in that case.
     pub fn recentered(&mut self) {
-        if self.spaces.base_type == xr::ReferenceSpaceType::LOCAL {
+        if self.spaces.moves_on_recenter() {
             self.send(SamplerCommand::Jump);
         }
     }

@@ -66,9 +66,9 @@ pub(super) struct ChannelHandles {
 /// The spaces of one session. To be dropped before the session is destroyed, and after the thread that uses them has ended.
 pub(super) struct Spaces {
     functions: Functions,
-    pub base: xr::Space,
+    base: xr::Space,
     /// The runtime may move the local space.
-    pub base_type: xr::ReferenceSpaceType,
+    base_type: xr::ReferenceSpaceType,
     view: xr::Space,
     hands: [HandSpaces; 2],
 }
@@ -143,6 +143,16 @@ impl Spaces {
             joints: hand.tracker,
             actions: hand.actions,
         })
+    }
+
+    /// Returns the space in which controllers are located.
+    pub(super) const fn base(&self) -> xr::Space {
+        self.base
+    }
+
+    /// Returns whether the runtime moves the base space when the player recenters.
+    pub(super) fn moves_on_recenter(&self) -> bool {
+        self.base_type == xr::ReferenceSpaceType::LOCAL
     }
 }
 

@@ -2,20 +2,12 @@
 
 use synced_protocol::id::{ReplicaId, ServerId};
 
-use super::{Group, GroupIo};
+use super::{Group, GroupIo, LeaderTransfer};
 use crate::{
     codec::{GroupMessage, Message},
     error::ChangeError,
     output::PeerLane,
 };
-
-/// A leader transfer in progress.
-#[derive(Debug)]
-pub(super) struct LeaderTransfer {
-    /// Whether TimeoutNow was sent. The transferee may receive it late and win an election at any time, so this leader has no lease for the
-    /// rest of the term.
-    timeout_now_sent: bool,
-}
 
 impl Group {
     pub(crate) fn transfer(

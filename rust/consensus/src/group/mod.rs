@@ -3,9 +3,12 @@
 mod adaptive_timeout;
 mod apply;
 mod election;
+mod election_timer;
+mod io;
 mod leader_lease;
 mod leader_transfer;
 mod membership;
+mod proposal_queue;
 mod proposals;
 mod quiescence;
 mod ready;
@@ -20,7 +23,7 @@ use std::{
     sync::Arc,
 };
 
-use raft::{RawNode, StateRole};
+use raft::{RawNode, StateRole, eraftpb::Message as EngineMessage};
 use synced_protocol::{
     id::{GroupId, ReplicaId, ServerId},
     store::{LogSnapshot, MemberAddress, Members, StoreWrite, WriteId},
@@ -28,33 +31,16 @@ use synced_protocol::{
 };
 
 use self::{
-    election::ElectionTimer,
+    election_timer::ElectionTimer,
+    io::queue_write,
     leader_lease::LeaderLease,
-    leader_transfer::LeaderTransfer,
-    proposals::ProposalQueue,
-    ready::UnstoredReady,
+    proposal_queue::ProposalQueue,
     snapshots::{IncomingSnapshot, OutgoingSnapshot},
     stall_detector::StallDetector,
 };
-use crate::{
-    config::RaftConfig, engine::RaftLog, event::RaftEvent, members, peers::PeerTable,
-    status::RaftCounters,
-};
+use crate::{engine::RaftLog, event::RaftEvent, members, status::RaftCounters};
 
-/// What a group uses of its server.
-pub(crate) struct GroupIo<'a> {
-    pub(crate) now: Micros,
-    pub(crate) config: &'a RaftConfig,
-    pub(crate) peers: &'a mut PeerTable,
-    pub(crate) events: &'a mut VecDeque<(GroupId, RaftEvent)>,
-    pub(crate) last_write: &'a mut WriteId,
-    /// Bytes of the entries that all groups have written since the start.
-    pub(crate) written_bytes: &'a mut u64,
-    /// How many of them there may be between two snapshots of a group that has written any.
-    pub(crate) snapshot_span_bytes: u64,
-    /// Whether a small batch waits until the driver has it sent.
-    pub(crate) holds_proposals: bool,
-}
+pub(crate) use io::GroupIo;
 
 /// One Raft group of this server.
 pub(crate) struct Group {
@@ -101,6 +87,29 @@ pub(crate) struct Group {
 struct Leadership {
     term: u64,
     serving: bool,
+}
+
+/// A leader transfer in progress.
+#[derive(Debug)]
+struct LeaderTransfer {
+    /// Whether TimeoutNow was sent. The transferee may receive it late and win an election at any time, so this leader has no lease for the
+    /// rest of the term.
+    timeout_now_sent: bool,
+}
+
+/// A `Ready` whose write is not stored yet.
+#[derive(Debug)]
+struct UnstoredReady {
+    /// raft-rs's number for it.
+    number: u64,
+    /// The write to wait for, if there is one beside the earlier ones.
+    write: Option<WriteId>,
+    /// Messages that may only be sent after the write.
+    messages: Vec<EngineMessage>,
+    /// Index of the snapshot in it.
+    snapshot: Option<u64>,
+    /// Whether it contains only a vote or a new term.
+    is_vote: bool,
 }
 
 impl Group {
@@ -155,30 +164,12 @@ impl Group {
     }
 
     fn write(&self, io: &mut GroupIo<'_>, fill: impl FnOnce(&mut StoreWrite)) -> WriteId {
-        io.write(self.id, fill)
+        queue_write(io, self.id, fill)
     }
 
     /// Begins a group in the store, without members and entries.
     pub(crate) fn store_empty(io: &mut GroupIo<'_>, group: GroupId) {
         let nothing = LogSnapshot::initial(Members::default());
-        io.write(group, |write| write.snapshot = Some(Arc::new(nothing)));
-    }
-}
-
-impl GroupIo<'_> {
-    fn write(&mut self, group: GroupId, fill: impl FnOnce(&mut StoreWrite)) -> WriteId {
-        let id = WriteId(self.last_write.0 + 1);
-        *self.last_write = id;
-        let mut write = StoreWrite {
-            id,
-            group,
-            durability: self.config.durability,
-            snapshot: None,
-            entries: Vec::new(),
-            hard_state: None,
-        };
-        fill(&mut write);
-        self.peers.write(write);
-        id
+        queue_write(io, group, |write| write.snapshot = Some(Arc::new(nothing)));
     }
 }

@@ -11,28 +11,13 @@ use synced_protocol::{
     store::{HardState, WriteId},
 };
 
-use super::{Group, GroupIo, Leadership};
+use super::{Group, GroupIo, Leadership, UnstoredReady};
 use crate::{
     codec::{Heartbeat, Message},
     engine::{entry_from, message_from},
     event::RaftEvent,
     output::PeerLane,
 };
-
-/// A `Ready` whose write is not stored yet.
-#[derive(Debug)]
-pub(super) struct UnstoredReady {
-    /// raft-rs's number for it.
-    number: u64,
-    /// The write to wait for, if there is one beside the earlier ones.
-    write: Option<WriteId>,
-    /// Messages that may only be sent after the write.
-    messages: Vec<EngineMessage>,
-    /// Index of the snapshot in it.
-    snapshot: Option<u64>,
-    /// Whether it contains only a vote or a new term.
-    is_vote: bool,
-}
 
 impl Group {
     /// Handles everything that raft-rs has ready.
@@ -188,7 +173,10 @@ impl Group {
                 io.peers.send_heartbeat(to, times, heartbeat);
             }
             MessageType::MsgHeartbeatResponse => {
-                let times = (self.election.heartbeat_sent_at(), self.stick_to_leader(io));
+                let times = (
+                    self.election.heartbeat_sent_at(),
+                    self.election.stick_to_leader(io),
+                );
                 io.peers.send_heartbeat_response(to, times, heartbeat);
             }
             MessageType::MsgSnapshot => self.send_snapshot(io, to, &message),
@@ -217,7 +205,7 @@ impl Group {
                 serving: false,
             });
             self.counters.elections_won += 1;
-            self.reset_campaigns();
+            self.election.reset_campaigns(self.own);
         }
         if !self.is_serving() && self.failure.is_none() {
             let leader = if is_leader {

@@ -1,7 +1,7 @@
 //! Handles messages from other replicas.
 
 use raft::{
-    StateRole,
+    ProgressState, StateRole,
     eraftpb::{Message as EngineMessage, MessageType},
 };
 use synced_protocol::{
@@ -9,7 +9,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::{Group, GroupIo, election::stickiness_max};
+use super::{Group, GroupIo, election_timer::stickiness_max};
 use crate::{
     codec::{GroupMessage, Heartbeat, INDEX_LIMIT, Message},
     engine::message_into,
@@ -185,7 +185,7 @@ impl Group {
             term: raft.term,
             committed: raft.raft_log.committed,
         };
-        let times = (sent_at, self.stick_to_leader(io));
+        let times = (sent_at, self.election.stick_to_leader(io));
         io.peers.send_heartbeat_response(from, times, response);
     }
 
@@ -222,7 +222,7 @@ impl Group {
             if let Some(before) = before
                 && self.lease.answered(&self.members, self.own) > Some(before)
             {
-                self.record_quorum_contact(io, before);
+                self.election.record_quorum_contact(io, before);
             }
             if !self.needs_heartbeat_response(from, io.now) {
                 return;
@@ -264,6 +264,17 @@ impl Group {
         self.failure = Some(reason);
         self.unstored.clear();
         self.incoming_snapshot = None;
+    }
+
+    /// Whether raft-rs needs a follower's heartbeat response.
+    fn needs_heartbeat_response(&mut self, replica: ReplicaId, now: Micros) -> bool {
+        let last = self.engine.raft.raft_log.last_index();
+        let Some(progress) = self.engine.raft.prs().get(replica.0) else {
+            return false;
+        };
+        let replicates = progress.state == ProgressState::Replicate && !progress.ins.full();
+        let matched = progress.matched;
+        !replicates || self.stall_detector.has_stalled(replica, matched, now) && matched < last
     }
 }
 

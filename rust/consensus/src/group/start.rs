@@ -11,9 +11,9 @@ use synced_protocol::{
 
 use super::{
     Group, GroupIo,
-    election::{ElectionTimer, TIMEOUT_DOUBLINGS_MAX},
+    election_timer::{ElectionTimer, TIMEOUT_DOUBLINGS_MAX},
     leader_lease::LeaderLease,
-    proposals::ProposalQueue,
+    proposal_queue::ProposalQueue,
     stall_detector::StallDetector,
 };
 use crate::{

@@ -4,6 +4,11 @@ use glam::{Quat, Vec3};
 
 use crate::time::Micros;
 
+/// The most samples in a batch.
+pub const MAX_BATCH_FRAMES: usize = 64;
+/// The maximum age of a batch's first sample when its datagram is sent.
+pub const MAX_FRAME_AGE: Micros = Micros::from_secs(16);
+
 /// A sample of a tracked controller, in the space of the tracked node's parent.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub struct InputFrame {

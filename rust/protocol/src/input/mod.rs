@@ -30,18 +30,13 @@ mod vector_predictor;
 
 use crate::{bits::BitWriter, error::DecodeError, time::Micros};
 
-pub use frame::{Controls, InputFrame};
+pub use frame::{Controls, InputFrame, MAX_BATCH_FRAMES, MAX_FRAME_AGE};
 pub use joints::{
     HandJoints, JOINT_ORIENTATION_ERROR_RAD_MAX, JOINT_POSITION_ERROR_M_MAX, JOINTS, Joint,
     MAX_JOINTS_BYTES, decode_joints, encode_joints,
 };
 pub use pose::Pose;
 pub use precision::Precision;
-
-/// The most samples in a batch.
-pub const MAX_BATCH_FRAMES: usize = 64;
-/// The maximum age of a batch's first sample when its datagram is sent.
-pub const MAX_FRAME_AGE: Micros = Micros::from_secs(16);
 
 /// Appends a batch of samples, the oldest first: the last [`MAX_BATCH_FRAMES`] of them; nothing without samples. Clamps
 /// numbers out of range; NaN becomes zero, an invalid orientation the identity. Times become monotonic and no later than

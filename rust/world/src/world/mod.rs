@@ -1,11 +1,14 @@
 //! The replicated state and how log entries change it.
 
+mod restore;
+mod snapshot_reader;
+
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
     limits::{MAX_PLAYERS, MAX_ROLES},
-    message::{Admission, Change, JoinKeyHash, LogEntry, PlayerEntry},
+    message::{Admission, Change, FinalValue, JoinKeyHash, LogEntry, PlayerEntry},
     mutation::{Access, Lane, Limit, OnOwnerLeft, Policy, Rejection, Transaction},
     simulation::Simulator,
     time::Micros,
@@ -23,15 +26,18 @@ use crate::{
     tree::Tree,
 };
 
+pub use restore::ReplicaMismatch;
+pub use snapshot_reader::{SnapshotError, SnapshotReader};
+
 /// The replicated state: players and nodes.
 #[derive(Debug, Default, Clone)]
 pub struct World {
-    pub(crate) log_index: LogIndex,
-    pub(crate) players: BTreeMap<PlayerId, Player>,
-    pub(crate) tree: Tree,
-    pub(crate) last_player: PlayerId,
+    log_index: LogIndex,
+    players: BTreeMap<PlayerId, Player>,
+    tree: Tree,
+    last_player: PlayerId,
     /// The leaky bucket that all players share.
-    pub(crate) shared_touched: TouchBucket,
+    shared_touched: TouchBucket,
     players_digest: u64,
 }
 
@@ -234,7 +240,7 @@ impl World {
     }
 
     /// Adds a player unless already present.
-    pub(crate) fn join(
+    fn join(
         &mut self,
         entry: &PlayerEntry,
         key_hash: JoinKeyHash,
@@ -317,6 +323,54 @@ impl World {
         Ok(ApplyOutcome::Applied)
     }
 
+    /// Sets each value that can be set and skips the others: since the leader proposed this entry, a node may have been
+    /// despawned, changed its owner or received a newer value.
+    fn set_final_values(
+        &mut self,
+        player: PlayerId,
+        values: &[FinalValue],
+        effects: &mut Vec<Effect>,
+    ) -> Result<ApplyOutcome, Rejection> {
+        if self.player(player).is_none() {
+            return Err(Rejection::PlayerMissing(player));
+        }
+        for final_value in values {
+            if self.accepts_final_value(player, final_value) && self.set_final_value(final_value) {
+                let FinalValue { node, property, .. } = *final_value;
+                effects.push(Effect::PropertySet { node, property });
+            }
+        }
+        Ok(ApplyOutcome::Applied)
+    }
+
+    fn accepts_final_value(&self, owner: PlayerId, final_value: &FinalValue) -> bool {
+        let Some(node) = self.node(final_value.node) else {
+            return false;
+        };
+        let property = node.property(final_value.property);
+        self.owns(owner, node)
+            && property.is_some_and(|property| {
+                property.lane() == Lane::Live && property.version() <= final_value.newer_than
+            })
+    }
+
+    /// `false` when a limit is exceeded.
+    fn set_final_value(&mut self, final_value: &FinalValue) -> bool {
+        let version = self.log_index;
+        let savepoint = self.tree.savepoint();
+        let written = self.tree.set_property(
+            final_value.node,
+            final_value.property,
+            &final_value.value,
+            version,
+        );
+        match written {
+            Ok(()) => self.tree.commit(),
+            Err(_) => self.tree.roll_back(savepoint),
+        }
+        written.is_ok()
+    }
+
     fn nodes_where(&self, is_wanted: impl Fn(&Node) -> bool) -> Vec<NodeId> {
         let wanted = self.nodes().filter(|node| is_wanted(node));
         wanted.map(Node::id).collect()
@@ -368,24 +422,32 @@ impl World {
         };
         let savepoint = self.tree.savepoint();
         let effects_before = effects.len();
-        let mut executor = TransactionExecutor {
-            tree: &mut self.tree,
-            players: &self.players,
+        let executor = TransactionExecutor::new(
+            &mut self.tree,
+            &self.players,
             proposer,
             spawn_counter,
-            version: self.log_index,
+            self.log_index,
             effects,
-        };
+        );
         let result = executor.execute(transaction);
-        let counter = executor.spawn_counter;
         match result {
-            Ok(()) => self.tree.commit(),
+            Ok(_) => self.tree.commit(),
             Err(_) => {
                 self.tree.roll_back(savepoint);
                 effects.truncate(effects_before);
             }
         }
-        result.map(|()| counter)
+        result
+    }
+
+    pub(crate) const fn tree(&self) -> &Tree {
+        &self.tree
+    }
+
+    /// Returns the first player whose id is at least `from`.
+    pub(crate) fn first_player_from(&self, from: PlayerId) -> Option<(&PlayerId, &Player)> {
+        self.players.range(from..).next()
     }
 
     fn proposer(&self, player: PlayerId) -> Option<Proposer<'_>> {

@@ -1,27 +1,13 @@
-//! Receives a snapshot from the leader, in chunks.
-
-use std::sync::Arc;
+//! Reassembles a snapshot from its chunks.
 
 use bytes::Bytes;
-use raft::{
-    Ready,
-    eraftpb::{Message as EngineMessage, MessageType},
-};
 use synced_protocol::{
     id::{LogIndex, ReplicaId, Term},
     store::LogSnapshot,
 };
 
 use super::count;
-use crate::{
-    codec::{
-        GroupMessage, Message, SnapshotChunk, SnapshotOffer, SnapshotPosition, SnapshotResponse,
-    },
-    engine::snapshot_metadata,
-    event::RaftEvent,
-    group::{Group, GroupIo},
-    output::PeerLane,
-};
+use crate::codec::{SnapshotChunk, SnapshotOffer, SnapshotPosition};
 
 /// A snapshot that is being received.
 #[derive(Debug)]
@@ -33,7 +19,7 @@ pub(in crate::group) struct IncomingSnapshot {
 }
 
 /// What was done with a chunk.
-enum ChunkResult {
+pub(super) enum ChunkResult {
     Appended,
     /// It is a duplicate, or an earlier one is missing.
     Ignored,
@@ -42,7 +28,41 @@ enum ChunkResult {
 }
 
 impl IncomingSnapshot {
-    fn append(&mut self, chunk: &SnapshotChunk) -> ChunkResult {
+    /// Starts receiving `offer`. Keeps the chunks of `previous` if it is the same transfer.
+    pub(super) fn resume(previous: Option<Self>, from: ReplicaId, offer: SnapshotOffer) -> Self {
+        // Another leader's snapshot at the same index has the same state, but its bytes may differ.
+        let resumed = previous.filter(|previous| previous.matches(from, offer.position));
+        let (parts, bytes) = resumed.map_or_else(Default::default, |r| (r.parts, r.bytes));
+        Self {
+            from,
+            offer,
+            parts,
+            bytes,
+        }
+    }
+
+    pub(super) fn matches(&self, from: ReplicaId, position: SnapshotPosition) -> bool {
+        self.from == from && self.offer.position == position
+    }
+
+    pub(super) const fn sender(&self) -> ReplicaId {
+        self.from
+    }
+
+    pub(super) const fn offer(&self) -> &SnapshotOffer {
+        &self.offer
+    }
+
+    /// Returns the number of chunks received so far.
+    pub(super) fn received(&self) -> u32 {
+        count(&self.parts)
+    }
+
+    pub(super) fn finish(self) -> LogSnapshot {
+        assemble_snapshot(&self.offer, self.parts)
+    }
+
+    pub(super) fn append(&mut self, chunk: &SnapshotChunk) -> ChunkResult {
         if chunk.number != count(&self.parts) || chunk.number >= self.offer.chunks {
             return ChunkResult::Ignored;
         }
@@ -56,150 +76,11 @@ impl IncomingSnapshot {
     }
 }
 
-impl Group {
-    pub(in crate::group) fn receive_snapshot_offer(
-        &mut self,
-        io: &mut GroupIo<'_>,
-        from: ReplicaId,
-        offer: SnapshotOffer,
-    ) {
-        if offer.term < self.term() {
-            return;
-        }
-        let index = offer.position.index;
-        let known = self.engine.store().term_of(index);
-        let committed = index <= self.engine.raft.raft_log.committed;
-        if committed && known.is_some_and(|term| term != offer.position.term) {
-            self.counters.messages_refused += 1;
-            return;
-        }
-        self.record_leader_contact(io, from);
-        if committed || known == Some(offer.position.term) {
-            self.send_snapshot_response(io, from, offer.position, offer.chunks);
-            self.step(snapshot_message(
-                from,
-                offer.term,
-                &assemble_snapshot(&offer, Vec::new()),
-            ));
-            return;
-        }
-        // Another leader's snapshot at the same index has the same state, but its bytes may differ.
-        let resumed = self
-            .incoming_snapshot
-            .take()
-            .filter(|r| r.from == from && r.offer.position == offer.position);
-        let (parts, bytes) = resumed.map_or_else(Default::default, |r| (r.parts, r.bytes));
-        self.incoming_snapshot = Some(IncomingSnapshot {
-            from,
-            offer,
-            parts,
-            bytes,
-        });
-        self.advance_incoming_snapshot(io);
-    }
-
-    pub(in crate::group) fn receive_snapshot_chunk(
-        &mut self,
-        io: &mut GroupIo<'_>,
-        from: ReplicaId,
-        chunk: SnapshotChunk,
-    ) {
-        let term = self.engine.raft.term;
-        let is_of =
-            |r: &&mut IncomingSnapshot| r.from == from && r.offer.position == chunk.position;
-        let Some(incoming) = self.incoming_snapshot.as_mut().filter(is_of) else {
-            return;
-        };
-        let still_leads = incoming.offer.term >= term;
-        let result = incoming.append(&chunk);
-        if still_leads {
-            self.record_leader_contact(io, from);
-        }
-        match result {
-            ChunkResult::Appended => self.advance_incoming_snapshot(io),
-            ChunkResult::Ignored => {}
-            ChunkResult::TooLarge => {
-                self.incoming_snapshot = None;
-                self.counters.messages_refused += 1;
-            }
-        }
-    }
-
-    /// Tells the leader how many chunks have arrived, and installs the snapshot once it is complete.
-    fn advance_incoming_snapshot(&mut self, io: &mut GroupIo<'_>) {
-        let Some(incoming) = self.incoming_snapshot.as_ref() else {
-            return;
-        };
-        let (from, position, received) = (
-            incoming.from,
-            incoming.offer.position,
-            count(&incoming.parts),
-        );
-        self.send_snapshot_response(io, from, position, received);
-        if received == incoming.offer.chunks
-            && let Some(incoming) = self.incoming_snapshot.take()
-        {
-            self.counters.snapshots_received += 1;
-            let snapshot = Arc::new(assemble_snapshot(&incoming.offer, incoming.parts));
-            let message = snapshot_message(from, incoming.offer.term, &snapshot);
-            self.restoring_snapshot = Some(snapshot);
-            self.step(message);
-            self.process_ready(io);
-            self.restoring_snapshot = None;
-        }
-    }
-
-    fn send_snapshot_response(
-        &self,
-        io: &mut GroupIo<'_>,
-        to: ReplicaId,
-        position: SnapshotPosition,
-        received: u32,
-    ) {
-        let response = GroupMessage::SnapshotResponse(SnapshotResponse { position, received });
-        io.peers
-            .send(to, PeerLane::Frame, &Message::Group(self.id, response));
-    }
-
-    /// Installs the snapshot that raft-rs has accepted, if any, and returns its index.
-    pub(in crate::group) fn restore_snapshot(
-        &mut self,
-        io: &mut GroupIo<'_>,
-        ready: &Ready,
-    ) -> Option<u64> {
-        if ready.snapshot().is_empty() {
-            return None;
-        }
-        let snapshot = self.restoring_snapshot.take()?;
-        let index = snapshot.index.0;
-        self.engine.mut_store().restore(Arc::clone(&snapshot));
-        self.members = snapshot.members.clone();
-        self.peers_changed = true;
-        self.history = vec![(index, self.members.clone())];
-        self.applied = index;
-        self.snapshot_requested_at = None;
-        self.report_restored(io, &snapshot);
-        self.emit(io, RaftEvent::MembersChanged(self.members.clone()));
-        Some(index)
-    }
-}
-
-fn assemble_snapshot(offer: &SnapshotOffer, parts: Vec<Bytes>) -> LogSnapshot {
+pub(super) fn assemble_snapshot(offer: &SnapshotOffer, parts: Vec<Bytes>) -> LogSnapshot {
     LogSnapshot {
         index: LogIndex(offer.position.index),
         term: Term(offer.position.term),
         members: offer.members.clone(),
         parts,
     }
-}
-
-fn snapshot_message(from: ReplicaId, term: u64, snapshot: &LogSnapshot) -> EngineMessage {
-    let mut out = EngineMessage {
-        from: from.0,
-        term,
-        ..EngineMessage::default()
-    };
-    out.set_msg_type(MessageType::MsgSnapshot);
-    out.set_snapshot(snapshot_metadata(snapshot));
-    out
 }

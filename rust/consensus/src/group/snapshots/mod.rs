@@ -3,6 +3,8 @@
 mod compaction;
 mod incoming;
 mod outgoing;
+mod receive;
+mod send;
 
 use bytes::Bytes;
 use synced_protocol::store::LogSnapshot;

@@ -1,8 +1,8 @@
 //! The skeletal layout of a hand: each joint relative to its parent, along the bones.
 
 use super::{
-    JOINTS, PARENT,
     hand::{HandInSteps, JointInSteps, ORIENTATIONS, RADIUS_BITS, RADIUS_MAX},
+    skeleton::{JOINTS, PARENT},
 };
 use crate::{
     bits::{BitReader, BitWriter, signed_width, unzigzag, zigzag},

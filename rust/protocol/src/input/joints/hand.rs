@@ -2,7 +2,7 @@
 
 use glam::{DQuat, Vec3};
 
-use super::{HandJoints, JOINTS, Joint};
+use super::skeleton::{HandJoints, JOINTS, Joint};
 use crate::{
     input::{
         Pose,

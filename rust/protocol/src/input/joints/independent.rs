@@ -2,8 +2,8 @@
 //! absolute orientations.
 
 use super::{
-    JOINTS, PARENT,
     hand::{HandInSteps, JointInSteps, ORIENTATIONS, RADIUS_BITS},
+    skeleton::{JOINTS, PARENT},
 };
 use crate::{
     bits::{BitReader, BitWriter, signed_width},

@@ -6,8 +6,8 @@
 mod bone_chain;
 mod hand;
 mod independent;
+mod skeleton;
 
-use super::Pose;
 use crate::{
     bits::{BitReader, BitWriter},
     error::DecodeError,
@@ -15,38 +15,14 @@ use crate::{
 };
 use hand::HandInSteps;
 
-/// The number of joints, in the order of `XR_EXT_hand_tracking`: palm, wrist, four of the thumb, five of each other
-/// finger, from its root to its tip.
-pub const JOINTS: usize = 26;
+pub use skeleton::{HandJoints, JOINTS, Joint};
+
 /// The largest encoding of a hand whose joints are within 12 cm of their parents. A real hand takes about 120 bytes.
 pub const MAX_JOINTS_BYTES: usize = 200;
 /// The maximum position error of a decoded joint, in metres.
 pub const JOINT_POSITION_ERROR_M_MAX: f32 = 1e-3;
 /// The maximum orientation error of a decoded joint, in radians.
 pub const JOINT_ORIENTATION_ERROR_RAD_MAX: f32 = 0.5_f32.to_radians();
-
-/// The joints of a hand at one time.
-#[derive(Debug, Clone, Copy, PartialEq, Default)]
-pub struct HandJoints {
-    /// When the XR runtime measured them, in session time.
-    pub sampled_at: Micros,
-    /// In the space of the tracked node's parent.
-    pub joints: [Joint; JOINTS],
-}
-
-/// A joint of a hand.
-#[derive(Debug, Clone, Copy, PartialEq, Default)]
-pub struct Joint {
-    /// Its pose.
-    pub pose: Pose,
-    /// The distance from the joint to the skin, in metres, up to 0.063.
-    pub radius: f32,
-}
-
-/// The parent of each joint but the palm.
-const PARENT: [usize; JOINTS] = [
-    0, 0, 1, 2, 3, 4, 1, 6, 7, 8, 9, 1, 11, 12, 13, 14, 1, 16, 17, 18, 19, 1, 21, 22, 23, 24,
-];
 
 /// Appends a hand's joints without their time. Clamps numbers out of range; NaN becomes zero, an invalid orientation the
 /// identity.

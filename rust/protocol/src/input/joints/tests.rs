@@ -1,7 +1,8 @@
 use glam::{DVec3, Quat, Vec3};
 use proptest::prelude::*;
 
-use super::*;
+use super::{skeleton::PARENT, *};
+use crate::input::Pose;
 
 /// The root of each finger and its position relative to the wrist, in metres.
 const ROOTS: [(usize, [f32; 3]); 5] = [

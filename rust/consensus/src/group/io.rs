@@ -1,0 +1,47 @@
+//! The parts of a server that its groups share.
+
+use std::collections::VecDeque;
+
+use synced_protocol::{
+    id::GroupId,
+    store::{StoreWrite, WriteId},
+    time::Micros,
+};
+
+use crate::{config::RaftConfig, event::RaftEvent, peers::PeerTable};
+
+/// What a group uses of its server.
+pub(crate) struct GroupIo<'a> {
+    pub(crate) now: Micros,
+    pub(crate) config: &'a RaftConfig,
+    pub(crate) peers: &'a mut PeerTable,
+    pub(crate) events: &'a mut VecDeque<(GroupId, RaftEvent)>,
+    pub(crate) last_write: &'a mut WriteId,
+    /// Bytes of the entries that all groups have written since the start.
+    pub(crate) written_bytes: &'a mut u64,
+    /// How many of them there may be between two snapshots of a group that has written any.
+    pub(crate) snapshot_span_bytes: u64,
+    /// Whether a small batch waits until the driver has it sent.
+    pub(crate) holds_proposals: bool,
+}
+
+/// Queues a write to the store for `group` and returns its id. `fill` sets the contents.
+pub(super) fn queue_write(
+    io: &mut GroupIo<'_>,
+    group: GroupId,
+    fill: impl FnOnce(&mut StoreWrite),
+) -> WriteId {
+    let id = WriteId(io.last_write.0 + 1);
+    *io.last_write = id;
+    let mut write = StoreWrite {
+        id,
+        group,
+        durability: io.config.durability,
+        snapshot: None,
+        entries: Vec::new(),
+        hard_state: None,
+    };
+    fill(&mut write);
+    io.peers.write(write);
+    id
+}

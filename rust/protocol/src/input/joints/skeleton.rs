@@ -1,0 +1,30 @@
+//! The joints of a hand and their hierarchy.
+
+use crate::{input::Pose, time::Micros};
+
+/// The number of joints, in the order of `XR_EXT_hand_tracking`: palm, wrist, four of the thumb, five of each other
+/// finger, from its root to its tip.
+pub const JOINTS: usize = 26;
+
+/// The joints of a hand at one time.
+#[derive(Debug, Clone, Copy, PartialEq, Default)]
+pub struct HandJoints {
+    /// When the XR runtime measured them, in session time.
+    pub sampled_at: Micros,
+    /// In the space of the tracked node's parent.
+    pub joints: [Joint; JOINTS],
+}
+
+/// A joint of a hand.
+#[derive(Debug, Clone, Copy, PartialEq, Default)]
+pub struct Joint {
+    /// Its pose.
+    pub pose: Pose,
+    /// The distance from the joint to the skin, in metres, up to 0.063.
+    pub radius: f32,
+}
+
+/// The parent of each joint but the palm.
+pub(super) const PARENT: [usize; JOINTS] = [
+    0, 0, 1, 2, 3, 4, 1, 6, 7, 8, 9, 1, 11, 12, 13, 14, 1, 16, 17, 18, 19, 1, 21, 22, 23, 24,
+];
