@@ -39,7 +39,7 @@ pub struct CounterWorkload {
 }
 
 /// What the two players saw.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, PartialEq, Eq)]
 pub struct CounterHistory {
     /// When each number was confirmed to its writer, in local time; the first number is 1.
     pub confirmed_at: Vec<Micros>,

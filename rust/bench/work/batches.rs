@@ -5,7 +5,11 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::{BenchmarkVisitor, Repeated, fixtures::EPOCH, samples};
+use super::{
+    benchmark::{BenchmarkVisitor, Repeated},
+    fixtures::EPOCH,
+    samples,
+};
 
 const SENT_AT: Micros = EPOCH;
 

@@ -8,7 +8,7 @@ use synced_protocol::{
 };
 
 use super::{
-    Benchmark, BenchmarkVisitor,
+    benchmark::{Benchmark, BenchmarkVisitor},
     fixtures::{BATCH, EPOCH, FRAME, POSE, entry, set, transform},
     samples::{self, Datagrams},
     session::{ME, OTHER, SessionFixture},
@@ -151,11 +151,11 @@ impl SendHands {
             let (samples, taken) = RingBuffer::new(samples::SAMPLES);
             let feed = TrackerFeed::new(taken);
             session
-                .channel
+                .channel()
                 .attach_tracker(NodeId::spawned(ME, counter), feed);
             samples
         });
-        session.channel.flush();
+        session.channel().flush();
         Self { session, feeds }
     }
 }
@@ -170,7 +170,7 @@ impl Benchmark for SendHands {
         // Timers that are due by half of the interval run here, so that they do not delay this batch.
         let half = Micros(BATCH.0 / 2);
         self.session.idle(half);
-        self.session.now = self.session.now + half;
+        self.session.skip(half);
         let new = BATCH.0 as usize / 1_000;
         let hand = samples::hand(self.session.session_time());
         for sample in &hand[hand.len() - new..] {
@@ -214,16 +214,16 @@ impl Benchmark for SendValues {
     }
 
     fn run(&mut self, (): ()) {
-        let now = self.session.now;
+        let now = self.session.now();
         for counter in 1..=self.values {
             let node = NodeId::spawned(ME, counter);
             let value = transform(now.0 + u64::from(counter));
-            self.session.channel.set_live(node, POSE, now, value);
+            self.session.channel().set_live(node, POSE, now, value);
         }
-        self.session.channel.flush();
+        self.session.channel().flush();
         let immediate = self.session.handle(Event::Woken);
         // A datagram that is not full waits up to this long for more values.
-        self.session.now = self.session.now + BATCH;
+        self.session.skip(BATCH);
         let later = self.session.handle(Event::Woken);
         let bytes = self.values as usize * 10;
         assert!(immediate + later >= bytes.div_ceil(MAX_UP_DATAGRAM_BYTES));

@@ -11,7 +11,7 @@ use synced_protocol::{
 };
 
 use super::{
-    BenchmarkVisitor, Repeated,
+    benchmark::{BenchmarkVisitor, Repeated},
     fixtures::{EPOCH, commit, cup, entry, kilobyte, set, transform},
     samples::{self, Datagrams},
 };

@@ -11,7 +11,10 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::{Benchmark, BenchmarkVisitor, fixtures::opaque};
+use super::{
+    benchmark::{Benchmark, BenchmarkVisitor},
+    fixtures::opaque,
+};
 
 const GROUP: GroupId = GroupId(0);
 /// Size of a typical mutation in the log.

@@ -13,7 +13,7 @@ use synced_protocol::{
 use synced_server_core::{Server, ServerConfig};
 
 use super::{
-    Benchmark, BenchmarkVisitor,
+    benchmark::{Benchmark, BenchmarkVisitor},
     fixtures::{BATCH, EPOCH, cup, game, kilobyte, set, transform},
     samples::Datagrams,
 };

@@ -24,9 +24,9 @@ const CUPS_IN_PART: usize = 100;
 
 /// A client session and its simulated server.
 pub(crate) struct SessionFixture {
-    pub(crate) channel: SessionChannel,
-    pub(crate) network: NetworkSession,
-    pub(crate) now: Micros,
+    channel: SessionChannel,
+    network: NetworkSession,
+    now: Micros,
     connection: ConnectionId,
     log_index: u64,
 }
@@ -135,6 +135,20 @@ impl SessionFixture {
             read += 1;
         }
         read
+    }
+
+    pub(crate) const fn now(&self) -> Micros {
+        self.now
+    }
+
+    /// Advances the time without waking the session.
+    pub(crate) fn skip(&mut self, span: Micros) {
+        self.now = self.now + span;
+    }
+
+    /// Returns the game thread's end of the session.
+    pub(crate) const fn channel(&mut self) -> &mut SessionChannel {
+        &mut self.channel
     }
 }
 

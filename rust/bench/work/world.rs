@@ -10,7 +10,7 @@ use synced_protocol::{
 use synced_world::{ApplyOutcome, Effect, World};
 
 use super::{
-    Benchmark, BenchmarkVisitor,
+    benchmark::{Benchmark, BenchmarkVisitor},
     fixtures::{cup, entry, set, transform},
 };
 

@@ -158,19 +158,16 @@ pub(crate) struct SessionMeter {
     pub(crate) confirm: LatencyHistogram,
     pub(crate) failover: LatencyHistogram,
     pub(crate) counters: Counters,
-    /// The counters at the last call of [`Self::sample_bits`].
-    last_reported: Counters,
 }
 
 impl SessionMeter {
-    /// The cost of samples since the last call.
-    pub(crate) fn sample_bits(&mut self) -> LiveStats {
-        let (now, before) = (&self.counters, &self.last_reported);
+    /// Returns the bits per sample since the counters had the values in `before`.
+    pub(crate) fn sample_bits(&self, before: &Counters) -> LiveStats {
+        let now = &self.counters;
         let sent = now.samples_sent + now.samples_repeated;
         let sent = sent - before.samples_sent - before.samples_repeated;
         let captured = now.samples_captured - before.samples_captured;
         let bits = 8 * (now.sample_bytes_sent - before.sample_bytes_sent);
-        self.last_reported = self.counters;
         LiveStats {
             bits_per_sample: bits.checked_div(sent).unwrap_or_default(),
             bits_per_captured_sample: bits.checked_div(captured).unwrap_or_default(),

@@ -96,7 +96,7 @@ pub fn measure(plan: &CrowdPlan) -> Outcome<CrowdFigures> {
     let mut seen = SceneLatencies::default();
     for godot in &mut godots {
         let numbers: Vec<f64> = godot.get("act(\"CrowdPlayer\").stop()")?;
-        seen.add(&numbers, &headless)?;
+        add_rows(&mut seen, &numbers, &headless)?;
     }
     godots.into_iter().try_for_each(Player::quit)?;
     cluster.end()?;
@@ -178,29 +178,27 @@ fn crowd(plan: &CrowdPlan, url: &str, players: usize) -> Outcome<Command> {
     Ok(command)
 }
 
-impl SceneLatencies {
-    /// Adds the rows of one Godot, of operations that were written during the measurement.
-    fn add(&mut self, numbers: &[f64], crowd: &CrowdResult) -> Outcome {
-        let (rows, rest) = numbers.as_chunks::<NUMBERS_PER_ROW>();
-        if !rest.is_empty() {
-            return Err(Failure::new("the last row is incomplete"));
-        }
-        let from = crowd.counted_from_us as f64;
-        let counted = from..from + crowd.span_s * 1e6;
-        for [kind, made_us, later_us] in rows {
-            if !counted.contains(made_us) {
-                continue;
-            }
-            let times = match *kind as u32 {
-                0 => &mut self.confirmed,
-                1 => &mut self.live,
-                2 => &mut self.confirmed_of_godots,
-                _ => &mut self.live_of_godots,
-            };
-            times.record(Micros(later_us.max(0.0) as u64));
-        }
-        Ok(())
+/// Adds the rows of one Godot, of operations that were written during the measurement.
+fn add_rows(seen: &mut SceneLatencies, numbers: &[f64], crowd: &CrowdResult) -> Outcome {
+    let (rows, rest) = numbers.as_chunks::<NUMBERS_PER_ROW>();
+    if !rest.is_empty() {
+        return Err(Failure::new("the last row is incomplete"));
     }
+    let from = crowd.counted_from_us as f64;
+    let counted = from..from + crowd.span_s * 1e6;
+    for [kind, made_us, later_us] in rows {
+        if !counted.contains(made_us) {
+            continue;
+        }
+        let times = match *kind as u32 {
+            0 => &mut seen.confirmed,
+            1 => &mut seen.live,
+            2 => &mut seen.confirmed_of_godots,
+            _ => &mut seen.live_of_godots,
+        };
+        times.record(Micros(later_us.max(0.0) as u64));
+    }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -223,7 +221,7 @@ mod tests {
             [0.0, 2_000_000.0, 7_000.0],
         ];
         let mut seen = SceneLatencies::default();
-        seen.add(rows.as_flattened(), &crowd).unwrap();
+        add_rows(&mut seen, rows.as_flattened(), &crowd).unwrap();
         let all = [
             &seen.confirmed,
             &seen.live,
@@ -232,6 +230,6 @@ mod tests {
         ];
         assert_eq!(all.map(LatencyHistogram::count), [1; 4]);
         assert_eq!(seen.confirmed.quantile_ms(1.0).round(), 8.0);
-        assert!(seen.add(&[0.0], &crowd).is_err());
+        assert!(add_rows(&mut seen, &[0.0], &crowd).is_err());
     }
 }

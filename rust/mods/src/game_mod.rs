@@ -240,7 +240,7 @@ impl Mod {
             Some((message.address, message))
         };
         let (returned, message) = self.call(function, calls, write)?;
-        let memory = self.machine.memory.bytes();
+        let memory = self.machine.memory();
         if returned == 0 {
             let is_changed = message.read_back(memory, mutation);
             return Ok(is_changed.ok_or(Fault::Answer)?.then_some(Answer::Changed));
@@ -257,21 +257,20 @@ impl Mod {
         calls: Calls<'_>,
         write: impl FnOnce(&mut Pen<'_>) -> Option<(u64, M)>,
     ) -> Result<(u64, M), Fault> {
-        self.machine.memory.reset();
-        let mut pen = Pen::new(&mut self.machine.memory, MESSAGE_ADDRESSES.start);
+        let mut pen = self.machine.begin_message();
         let (argument, message) = write(&mut pen).ok_or(Fault::Message)?;
         let free = pen.next();
         let copied = free - MESSAGE_ADDRESSES.start;
         calls.used.instructions += (copied / BYTES_PER_INSTRUCTION) as u64;
         let fuel = FUEL.saturating_sub(calls.used.instructions);
-        let mut server = ServerCalls {
-            world: calls.world,
+        let mut server = ServerCalls::new(
+            calls.world,
             free,
-            used: calls.used,
-            changes: calls.changes,
-        };
+            calls.used,
+            calls.changes.map(|changes| &mut *changes),
+        );
         let ended = self.machine.call(function, argument, fuel, &mut server);
-        server.used.instructions += ended.instructions;
+        calls.used.instructions += ended.instructions;
         Ok((ended.returned?, message))
     }
 }

@@ -33,10 +33,10 @@ impl<'a> GuestMemory<'a> {
 
 /// Writes one thing behind the other to the part of a guest's memory that is the server's.
 pub(crate) struct Pen<'a> {
-    pub(crate) memory: &'a mut Memory,
+    memory: &'a mut Memory,
     next: usize,
     /// A buffer that is used again.
-    pub(crate) scratch: Vec<u8>,
+    scratch: Vec<u8>,
 }
 
 impl<'a> Pen<'a> {
@@ -75,5 +75,21 @@ impl<'a> Pen<'a> {
         self.put(at, text.as_bytes());
         self.put(at + text.len(), &[0]);
         Some(at as u64)
+    }
+
+    pub(crate) fn memory(&self) -> &[u8] {
+        self.memory.bytes()
+    }
+
+    /// Calls `write` with an empty buffer whose allocation is reused.
+    pub(crate) fn with_scratch<R>(
+        &mut self,
+        write: impl FnOnce(&mut Self, &mut Vec<u8>) -> R,
+    ) -> R {
+        let mut scratch = std::mem::take(&mut self.scratch);
+        scratch.clear();
+        let result = write(self, &mut scratch);
+        self.scratch = scratch;
+        result
     }
 }

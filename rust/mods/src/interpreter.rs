@@ -26,9 +26,9 @@ const REGISTERS: usize = 64;
 
 /// One call of a function.
 pub(crate) struct Interpreter<'a> {
-    pub(crate) code: &'a Code,
-    pub(crate) memory: &'a mut Memory,
-    pub(crate) state: State,
+    code: &'a Code,
+    memory: &'a mut Memory,
+    state: State,
     /// The address of the last `lr`.
     reserved: Option<u64>,
 }
@@ -290,6 +290,16 @@ impl<'a> Interpreter<'a> {
         self.state.registers[A0] = result;
         self.state.fuel = self.state.fuel.checked_sub(cost).ok_or(Fault::OutOfFuel)?;
         Ok(())
+    }
+
+    pub(crate) const fn state(&self) -> &State {
+        &self.state
+    }
+
+    /// Lends the registers and the memory to machine code.
+    #[cfg(feature = "translation")]
+    pub(crate) fn state_and_memory(&mut self) -> (&mut State, &mut Memory) {
+        (&mut self.state, self.memory)
     }
 }
 

@@ -2,7 +2,9 @@
 
 use crate::{
     calling::{Ended, Host},
+    guest::Pen,
     interpreter::{Interpreter, MachineCode},
+    limits::MESSAGE_ADDRESSES,
     memory::Memory,
     program::{Code, MemoryPart},
     server_calls::BYTES_PER_INSTRUCTION,
@@ -12,7 +14,7 @@ use crate::{
 #[derive(Debug)]
 pub(crate) struct Machine {
     code: Code,
-    pub(crate) memory: Memory,
+    memory: Memory,
     /// If the program was translated.
     machine_code: Option<Box<dyn MachineCode>>,
 }
@@ -49,7 +51,7 @@ impl Machine {
             Some(machine_code) => machine_code.call(&mut run, function, host),
             None => run.call(function, host),
         };
-        let left = run.state.fuel;
+        let left = run.state().fuel;
         let undoing = (self.memory.written_bytes() - written) / BYTES_PER_INSTRUCTION;
         Ended {
             returned,
@@ -59,5 +61,15 @@ impl Machine {
                 fuel
             },
         }
+    }
+
+    pub(crate) fn memory(&self) -> &[u8] {
+        self.memory.bytes()
+    }
+
+    /// Resets the memory to its initial contents, and returns a writer for the next message.
+    pub(crate) fn begin_message(&mut self) -> Pen<'_> {
+        self.memory.reset();
+        Pen::new(&mut self.memory, MESSAGE_ADDRESSES.start)
     }
 }

@@ -189,11 +189,7 @@ impl Values {
         count: usize,
     ) -> Option<Self> {
         pen.put(mutation + 48, &u32::try_from(count).ok()?.to_le_bytes());
-        let before = pen
-            .memory
-            .bytes()
-            .get(first..first + distance * count)?
-            .to_vec();
+        let before = pen.memory().get(first..first + distance * count)?.to_vec();
         Some(Self {
             first,
             distance,

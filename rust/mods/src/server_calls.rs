@@ -36,12 +36,12 @@ type Answer = Option<(u64, u64)>;
 
 /// Answers the calls of a mod.
 pub(crate) struct ServerCalls<'a> {
-    pub(crate) world: &'a World,
+    world: &'a World,
     /// The first free address of the mod's memory that is the server's.
-    pub(crate) free: usize,
-    pub(crate) used: &'a mut Used,
+    free: usize,
+    used: &'a mut Used,
     /// What the mod changes, where it acts on its own.
-    pub(crate) changes: Option<&'a mut Vec<Mutation>>,
+    changes: Option<&'a mut Vec<Mutation>>,
 }
 
 impl Host for ServerCalls<'_> {
@@ -72,7 +72,21 @@ impl Host for ServerCalls<'_> {
     }
 }
 
-impl ServerCalls<'_> {
+impl<'a> ServerCalls<'a> {
+    pub(crate) const fn new(
+        world: &'a World,
+        free: usize,
+        used: &'a mut Used,
+        changes: Option<&'a mut Vec<Mutation>>,
+    ) -> Self {
+        Self {
+            world,
+            free,
+            used,
+            changes,
+        }
+    }
+
     fn print(&mut self, memory: GuestMemory<'_>, text: u64) -> Answer {
         let printed = &mut self.used.printed;
         let room = MAX_PRINTED_BYTES.saturating_sub(printed.len() + 1);

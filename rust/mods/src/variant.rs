@@ -96,12 +96,10 @@ pub(crate) fn write(pen: &mut Pen<'_>, at: usize, value: &Value) -> Option<()> {
         }
         _ => {}
     }
-    let mut encoded = std::mem::take(&mut pen.scratch);
-    encoded.clear();
-    value.encode(&mut encoded);
-    let written = write_encoded(pen, at, &encoded);
-    pen.scratch = encoded;
-    written
+    pen.with_scratch(|pen, encoded| {
+        value.encode(encoded);
+        write_encoded(pen, at, encoded)
+    })
 }
 
 /// A value without others in it: a tag, and for arrays and text a count, then the content.

@@ -18,10 +18,10 @@ pub(crate) struct SnapshotRef {
 /// A group's hard state, and its log without the content.
 #[derive(Debug, Default, Clone, Serialize, Deserialize)]
 pub(crate) struct GroupState {
-    pub(crate) hard_state: HardState,
-    pub(crate) snapshot: SnapshotRef,
+    hard_state: HardState,
+    snapshot: SnapshotRef,
     /// The last entry, or else what the snapshot covers.
-    pub(crate) last: LogIndex,
+    last: LogIndex,
     /// The entries after the snapshot, in order.
     #[serde(skip)]
     runs: Vec<Run>,
@@ -128,6 +128,22 @@ impl GroupState {
     fn run_of(&self, index: LogIndex) -> Option<Run> {
         let mut runs = self.runs.iter().rev().filter(|_| index <= self.last);
         runs.find(|run| run.first <= index).copied()
+    }
+
+    pub(crate) const fn snapshot(&self) -> SnapshotRef {
+        self.snapshot
+    }
+
+    pub(crate) const fn last(&self) -> LogIndex {
+        self.last
+    }
+
+    pub(crate) const fn hard_state(&self) -> HardState {
+        self.hard_state
+    }
+
+    pub(crate) const fn set_hard_state(&mut self, hard_state: HardState) {
+        self.hard_state = hard_state;
     }
 }
 

@@ -68,10 +68,8 @@ mod log;
 mod log_contents;
 mod log_file;
 mod mark;
-mod open;
 mod record;
 mod replicas;
-mod salvage;
 mod snapshot_file;
 mod store;
 
@@ -79,5 +77,4 @@ pub use background::Background;
 pub use error::{StorageError, StorageResult};
 pub use identity::StoreIdentity;
 pub use record::WRITE_BYTES_MAX;
-pub use salvage::Salvage;
-pub use store::{LastStop, OpenedStore, Store};
+pub use store::{LastStop, OpenedStore, Salvage, Store};

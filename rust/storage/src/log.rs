@@ -112,7 +112,7 @@ impl Log {
         let groups = self.groups.values();
         let first = groups.clone().filter_map(GroupState::first_segment).min();
         let first = first.unwrap_or(self.segment);
-        let snapshots = groups.map(|group| group.snapshot.file).chain(pending);
+        let snapshots = groups.map(|group| group.snapshot().file).chain(pending);
         let snapshots: BTreeSet<u64> = snapshots.collect();
         let mut obsolete = numbered_files(&self.folder, SNAPSHOT)?;
         obsolete.retain(|(file, _)| !snapshots.contains(file));
@@ -139,8 +139,9 @@ impl Log {
                 let group = groups.get_mut(&write.group);
                 let group = group.ok_or_else(|| format!("there is no {}", write.group))?;
                 group.append(&write.entries, segment)?;
-                group.hard_state = write.hard_state.unwrap_or(group.hard_state);
-                put_write(out, write.group, &group.hard_state, &write.entries);
+                let hard_state = write.hard_state.unwrap_or(group.hard_state());
+                group.set_hard_state(hard_state);
+                put_write(out, write.group, &hard_state, &write.entries);
             }
             Ok(())
         })?;

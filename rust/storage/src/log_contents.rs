@@ -28,7 +28,7 @@ pub(crate) struct LogContents {
     groups: BTreeMap<GroupId, ReadGroup>,
     /// The numbers of the first record and of the last.
     first: u64,
-    pub(crate) last: u64,
+    last: u64,
     /// Where no record followed: a file, and the offset in it.
     end: (PathBuf, usize),
 }
@@ -91,7 +91,7 @@ impl LogContents {
                 StorageError::corrupt(&self.end.0, what)
             })?;
             self.last = number;
-            self.end.1 = records.offset;
+            self.end.1 = records.offset();
         }
         Ok(())
     }
@@ -106,7 +106,7 @@ impl LogContents {
             let write = read_write(&mut reader).map_err(|error| error.to_string())?;
             let (group, hard_state, entries) = write;
             let group = self.groups.entry(group).or_default();
-            group.state.hard_state = hard_state;
+            group.state.set_hard_state(hard_state);
             group.append(entries, segment)?;
         }
         Ok(())
@@ -144,22 +144,26 @@ impl LogContents {
         for (group, ReadGroup { state, entries }) in self.groups {
             stored.push(StoredGroup {
                 group,
-                hard_state: state.hard_state,
-                snapshot: Arc::new(read_snapshot(folder, state.snapshot)?),
+                hard_state: state.hard_state(),
+                snapshot: Arc::new(read_snapshot(folder, state.snapshot())?),
                 entries,
             });
             states.insert(group, state);
         }
         Ok((states, stored))
     }
+
+    pub(crate) const fn last(&self) -> u64 {
+        self.last
+    }
 }
 
 impl ReadGroup {
     /// Takes the state at the beginning of a segment.
     fn continue_as(&mut self, state: GroupState) {
-        let (covered, last) = (state.snapshot.index, state.last);
-        self.state.keep(state.snapshot, last);
-        self.state.hard_state = state.hard_state;
+        let (covered, last) = (state.snapshot().index, state.last());
+        self.state.keep(state.snapshot(), last);
+        self.state.set_hard_state(state.hard_state());
         self.entries
             .retain(|entry| covered < entry.index && entry.index <= last);
     }
@@ -177,8 +181,8 @@ impl ReadGroup {
     }
 
     fn is_complete(&self) -> bool {
-        let covered = self.state.snapshot.index.0;
-        self.entries.len() as u64 == self.state.last.0.saturating_sub(covered)
+        let covered = self.state.snapshot().index.0;
+        self.entries.len() as u64 == self.state.last().0.saturating_sub(covered)
     }
 }
 

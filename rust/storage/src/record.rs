@@ -49,12 +49,16 @@ pub(crate) fn damage(file: &Path, offset: usize) -> StorageError {
 pub(crate) struct Records<'a> {
     bytes: &'a [u8],
     /// Where the next record begins.
-    pub(crate) offset: usize,
+    offset: usize,
 }
 
 impl<'a> Records<'a> {
     pub(crate) const fn of(bytes: &'a [u8]) -> Self {
         Self { bytes, offset: 0 }
+    }
+
+    pub(crate) const fn offset(&self) -> usize {
+        self.offset
     }
 }
 

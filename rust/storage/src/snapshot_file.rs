@@ -73,7 +73,7 @@ pub(crate) fn read_snapshot(folder: &Path, at: SnapshotRef) -> StorageResult<Log
     let mut records = Records::of(&bytes);
     let mut numbers = first_record(at.file)..;
     let mut next = || {
-        let offset = records.offset;
+        let offset = records.offset();
         let record = records.next().filter(|(n, _)| numbers.next() == Some(*n));
         record.map_or_else(|| Err(damage(&path, offset)), |(_, content)| Ok(content))
     };

@@ -10,13 +10,13 @@
 //! | [`frame_times`] | what the frames say |
 
 pub mod frame_times;
+mod load;
 mod writers;
 
 use std::{thread, time::Duration};
 
 use serde::Deserialize;
-use synced_bench::split_evenly;
-use synced_protocol::{limits::MAX_TRANSACTION_STEPS, mutation::Lane};
+use synced_protocol::mutation::Lane;
 
 use crate::{
     Failure, Outcome,
@@ -25,6 +25,8 @@ use crate::{
     player::Player,
 };
 use frame_times::{CountedFrames, FrameTimes, GaugeFrames};
+pub use load::ApplyLoad;
+use load::written_property;
 use writers::Writers;
 
 /// The time before frames count, until every buffer has grown to its size.
@@ -33,29 +35,6 @@ const WARM_UP: Duration = Duration::from_secs(2);
 const GATHER_TIME_MAX: Duration = Duration::from_secs(60);
 /// How long the script that is compared sets properties.
 const SPAN_BY_SCRIPT: Duration = Duration::from_secs(1);
-/// A budget that no load uses up.
-const NO_BUDGET: Duration = Duration::from_secs(1);
-/// The frame rate of a game.
-const FRAMES_HZ: u32 = 90;
-/// The most commits a second that the server is given, since it shares the machine.
-const COMMITS_HZ_MAX: u32 = 4_500;
-
-/// The changes that a Godot has to apply.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ApplyLoad {
-    /// The lane.
-    pub lane: Lane,
-    /// How many properties change at once, each of another node.
-    pub updates: u32,
-    /// How many of them are in one commit, at most [`MAX_TRANSACTION_STEPS`]. Ignored for live values.
-    pub per_commit: u32,
-    /// Frames a second. A load arrives within one frame only if the server can process it in that time.
-    pub frames_hz: u32,
-    /// Every how many frames there is a load.
-    pub every: u32,
-    /// The apply budget of a frame.
-    pub budget: Duration,
-}
 
 /// The result of a measurement.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -74,77 +53,6 @@ pub struct ApplyFigures {
     pub by_script: FrameTimes,
     /// How busy the machine was during a measurement.
     pub surroundings: Surroundings,
-}
-
-impl ApplyLoad {
-    /// Confirmed properties, each in a commit of its own: the most expensive way. Large loads come less often than every frame, or the
-    /// server would be measured.
-    #[must_use]
-    pub const fn confirmed(updates: u32) -> Self {
-        let loads_hz = COMMITS_HZ_MAX / updates;
-        let frames_hz = if loads_hz < 30 { loads_hz } else { FRAMES_HZ };
-        Self {
-            lane: Lane::Confirmed,
-            updates,
-            per_commit: 1,
-            frames_hz,
-            every: frames_hz.div_ceil(loads_hz),
-            budget: NO_BUDGET,
-        }
-    }
-
-    /// Confirmed properties in each frame, in commits of the largest size.
-    #[must_use]
-    pub const fn transactions(updates: u32) -> Self {
-        Self {
-            lane: Lane::Confirmed,
-            updates,
-            per_commit: MAX_TRANSACTION_STEPS as u32,
-            frames_hz: FRAMES_HZ,
-            every: 1,
-            budget: NO_BUDGET,
-        }
-    }
-
-    /// Live values in each frame.
-    #[must_use]
-    pub const fn live(updates: u32) -> Self {
-        Self {
-            lane: Lane::Live,
-            ..Self::transactions(updates)
-        }
-    }
-
-    /// The same load five times a second, with this apply budget.
-    #[must_use]
-    pub const fn within(self, budget: Duration) -> Self {
-        Self {
-            budget,
-            every: FRAMES_HZ / 5,
-            ..self
-        }
-    }
-
-    fn counted(&self) -> CountedFrames {
-        match self.lane {
-            _ if self.budget < NO_BUDGET => CountedFrames::Some,
-            Lane::Confirmed => CountedFrames::All,
-            Lane::Live | Lane::Body => CountedFrames::About,
-        }
-    }
-
-    /// The number of events in a load: one for each change, and one for the end of each commit.
-    fn event_count(&self, writers: u32) -> u64 {
-        let commits = |updates: u32| match self.lane {
-            Lane::Confirmed => updates.div_ceil(self.per_commit),
-            Lane::Live | Lane::Body => 0,
-        };
-        let shares = split_evenly(self.updates as usize, writers as usize);
-        let updates = shares.map(|share| share.len() as u32);
-        updates
-            .map(|updates| u64::from(updates + commits(updates)))
-            .sum()
-    }
 }
 
 #[derive(Debug, Deserialize)]
@@ -216,14 +124,6 @@ pub fn measure_own(nodes: u32, span: Duration) -> Outcome<FrameTimes> {
     let numbers: Vec<f64> = godot.get("act(\"Gauge\").stop()")?;
     session.end([godot])?;
     GaugeFrames::new(&numbers, 0, CountedFrames::All)?.times()
-}
-
-/// The property that is written on a lane.
-const fn written_property(lane: Lane) -> &'static str {
-    match lane {
-        Lane::Confirmed => "color",
-        Lane::Live | Lane::Body => "transform",
-    }
 }
 
 /// Measured outside of the session, which would undo the changes.

@@ -23,7 +23,7 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
-use super::{ApplyLoad, written_property};
+use super::load::{ApplyLoad, written_property};
 use crate::{
     Failure, Outcome,
     game_session::{GAME_NAME, GAME_VERSION},

@@ -5,7 +5,7 @@ use std::{
     process::{Child, ChildStdin, Command, Stdio},
 };
 
-use super::run;
+use super::command::run;
 use crate::{Failure, Outcome};
 
 const CREATE_CHAIN: &str = "add table bridge faults; add chain bridge faults drops { type filter hook forward priority 0; }";

@@ -4,6 +4,7 @@
 //! nftables rules at that bridge, so any number of them begin, or all end, at one instant. Needs root, and a kernel with both.
 
 mod cluster;
+mod command;
 mod faults;
 
 use std::{
@@ -14,9 +15,10 @@ use std::{
     sync::atomic::{AtomicU32, Ordering},
 };
 
-use crate::{Failure, Outcome, setup};
+use crate::{Outcome, setup};
 
 pub use cluster::LanCluster;
+use command::run;
 use faults::BridgeFaults;
 
 /// The most hosts of one network.
@@ -239,17 +241,6 @@ impl Drop for Namespaces {
 
 fn cidr(subnet: u8, host: u8) -> String {
     format!("{}/24", address(subnet, host))
-}
-
-fn run(command: &mut Command) -> Outcome {
-    let output = command
-        .output()
-        .map_err(Failure::of(format!("cannot run {command:?}")))?;
-    if output.status.success() {
-        return Ok(());
-    }
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    Err(Failure::new(format!("{command:?} ended with {}", output.status)).with("it says", &stderr))
 }
 
 #[cfg(test)]

@@ -8,7 +8,8 @@ use std::{
 use synced_protocol::time::Micros;
 use synced_testbed::{Due, EventQueue};
 
-use super::POLL;
+/// How often a waiting thread checks whether it should end.
+pub(super) const POLL: Duration = Duration::from_millis(50);
 
 /// Packets by arrival time.
 #[derive(Debug)]

@@ -21,13 +21,11 @@ pub use counts::PacketCounts;
 pub use network::{Loss, Network};
 
 use counts::PacketCounters;
-use delay_queue::DelayQueue;
+use delay_queue::{DelayQueue, POLL};
 use network::PacketFates;
 
 /// The largest packet that passes.
 const PACKET_BYTES_MAX: usize = 64 * 1024;
-/// How often a waiting thread checks whether it should end.
-const POLL: Duration = Duration::from_millis(50);
 
 /// Relays packets between one client and a server. It ends when dropped.
 #[derive(Debug)]

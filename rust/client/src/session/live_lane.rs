@@ -128,7 +128,8 @@ impl Session {
 
     /// The live lane's part of the statistics.
     pub(super) fn live_stats(&mut self) -> LiveStats {
-        let rates = self.meter.sample_bits();
+        let rates = self.meter.sample_bits(&self.reported_counters);
+        self.reported_counters = self.meter.counters;
         LiveStats {
             redundancy: self.upstream.redundancy(self.now).into(),
             up_loss: self.losses.up.0.into(),

@@ -16,6 +16,7 @@ mod connection;
 mod discovery;
 mod handshake;
 mod live_lane;
+mod predicted_rules;
 mod prediction;
 mod standby;
 mod standby_backoff;
@@ -31,7 +32,7 @@ use synced_protocol::{
 };
 use synced_world::{Effect, SnapshotReader, World};
 
-pub use self::prediction::PredictedRules;
+pub use self::predicted_rules::PredictedRules;
 use self::standby_backoff::StandbyBackoff;
 use crate::{
     backoff::Backoff,
@@ -46,7 +47,7 @@ use crate::{
     interests::Interests,
     proposals::Proposals,
     server_discovery::ServerDiscovery,
-    stats::{SessionMeter, WorldStats},
+    stats::{Counters, SessionMeter, WorldStats},
     upstream::Upstream,
 };
 
@@ -88,6 +89,8 @@ pub struct Session {
     interests: Interests,
     losses: LossReport,
     meter: SessionMeter,
+    /// The counters when the statistics were last reported.
+    reported_counters: Counters,
     stats_at: Micros,
     effects: Vec<Effect>,
     outputs: VecDeque<Output>,
@@ -176,6 +179,7 @@ impl Session {
             interests: Interests::default(),
             losses: LossReport::default(),
             meter: SessionMeter::default(),
+            reported_counters: Counters::default(),
             stats_at: Micros::ZERO,
             effects: Vec::new(),
             outputs: VecDeque::new(),

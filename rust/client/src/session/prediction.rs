@@ -3,30 +3,13 @@
 //! The server decides, and a proposal is sent whatever is predicted. Where the prediction was wrong, the confirmed value is shown when it
 //! arrives, as after another player's write.
 
-use std::fmt;
-
 use synced_protocol::{
-    id::{ClientSeq, PlayerId},
+    id::ClientSeq,
     mutation::{Mutation, Rejection, Transaction},
 };
-use synced_world::World;
 
-use super::Session;
+use super::{Session, predicted_rules::PredictedRules};
 use crate::event::SessionEvent;
-
-/// The rules that the server has, too.
-pub trait PredictedRules: fmt::Debug + Send {
-    /// Decides on a transaction of this player, and may change values in it.
-    ///
-    /// # Errors
-    /// Why the server will reject it.
-    fn decide(
-        &mut self,
-        world: &World,
-        player: PlayerId,
-        transaction: &mut Transaction,
-    ) -> Result<(), Rejection>;
-}
 
 /// What will become of a proposal, if not just what was proposed.
 #[derive(Debug)]

@@ -6,6 +6,7 @@
 
 mod message;
 mod renet;
+mod session;
 mod synced;
 
 use std::{
@@ -21,8 +22,6 @@ use std::{
 use synced_tests::{
     Failure, Outcome,
     clock::{self, Nanos},
-    meter::CpuTime,
-    relay::Relay,
 };
 
 use crate::{
@@ -30,6 +29,7 @@ use crate::{
     motion::MovingObjects,
     report::samples::{MeasuredValue, UPDATES},
 };
+use session::{PoseClient, RelaySession};
 
 /// Sixty times a second.
 const TICK: Nanos = Nanos(16_666_667);
@@ -47,25 +47,6 @@ pub enum Library {
     Synced,
     /// renet with its encrypted transport, driven sixty times a second as its documentation does.
     Renet,
-}
-
-/// A connected client.
-trait PoseClient: Send {
-    /// Sends a new pose of so many objects.
-    fn send(&mut self, objects: u32) -> Outcome;
-
-    /// Calls `received` with the object of each new message, and when it was sent.
-    fn receive(&mut self, received: &mut dyn FnMut(u32, Nanos)) -> Outcome;
-}
-
-/// A server and its connected clients.
-struct RelaySession {
-    mover: Box<dyn PoseClient>,
-    clients: Vec<Box<dyn PoseClient>>,
-    /// In front of the first client.
-    relay: Relay,
-    /// Processor time that the server has had. The server ends when this is dropped.
-    server_cpu: Box<dyn Fn() -> Outcome<CpuTime>>,
 }
 
 /// What came to the first client.

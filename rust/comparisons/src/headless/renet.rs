@@ -24,7 +24,10 @@ use synced_tests::{
     relay::{Network, Relay},
 };
 
-use super::{PoseClient, RelaySession, message};
+use super::{
+    message,
+    session::{PoseClient, RelaySession},
+};
 use crate::motion::MovingObjects;
 
 const PROTOCOL: u64 = 1;

@@ -20,7 +20,10 @@ use synced_tests::{
 };
 use synced_transport::ClientThread;
 
-use super::{PoseClient, RelaySession, message};
+use super::{
+    message,
+    session::{PoseClient, RelaySession},
+};
 use crate::motion::MovingObjects;
 
 const GAME: (&str, &str) = ("peers", "1");

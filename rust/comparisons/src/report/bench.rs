@@ -28,14 +28,14 @@ const CLOCK_SET_MS_MAX: f64 = 2.0;
 /// Measures one section.
 pub struct Bench<'a> {
     /// How much is asked for.
-    pub length: RunLength,
+    length: RunLength,
     /// The seed of the simulated networks.
-    pub seed: u64,
+    seed: u64,
     section: &'static str,
     /// What was measured so far.
-    pub samples: Vec<Sample>,
+    samples: Vec<Sample>,
     /// Sentences for the section's chapter.
-    pub remarks: Vec<String>,
+    remarks: Vec<String>,
     progress: &'a mut dyn FnMut(&str),
 }
 
@@ -136,6 +136,23 @@ impl<'a> Bench<'a> {
             load: surroundings.load,
             stall_ms: surroundings.stall_ms_max,
         }));
+    }
+
+    /// Returns the seed of the simulated networks.
+    #[must_use]
+    pub const fn seed(&self) -> u64 {
+        self.seed
+    }
+
+    /// Adds a sentence to the section's chapter.
+    pub fn remark(&mut self, text: String) {
+        self.remarks.push(text);
+    }
+
+    /// Returns the samples and the remarks.
+    #[must_use]
+    pub fn finish(self) -> (Vec<Sample>, Vec<String>) {
+        (self.samples, self.remarks)
     }
 }
 

@@ -64,17 +64,20 @@ impl Suite {
         for section in self.sections()? {
             let mut bench = Bench::new(section.name, self.length, self.seed, progress);
             let outcome = (section.measure)(&mut bench);
-            run.samples.append(&mut bench.samples);
             if let Err(failure) = outcome {
-                bench.remarks.push(format!(
+                bench.remark(format!(
                     "It could not be measured to its end: {}",
                     first_line(&failure)
                 ));
                 failures.push(format!("{}: {failure}", section.name));
             }
-            let remarks = bench.remarks.drain(..);
-            run.remarks
-                .extend(remarks.map(|remark| (section.name.to_owned(), remark)));
+            let (samples, remarks) = bench.finish();
+            run.samples.extend(samples);
+            run.remarks.extend(
+                remarks
+                    .into_iter()
+                    .map(|remark| (section.name.to_owned(), remark)),
+            );
             run.publish(out)?;
             write(
                 &out.join(RUN),

@@ -51,7 +51,7 @@ impl Way {
 
 /// The places in a program's code at which something begins.
 pub(super) struct Places<'a> {
-    pub(super) code: &'a Code,
+    code: &'a Code,
     /// Where blocks begin: to these places, instructions lead.
     blocks: BTreeSet<usize>,
     /// The blocks to which the program may come from elsewhere than the instructions that are translated together with them.
@@ -207,7 +207,7 @@ impl<'a> Places<'a> {
             if matches!(way, Way::Interpreted | Way::End) {
                 break;
             }
-            block.append(instruction);
+            block = block.with(instruction);
             if way != Way::On || self.blocks.contains(&block.end) {
                 break;
             }
@@ -248,9 +248,9 @@ impl Groups {
 
 /// Blocks that are translated together, by their beginnings.
 pub(super) struct Region {
-    pub(super) blocks: BTreeMap<usize, Block>,
+    blocks: BTreeMap<usize, Block>,
     /// The instructions of all of them: more than are executed before a block that [is checked](Block::is_checked) comes again.
-    pub(super) length: u32,
+    length: u32,
 }
 
 /// A set of registers: a bit for each.
@@ -291,7 +291,8 @@ impl Block {
         }
     }
 
-    fn append(&mut self, instruction: &Instruction) {
+    /// Returns the block extended by its next instruction.
+    fn with(mut self, instruction: &Instruction) -> Self {
         // Register 0 is always zero, and nobody reads NOWHERE.
         let set = |register: u8| 1_u32.checked_shl(register.into()).unwrap_or(0) & !1;
         let read = set(instruction.first) | set(instruction.second);
@@ -300,6 +301,7 @@ impl Block {
         self.last = self.end;
         self.end = instruction.next(self.end);
         self.length += 1;
+        self
     }
 
     /// The registers that the region may have changed when this block ends.
@@ -372,5 +374,13 @@ impl Region {
             }
         }
         is_new
+    }
+
+    pub(super) const fn length(&self) -> u32 {
+        self.length
+    }
+
+    pub(super) fn blocks(&self) -> impl Iterator<Item = &Block> {
+        self.blocks.values()
     }
 }

@@ -9,10 +9,9 @@ use cranelift_codegen::{
 use cranelift_frontend::{FunctionBuilder, Switch};
 
 use super::{
-    access::Access,
     flow::{Block, Region, Way},
     leaving::Leaving,
-    writer::{Given, Writer},
+    writer::{Access, Given, Writer},
 };
 use crate::{
     instruction::{
@@ -45,8 +44,8 @@ pub(super) fn write(
         written,
     };
     let mut writer = Writer::new(builder, given);
-    let blocks = region.blocks.keys();
-    let blocks = blocks.map(|start| (*start, writer.new_block(false)));
+    let blocks = region.blocks();
+    let blocks = blocks.map(|block| (block.start, writer.new_block(false)));
     let mut function = Function {
         blocks: blocks.collect(),
         writer,
@@ -55,8 +54,7 @@ pub(super) fn write(
     };
     function.write_entries(entry);
     region
-        .blocks
-        .values()
+        .blocks()
         .for_each(|block| function.write_block(block));
     function.writer.finish(target);
 }
@@ -83,18 +81,16 @@ impl Function<'_> {
         let Some((first, _)) = loading.first() else {
             return;
         };
-        ways.emit(&mut self.writer.builder, entry, *first);
+        self.writer.switch(ways, entry, *first);
         for (way, block) in loading {
-            self.writer.builder.switch_to_block(way);
+            self.writer.switch_to_block(way);
             self.writer.load(block.needed);
             self.go_to(block.start, 0);
         }
     }
 
     fn write_block(&mut self, block: &Block) {
-        self.writer
-            .builder
-            .switch_to_block(self.blocks[&block.start]);
+        self.writer.switch_to_block(self.blocks[&block.start]);
         if block.is_checked {
             self.check_fuel(block);
         }
@@ -122,24 +118,23 @@ impl Function<'_> {
         let (enough, too_little) = (self.writer.new_block(false), self.writer.new_block(true));
         let (fuel, needed) = (
             self.writer.fuel(),
-            self.writer.number(self.region.length.into()),
+            self.writer.number(self.region.length().into()),
         );
-        let is_enough =
-            self.writer
-                .builder
-                .ins()
-                .icmp(IntCC::UnsignedGreaterThanOrEqual, fuel, needed);
-        let ways = self.writer.builder.ins();
+        let is_enough = self
+            .writer
+            .ins()
+            .icmp(IntCC::UnsignedGreaterThanOrEqual, fuel, needed);
+        let ways = self.writer.ins();
         ways.brif(is_enough, enough, &[], too_little, &[]);
-        self.writer.builder.switch_to_block(too_little);
+        self.writer.switch_to_block(too_little);
         self.leave(Leaving::LowFuel(block.start), block.changed);
-        self.writer.builder.switch_to_block(enough);
+        self.writer.switch_to_block(enough);
     }
 
     /// Goes on at a place with these registers changed, within the function or outside.
     fn go_to(&mut self, place: usize, changed: u32) {
         if let Some(block) = self.blocks.get(&place) {
-            self.writer.builder.ins().jump(*block, &[]);
+            self.writer.ins().jump(*block, &[]);
         } else {
             // Behind the last instruction, one place is as good as another.
             let place = place.min(self.code.instructions.len());
@@ -160,19 +155,19 @@ impl Function<'_> {
             Way::Branch(target) => {
                 let second = self.writer.register(instruction.second);
                 let comparison = comparison(instruction.operation);
-                let is_taken = self.writer.builder.ins().icmp(comparison, first, second);
+                let is_taken = self.writer.ins().icmp(comparison, first, second);
                 let [taken, not_taken] = [(); 2].map(|()| self.writer.new_block(false));
-                let ways = self.writer.builder.ins();
+                let ways = self.writer.ins();
                 ways.brif(is_taken, taken, &[], not_taken, &[]);
                 for (block, place) in [(taken, target), (not_taken, next)] {
-                    self.writer.builder.switch_to_block(block);
+                    self.writer.switch_to_block(block);
                     self.go_to(place, changed);
                 }
             }
             Way::Computed { .. } => {
                 let address = self.sum(first, instruction.number);
                 let even = self.writer.number(!1);
-                let address = self.writer.builder.ins().band(address, even);
+                let address = self.writer.ins().band(address, even);
                 self.link(instruction, next);
                 self.writer.leave(changed, address);
             }
@@ -200,7 +195,7 @@ impl Function<'_> {
             return value;
         }
         let number = self.writer.number(i64::from(number).cast_unsigned());
-        self.writer.builder.ins().iadd(value, number)
+        self.writer.ins().iadd(value, number)
     }
 
     fn write_instruction(&mut self, instruction: &Instruction, next: usize, unused: u32) {
@@ -225,7 +220,7 @@ impl Function<'_> {
         let other = self.sum(second, number);
         let result = match loaded_bytes(operation) {
             Some(bytes) => {
-                let address = self.writer.builder.ins().iadd(first, other);
+                let address = self.writer.ins().iadd(first, other);
                 let from = self.writer.pointer(address, bytes, Access::Read, unused);
                 self.load(operation, from)
             }
@@ -235,7 +230,7 @@ impl Function<'_> {
     }
 
     fn load(&mut self, operation: Operation, from: Value) -> Value {
-        let ways = self.writer.builder.ins();
+        let ways = self.writer.ins();
         match operation {
             Load8 => ways.sload8(I64, GUEST, from, 0),
             Load16 => ways.sload16(I64, GUEST, from, 0),
@@ -248,7 +243,7 @@ impl Function<'_> {
     }
 
     fn store(&mut self, bytes: usize, value: Value, to: Value) {
-        let ways = self.writer.builder.ins();
+        let ways = self.writer.ins();
         match bytes {
             1 => ways.istore8(GUEST, value, to, 0),
             2 => ways.istore16(GUEST, value, to, 0),

@@ -3,8 +3,6 @@
 //! Only what is frequent is translated. The interpreter executes calls of the server and atomic instructions, jumps to places that were not
 //! [found](flow::Places::find), and the last instructions when fuel runs out.
 
-mod access;
-mod arithmetic;
 mod flow;
 mod function;
 mod functions;
@@ -86,8 +84,8 @@ impl interpreter::MachineCode for Translation {
                 next = interpreter.run(at, host, |at| self.entry(at).is_some())?;
                 continue;
             };
-            let memory = interpreter.memory.raw();
-            next = match self.functions.call(entry, &mut interpreter.state, memory) {
+            let (state, memory) = interpreter.state_and_memory();
+            next = match self.functions.call(entry, state, memory.raw()) {
                 Leaving::Jump(address) => interpreter.landing(address)?,
                 Leaving::At(place) => Next::At(place),
                 Leaving::LowFuel(place) => return interpreter.finish(place, host),

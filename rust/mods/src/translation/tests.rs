@@ -272,7 +272,14 @@ impl Program {
         let fuel = random.of(&[40, 400, 2_000, 2_000]);
         let fuel = random.below(fuel);
         let mut interpreter = Interpreter::new(&self.code, &mut self.memory, 0, fuel);
-        for (register, value) in interpreter.state.registers.iter_mut().enumerate().skip(3) {
+        for (register, value) in interpreter
+            .state_and_memory()
+            .0
+            .registers
+            .iter_mut()
+            .enumerate()
+            .skip(3)
+        {
             *value = match register {
                 8..16 => random.address(),
                 3..32 => random.value(),
@@ -284,7 +291,7 @@ impl Program {
             Some(translation) => translation.call(&mut interpreter, CODE, &mut server),
             None => interpreter.call(CODE, &mut server),
         };
-        let state = interpreter.state;
+        let state = interpreter.state().clone();
         Left {
             returned,
             registers: returned.ok().and(state.registers.first_chunk().copied()),

@@ -1,5 +1,8 @@
 //! The store: a server's Raft log, hard state and snapshots, in a folder.
 
+mod open;
+mod salvage;
+
 use std::{path::PathBuf, sync::Arc};
 
 use synced_protocol::{
@@ -17,6 +20,8 @@ use crate::{
     mark::Mark,
     snapshot_file,
 };
+
+pub use salvage::Salvage;
 
 /// How the last run ended, where its data can be trusted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,7 +62,7 @@ pub struct Store {
 }
 
 impl Store {
-    pub(crate) const fn new(
+    const fn new(
         folder: PathBuf,
         durability: Durability,
         log: Log,

@@ -89,7 +89,7 @@ fn open_locked(folder: &Path, lock: FolderLock) -> StorageResult<OpenedStore> {
     let replica = replicas.next();
     let replica = replica.ok_or_else(|| StorageError::NotCreated(folder.to_owned()))?;
     let (identity, mut mark, last_stop, log) = read_trusted(&replica)?;
-    let last = log.last;
+    let last = log.last();
     let (states, groups) = log.into_groups(&replica)?;
     for (_, path) in numbered_files(&replica, LOG)? {
         during(disk::open(&path)?.sync_all(), "write", &path)?;

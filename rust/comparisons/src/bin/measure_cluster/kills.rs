@@ -14,7 +14,10 @@ use synced_transport::clock;
 
 use synced_comparisons::distribution::Distribution;
 
-use crate::{GAME, log_time, options};
+use crate::{
+    game::{GAME, options},
+    log_time,
+};
 
 /// Stalls of this length or longer are reported beside a kill.
 const STALL_MIN: Duration = Duration::from_millis(2);

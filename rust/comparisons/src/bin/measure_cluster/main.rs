@@ -1,5 +1,6 @@
 //! `scripts/measure-cluster`: latency and throughput of five servers beside five etcds, and failover time.
 
+mod game;
 mod kills;
 mod log_time;
 mod versus;
@@ -7,10 +8,7 @@ mod versus;
 use std::process::ExitCode;
 
 use clap::Parser;
-use synced_tests::{cluster::ClusterOptions, failure};
-
-/// The game that the servers serve.
-const GAME: (&str, &str) = ("Measurements", "1");
+use synced_tests::failure;
 
 /// Measures a cluster of five servers on this machine.
 #[derive(Debug, Parser)]
@@ -32,8 +30,4 @@ fn main() -> ExitCode {
         Command::Versus(versus) => versus.run(),
         Command::Kills(kills) => kills.run(),
     })
-}
-
-fn options() -> ClusterOptions {
-    ClusterOptions::new(GAME.0, GAME.1)
 }

@@ -14,7 +14,7 @@ use synced_comparisons::{
 use synced_protocol::message::Game;
 use synced_tests::{Failure, Outcome, cluster::SyncedCluster, stalls::Stalls};
 
-use crate::{GAME, options};
+use crate::game::{GAME, options};
 
 /// Stalls of this length or longer are reported.
 const STALL_MIN: Duration = Duration::from_millis(1);

@@ -8,7 +8,7 @@ use synced_tests::{
     apply::{self, ApplyLoad, frame_times::FrameTimes},
 };
 
-use super::{Chapter, Section};
+use super::section::{Chapter, Section};
 use crate::report::{
     bench::Bench,
     samples::{MeasuredValue, RunSettings, Sample, find, table},

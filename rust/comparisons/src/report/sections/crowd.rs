@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use synced_tests::Outcome;
 
-use super::{Chapter, Section, bench_output::BenchOutput};
+use super::{
+    bench_output::BenchOutput,
+    section::{Chapter, Section},
+};
 use crate::report::{
     bench::Bench,
     chart::Chart,
@@ -79,7 +82,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
         }
         let output = BenchOutput::of(&arguments, TIME_MAX)?;
         if let Some(why) = output.broken() {
-            bench.remarks.push(format!(
+            bench.remark(format!(
                 "{players} players were too many for this machine: {why}."
             ));
         }

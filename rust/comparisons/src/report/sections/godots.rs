@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use synced_tests::Outcome;
 
-use super::{Chapter, Section};
+use super::section::{Chapter, Section};
 use crate::{
     crowd_godot::{self, CrowdPlan},
     report::{

@@ -2,7 +2,7 @@
 
 use synced_tests::Outcome;
 
-use super::{Chapter, Section};
+use super::section::{Chapter, Section};
 use crate::{
     headless::Library,
     motion::MovingObjects,

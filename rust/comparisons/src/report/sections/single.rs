@@ -19,7 +19,7 @@ use synced_tests::{
     server::{ServerOptions, SyncedServer},
 };
 
-use super::{Chapter, Section};
+use super::section::{Chapter, Section};
 use crate::report::{
     bench::Bench,
     samples::{MeasuredValue, RunSettings, Sample, find, table},

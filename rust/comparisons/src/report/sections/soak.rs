@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use synced_tests::{Outcome, meter::Watch};
 
-use super::{Chapter, Section, bench_output::BenchOutput};
+use super::{
+    bench_output::BenchOutput,
+    section::{Chapter, Section},
+};
 use crate::report::{
     bench::Bench,
     chart::Chart,
@@ -46,7 +49,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
     let output = BenchOutput::of(&arguments, Duration::from_secs(seconds.into()) + MARGIN)?;
     let surroundings = watch.end();
     if let Some(why) = output.broken() {
-        bench.remarks.push(format!("It did not hold: {why}."));
+        bench.remark(format!("It did not hold: {why}."));
     }
     let mut values = output.latencies();
     for process in output.processes() {

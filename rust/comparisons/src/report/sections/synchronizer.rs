@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use synced_tests::Outcome;
 
-use super::{Chapter, Section};
+use super::section::{Chapter, Section};
 use crate::{
     motion::MovingObjects,
     report::{
@@ -67,7 +67,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
         .max()
         .unwrap_or_default();
     let mut players =
-        GodotPlayers::start(clients, bench.seed, times_ms.map(Duration::from_millis))?;
+        GodotPlayers::start(clients, bench.seed(), times_ms.map(Duration::from_millis))?;
     bench.repeat(works, MovingObjects::settings, |_, work| {
         Ok([players.measure(OURS, work)?, players.measure(THEIRS, work)?].concat())
     })?;

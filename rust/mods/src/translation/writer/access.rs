@@ -2,7 +2,7 @@
 
 use cranelift_codegen::ir::{InstBuilder as _, Value, condcodes::IntCC, types::I64};
 
-use super::writer::{TRUSTED, Writer};
+use super::{TRUSTED, Writer};
 use crate::{
     limits::MEMORY_BYTES,
     memory::{PAGE_BYTES, Page},
@@ -10,7 +10,7 @@ use crate::{
 
 /// What the program wants to do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Access {
+pub(crate) enum Access {
     Read,
     Write,
 }
@@ -35,7 +35,7 @@ impl Access {
 
 impl Writer<'_> {
     /// Where the bytes at an address of the program are, of which the access may begin. Otherwise the program is stopped before `unused` instructions.
-    pub(super) fn pointer(
+    pub(crate) fn pointer(
         &mut self,
         address: Value,
         bytes: usize,

@@ -6,12 +6,12 @@ use cranelift_codegen::ir::{
     types::{I32, I64},
 };
 
-use super::writer::Writer;
+use super::Writer;
 use crate::instruction::Operation::{self, *};
 
 impl Writer<'_> {
     /// The result of an instruction that neither jumps nor uses the memory.
-    pub(super) fn compute(&mut self, operation: Operation, one: Value, other: Value) -> Value {
+    pub(crate) fn compute(&mut self, operation: Operation, one: Value, other: Value) -> Value {
         match operation {
             Add => self.builder.ins().iadd(one, other),
             Sub => self.builder.ins().isub(one, other),

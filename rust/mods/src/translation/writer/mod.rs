@@ -1,23 +1,28 @@
 //! Writes instructions for Cranelift that read and change what a program's own instructions do.
 
+mod access;
+mod arithmetic;
+
 use std::mem::offset_of;
 
 use cranelift_codegen::ir::{
     self, BlockArg, InstBuilder as _, MemFlagsData, Type, Value,
     types::{I32, I64},
 };
-use cranelift_frontend::{FunctionBuilder, Variable};
+use cranelift_frontend::{FuncInstBuilder, FunctionBuilder, Switch, Variable};
 
 use super::{flow::Registers, leaving::Leaving};
 use crate::{instruction::NOWHERE, interpreter::State};
 
+pub(super) use access::Access;
+
 /// Numbers that are aligned, at addresses that are always there.
-pub(super) const TRUSTED: MemFlagsData = MemFlagsData::trusted();
+const TRUSTED: MemFlagsData = MemFlagsData::trusted();
 
 /// The function that is written, and its variables.
 pub(super) struct Writer<'a> {
-    pub(super) builder: FunctionBuilder<'a>,
-    pub(super) given: Given,
+    builder: FunctionBuilder<'a>,
+    given: Given,
     registers: Vec<Variable>,
     fuel: Variable,
     /// Ends the function after a fault, with what is left of the fuel.
@@ -63,6 +68,20 @@ impl<'a> Writer<'a> {
         self.leave(0, leaving);
         self.builder.seal_all_blocks();
         self.builder.finalize(target);
+    }
+
+    /// Returns a builder that appends one instruction to the current block.
+    pub(super) fn ins(&mut self) -> FuncInstBuilder<'_, 'a> {
+        self.builder.ins()
+    }
+
+    pub(super) fn switch_to_block(&mut self, block: ir::Block) {
+        self.builder.switch_to_block(block);
+    }
+
+    /// Jumps to the block that `cases` has for `value`, or to `default`.
+    pub(super) fn switch(&mut self, cases: Switch, value: Value, default: ir::Block) {
+        cases.emit(&mut self.builder, value, default);
     }
 
     pub(super) fn new_block(&mut self, is_cold: bool) -> ir::Block {

@@ -1,0 +1,16 @@
+//! Runs the system tools that configure the network.
+
+use std::process::Command;
+
+use crate::{Failure, Outcome};
+
+pub(super) fn run(command: &mut Command) -> Outcome {
+    let output = command
+        .output()
+        .map_err(Failure::of(format!("cannot run {command:?}")))?;
+    if output.status.success() {
+        return Ok(());
+    }
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    Err(Failure::new(format!("{command:?} ended with {}", output.status)).with("it says", &stderr))
+}
