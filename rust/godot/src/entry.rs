@@ -9,8 +9,8 @@ use godot::{
 };
 
 use crate::{
-    classes::{SyncedNode, SyncedSession},
-    network_conditions,
+    classes::{node::SyncedNode, session::SyncedSession},
+    session::network_conditions,
     tracker::openxr,
 };
 

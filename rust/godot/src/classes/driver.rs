@@ -8,8 +8,8 @@ use godot::{
     prelude::*,
 };
 
-use super::SyncedSession;
-use crate::frame::{EarlyFrame, LateFrame};
+use super::session::SyncedSession;
+use crate::session::frame::{EarlyFrame, LateFrame};
 
 /// Runs passes of each frame, with what they keep from frame to frame.
 #[derive(GodotClass)]

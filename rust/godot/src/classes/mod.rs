@@ -2,21 +2,17 @@
 //!
 //! Each class is declared in its `mod.rs`. Its methods are in the files beside that, and call the modules of this crate.
 
+mod access;
+mod change_type;
 mod driver;
-mod grab;
-mod node;
-mod session;
-mod snap_zone;
-mod spawner;
+pub(crate) mod enums;
+pub(crate) mod grab;
+pub(crate) mod node;
+pub(crate) mod optional;
+mod samples;
+pub(crate) mod session;
+pub(crate) mod snap_zone;
+pub(crate) mod spawner;
 mod trajectory;
 mod transaction;
-mod xr_tools;
-
-pub(crate) use grab::SyncedGrab;
-pub(crate) use node::as_shared_code;
-pub(crate) use node::{SpawnedPart, SyncedNode};
-pub(crate) use session::{SyncedSession, with_state};
-pub(crate) use snap_zone::SyncedSnapZone;
-pub(crate) use spawner::SyncedSpawner;
-pub(crate) use trajectory::SyncedTrajectory;
-pub(crate) use xr_tools::SyncedXrTools;
+pub(crate) mod xr_tools;

@@ -4,7 +4,8 @@ use godot::prelude::*;
 use synced_client::playout::{self, Curve};
 use synced_protocol::{input::InputFrame, time::Micros};
 
-use crate::{math, samples};
+use super::samples;
+use crate::engine::math;
 
 /// The time between two samples if none is left out.
 const EVEN_INTERVAL: Micros = Micros(1_000);

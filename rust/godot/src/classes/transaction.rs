@@ -6,14 +6,12 @@ use synced_protocol::{
     mutation::{Guard, Mutation, Receivers},
 };
 
-use super::{SyncedNode, with_state};
+use super::{node::SyncedNode, optional::OptionalArray, session::with_state};
 use crate::{
-    call,
-    optional::OptionalArray,
-    property::PropertyPath,
-    report,
+    engine::{property::PropertyPath, variant},
+    scene::report,
+    send::{call, written},
     state::{OptimisticChange, Proposal},
-    variant, written,
 };
 
 /// Several changes that happen all or not at all, if their requirements are met.

@@ -12,7 +12,7 @@ use synced_protocol::{
 };
 
 use super::ownership::Myself;
-use crate::network::NetworkThreads;
+use crate::session::network::NetworkThreads;
 
 /// Where the session stands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

@@ -4,7 +4,7 @@ use synced_protocol::{id::LogIndex, time::Micros};
 use synced_transport::clock;
 
 use super::tick_stamp::{FrameTime, TickStamp};
-use crate::{engine::EngineValue, variant};
+use crate::engine::{raw::EngineValue, variant};
 
 /// The physics server writes a body's transform back, rounded in its own way, a tick or two after it was set. After each such
 /// change the property is watched for another one for this many frames.

@@ -11,7 +11,7 @@ use synced_protocol::{
 };
 
 use super::synced_property::PropertyKey;
-use crate::property::PropertyTarget;
+use crate::engine::property::PropertyTarget;
 
 /// One stream for each property that another player has changed since it was last confirmed.
 ///
@@ -95,7 +95,7 @@ impl LiveStreams {
     }
 
     /// Forgets a stream. Returns its newest value, unless that has been shown.
-    pub(super) fn end(&mut self, at: PropertyKey) -> Option<Value> {
+    pub(crate) fn end(&mut self, at: PropertyKey) -> Option<Value> {
         let index = self.indices.remove(&at)?;
         let mut ended = self.streams.swap_remove(index);
         self.platforms -= usize::from(ended.moves_platform);
@@ -106,13 +106,13 @@ impl LiveStreams {
     }
 
     /// Forgets the streams of a node that has so many properties.
-    pub(super) fn end_node(&mut self, node: NodeId, properties: usize) {
+    pub(crate) fn end_node(&mut self, node: NodeId, properties: usize) {
         for at in PropertyKey::all_of(node).take(properties) {
             self.end(at);
         }
     }
 
-    pub(super) fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.streams.clear();
         self.indices.clear();
         self.platforms = 0;

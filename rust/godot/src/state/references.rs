@@ -8,7 +8,7 @@ use synced_protocol::{
 };
 
 use super::synced_property::PropertyKey;
-use crate::{directory::NodeDirectory, variant};
+use crate::engine::{directory::NodeDirectory, variant};
 
 const LAST_NODE: NodeId = NodeId(u64::MAX);
 

@@ -14,7 +14,7 @@ use super::{
     scene_node::SceneNode,
     synced_property::{PropertyKey, PropertyState, SyncedProperty},
 };
-use crate::{classes::SyncedSpawner, tracker::Tracker};
+use crate::{classes::spawner::SyncedSpawner, tracker::Tracker};
 
 /// Every synced node in the scene, whether or not the session knows it.
 #[derive(Debug, Default)]
@@ -93,14 +93,14 @@ impl SceneNodes {
         self.bodies.iter().copied()
     }
 
-    pub(super) fn insert(&mut self, id: NodeId, node: SceneNode) {
+    pub(crate) fn insert(&mut self, id: NodeId, node: SceneNode) {
         self.remove(id);
         self.bodies.extend(node.body().is_some().then_some(id));
         self.tracked.extend(node.tracker.is_some().then_some(id));
         self.nodes.insert(id, node);
     }
 
-    pub(super) fn remove(&mut self, id: NodeId) -> Option<SceneNode> {
+    pub(crate) fn remove(&mut self, id: NodeId) -> Option<SceneNode> {
         self.changed(id);
         let node = self.nodes.remove(&id)?;
         self.bodies.remove(&id);
@@ -166,7 +166,7 @@ impl SceneNodes {
         spawner.filter(|spawner| spawner.is_instance_valid())
     }
 
-    pub(super) fn spawners(&self) -> impl Iterator<Item = &Gd<SyncedSpawner>> {
+    pub(crate) fn spawners(&self) -> impl Iterator<Item = &Gd<SyncedSpawner>> {
         let spawners = self.spawners.values();
         spawners.filter(|spawner| spawner.is_instance_valid())
     }

@@ -9,12 +9,11 @@ use synced_protocol::id::{LogIndex, NodeId, PlayerId, PropertyId};
 
 use super::{
     ownership::{BodyRole, NodeOwnership},
+    replication_config::ReplicationConfig,
+    shared_body::SharedBody,
     synced_property::{PropertyState, SyncedProperty},
 };
-use crate::{
-    classes::SyncedNode, physics::SharedBody, property::PropertyTarget,
-    replication_config::ReplicationConfig, tracker::Tracker,
-};
+use crate::{classes::node::SyncedNode, engine::property::PropertyTarget, tracker::Tracker};
 
 /// One `SyncedNode` in the tree.
 #[derive(Debug)]

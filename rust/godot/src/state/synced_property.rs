@@ -10,7 +10,7 @@ use synced_protocol::{
 };
 
 use super::live_property::LiveProperty;
-use crate::{engine::EngineValue, property::PropertyTarget};
+use crate::engine::{property::PropertyTarget, raw::EngineValue};
 
 /// Names a property in the session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -5,8 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use synced_protocol::{id::NodeId, mutation::ParentRef};
 
 use crate::{
-    carried::DetachedNodes, departure::Departure, pool::ReturnedScene, returning::HomePlace,
-    spawn::SpawnedInstance,
+    scene::{
+        carried::DetachedNodes, departure::Departure, pool::ReturnedScene, returning::HomePlace,
+    },
+    send::spawn::SpawnedInstance,
 };
 
 /// Nodes for which the scene or the session is not ready yet.

@@ -4,8 +4,12 @@ use std::{collections::HashMap, ops::Range};
 
 use synced_protocol::id::NodeId;
 
-use super::{PropertyKey, PropertyState, SceneNode, SceneNodes, scene::StaleNodes};
-use crate::property::PropertyTarget;
+use super::{
+    scene::{SceneNodes, StaleNodes},
+    scene_node::SceneNode,
+    synced_property::{PropertyKey, PropertyState},
+};
+use crate::engine::property::PropertyTarget;
 
 /// The properties of all bound nodes, each node's next to each other.
 ///

@@ -10,7 +10,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use crate::math;
+use crate::engine::math;
 
 /// No velocity is computed over longer pauses between two frames.
 const MAX_PAUSE: Micros = Micros::from_millis(250);

@@ -11,7 +11,7 @@ use synced_protocol::{
 };
 
 use super::openxr;
-use crate::math::{self, vec3};
+use crate::engine::math::{self, vec3};
 
 /// Pose names by preference: a hand's, then a head's.
 const POSES: [&str; 2] = ["grip", "default"];

@@ -4,8 +4,13 @@ use godot::{classes::notify::NodeNotification, obj::Singleton, prelude::*};
 
 use super::SyncedGrab;
 use crate::{
-    classes::{SyncedNode, SyncedSession, driver, with_state},
-    grab, report,
+    classes::{
+        driver,
+        node::SyncedNode,
+        session::{SyncedSession, with_state},
+    },
+    features::grab,
+    scene::report,
 };
 
 #[godot_api(secondary)]

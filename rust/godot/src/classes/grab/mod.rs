@@ -11,7 +11,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::SyncedNode;
+use super::node::SyncedNode;
 
 /// Lets the hands of this player hold and throw its parent node.
 ///

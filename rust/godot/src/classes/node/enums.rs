@@ -3,7 +3,7 @@
 use godot::prelude::*;
 
 use super::SyncedNode;
-use crate::{access, enums::class_enums};
+use crate::classes::{access, enums::class_enums};
 
 class_enums! {
     SyncedNode {

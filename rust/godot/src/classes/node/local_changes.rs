@@ -3,7 +3,7 @@
 use godot::{classes::Engine, prelude::*};
 
 use super::SyncedNode;
-use crate::{classes::with_state, report};
+use crate::{classes::session::with_state, scene::report};
 
 /// The metadata that holds a `SyncedNode`'s own instance id. `duplicate()` copies it unchanged.
 const ORIGINAL: &str = "_synced_original";

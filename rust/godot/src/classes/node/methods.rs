@@ -5,13 +5,11 @@ use synced_protocol::id::PlayerId;
 
 use super::SyncedNode;
 use crate::{
-    call,
-    classes::with_state,
-    optional::OptionalArray,
-    property::PropertyPath,
-    propose, report,
+    classes::{optional::OptionalArray, session::with_state},
+    engine::property::PropertyPath,
+    scene::report,
+    send::{call, propose, teleport},
     state::{Proposal, SessionState},
-    teleport,
 };
 
 #[godot_api(secondary)]

@@ -1,7 +1,7 @@
 //! `SyncedNode`: its properties and signals.
 
-mod enums;
-mod local_changes;
+pub(crate) mod enums;
+pub(crate) mod local_changes;
 mod methods;
 mod recording;
 mod registration;
@@ -16,14 +16,9 @@ use synced_protocol::{
     time::Micros,
 };
 
-pub(crate) use self::local_changes::as_shared_code;
-use crate::{
-    access::{self, access, role_fault},
-    replication_config::ReplicationConfig,
-    tracker::TrackerSettings,
-};
-pub(crate) use enums::AccessValue;
-use enums::{PrecisionValue, SourceValue, TransferValue};
+use self::enums::{AccessValue, PrecisionValue, SourceValue, TransferValue};
+use super::access::{self, access, role_fault};
+use crate::{state::ReplicationConfig, tracker::TrackerSettings};
 
 /// Synchronizes properties of its parent node with all players in the session.
 ///

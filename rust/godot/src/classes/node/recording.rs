@@ -6,8 +6,8 @@ use godot::{classes::ProjectSettings, global::Error, prelude::*};
 
 use super::SyncedNode;
 use crate::{
-    classes::with_state,
-    report,
+    classes::session::with_state,
+    scene::report,
     tracker::{Recording, Tracker},
 };
 

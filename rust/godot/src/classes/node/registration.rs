@@ -8,13 +8,10 @@ use synced_protocol::id::NodeId;
 
 use super::SyncedNode;
 use crate::{
-    change_type,
-    classes::with_state,
-    departure,
-    property::{PathFault, PropertyTarget},
-    replication_config::ReplicationConfig,
-    report,
-    state::{SceneNode, path_from_root},
+    classes::{change_type, session::with_state},
+    engine::property::{PathFault, PropertyTarget},
+    scene::{departure, report, tree::path_from_root},
+    state::{ReplicationConfig, SceneNode},
     tracker::{Tracker, TrackerSource, TrackerTarget},
 };
 

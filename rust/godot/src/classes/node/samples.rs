@@ -5,8 +5,8 @@ use synced_protocol::{input::InputFrame, time::Micros};
 
 use super::SyncedNode;
 use crate::{
-    classes::{SyncedTrajectory, with_state},
-    math, samples,
+    classes::{samples, session::with_state, trajectory::SyncedTrajectory},
+    engine::math,
     state::{SceneNode, SessionState},
     tracker::Tracker,
 };

@@ -3,7 +3,7 @@
 use godot::prelude::*;
 
 use super::SyncedSession;
-use crate::enums::class_enums;
+use crate::classes::enums::class_enums;
 
 class_enums! {
     SyncedSession {

@@ -4,7 +4,7 @@ use godot::{classes::Node, prelude::*};
 use synced_protocol::control::PROTOCOL_VERSION;
 
 use super::SyncedSession;
-use crate::scene_export;
+use crate::scene::scene_export;
 
 #[godot_api(secondary)]
 impl SyncedSession {

@@ -8,7 +8,7 @@ use synced_protocol::id::NodeId;
 use synced_transport::clock;
 
 use super::{SyncedSession, enums::StateValue};
-use crate::{classes::driver, digest, state::ConnectionState, statistics};
+use crate::{classes::driver, scene::digest, session::statistics, state::ConnectionState};
 
 #[godot_api(secondary)]
 impl SyncedSession {

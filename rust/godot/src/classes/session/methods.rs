@@ -9,18 +9,21 @@ use synced_transport::ServerAddress;
 use super::{
     SyncedSession,
     start::{identity_dir, trust},
+    with_state,
 };
 use crate::{
-    apply,
-    binding::{self, BindingTime},
-    classes::with_state,
-    mods::GameMods,
-    monitors,
-    network::{HostOptions, NetworkThreads},
-    optional::OptionalDictionary,
-    options::Options,
+    classes::optional::OptionalDictionary,
+    receive::lifecycle,
+    scene::binding::{self, BindingTime},
+    send::written,
+    session::{
+        mods::GameMods,
+        monitors,
+        network::{HostOptions, NetworkThreads},
+        options::Options,
+    },
     state::SessionState,
-    tracker, written,
+    tracker,
 };
 
 const HOST_OPTIONS: [&str; 6] = [
@@ -135,7 +138,7 @@ impl SyncedSession {
     #[func(gd_self, rename = _show_joined)]
     fn show_joined(this: Gd<Self>) {
         binding::run(BindingTime::BetweenCommits);
-        apply::show_joined(&this);
+        lifecycle::show_joined(&this);
     }
 
     /// Begins the world anew for every player, for a rematch: what was spawned is gone, and every player's current scene is opened again, so

@@ -10,7 +10,7 @@ mod start;
 use godot::{classes::Node, prelude::*};
 use synced_protocol::time::Micros;
 
-use crate::{network_conditions::EmulatedNetwork, state::SessionState};
+use crate::{session::network_conditions::EmulatedNetwork, state::SessionState};
 
 /// Runs `f` on the session's state. Nothing in `f` may run a script.
 pub(crate) fn with_state<R>(f: impl FnOnce(&mut SessionState) -> R) -> R {

@@ -3,7 +3,7 @@
 use godot::{global::Error, prelude::*};
 
 use super::SyncedSession;
-use crate::network_conditions::OUTAGE_MSEC_MAX;
+use crate::session::network_conditions::OUTAGE_MSEC_MAX;
 
 #[godot_api(secondary)]
 impl SyncedSession {

@@ -10,10 +10,12 @@ use synced_transport::{Fingerprint, Trust};
 use super::SyncedSession;
 use crate::{
     classes::driver,
-    monitors,
-    network::{NetworkThreads, StartFault},
-    options::Options,
-    settings::{StreamProperties, StreamSettings, standby_connections},
+    session::{
+        monitors,
+        network::{NetworkThreads, StartFault},
+        options::Options,
+        settings::{StreamProperties, StreamSettings, standby_connections},
+    },
 };
 
 impl SyncedSession {

@@ -3,7 +3,7 @@
 use godot::{classes::Node3D, prelude::*};
 
 use super::SyncedSnapZone;
-use crate::xr_tools;
+use crate::features::xr_tools;
 
 impl SyncedSnapZone {
     pub(super) fn seat(&mut self, snapped: Option<Gd<Node3D>>) {

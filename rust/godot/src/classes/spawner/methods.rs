@@ -8,14 +8,13 @@ use synced_protocol::id::SpawnerId;
 
 use super::SyncedSpawner;
 use crate::{
-    change_type,
-    classes::with_state,
-    departure, instantiate,
-    optional::OptionalDictionary,
-    report,
-    spawn::{self, SpawnFault},
-    state::{Proposal, path_from_root},
-    written,
+    classes::{change_type, optional::OptionalDictionary, session::with_state},
+    scene::{departure, instantiate, report, tree::path_from_root},
+    send::{
+        spawn::{self, SpawnFault},
+        written,
+    },
+    state::Proposal,
 };
 
 #[godot_api(secondary)]

@@ -10,11 +10,11 @@ use godot::{
 };
 use synced_protocol::{id::SpawnerId, mutation::Access};
 
-use super::node::AccessValue;
-use crate::{
+use super::{
     access::{self, access, role_fault},
-    spawnable_scene::{self, SceneFault},
+    node::enums::AccessValue,
 };
+use crate::engine::spawnable_scene::{self, SceneFault};
 
 /// Spawns scenes for every player in the session, including those who join later.
 ///

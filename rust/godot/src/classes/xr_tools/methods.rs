@@ -5,16 +5,20 @@ use godot::{
     obj::Singleton,
     prelude::*,
 };
-
 use synced_protocol::id::PlayerId;
 
 use super::{HANDS, SyncedXrTools};
 use crate::{
-    classes::{SyncedSession, SyncedSpawner, driver, with_state},
-    report, spawn,
+    classes::{
+        driver,
+        session::{SyncedSession, with_state},
+        spawner::SyncedSpawner,
+    },
+    features::xr_tools,
+    scene::report,
+    send::spawn,
     state::Proposal,
     tracker::TrackerTarget,
-    xr_tools,
 };
 
 #[godot_api(secondary)]

@@ -8,7 +8,7 @@ use godot::{
 };
 use synced_protocol::id::{NodeId, PlayerId};
 
-use super::SyncedSpawner;
+use super::spawner::SyncedSpawner;
 
 /// The scene with the hands that others see.
 const HANDS: &str = "res://addons/synced_node/xr_tools/hands.tscn";

@@ -4,7 +4,7 @@ use glam::{Quat, Vec3};
 use godot::{classes::Node3D, prelude::*};
 use synced_protocol::input::Pose;
 
-use crate::math;
+use crate::engine::math;
 
 /// The eyes of a standing person.
 const STANDING: Transform3D = Transform3D::new(Basis::IDENTITY, Vector3::new(0.0, 1.6, 0.0));

@@ -22,7 +22,7 @@ use synced_capture::{
 };
 use synced_protocol::input::Controls;
 
-use crate::math;
+use crate::engine::math;
 
 thread_local! {
     static MANAGER: RefCell<CaptureManager> = RefCell::default();

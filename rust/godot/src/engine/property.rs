@@ -1,0 +1,475 @@
+//! Resolves, reads and writes a synced property in the engine.
+
+use std::{fmt, rc::Rc};
+
+use godot::{
+    classes::{ClassDb, Node},
+    obj::{EngineEnum, InstanceId},
+    prelude::*,
+};
+use synced_client::playout::Meaning;
+
+use super::{
+    physics_interpolation, property_meaning,
+    raw::{self, EngineValue, NodeRef},
+    value_check::ValueCheck,
+    variant,
+};
+
+/// A property's path, as `SceneReplicationConfig` writes it: `property`, `.:property` or `Child/Path:property:subname`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct PropertyPath<'a> {
+    node: &'a str,
+    property: &'a str,
+}
+
+impl<'a> PropertyPath<'a> {
+    pub(crate) fn parse(path: &'a str) -> Self {
+        let (node, property) = path.split_once(':').unwrap_or((".", path));
+        Self {
+            node: if node.is_empty() { "." } else { node },
+            property,
+        }
+    }
+
+    /// The path in its one canonical form, so that two ways to write it are one property on every machine.
+    pub(crate) fn canonical(&self) -> String {
+        if self.node == "." && !self.property.contains(':') {
+            self.property.to_owned()
+        } else {
+            format!("{}:{}", self.node, self.property)
+        }
+    }
+
+    /// The paths that a common mistake may stand for: `.:rotation:y` for `rotation:y` and
+    /// `rotation.y`, and `Lid:rotation:y` for `Lid/rotation:y`.
+    fn other_spellings(&self) -> impl Iterator<Item = String> + use<> {
+        let Self { node, property } = *self;
+        let (parent, last) = node.rsplit_once('/').unwrap_or((".", node));
+        let node_is_property = (node != ".").then(|| format!("{parent}:{last}:{property}"));
+        let dot_is_colon = property
+            .contains('.')
+            .then(|| format!("{node}:{}", property.replace('.', ":")));
+        node_is_property.into_iter().chain(dot_is_colon)
+    }
+}
+
+/// Why a property's path cannot be resolved.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum PathFault {
+    Empty,
+    NoNode(String),
+    NoProperty {
+        node: String,
+        property: String,
+    },
+    /// The path leads nowhere, but another spelling of it does.
+    Misspelled {
+        given: String,
+        meant: String,
+    },
+    /// The editor does not create the variable, though the running game will: not a fault of the
+    /// path.
+    OnlyAtRunTime,
+    Type {
+        property: String,
+        kind: String,
+    },
+}
+
+impl fmt::Display for PathFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Empty => f.write_str("a property path is empty"),
+            Self::NoNode(node) => write!(f, "there is no node \"{node}\" below the root"),
+            Self::NoProperty { node, property } => {
+                write!(f, "node \"{node}\" has no property \"{property}\"")
+            }
+            Self::Misspelled { given, meant } => {
+                write!(
+                    f,
+                    "\"{given}\" is not a valid property path: write \"{meant}\""
+                )
+            }
+            Self::OnlyAtRunTime => f.write_str("the property exists only in the running game"),
+            Self::Type { property, kind } => {
+                write!(
+                    f,
+                    "property \"{property}\" is of type {kind}, which cannot be synced"
+                )
+            }
+        }
+    }
+}
+
+/// Writes a property below `root`, whatever its type; may run a script's setter. Does nothing if
+/// the node is missing or freed.
+pub(crate) fn set(root: &Gd<Node>, path: &str, value: &Variant) {
+    let path = PropertyPath::parse(path);
+    let root = Some(root).filter(|root| root.is_instance_valid());
+    let Some(mut node) = root.and_then(|root| root.get_node_or_null(path.node)) else {
+        return;
+    };
+    if path.property.contains(':') {
+        node.set_indexed(path.property, value);
+    } else {
+        NodeRef::new(&node).set(&path.property.into(), value);
+    }
+}
+
+/// The properties that start an effect, by class. The engine resets each to `false` or an empty
+/// name when the effect ends, which is at a different moment on each machine.
+const EFFECTS: [(&str, &str); 8] = [
+    ("AnimationPlayer", "current_animation"),
+    ("AudioStreamPlayer", "playing"),
+    ("AudioStreamPlayer2D", "playing"),
+    ("AudioStreamPlayer3D", "playing"),
+    ("CPUParticles2D", "emitting"),
+    ("CPUParticles3D", "emitting"),
+    ("GPUParticles2D", "emitting"),
+    ("GPUParticles3D", "emitting"),
+];
+
+/// A resolved property. Once its node is freed, reading gives null and writing does nothing.
+#[derive(Debug, Clone)]
+pub(crate) struct PropertyTarget(Rc<Resolved>);
+
+/// Shared, since copying a `StringName` costs more.
+#[derive(Debug)]
+struct Resolved {
+    access: PropertyAccess,
+    /// The node if this is the `transform` of a `Node3D`: what changes most often is set without the property's name.
+    spatial: Option<InstanceId>,
+    /// Whether the node had a script then, whose setters may run.
+    is_scripted: bool,
+    meaning: Meaning,
+    motion: NodeMotion,
+    /// `None` if the property cannot be synced.
+    check: Option<ValueCheck>,
+    /// The node, if the property is one of [`EFFECTS`].
+    effect: Option<Gd<Node>>,
+}
+
+/// How writing a property moves its node.
+#[derive(Debug)]
+enum NodeMotion {
+    None,
+    /// At once.
+    Immediate(Gd<Node>),
+    /// As a platform, whose velocity physics derives from its movement in each tick.
+    Platform,
+}
+
+impl NodeMotion {
+    fn of(node: &Gd<Node>, property: &str) -> Self {
+        if !property_meaning::moves(node, property) {
+            Self::None
+        } else if node.is_class("AnimatableBody3D") || node.is_class("AnimatableBody2D") {
+            Self::Platform
+        } else {
+            Self::Immediate(node.clone())
+        }
+    }
+}
+
+#[derive(Debug)]
+enum PropertyAccess {
+    Plain(NodeRef, StringName),
+    Indexed(Gd<Node>, NodePath),
+    /// The property cannot be synced.
+    Off,
+}
+
+impl PropertyAccess {
+    fn read(&self) -> Option<EngineValue> {
+        match self {
+            Self::Plain(node, name) => node.get(name),
+            Self::Indexed(node, path) => node
+                .is_instance_valid()
+                .then(|| node.get_indexed(path).into()),
+            Self::Off => None,
+        }
+    }
+}
+
+impl PropertyTarget {
+    /// Finds the property below `root`; may run a script's getter.
+    pub(crate) fn resolve(root: &Gd<Node>, path: &str) -> Result<Self, PathFault> {
+        Self::find(root, path).map_err(|fault| match fault {
+            PathFault::NoNode(_) | PathFault::NoProperty { .. } => {
+                let mut spellings = PropertyPath::parse(path).other_spellings();
+                let meant = spellings.find(|other| {
+                    matches!(
+                        Self::find(root, other),
+                        Ok(_) | Err(PathFault::OnlyAtRunTime)
+                    )
+                });
+                meant.map_or(fault, |meant| PathFault::Misspelled {
+                    given: path.to_owned(),
+                    meant,
+                })
+            }
+            fault => fault,
+        })
+    }
+
+    fn find(root: &Gd<Node>, path: &str) -> Result<Self, PathFault> {
+        let path = PropertyPath::parse(path);
+        if path.property.is_empty() {
+            return Err(PathFault::Empty);
+        }
+        let root = Some(root).filter(|root| root.is_instance_valid());
+        let node = root
+            .and_then(|root| root.get_node_or_null(path.node))
+            .ok_or_else(|| PathFault::NoNode(path.node.to_owned()))?;
+        let first = path.property.split(':').next().unwrap_or_default();
+        let declared = Declared::of(&node, first).filter(|_| node.is_instance_valid());
+        let is_absent = declared.is_none();
+        let declared = declared.or_else(|| Declared::by_script_in_editor(&node, first));
+        let mut declared = declared.ok_or_else(|| PathFault::NoProperty {
+            node: path.node.to_owned(),
+            property: first.to_owned(),
+        })?;
+        let is_scripted = node.get_script().is_some();
+        let mut effects = EFFECTS.iter();
+        let is_effect =
+            effects.any(|(class, name)| *name == path.property && node.is_class(*class));
+        let is_transform = path.property == "transform" && raw::is_plain_node_3d(&node);
+        let spatial = is_transform.then(|| node.instance_id());
+        let motion = NodeMotion::of(&node, path.property);
+        let meaning = property_meaning::meaning(&node, path.property);
+        let access = if first == path.property {
+            PropertyAccess::Plain(NodeRef::new(&node), first.into())
+        } else {
+            PropertyAccess::Indexed(node.clone(), path.property.into())
+        };
+        let present = access.read().unwrap_or_default();
+        let kind = match present.kind() {
+            VariantType::NIL => declared.kind,
+            kind => kind,
+        };
+        if kind == VariantType::OBJECT {
+            declared.holds(&present);
+        }
+        if !variant::is_supported(kind) || declared.is_other_object() {
+            return Err(PathFault::Type {
+                property: path.property.to_owned(),
+                kind: declared.name(kind),
+            });
+        }
+        if is_absent {
+            return Err(PathFault::OnlyAtRunTime);
+        }
+        Ok(Self(Rc::new(Resolved {
+            access,
+            spatial,
+            is_scripted,
+            meaning,
+            motion,
+            effect: is_effect.then(|| node.clone()),
+            check: Some(ValueCheck::new(node, path.property, present.kind())),
+        })))
+    }
+
+    /// Stands for a property that cannot be synced: reads null, and ignores what is written.
+    pub(crate) fn off() -> Self {
+        Self(Rc::new(Resolved {
+            access: PropertyAccess::Off,
+            spatial: None,
+            is_scripted: false,
+            meaning: Meaning::Plain,
+            motion: NodeMotion::None,
+            check: None,
+            effect: None,
+        }))
+    }
+
+    /// Whether a script's setter may run when it is set.
+    pub(crate) fn is_scripted(&self) -> bool {
+        self.0.is_scripted
+    }
+
+    /// Whether the property starts an effect, and its change from `before` to `value` means that
+    /// the effect has ended. An animation may end by starting its successor.
+    pub(crate) fn has_ended(&self, before: &Variant, value: &Variant) -> bool {
+        let Some(node) = self.0.effect.as_ref().filter(|it| it.is_instance_valid()) else {
+            return false;
+        };
+        let is_successor = || {
+            let before = [before.stringify().to_variant()];
+            let next = node.clone().call("animation_get_next", &before);
+            next.stringify() == value.stringify()
+        };
+        !value.booleanize() || (node.is_class("AnimationPlayer") && is_successor())
+    }
+
+    /// The node, if this is the `transform` of a `Node3D`.
+    pub(crate) fn spatial(&self) -> Option<InstanceId> {
+        self.0.spatial
+    }
+
+    /// How its values are interpolated.
+    pub(crate) fn meaning(&self) -> Meaning {
+        self.0.meaning
+    }
+
+    /// Whether it moves an `AnimatableBody3D` or `AnimatableBody2D`.
+    pub(crate) fn moves_platform(&self) -> bool {
+        matches!(self.0.motion, NodeMotion::Platform)
+    }
+
+    /// Reads the property, null if its node is freed; may run a script's getter.
+    pub(crate) fn get(&self) -> EngineValue {
+        self.read().unwrap_or_default()
+    }
+
+    /// Reads the property, unless its node is freed; may run a script's getter.
+    pub(crate) fn read(&self) -> Option<EngineValue> {
+        self.0.access.read()
+    }
+
+    /// Writes the property, unless the value [does not fit it](ValueCheck); may run a script's
+    /// setter.
+    pub(crate) fn set(&self, value: &EngineValue) {
+        self.write(value);
+        if let NodeMotion::Immediate(node) = &self.0.motion {
+            physics_interpolation::skip(node);
+        }
+    }
+
+    fn write(&self, value: &EngineValue) {
+        if let Some(node) = self.0.spatial
+            && value.kind() == VariantType::TRANSFORM3D
+        {
+            raw::set_transform(node, &value.to());
+            return;
+        }
+        if !self
+            .0
+            .check
+            .as_ref()
+            .is_some_and(|check| check.passes(value))
+        {
+            return;
+        }
+        let value = variant::detached(value, || self.get());
+        match &self.0.access {
+            PropertyAccess::Plain(node, name) => node.set(name, &value),
+            PropertyAccess::Indexed(node, path) => {
+                if node.is_instance_valid() {
+                    node.clone().set_indexed(path, &value);
+                }
+            }
+            PropertyAccess::Off => {}
+        }
+    }
+}
+
+/// A value that is to be written to a property while nothing is borrowed.
+#[derive(Debug)]
+pub(crate) struct PropertyWrite {
+    pub target: PropertyTarget,
+    pub value: EngineValue,
+}
+
+impl PropertyWrite {
+    /// May run a script's setter.
+    pub(crate) fn apply(&self) {
+        self.target.set(&self.value);
+    }
+}
+
+/// The type of a property. The declared one is looked up only while its value is null, which has no type.
+#[derive(Debug)]
+struct Declared {
+    kind: VariantType,
+    class: StringName,
+}
+
+impl Declared {
+    /// `None` when the node has no such property, or its getter frees the node.
+    fn of(node: &Gd<Node>, name: &str) -> Option<Self> {
+        if !node.get(name).is_nil() {
+            return Some(Self::untyped());
+        }
+        if !node.is_instance_valid() {
+            return None;
+        }
+        Self::listed(&node.get_property_list(), name)
+    }
+
+    fn untyped() -> Self {
+        Self {
+            kind: VariantType::NIL,
+            class: StringName::default(),
+        }
+    }
+
+    fn listed(entries: &Array<VarDictionary>, name: &str) -> Option<Self> {
+        let wanted = name.to_variant();
+        let entry = entries
+            .iter_shared()
+            .find(|entry| entry.get("name") == Some(wanted.clone()))?;
+        let kind = entry.get("type").and_then(|kind| kind.try_to().ok());
+        let class = entry.get("class_name").map(|class| class.stringify());
+        Some(Self {
+            kind: VariantType::from_ord(kind.unwrap_or(0)),
+            class: StringName::from(&class.unwrap_or_default()),
+        })
+    }
+
+    /// In the editor a node has only the exported variables of its script, unless that is a tool
+    /// script. The script itself lists all, except those that its `_get()` provides.
+    fn by_script_in_editor(node: &Gd<Node>, name: &str) -> Option<Self> {
+        if !godot::init::is_editor_hint() || !node.is_instance_valid() {
+            return None;
+        }
+        let script = node.get_script().filter(|script| !script.is_tool())?;
+        Self::listed(&script.get_script_property_list(), name).or_else(|| {
+            Self::listed(&script.get_script_method_list(), "_get").map(|_| Self::untyped())
+        })
+    }
+
+    /// The property has an object, whose class says more than the declared one.
+    fn holds(&mut self, object: &Variant) {
+        if let Ok(object) = object.try_to::<Gd<Object>>() {
+            self.kind = VariantType::OBJECT;
+            self.class = StringName::from(&object.get_class());
+        }
+    }
+
+    /// Whether it holds objects other than nodes, as far as the engine knows the class.
+    fn is_other_object(&self) -> bool {
+        let classes = ClassDb::singleton();
+        self.kind == VariantType::OBJECT
+            && classes.class_exists(&self.class)
+            && !classes.is_parent_class(&self.class, "Node")
+    }
+
+    fn name(&self, kind: VariantType) -> String {
+        if kind == VariantType::OBJECT {
+            self.class.to_string()
+        } else {
+            format!("{kind:?}")
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_way_to_write_a_path_has_one_canonical_form() {
+        for path in ["position", ".:position", ":position"] {
+            assert_eq!(PropertyPath::parse(path).canonical(), "position");
+        }
+        for path in ["Mesh/Lid:position:x", ".:position:y"] {
+            assert_eq!(PropertyPath::parse(path).canonical(), path);
+        }
+        assert_eq!(
+            PropertyPath::parse(":position:y").canonical(),
+            ".:position:y"
+        );
+    }
+}

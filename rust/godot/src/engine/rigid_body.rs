@@ -1,0 +1,337 @@
+//! A rigid body of the engine, in two or three dimensions, by one interface. All of it is in global coordinates.
+
+use glam::{Quat, Vec3};
+use godot::{
+    classes::{
+        Node, PhysicsServer2D, PhysicsServer3D, RigidBody2D, RigidBody3D, collision_object_2d,
+        collision_object_3d, physics_server_2d, physics_server_3d, rigid_body_2d, rigid_body_3d,
+    },
+    prelude::*,
+};
+use synced_client::physics::{BodyOffset, Velocities};
+use synced_protocol::value::BodyState;
+
+use super::{
+    math::{pose, turned, vec3, vector3},
+    physics_interpolation,
+};
+
+/// Enough to find out who touches a body. The engine reports none by default.
+const CONTACTS: i32 = 4;
+
+/// As Godot's default gravity has it, 980 pixels per second squared.
+const METERS_PER_PIXEL: f32 = 0.01;
+
+#[derive(Debug, Clone)]
+pub(crate) enum RigidBody {
+    Flat(Gd<RigidBody2D>, Gd<PhysicsServer2D>, Rid),
+    Solid(Gd<RigidBody3D>, Gd<PhysicsServer3D>, Rid),
+}
+
+impl RigidBody {
+    pub(crate) fn of(root: &Gd<Node>) -> Option<Self> {
+        if let Ok(body) = root.clone().try_cast::<RigidBody3D>() {
+            let rid = body.get_rid();
+            return Some(Self::Solid(body, PhysicsServer3D::singleton(), rid));
+        }
+        let body = root.clone().try_cast::<RigidBody2D>().ok()?;
+        let rid = body.get_rid();
+        Some(Self::Flat(body, PhysicsServer2D::singleton(), rid))
+    }
+
+    pub(crate) fn is_alive(&self) -> bool {
+        match self {
+            Self::Flat(body, ..) => body.is_instance_valid(),
+            Self::Solid(body, ..) => body.is_instance_valid(),
+        }
+    }
+
+    /// Whether physics leaves it where it is put.
+    pub(crate) fn is_frozen(&self) -> bool {
+        match self {
+            Self::Flat(_, server, rid) => {
+                use physics_server_2d::BodyMode;
+                let mode = server.body_get_mode(*rid);
+                [BodyMode::STATIC, BodyMode::KINEMATIC].contains(&mode)
+            }
+            Self::Solid(_, server, rid) => {
+                use physics_server_3d::BodyMode;
+                let mode = server.body_get_mode(*rid);
+                [BodyMode::STATIC, BodyMode::KINEMATIC].contains(&mode)
+            }
+        }
+    }
+
+    /// Whether its property `freeze` is set.
+    pub(crate) fn is_freeze_enabled(&self) -> bool {
+        match self {
+            Self::Flat(body, ..) => body.is_freeze_enabled(),
+            Self::Solid(body, ..) => body.is_freeze_enabled(),
+        }
+    }
+
+    /// Freezes the body in the physics server, or gives it back to the game. Its property `freeze` stays as the game has set it: that may
+    /// be synced, and who picks the body up may restore it later.
+    pub(crate) fn set_frozen(&mut self, frozen: bool) {
+        match self {
+            Self::Flat(body, server, rid) => {
+                use physics_server_2d::BodyMode;
+                let is_frozen = frozen || body.is_freeze_enabled();
+                let mode = match body.get_freeze_mode() {
+                    rigid_body_2d::FreezeMode::KINEMATIC if is_frozen => BodyMode::KINEMATIC,
+                    _ if is_frozen => BodyMode::STATIC,
+                    _ if body.is_lock_rotation_enabled() => BodyMode::RIGID_LINEAR,
+                    _ => BodyMode::RIGID,
+                };
+                server.body_set_mode(*rid, mode);
+            }
+            Self::Solid(body, server, rid) => {
+                use physics_server_3d::BodyMode;
+                let is_frozen = frozen || body.is_freeze_enabled();
+                let mode = match body.get_freeze_mode() {
+                    rigid_body_3d::FreezeMode::KINEMATIC if is_frozen => BodyMode::KINEMATIC,
+                    _ if is_frozen => BodyMode::STATIC,
+                    _ if body.is_lock_rotation_enabled() => BodyMode::RIGID_LINEAR,
+                    _ => BodyMode::RIGID,
+                };
+                server.body_set_mode(*rid, mode);
+            }
+        }
+        if !frozen {
+            // An unfrozen body counts as asleep until it is woken.
+            self.set_sleeping(false);
+        }
+    }
+
+    /// Whether it takes part in physics: a body is disabled with the part of the scene that it is in.
+    pub(crate) fn is_enabled(&self) -> bool {
+        match self {
+            Self::Flat(body, ..) => {
+                body.can_process()
+                    || body.get_disable_mode() == collision_object_2d::DisableMode::KEEP_ACTIVE
+            }
+            Self::Solid(body, ..) => {
+                body.can_process()
+                    || body.get_disable_mode() == collision_object_3d::DisableMode::KEEP_ACTIVE
+            }
+        }
+    }
+
+    pub(crate) fn is_sleeping(&self) -> bool {
+        match self {
+            Self::Flat(body, ..) => body.is_sleeping(),
+            Self::Solid(body, ..) => body.is_sleeping(),
+        }
+    }
+
+    pub(crate) fn set_sleeping(&mut self, sleeping: bool) {
+        match self {
+            Self::Flat(body, ..) => body.set_sleeping(sleeping),
+            Self::Solid(body, ..) => body.set_sleeping(sleeping),
+        }
+    }
+
+    pub(crate) fn state(&self) -> BodyState {
+        match self {
+            Self::Flat(body, ..) => {
+                let transform = body.get_global_transform();
+                let velocity = body.get_linear_velocity();
+                BodyState {
+                    position: meters(transform.origin),
+                    rotation: Quat::from_rotation_z(transform.rotation()).to_array(),
+                    linear_velocity: meters(velocity),
+                    angular_velocity: [0.0, 0.0, body.get_angular_velocity()],
+                }
+            }
+            Self::Solid(body, ..) => {
+                let pose = pose(body.get_global_transform());
+                BodyState {
+                    position: pose.position.into(),
+                    rotation: pose.orientation.to_array(),
+                    linear_velocity: vec3(body.get_linear_velocity()).into(),
+                    angular_velocity: vec3(body.get_angular_velocity()).into(),
+                }
+            }
+        }
+    }
+
+    /// The velocities that the node has: the result of the last step, or what a script assigned.
+    pub(crate) fn node_velocities(&self) -> Velocities {
+        match self {
+            Self::Flat(body, ..) => {
+                flat_velocities(body.get_linear_velocity(), body.get_angular_velocity())
+            }
+            Self::Solid(body, ..) => Velocities {
+                linear: vec3(body.get_linear_velocity()),
+                angular: vec3(body.get_angular_velocity()),
+            },
+        }
+    }
+
+    /// The velocities in the physics server, which include the impulses since the last step.
+    pub(crate) fn server_velocities(&self) -> Velocities {
+        match self {
+            Self::Flat(_, server, rid) => {
+                use physics_server_2d::BodyState as State;
+                let linear = server.body_get_state(*rid, State::LINEAR_VELOCITY).try_to();
+                let angular = server
+                    .body_get_state(*rid, State::ANGULAR_VELOCITY)
+                    .try_to();
+                flat_velocities(linear.unwrap_or_default(), angular.unwrap_or_default())
+            }
+            Self::Solid(_, server, rid) => {
+                use physics_server_3d::BodyState as State;
+                let [linear, angular] = [State::LINEAR_VELOCITY, State::ANGULAR_VELOCITY]
+                    .map(|state| server.body_get_state(*rid, state).try_to())
+                    .map(|velocity| vec3(velocity.unwrap_or_default()));
+                Velocities { linear, angular }
+            }
+        }
+    }
+
+    pub(crate) fn set_velocities(&mut self, state: &BodyState) {
+        let [x, y, _] = state.linear_velocity;
+        match self {
+            Self::Flat(body, ..) => {
+                body.set_linear_velocity(Vector2::new(x, y) / METERS_PER_PIXEL);
+                body.set_angular_velocity(state.angular_velocity[2]);
+            }
+            Self::Solid(body, ..) => {
+                body.set_linear_velocity(vector3(state.linear_velocity.into()));
+                body.set_angular_velocity(vector3(state.angular_velocity.into()));
+            }
+        }
+    }
+
+    /// Moves the body in the physics server, which runs no script. The node follows with the next tick.
+    pub(crate) fn shift(&self, offset: &BodyOffset) {
+        match self {
+            Self::Flat(body, server, rid) => set_flat(server, *rid, shifted_flat(body, offset)),
+            Self::Solid(body, server, rid) => set_solid(server, *rid, shifted_solid(body, offset)),
+        }
+    }
+
+    /// Moves the body and its node at once, so that it is never drawn on the way; may run scripts.
+    pub(crate) fn jump(&mut self, offset: &BodyOffset) {
+        if !self.is_alive() {
+            return;
+        }
+        self.shift(offset);
+        let mut moved = self.clone();
+        self.without_physics(|| match &mut moved {
+            Self::Flat(body, ..) => {
+                let transform = shifted_flat(body, offset);
+                body.set_global_transform(transform);
+                physics_interpolation::skip(body);
+            }
+            Self::Solid(body, ..) => {
+                let transform = shifted_solid(body, offset);
+                body.set_global_transform(transform);
+                physics_interpolation::skip(body);
+            }
+        });
+    }
+
+    /// Lets the body sleep where its node is. The node's own notification would wake it later.
+    pub(crate) fn sleep_here(&mut self) {
+        match self {
+            Self::Flat(body, server, rid) => set_flat(server, *rid, body.get_global_transform()),
+            Self::Solid(body, server, rid) => set_solid(server, *rid, body.get_global_transform()),
+        }
+        self.set_velocities(&BodyState::default());
+        self.set_sleeping(true);
+    }
+
+    /// Changes the node's transform while the physics server is not told; may run scripts, which may free the body.
+    pub(crate) fn without_physics(&mut self, change: impl FnOnce()) {
+        let mut notify = |is_told| match self {
+            _ if !self.is_alive() => {}
+            Self::Flat(body, ..) => body.set_notify_transform(is_told),
+            Self::Solid(body, ..) => body.set_notify_transform(is_told),
+        };
+        notify(false);
+        change();
+        notify(true);
+    }
+
+    /// Makes the physics server report what touches the body, unless the game has chosen how much.
+    pub(crate) fn report_contacts(&self) {
+        match self {
+            Self::Flat(body, server, rid) if body.get_max_contacts_reported() == 0 => {
+                server
+                    .clone()
+                    .body_set_max_contacts_reported(*rid, CONTACTS);
+            }
+            Self::Solid(body, server, rid) if body.get_max_contacts_reported() == 0 => {
+                server
+                    .clone()
+                    .body_set_max_contacts_reported(*rid, CONTACTS);
+            }
+            _ => {}
+        }
+    }
+
+    /// Appends what touched the body in the last tick.
+    pub(crate) fn contacts(&self, contacts: &mut Vec<InstanceId>) {
+        let mut add = |id: u64| {
+            if id != 0 {
+                contacts.push(InstanceId::from_i64(id.cast_signed()));
+            }
+        };
+        match self {
+            Self::Flat(_, server, rid) => {
+                let mut server = server.clone();
+                if let Some(state) = server.body_get_direct_state(*rid) {
+                    (0..state.get_contact_count())
+                        .for_each(|index| add(state.get_contact_collider_id(index)));
+                }
+            }
+            Self::Solid(_, server, rid) => {
+                let mut server = server.clone();
+                if let Some(state) = server.body_get_direct_state(*rid) {
+                    (0..state.get_contact_count())
+                        .for_each(|index| add(state.get_contact_collider_id(index)));
+                }
+            }
+        }
+    }
+}
+
+fn shifted_flat(body: &Gd<RigidBody2D>, offset: &BodyOffset) -> Transform2D {
+    let before = body.get_global_transform();
+    let angle = before.rotation() + 2.0 * offset.rotation.z.atan2(offset.rotation.w);
+    let distance = Vector2::new(offset.distance.x, offset.distance.y);
+    Transform2D::from_angle_origin(angle, before.origin + distance / METERS_PER_PIXEL)
+}
+
+fn shifted_solid(body: &Gd<RigidBody3D>, offset: &BodyOffset) -> Transform3D {
+    let before = body.get_global_transform();
+    let origin = vec3(before.origin) + offset.distance;
+    Transform3D::new(turned(before.basis, offset.rotation), vector3(origin))
+}
+
+fn flat_velocities(linear: Vector2, angular: f32) -> Velocities {
+    Velocities {
+        linear: meters(linear).into(),
+        angular: Vec3::Z * angular,
+    }
+}
+
+fn set_flat(server: &Gd<PhysicsServer2D>, body: Rid, transform: Transform2D) {
+    let state = physics_server_2d::BodyState::TRANSFORM;
+    server
+        .clone()
+        .body_set_state(body, state, &transform.to_variant());
+}
+
+fn set_solid(server: &Gd<PhysicsServer3D>, body: Rid, transform: Transform3D) {
+    let state = physics_server_3d::BodyState::TRANSFORM;
+    server
+        .clone()
+        .body_set_state(body, state, &transform.to_variant());
+}
+
+fn meters(pixels: Vector2) -> [f32; 3] {
+    let meters = pixels * METERS_PER_PIXEL;
+    [meters.x, meters.y, 0.0]
+}

@@ -1,0 +1,47 @@
+//! The methods that the local project allows other players to call.
+
+use godot::{classes::Node, prelude::*};
+
+/// `MultiplayerAPI.RPC_MODE_ANY_PEER`.
+const ANY_PEER: i64 = 1;
+/// `MultiplayerAPI.RPC_MODE_AUTHORITY`, the default of `@rpc`.
+const AUTHORITY: i64 = 2;
+
+/// A method that is marked with `@rpc`, `[Rpc]` or `Node.rpc_config()`.
+#[derive(Debug)]
+pub(crate) struct RpcMethod {
+    /// The name as the local project spells it. A name from the network is only compared with it,
+    /// because the engine normalizes strings: it drops a byte order mark, for example.
+    pub name: StringName,
+    /// Whether every player may call it, and not only the node's authority.
+    pub is_any_peer: bool,
+    /// Whether the caller's own game runs it too.
+    pub is_call_local: bool,
+}
+
+impl RpcMethod {
+    /// Looks a method up in the RPC configuration of the node's script, then in that of the node.
+    pub(crate) fn find(node: &Gd<Node>, method: &str) -> Option<Self> {
+        let of_script = node.get_script().map(|script| script.get_rpc_config());
+        let in_script = of_script.and_then(|config| entry(&config, method));
+        let (name, options) = in_script.or_else(|| entry(&node.get_node_rpc_config(), method))?;
+        let mode = options.get("rpc_mode").and_then(|mode| mode.try_to().ok());
+        let mode = mode.unwrap_or(AUTHORITY);
+        [ANY_PEER, AUTHORITY].contains(&mode).then(|| Self {
+            name,
+            is_any_peer: mode == ANY_PEER,
+            is_call_local: options.get("call_local").is_some_and(|it| it.booleanize()),
+        })
+    }
+}
+
+/// The name and options of a method in an RPC configuration, which is null if it is empty.
+fn entry(config: &Variant, method: &str) -> Option<(StringName, AnyDictionary)> {
+    let config = config.try_to::<AnyDictionary>().ok()?;
+    let (name, options) = config.iter_shared().find_map(|(name, options)| {
+        let name = name.stringify();
+        let is_wanted = name.chars().iter().copied().eq(method.chars());
+        is_wanted.then_some((name, options))
+    })?;
+    Some((StringName::from(&name), options.try_to().ok()?))
+}

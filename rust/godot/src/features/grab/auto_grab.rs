@@ -1,0 +1,121 @@
+//! Grabs and releases by a hand's grip: `SyncedGrab.auto_grab`.
+
+use godot::{classes::Node3D, prelude::*};
+use synced_protocol::id::NodeId;
+
+use super::{actions, grabs::is_same};
+use crate::{
+    classes::{grab::SyncedGrab, node::SyncedNode, session::with_state},
+    scene::report,
+    state::SessionState,
+};
+
+/// A hand releases at this part of the grip that grabs, so that it does not flutter.
+const RELEASE_SHARE: f32 = 0.75;
+
+/// The pass, with the lists that it reuses.
+#[derive(Debug, Default)]
+pub(super) struct AutoGrab {
+    /// The grip of each hand of this player, from 0 to 1.
+    grips: Vec<(NodeId, f32)>,
+    grips_before: Vec<(NodeId, f32)>,
+    hands: Vec<GrippingHand>,
+    grabbed: Vec<(Gd<SyncedGrab>, Gd<SyncedNode>)>,
+    released: Vec<Gd<SyncedGrab>>,
+}
+
+/// A hand of this player.
+#[derive(Debug)]
+struct GrippingHand {
+    id: NodeId,
+    node: Gd<SyncedNode>,
+    position: Vector3,
+    grip_before: f32,
+    grip: f32,
+}
+
+impl AutoGrab {
+    pub(super) fn run(&mut self) {
+        with_state(|state| {
+            if !state.grabs.in_scene.is_empty() {
+                self.read_grips(state);
+                self.decide(state);
+            }
+        });
+        // Each may run a script, which may free the next ones.
+        let released = self.released.drain(..).filter(Gd::is_instance_valid);
+        released.for_each(|grab| actions::end(&grab));
+        for (grab, hand) in self.grabbed.drain(..) {
+            if grab.is_instance_valid()
+                && hand.is_instance_valid()
+                && let Err(fault) = actions::begin(&grab, &hand, true)
+            {
+                report::error(&grab, &fault);
+            }
+        }
+    }
+
+    fn read_grips(&mut self, state: &SessionState) {
+        std::mem::swap(&mut self.grips, &mut self.grips_before);
+        self.grips.clear();
+        self.hands.clear();
+        for (id, node, tracker) in state.scene.trackers() {
+            if !(tracker.is_capturing() && tracker.is_hand() && node.is_alive()) {
+                continue;
+            }
+            let Ok(root) = node.root.clone().try_cast::<Node3D>() else {
+                continue;
+            };
+            let grip = tracker.grip();
+            // A new hand whose grip is closed has not just closed it.
+            let grip_before = self
+                .grips_before
+                .iter()
+                .find(|(known, _)| *known == id)
+                .map_or(grip, |(_, grip)| *grip);
+            self.grips.push((id, grip));
+            self.hands.push(GrippingHand {
+                id,
+                node: node.node.clone(),
+                position: root.get_global_position(),
+                grip_before,
+                grip,
+            });
+        }
+        self.hands.sort_unstable_by_key(|hand| hand.id);
+    }
+
+    fn decide(&mut self, state: &SessionState) {
+        for hand in &self.hands {
+            let mut holds = state.grabs.holds.iter().filter(|hold| hold.is_alive());
+            match holds.find(|hold| is_same(&hold.hand, &hand.node)) {
+                Some(hold) => {
+                    let threshold = hold.grab.bind().grip_threshold();
+                    if hold.is_automatic && hand.grip < RELEASE_SHARE * threshold {
+                        self.released.push(hold.grab.clone());
+                    }
+                }
+                None => {
+                    let nearest = hand.nearest(state);
+                    self.grabbed
+                        .extend(nearest.map(|grab| (grab, hand.node.clone())));
+                }
+            }
+        }
+    }
+}
+
+impl GrippingHand {
+    /// The nearest node in reach, if the hand has just closed its grip.
+    fn nearest(&self, state: &SessionState) -> Option<Gd<SyncedGrab>> {
+        let in_reach = state.grabs.in_scene.iter().filter_map(|grab| {
+            let bound = grab.is_instance_valid().then(|| grab.bind())?;
+            let reach = bound.reach_of_grip(self.grip_before, self.grip)?;
+            let (root, _) = bound.parts().ok()?;
+            let distance = root.get_global_position().distance_to(self.position);
+            (distance <= reach && state.grabs.holder(grab).is_none()).then_some((grab, distance))
+        });
+        let nearest = in_reach.min_by(|(_, a), (_, b)| a.total_cmp(b));
+        nearest.map(|(grab, _)| grab.clone())
+    }
+}

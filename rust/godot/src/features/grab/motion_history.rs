@@ -1,0 +1,94 @@
+//! The transforms of a node in the last frames, to compute its velocity.
+
+use std::collections::VecDeque;
+
+use godot::prelude::*;
+use synced_client::playout::{FittedVelocity, fit_velocity};
+use synced_protocol::{input::InputFrame, time::Micros};
+
+use crate::engine::math;
+
+/// Frames that are kept: longer than the window of a throw, at 240 frames a second.
+const FRAMES: usize = 64;
+/// Faster motion is a teleport, which throws nothing.
+const PLAUSIBLE_METERS_PER_SEC: f32 = 20.0;
+
+/// The last global transforms of one node.
+#[derive(Debug, Default)]
+pub(crate) struct MotionHistory {
+    frames: VecDeque<InputFrame>,
+}
+
+impl MotionHistory {
+    pub(crate) fn record(&mut self, at: Micros, transform: &Transform3D) {
+        if self.frames.back().is_some_and(|last| last.sampled_at >= at) {
+            return;
+        }
+        if self.frames.len() == FRAMES {
+            self.frames.pop_front();
+        }
+        let pose = math::pose(*transform);
+        self.frames.push_back(InputFrame {
+            sampled_at: at,
+            position: pose.position,
+            orientation: pose.orientation,
+            ..InputFrame::default()
+        });
+    }
+
+    /// The node's velocity, fitted over at least two frames, however long they took. Zero after a jump.
+    pub(crate) fn motion(&self, window: Micros) -> FittedVelocity {
+        let mut times = self.frames.iter().rev().map(|frame| frame.sampled_at);
+        let step = times
+            .next()
+            .zip(times.next())
+            .map(|(newest, before)| newest - before);
+        let window = window.max(step.unwrap_or_default());
+        let motion = fit_velocity(&self.frames, window).unwrap_or_default();
+        if motion.linear.length() < PLAUSIBLE_METERS_PER_SEC {
+            motion
+        } else {
+            FittedVelocity::default()
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn history(step_ms: u64, positions: &[f32]) -> MotionHistory {
+        let mut history = MotionHistory::default();
+        for (number, x) in (0..).zip(positions) {
+            let transform = Transform3D::new(Basis::IDENTITY, Vector3::new(*x, 0.0, 0.0));
+            history.record(Micros::from_millis(1_000 + step_ms * number), &transform);
+        }
+        history
+    }
+
+    #[test]
+    fn two_frames_are_enough_however_long_they_took() {
+        let motion = history(200, &[0.0, 0.1, 0.3]).motion(Micros::from_millis(50));
+        assert!((motion.linear.x - 1.0).abs() < 1e-4, "{motion:?}");
+        assert_eq!(
+            history(10, &[3.0]).motion(Micros::from_millis(50)),
+            FittedVelocity::default()
+        );
+    }
+
+    #[test]
+    fn the_oldest_frames_are_dropped() {
+        let long = history(4, &[0.0; FRAMES + 9]);
+        assert_eq!(long.frames.len(), FRAMES);
+        assert_eq!(
+            long.frames[0].sampled_at,
+            Micros::from_millis(1_000 + 4 * 9)
+        );
+    }
+
+    #[test]
+    fn a_teleport_has_no_velocity() {
+        let motion = history(10, &[0.0, 0.0, 0.0, 4.0]).motion(Micros::from_millis(50));
+        assert_eq!(motion, FittedVelocity::default());
+    }
+}

@@ -1,0 +1,74 @@
+//! What the ownership of a node means for a hold.
+
+use godot::prelude::*;
+use synced_protocol::{id::PlayerId, mutation::Transfer};
+
+use crate::{
+    classes::{node::SyncedNode, session::with_state},
+    state::{OptimisticChange, SessionState},
+};
+
+/// Who has a node, as seen by this player.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OwnershipStatus {
+    /// This player, or there is no session.
+    Mine,
+    /// This player has requested it and has no answer yet.
+    Requested,
+    /// This player, who has proposed to give it away.
+    GivenAway,
+    /// Nobody.
+    Free,
+    Theirs(PlayerId),
+    /// The session does not know the node, or not yet.
+    Unknown,
+}
+
+impl OwnershipStatus {
+    pub(crate) fn of(state: &SessionState, synced: &Gd<SyncedNode>) -> Self {
+        if !state.connection.is_joined() {
+            return Self::Mine;
+        }
+        let Some(id) = synced.bind().id() else {
+            return Self::Unknown;
+        };
+        let node = state.scene.get(id);
+        let Some(ownership) = node.and_then(|node| node.ownership()) else {
+            return Self::Unknown;
+        };
+        let is_given_away = || state.proposals.has(&OptimisticChange::GiveAway(id));
+        if ownership.is_requested() {
+            Self::Requested
+        } else if ownership.is_owned_by(state.connection.me()) {
+            if is_given_away() {
+                Self::GivenAway
+            } else {
+                Self::Mine
+            }
+        } else if ownership.owner() == PlayerId::SERVER {
+            Self::Free
+        } else {
+            Self::Theirs(ownership.owner())
+        }
+    }
+}
+
+/// Whether a grab is likely to be confirmed: nobody else has the node, and this player has not requested it.
+pub(crate) fn is_free(synced: &Gd<SyncedNode>) -> bool {
+    match with_state(|state| OwnershipStatus::of(state, synced)) {
+        OwnershipStatus::Mine | OwnershipStatus::GivenAway | OwnershipStatus::Free => true,
+        OwnershipStatus::Theirs(_) => is_transferable(synced),
+        OwnershipStatus::Requested | OwnershipStatus::Unknown => false,
+    }
+}
+
+/// Whether everyone who requests the node gets it, even from another player.
+pub(super) fn is_transferable(synced: &Gd<SyncedNode>) -> bool {
+    synced.bind().config().policy.transfer == Transfer::Always
+}
+
+/// As [`is_transferable`], for a node that is in the scene.
+pub(crate) fn can_be_taken(state: &SessionState, synced: &Gd<SyncedNode>) -> bool {
+    let node = synced.bind().id().and_then(|id| state.scene.get(id));
+    node.is_some_and(|node| node.config.policy.transfer == Transfer::Always)
+}

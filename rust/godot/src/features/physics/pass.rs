@@ -1,0 +1,199 @@
+//! Simulates, streams and corrects the shared bodies, in each physics tick.
+
+use synced_client::physics::{BodyOffset, SendQueue, TickClock, takes_over};
+use synced_protocol::{
+    id::{NodeId, PlayerId, PropertyId},
+    mutation::Mutation,
+    simulation::SimulationClaim,
+    time::Micros,
+    value::{BodyState, Value},
+};
+use synced_transport::clock;
+
+use super::{body_list::BodyList, rest, touch::TouchDetector};
+use crate::{
+    classes::session::with_state,
+    engine::{raw::tick_length, rigid_body::RigidBody},
+    scene::report,
+    state::{
+        BodyRole, BodyUpdate, NodeError, OptimisticChange, Proposal, SceneNode, SessionState,
+        SharedBody, Tick,
+    },
+};
+
+/// So often, bodies at rest are put to sleep if physics does not do it, as for a vehicle on its springs.
+const SLEEP_INTERVAL: Micros = Micros::from_secs(1);
+
+/// The pass, with the lists that it reuses.
+#[derive(Debug, Default)]
+pub(crate) struct PhysicsPass {
+    /// When bodies at rest are put to sleep next, in local time.
+    sleep_at: Micros,
+    clock: TickClock,
+    bodies: BodyList,
+    touch: TouchDetector,
+    /// The moving bodies of this player, with their live property.
+    moving: SendQueue<(NodeId, PropertyId)>,
+    /// Bodies that this player simulates from now on.
+    claims: Vec<(NodeId, SimulationClaim)>,
+    /// Own bodies that have come to rest.
+    rested: Vec<NodeId>,
+    /// Bodies that have to be put where the session has confirmed them.
+    misplaced: Vec<NodeId>,
+    /// Those of them that moved as no body does.
+    implausible: Vec<NodeId>,
+    /// Bodies that jump instead of being corrected smoothly.
+    jumps: Vec<(RigidBody, BodyOffset)>,
+}
+
+impl PhysicsPass {
+    /// Runs before the game's scripts, after the engine has moved the bodies for `delta` seconds: none while the game is paused.
+    pub(crate) fn run(&mut self, delta: f64) {
+        let simulated = Micros((delta * 1e6) as u64);
+        let length = tick_length();
+        with_state(|state| {
+            if state.connection.is_joined() {
+                if self.bodies.update(state) {
+                    self.touch.forget();
+                }
+                let now = self.clock.tick(clock::now(), length);
+                self.bodies.detect_pushes(state, now);
+                self.update(state, now, length, simulated);
+                self.claim(state, now);
+            }
+        });
+        for (mut body, offset) in self.jumps.drain(..) {
+            body.jump(&offset);
+        }
+        rest::confirm(&mut self.rested);
+        self.misplaced.drain(..).for_each(rest::place);
+        with_state(|state| self.bodies.for_each(state, |body, _| body.watch_pushes()));
+        for id in self.implausible.drain(..) {
+            if !with_state(|state| state.reported.node_error(id, NodeError::ImplausibleMotion)) {
+                continue;
+            }
+            let message = format!(
+                "it moved faster than {} units a second, or by a number that is none: it is back where it rested last. Look for what sets its velocity, or applies a force",
+                BodyState::SPEED_MAX
+            );
+            report::error_at(id, &message);
+        }
+    }
+
+    /// Runs after the physics ticks of a frame, before its scripts.
+    pub(crate) fn after_step(&self) {
+        with_state(|state| self.bodies.for_each(state, |body, _| body.after_step()));
+    }
+
+    fn update(&mut self, state: &mut SessionState, now: Micros, length: Micros, simulated: Micros) {
+        let me = state.connection.me();
+        let first = state.roster.simulators().next();
+        let log_index = state.replicated.log_index();
+        let puts_to_sleep = now >= self.sleep_at;
+        if puts_to_sleep {
+            self.sleep_at = now + SLEEP_INTERVAL;
+        }
+        let mut others = 0;
+        self.touch.begin();
+        for &id in self.bodies.ids() {
+            let Some(node) = state.scene.get_mut(id).filter(|node| node.is_alive()) else {
+                continue;
+            };
+            let (Some(ownership), Some(body)) = (node.ownership().copied(), node.body_mut()) else {
+                continue;
+            };
+            let role = ownership.body_role(me);
+            let shown_at = state.clock.shown_at_time(role.sender(), now);
+            let tick = Tick {
+                now,
+                length,
+                simulated,
+                puts_to_sleep,
+                shown_at,
+                log_index,
+                is_held: ownership.is_held_by(me),
+            };
+            let update = body.tick(role, tick);
+            let jump = body.take_jump();
+            self.jumps
+                .extend(jump.map(|jump| (body.engine_body(), jump)));
+            if let Some(since) = body.decide_push(now) {
+                self.claims.push((id, SimulationClaim::Contact { since }));
+            }
+            let is_abandoned = update == BodyUpdate::Abandoned;
+            match update {
+                BodyUpdate::None => {}
+                BodyUpdate::Moves(moving) => {
+                    let urgency = body.priority().grow(&moving);
+                    self.moving.add(urgency, (id, body.property()), moving);
+                }
+                BodyUpdate::Rests => self.rested.push(id),
+                BodyUpdate::Place => self.misplaced.push(id),
+                BodyUpdate::Implausible => {
+                    self.misplaced.push(id);
+                    self.implausible.push(id);
+                }
+                BodyUpdate::Abandoned if first == Some(me) || body.is_pushed_here(now) => {
+                    let from = PlayerId::SERVER;
+                    self.claims.push((id, SimulationClaim::Takeover { from }));
+                }
+                BodyUpdate::Abandoned => {}
+            }
+            if role.sender() != PlayerId::SERVER && body.is_awake() {
+                others += 1;
+            }
+            let has_moved = match role {
+                BodyRole::Simulated(from) => {
+                    let silence = state.simulators.silence(from);
+                    if is_deserted(body) && takes_over(me, from, silence, state.roster.simulators())
+                    {
+                        self.claims.push((id, SimulationClaim::Takeover { from }));
+                    }
+                    true
+                }
+                BodyRole::Free => is_abandoned,
+                BodyRole::Own | BodyRole::Owned(_) => continue,
+            };
+            self.touch
+                .add(id, body, ownership.simulator(), has_moved, now);
+        }
+        for ((id, property), moving) in self.moving.take(length, others) {
+            let Some(body) = state.scene.get_mut(id).and_then(SceneNode::body_mut) else {
+                continue;
+            };
+            body.priority().sent();
+            if let Some(channel) = state.connection.channel() {
+                channel.set_live_marked(id, property, now, body.mark(), Value::Body(moving));
+            }
+        }
+    }
+
+    /// Takes what this player touches, and what was abandoned.
+    fn claim(&mut self, state: &mut SessionState, now: Micros) {
+        self.touch.claim(state, now, &mut self.claims);
+        // Of several reasons the strongest counts.
+        self.claims.sort_unstable();
+        self.claims.dedup_by_key(|(id, _)| *id);
+        self.claims
+            .sort_unstable_by_key(|(id, claim)| (*claim, *id));
+        for alike in self.claims.chunk_by(|(_, one), (_, next)| one == next) {
+            let (_, claim) = alike[0];
+            let nodes = alike.iter().map(|(id, _)| *id);
+            let changes = nodes
+                .clone()
+                .map(|id| OptimisticChange::Simulate(id, claim));
+            let changes = changes.collect();
+            let nodes = nodes.collect();
+            state.propose(Proposal {
+                transaction: Mutation::Simulate { nodes, claim }.into(),
+                changes,
+            });
+        }
+        self.claims.clear();
+    }
+}
+
+/// Whether a body would stay in the air if the player who moves it is gone.
+fn is_deserted(body: &SharedBody) -> bool {
+    body.is_frozen_here() || body.is_awake()
+}

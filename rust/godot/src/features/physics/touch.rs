@@ -1,0 +1,196 @@
+//! Finds the bodies that this player touches, so that he simulates them.
+
+use std::collections::HashMap;
+
+use godot::{
+    classes::{CharacterBody2D, CharacterBody3D, Node, XrOrigin3D},
+    prelude::*,
+};
+use synced_protocol::{
+    id::{LogIndex, NodeId, PlayerId},
+    simulation::{SimulationClaim, Simulator},
+    time::Micros,
+};
+
+use crate::state::{BodyRole, SessionState, SharedBody};
+
+/// Where two players touch one body, it does not change hands more often.
+const RECLAIM_INTERVAL: Micros = Micros::from_millis(500);
+/// Who touches nothing for so long comes later than all others when he touches something again.
+const SERIES_PAUSE: Micros = Micros::from_secs(2);
+
+/// What touched other players' bodies in the last tick.
+#[derive(Debug, Default)]
+pub(super) struct TouchDetector {
+    touched: Vec<TouchedBody>,
+    colliders: Vec<InstanceId>,
+    /// Colliders that were seen before.
+    known: HashMap<InstanceId, Collider>,
+    series: TouchSeries,
+}
+
+/// A body that this player does not simulate, and that something touches.
+#[derive(Debug)]
+struct TouchedBody {
+    id: NodeId,
+    /// Where its colliders end.
+    end: usize,
+    simulator: Simulator,
+    /// Whether who touches it by another body simulates both.
+    joins: bool,
+}
+
+/// Touches without a long pause.
+#[derive(Debug, Default)]
+struct TouchSeries {
+    since: LogIndex,
+    last: Micros,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum Collider {
+    /// A synced node, or a part of one.
+    Synced(NodeId),
+    /// This player's own hand or character, which is not synced itself.
+    Own,
+    /// A wall, or anything else.
+    Other,
+}
+
+impl TouchSeries {
+    /// This player touches something. Returns the last log entry before he began to.
+    fn touch(&mut self, now: Micros, log_index: LogIndex) -> LogIndex {
+        if now.since(self.last) > SERIES_PAUSE {
+            self.since = log_index;
+        }
+        self.last = now;
+        self.since
+    }
+}
+
+impl TouchDetector {
+    /// Nodes came or went.
+    pub(super) fn forget(&mut self) {
+        self.known.clear();
+    }
+
+    pub(super) fn begin(&mut self) {
+        self.touched.clear();
+        self.colliders.clear();
+    }
+
+    /// Adds a body that somebody else simulates, or nobody.
+    pub(super) fn add(
+        &mut self,
+        id: NodeId,
+        body: &SharedBody,
+        simulator: Simulator,
+        has_moved: bool,
+        now: Micros,
+    ) {
+        if !body.is_awake() || now.since(body.lost_at()) < RECLAIM_INTERVAL {
+            return;
+        }
+        let begin = self.colliders.len();
+        body.contacts(&mut self.colliders);
+        let end = self.colliders.len();
+        if end > begin {
+            // Else it would be set back for everyone.
+            let joins = has_moved && body.is_up_to_date();
+            self.touched.push(TouchedBody {
+                id,
+                end,
+                simulator,
+                joins,
+            });
+        }
+    }
+
+    /// Appends the bodies that this player takes, since he touches them.
+    pub(super) fn claim(
+        &mut self,
+        state: &SessionState,
+        now: Micros,
+        claims: &mut Vec<(NodeId, SimulationClaim)>,
+    ) {
+        let mut begin = 0;
+        for body in &self.touched {
+            let colliders = &self.colliders[begin..body.end];
+            begin = body.end;
+            let touches = colliders.iter().map(|collider| {
+                let known = self.known.entry(*collider);
+                match *known.or_insert_with(|| classify(*collider, state)) {
+                    Collider::Own => Touch::ByMe,
+                    Collider::Other => Touch::None,
+                    Collider::Synced(id) => touch_by(id, body.simulator.player, state),
+                }
+            });
+            let claim = match touches.max().unwrap_or(Touch::None) {
+                Touch::ByMe => {
+                    let since = self.series.touch(now, state.replicated.log_index());
+                    SimulationClaim::Touch { since }
+                }
+                Touch::ByBody(mine) if body.joins && mine > body.simulator => {
+                    SimulationClaim::Contact { since: mine.since }
+                }
+                _ => continue,
+            };
+            claims.push((body.id, claim));
+        }
+    }
+}
+
+/// What touches a body. The greatest counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Touch {
+    None,
+    /// A body that this player simulates.
+    ByBody(Simulator),
+    /// The player who simulates the body, himself.
+    BySimulator,
+    /// This player: his hand, or what he holds.
+    ByMe,
+}
+
+fn touch_by(id: NodeId, simulator: PlayerId, state: &SessionState) -> Touch {
+    let me = state.connection.me();
+    let node = state.scene.get(id);
+    let Some(ownership) = node.and_then(|node| node.ownership()) else {
+        return Touch::None;
+    };
+    if ownership.is_held_by(me) {
+        Touch::ByMe
+    } else if ownership.is_owned_by(simulator) {
+        Touch::BySimulator
+    } else if ownership.body_role(me) == BodyRole::Own {
+        Touch::ByBody(ownership.simulator())
+    } else {
+        Touch::None
+    }
+}
+
+fn classify(collider: InstanceId, state: &SessionState) -> Collider {
+    let Ok(collider) = Gd::<Node>::try_from_instance_id(collider) else {
+        return Collider::Other;
+    };
+    let is_character = is::<CharacterBody3D>(&collider) || is::<CharacterBody2D>(&collider);
+    let mut above = Some(collider);
+    while let Some(node) = above {
+        if let Some(id) = state.directory.id_of(node.instance_id()) {
+            return Collider::Synced(id);
+        }
+        if is::<XrOrigin3D>(&node) {
+            return Collider::Own;
+        }
+        above = node.get_parent();
+    }
+    if is_character {
+        Collider::Own
+    } else {
+        Collider::Other
+    }
+}
+
+fn is<T: Inherits<Node> + GodotClass>(node: &Gd<Node>) -> bool {
+    node.is_class(&T::class_id().to_gstring())
+}

@@ -1,0 +1,47 @@
+//! Puts into the snap zones what the session has in them.
+
+use godot::{
+    classes::{Node, Node3D},
+    prelude::*,
+};
+
+use super::{pickables, script};
+use crate::classes::session::with_state;
+
+/// Makes a zone hold what the session says, as if a hand had put it there or taken it out.
+pub(crate) fn seat(zone: &Gd<Node>, wanted: Option<Gd<Node3D>>) {
+    // The session knows better than the scene what is in it at first.
+    script::set(zone, "initial_object", &NodePath::default().to_variant());
+    let held = script::get(zone, "picked_up_object").try_to::<Gd<Node3D>>();
+    let held = held.ok();
+    let id = |node: &Gd<Node3D>| node.instance_id_unchecked();
+    if held.as_ref().map(id) == wanted.as_ref().map(id) {
+        return;
+    }
+    if let Some(held) = held {
+        // Nobody here has dropped it: nothing that waits for that, like this very zone, may take it now.
+        pickables::quietly(&held, || _ = script::call(zone, "drop_object", &[]));
+    }
+    let Some(pickable) = wanted else { return };
+    if script::call(&pickable, "is_picked_up", &[]).booleanize() {
+        pickables::quietly(&pickable, || _ = script::call(&pickable, "drop", &[]));
+    }
+    // It is locked here while another player owns it.
+    let is_enabled = script::get(&pickable, "enabled");
+    script::set(&pickable, "enabled", &true.to_variant());
+    if pickable.is_instance_valid() {
+        script::call(zone, "pick_up_object", vslice![pickable]);
+    }
+    script::set(&pickable, "enabled", &is_enabled);
+    if with_state(|state| state.connection.is_joined() && !state.xr_tools.was_joined) {
+        silence(zone);
+    }
+}
+
+/// What was in the zone before this player joined makes no sound.
+fn silence(zone: &Gd<Node>) {
+    let zone = Some(zone).filter(|zone| zone.is_instance_valid());
+    if let Some(sound) = zone.and_then(|zone| zone.get_node_or_null("AudioStreamPlayer3D")) {
+        script::call(&sound, "stop", &[]);
+    }
+}

@@ -1,0 +1,228 @@
+//! Applies the session's events, once a frame, on the main thread.
+
+use godot::prelude::*;
+use synced_client::event::{EndReason, SessionEvent};
+use synced_protocol::{id::NodeId, time::Micros};
+use synced_transport::clock;
+
+use super::{answers, lifecycle, nodes, reparent_limit::ReparentLimit, script_free};
+use crate::{
+    classes::session::{SyncedSession, with_state},
+    scene::{
+        carried,
+        confirm::{ConfirmedProperty, ReadBack},
+    },
+    send::call,
+    state::{PropertyKey, SessionState},
+};
+
+/// The clock is read once for so many cheap events.
+const EVENTS_PER_CLOCK_READING: u32 = 16;
+/// An estimate of the time that the engine takes to free one node. It does so at the end of the
+/// frame, outside of this pass.
+const FREE_COST: Micros = Micros(5);
+
+/// Applies events until there are none or the budget is used up. Returns how many.
+///
+/// A commit is applied in one frame, unless it is a player's departure: that may remove or release
+/// thousands of nodes, which do not depend on each other.
+pub(crate) fn run(
+    session: &Gd<SyncedSession>,
+    budget: Micros,
+    reparents: &mut ReparentLimit,
+) -> u64 {
+    let mut pass = ApplyPass::new(clock::now(), budget);
+    // As `with_state` does it, without looking up the singleton each time.
+    let mut this = session.clone();
+    loop {
+        let Some(event) = pass.next(&mut this.bind_mut().state) else {
+            break;
+        };
+        match event {
+            ScriptedEvent::Confirmed(confirmed) => pass.read_back = nodes::show(&confirmed),
+            ScriptedEvent::Other(SessionEvent::Despawned { node }) => {
+                let freed = nodes::despawn_in_commit(node);
+                pass.charge_freeing(freed);
+            }
+            ScriptedEvent::Other(SessionEvent::Reparented { node, parent }) => {
+                if reparents.allows(node) {
+                    nodes::reparent(node, *parent);
+                } else {
+                    nodes::reparent_later(node, *parent);
+                }
+            }
+            ScriptedEvent::Other(event) => apply(session, event),
+        }
+    }
+    if pass.now <= pass.deadline {
+        reparents.caught_up();
+    }
+    with_state(|state| state.simulators.applied(clock::now()));
+    if let Some(reason) = with_state(|state| state.connection.silent_end()) {
+        lifecycle::ended(session, &reason);
+    }
+    pass.applied
+}
+
+/// The events of one frame.
+#[derive(Debug)]
+struct ApplyPass {
+    now: Micros,
+    deadline: Micros,
+    applied: u64,
+    /// Events since the clock was read.
+    since_reading: u32,
+    within_commit: bool,
+    /// The name of the signal of a confirmed property.
+    signal: StringName,
+    /// Of the property that was set last; stored with the next event.
+    read_back: Option<ReadBack>,
+}
+
+/// What may run a script, and is applied while nothing is borrowed.
+#[derive(Debug)]
+enum ScriptedEvent {
+    /// The most frequent one: a property with a new confirmed value, which is stored already.
+    Confirmed(ConfirmedProperty),
+    Other(SessionEvent),
+}
+
+impl ApplyPass {
+    fn new(now: Micros, budget: Micros) -> Self {
+        Self {
+            now,
+            deadline: now + budget,
+            applied: 0,
+            since_reading: 0,
+            within_commit: false,
+            signal: StringName::from("property_confirmed"),
+            read_back: None,
+        }
+    }
+
+    /// Applies events up to the next one that may run a script, and returns that. `None` ends the pass.
+    fn next(&mut self, state: &mut SessionState) -> Option<ScriptedEvent> {
+        if let Some(read_back) = self.read_back.take() {
+            state.read_back(read_back);
+        }
+        loop {
+            if self.is_over(state) {
+                return None;
+            }
+            let event = state.connection.channel()?.next_event()?;
+            self.count(&event);
+            self.within_commit &= !may_pause_after(&event, state);
+            match script_free::apply(state, event, self.now) {
+                None => {}
+                Some(SessionEvent::PropertySet {
+                    node,
+                    property,
+                    value,
+                    version,
+                }) => {
+                    let at = PropertyKey { node, property };
+                    let confirmed = state.confirm(at, value, version, &self.signal);
+                    return Some(ScriptedEvent::Confirmed(confirmed));
+                }
+                Some(event) => {
+                    // The game's scripts may take any time.
+                    self.since_reading = EVENTS_PER_CLOCK_READING;
+                    return Some(ScriptedEvent::Other(event));
+                }
+            }
+        }
+    }
+
+    fn count(&mut self, event: &SessionEvent) {
+        self.applied += 1;
+        self.since_reading += 1;
+        self.within_commit = event.is_part_of_commit();
+        if matches!(event, SessionEvent::CommitEnd(_)) {
+            self.read_clock();
+        }
+    }
+
+    /// Takes the time for freeing this many engine nodes out of the budget.
+    fn charge_freeing(&mut self, nodes: usize) {
+        self.deadline = self.deadline - Micros(FREE_COST.0 * nodes as u64);
+    }
+
+    fn is_over(&mut self, state: &mut SessionState) -> bool {
+        if self.applied == 0 || self.within_commit {
+            return false;
+        }
+        if self.since_reading >= EVENTS_PER_CLOCK_READING {
+            self.read_clock();
+        }
+        let is_over = self.now > self.deadline;
+        if is_over {
+            state.frame_stats.budget_exceeded();
+        }
+        is_over
+    }
+
+    fn read_clock(&mut self) {
+        self.now = clock::now();
+        self.since_reading = 0;
+    }
+}
+
+/// Whether the rest of the event's commit may wait for the next frame.
+fn may_pause_after(event: &SessionEvent, state: &mut SessionState) -> bool {
+    use SessionEvent::{Despawned, Detached, OwnerChanged};
+    let channel = state.connection.channel();
+    matches!(
+        event,
+        Despawned { .. } | Detached { .. } | OwnerChanged { .. }
+    ) && channel.is_some_and(|channel| channel.is_within_departure())
+}
+
+fn apply(session: &Gd<SyncedSession>, event: SessionEvent) {
+    match event {
+        SessionEvent::Welcomed(player) => with_state(|state| state.connection.welcomed(player)),
+        SessionEvent::Joined(joined) => lifecycle::joined(session, &joined),
+        SessionEvent::ServerChanged { server, .. } => lifecycle::server_changed(session, server),
+        SessionEvent::Reconnecting { attempt, reason } => {
+            lifecycle::reconnecting(session, attempt, &reason);
+        }
+        SessionEvent::Ended(EndReason::Left)
+            if with_state(|state| state.connection.close_server()) => {}
+        SessionEvent::Ended(reason) => lifecycle::ended(session, &reason),
+        SessionEvent::PlayerJoined(player) => lifecycle::player_joined(session, player),
+        SessionEvent::PlayerLeft(player) => {
+            nodes::despawn_postponed();
+            lifecycle::player_left(session, player);
+        }
+        SessionEvent::Spawned(spawned) => nodes::spawn(*spawned),
+        SessionEvent::SceneEnded { nodes } if nodes == [NodeId::ROOT] => nodes::reset_world(),
+        SessionEvent::SceneEnded { nodes } => nodes::end_scene(&nodes),
+        SessionEvent::Detached { node, parent } => {
+            carried::detach(node, || nodes::reparent(node, *parent));
+        }
+        SessionEvent::OwnerChanged { node, from, to } => nodes::change_owner(node, from, to),
+        SessionEvent::Called(called) => call::run(&called),
+        SessionEvent::CommitEnd(end) => answers::confirmed(session, &end),
+        SessionEvent::PredictedValue {
+            seq,
+            node,
+            property,
+            value,
+        } => answers::predicted(seq, PropertyKey { node, property }, &value),
+        SessionEvent::Rejected { seq, reason } => answers::rejected(session, seq, reason),
+        SessionEvent::CommitsSkipped => lifecycle::changes_skipped(session),
+        SessionEvent::OutcomeUnknown { seq } => answers::unknown(session, seq),
+        // Applied by `run` and `script_free`.
+        SessionEvent::Despawned { .. }
+        | SessionEvent::Reparented { .. }
+        | SessionEvent::Clock(_)
+        | SessionEvent::Servers(_)
+        | SessionEvent::Stats(_)
+        | SessionEvent::Input { .. }
+        | SessionEvent::Aim { .. }
+        | SessionEvent::Joints { .. }
+        | SessionEvent::PlayoutDelay { .. }
+        | SessionEvent::SimulatorChanged { .. }
+        | SessionEvent::LiveValue { .. }
+        | SessionEvent::PropertySet { .. } => {}
+    }
+}

@@ -1,0 +1,9 @@
+//! Applies events from the server to the scene: commits, RPCs and live values.
+
+mod answers;
+pub(crate) mod apply;
+pub(crate) mod lifecycle;
+mod nodes;
+pub(crate) mod playout;
+pub(crate) mod reparent_limit;
+mod script_free;

@@ -1,0 +1,131 @@
+//! Shows what other players stream: platforms in each physics tick, everything else once a frame.
+
+use godot::{
+    classes::{Engine, Node3D},
+    obj::InstanceId,
+    prelude::*,
+};
+use synced_protocol::{id::NodeId, input::InputFrame, time::Micros};
+
+use crate::{
+    classes::{node::SyncedNode, session::with_state},
+    engine::{math, physics_interpolation, property::PropertyWrite, raw, variant},
+    state::{NodeOwnership, SceneNode, SceneNodes, SessionState, SharedBody},
+};
+
+/// The pass, with the lists that it reuses.
+#[derive(Debug, Default)]
+pub(crate) struct PlayoutPass {
+    /// Most streams are of the transform of a `Node3D`, which the engine takes without a Variant.
+    transforms: Vec<(InstanceId, Transform3D)>,
+    others: Vec<PropertyWrite>,
+    poses: Vec<(Gd<Node3D>, InputFrame)>,
+    jumped: Vec<Gd<SyncedNode>>,
+}
+
+impl PlayoutPass {
+    /// Shows every stream as it was at its owner's playout time.
+    pub(crate) fn run(&mut self) {
+        with_state(|state| self.sample(state));
+        raw::set_transforms(&self.transforms);
+        if !self.transforms.is_empty() && physics_interpolation::is_enabled() {
+            let nodes = self.transforms.iter();
+            let nodes =
+                nodes.filter_map(|(node, _)| Gd::<Node3D>::try_from_instance_id(*node).ok());
+            nodes.for_each(|node| physics_interpolation::skip(&node));
+        }
+        self.transforms.clear();
+        for write in self.others.drain(..) {
+            write.apply();
+        }
+        move_nodes(&mut self.poses);
+        emit_jumps(&mut self.jumped);
+    }
+
+    /// Moves other players' platforms by an even step, so that their cargo rides smoothly.
+    pub(crate) fn run_physics(&mut self) {
+        // The session's events are applied after the ticks of a frame, so a tick has older data.
+        let tick = Engine::singleton().get_physics_frames().saturating_sub(1);
+        with_state(|state| {
+            for stream in state.streams.platforms_mut() {
+                let shown_at = state.clock.shown_in_tick(stream.sender, tick);
+                self.others
+                    .extend(stream.play(shown_at).map(|value| PropertyWrite {
+                        target: stream.target.clone(),
+                        value: variant::to_engine(&value, &state.directory),
+                    }));
+            }
+        });
+        self.others.drain(..).for_each(|write| write.apply());
+    }
+
+    fn sample(&mut self, state: &mut SessionState) {
+        let me = state.connection.me();
+        state.scene.for_each_tracker(|node| {
+            if !node.is_held_by(me) {
+                let sender = node.ownership().map(NodeOwnership::sender);
+                let shown_at = state.clock.shown_at(sender.unwrap_or_default());
+                self.sample_tracker(node, shown_at);
+            }
+        });
+        for stream in state.streams.iter_mut().filter(|it| !it.moves_platform) {
+            if stream.is_of_body && is_simulated(&state.scene, stream.at.node) {
+                stream.left_to_scene();
+            }
+            if let Some(value) = stream.play(state.clock.shown_at(stream.sender)) {
+                match stream.spatial.zip(variant::to_transform(&value)) {
+                    Some(transform) => self.transforms.push(transform),
+                    None => self.others.push(PropertyWrite {
+                        target: stream.target.clone(),
+                        value: variant::to_engine(&value, &state.directory),
+                    }),
+                }
+            }
+        }
+    }
+
+    fn sample_tracker(&mut self, node: &mut SceneNode, shown_at: Micros) {
+        let Some(tracker) = &mut node.tracker else {
+            return;
+        };
+        let Some(frame) = tracker.remote_at(shown_at) else {
+            return;
+        };
+        if node.root.is_instance_valid()
+            && let Ok(root) = node.root.clone().try_cast::<Node3D>()
+        {
+            self.poses.push((root, frame));
+            if tracker.take_jump(shown_at, 0) {
+                self.jumped.push(node.node.clone());
+            }
+        }
+    }
+}
+
+/// Whether the scene itself moves the node's body.
+fn is_simulated(scene: &SceneNodes, node: NodeId) -> bool {
+    let body = scene.get(node).and_then(SceneNode::body);
+    body.is_some_and(SharedBody::is_simulated)
+}
+
+/// Moves each node to the pose of its controller. A pose has no scale, so the node keeps its own.
+pub(crate) fn move_nodes(poses: &mut Vec<(Gd<Node3D>, InputFrame)>) {
+    for (mut node, frame) in poses.drain(..) {
+        if node.is_instance_valid() {
+            node.set_quaternion(math::quaternion(frame.orientation));
+        }
+        // A script's notification may have freed it.
+        if node.is_instance_valid() {
+            node.set_position(math::vector3(frame.position));
+            physics_interpolation::skip(&node);
+        }
+    }
+}
+
+pub(crate) fn emit_jumps(jumped: &mut Vec<Gd<SyncedNode>>) {
+    for node in jumped.drain(..) {
+        if node.is_instance_valid() {
+            node.signals().tracker_jumped().emit();
+        }
+    }
+}

@@ -1,0 +1,328 @@
+//! Binds `SyncedNode`s in the scene to nodes of the session.
+
+use godot::{classes::Node, prelude::*};
+use synced_protocol::id::{LogIndex, NodeId, PlayerId};
+use synced_transport::clock;
+
+use super::{
+    confirmed_write::set_confirmed, declaration, host_check, instantiate, report,
+    tree::self_and_ancestors,
+};
+use crate::{
+    classes::session::with_state,
+    engine::{
+        pose::GlobalPose,
+        property::{PropertyTarget, PropertyWrite},
+        raw::EngineValue,
+        variant,
+    },
+    state::{ConnectionState, NodeOwnership, PropertyKey, SessionState, SyncedProperty},
+};
+
+/// When a binding pass runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BindingTime {
+    /// The rest of a commit may follow.
+    WithinCommit,
+    /// All that the session knows is here.
+    BetweenCommits,
+}
+
+/// What to do with a `SyncedNode` that is not bound.
+enum BindingAction {
+    Bind,
+    /// Adds to the session what every player's scene has.
+    Declare,
+    Wait,
+    /// The session has despawned this part of a scene before this player joined.
+    Free,
+    Forget,
+}
+
+/// Binds the nodes that can be bound, and declares to the session those that only the scene has.
+pub(crate) fn run(time: BindingTime) {
+    let unbound = with_state(|state| {
+        if state.connection.is_offline() {
+            Vec::new()
+        } else {
+            state.take_unbound()
+        }
+    });
+    for id in unbound {
+        bind_if_possible(id, time);
+    }
+    show_resolved_references();
+}
+
+/// Binds one node, if it can be bound now.
+pub(crate) fn bind_if_possible(id: NodeId, time: BindingTime) {
+    match with_state(|state| next_action(state, id, time)) {
+        BindingAction::Bind => bind(id),
+        BindingAction::Declare => declare(id),
+        BindingAction::Wait => with_state(|state| _ = state.waiting.unbound.insert(id)),
+        BindingAction::Free => free_part(id),
+        BindingAction::Forget => with_state(|state| _ = state.waiting.unbound.remove(&id)),
+    }
+}
+
+/// Properties may refer to nodes that have entered the scene since.
+fn show_resolved_references() {
+    for at in with_state(|state| state.references.take_resolved()) {
+        if let Some(write) = with_state(|state| state.confirm_again(at)) {
+            write.apply();
+        }
+    }
+}
+
+fn next_action(state: &SessionState, id: NodeId, time: BindingTime) -> BindingAction {
+    let Some(node) = state.scene.alive(id) else {
+        return BindingAction::Forget;
+    };
+    if state.waiting.ending.contains(&id) {
+        return BindingAction::Wait;
+    }
+    if state.replicated.contains(id) {
+        // Joints and scripts that become ready later take their start from the pose in the file.
+        let is_opening = node.spawned_with.is_none()
+            && self_and_ancestors(&node.root).any(|above| !above.is_node_ready());
+        return if is_opening {
+            BindingAction::Wait
+        } else {
+            BindingAction::Bind
+        };
+    }
+    let is_confirmed = |scene: NodeId| {
+        let root = state.replicated.get(scene);
+        root.is_some_and(|root| root.is_confirmed())
+    };
+    match node.spawned_with {
+        _ if state.connection.state() != ConnectionState::Joined => BindingAction::Wait,
+        None if state.takes_proposals(id) => BindingAction::Wait,
+        None => BindingAction::Declare,
+        Some(scene) if time == BindingTime::BetweenCommits && is_confirmed(scene) => {
+            BindingAction::Free
+        }
+        Some(_) => BindingAction::Wait,
+    }
+}
+
+fn free_part(id: NodeId) {
+    let root = with_state(|state| {
+        let scene = state.scene.get(id)?.spawned_with?;
+        let root = state.directory.root(id)?;
+        (state.directory.root(scene).as_ref() != Some(&root)).then_some(root)
+    });
+    if let Some(mut root) = root {
+        root.queue_free();
+    }
+}
+
+/// Turns off the properties whose value here cannot be sent. The session has null for them.
+fn turn_off_unsendable(
+    id: NodeId,
+    targets: &mut [PropertyTarget],
+    values: &[(EngineValue, LogIndex)],
+) {
+    let properties = PropertyKey::all_of(id).zip(targets).zip(values);
+    for ((at, target), _) in properties.filter(|(_, (value, _))| value.is_nil()) {
+        if let Some(fault) = instantiate::unsendable(target) {
+            let path = with_state(|state| state.property_path(at).cloned());
+            let path = path.unwrap_or_default();
+            *target = declaration::turn_off(at, &format!("property \"{path}\": {fault}"));
+        }
+    }
+}
+
+fn bind(id: NodeId) {
+    let is_own_proposal = with_state(|state| {
+        state.waiting.unbound.remove(&id);
+        state.waiting.parentless.remove(&id);
+        let node = state.replicated.get(id);
+        node.is_some_and(|node| !node.is_confirmed())
+    });
+    if !is_own_proposal && host_check::replaces(id) {
+        return;
+    }
+    declaration::warn_of_other_settings(id);
+    if with_state(|state| state.waiting.moved.remove(&id)) && is_elsewhere(id) {
+        let message = "it was moved in the tree without the session, which sets it back. Use reparent_synced() instead of reparent()";
+        report::error_at(id, message);
+    }
+    if is_own_proposal || instantiate::follow_parent(id) {
+        with_state(|state| state.waiting.unloaded.remove(&id));
+    } else if waits_for_parent(id) {
+        return;
+    }
+    let Some(mut targets) = declaration::resolve(id) else {
+        return;
+    };
+    let values = match with_state(|state| confirmed_values(state, id)) {
+        Ok(values) => values,
+        Err(fault) => {
+            report::remote_error(id, &fault);
+            return;
+        }
+    };
+    turn_off_unsendable(id, &mut targets, &values);
+    let properties = targets.iter().cloned().zip(values.iter().cloned());
+    with_state(|state| attach(state, id, properties));
+    if is_own_proposal {
+        return;
+    }
+    let root = with_state(|state| {
+        state.write_order.begin_applying(id);
+        let is_unloaded = state.waiting.unloaded.contains(&id);
+        state.directory.root(id).filter(|_| is_unloaded)
+    });
+    // The confirmed transform of an unloaded node is relative to its former carrier.
+    let kept = root.and_then(|root| Some((GlobalPose::of(&root)?, root)));
+    let properties = targets.into_iter().zip(values);
+    for (at, (target, (value, _))) in PropertyKey::all_of(id).zip(properties) {
+        if target.get() != value {
+            let read_back = set_confirmed(&PropertyWrite { target, value }, at);
+            with_state(|state| state.read_back(read_back));
+        }
+    }
+    with_state(|state| state.write_order.end_applying());
+    if let Some((pose, root)) = kept
+        && with_state(|state| state.rehomes(id))
+    {
+        pose.apply(&root);
+    }
+}
+
+/// Whether the session has the node below another parent than the scene.
+fn is_elsewhere(id: NodeId) -> bool {
+    let Some(tree_root) = instantiate::tree_root() else {
+        return false;
+    };
+    with_state(|state| {
+        let parent = state.directory.root(id).and_then(|root| root.get_parent());
+        let known = state.replicated.get(id).map(|node| &node.spawn().parent);
+        known.is_some_and(|known| state.resolve_parent(known, &tree_root) != parent)
+    })
+}
+
+/// The session has the node below one that is not in the scene here. Returns whether the node stays
+/// unbound. Otherwise it is synced where it is, so that a path which exists for one player alone
+/// cannot cut the node off for the others.
+fn waits_for_parent(id: NodeId) -> bool {
+    let found = with_state(|state| {
+        state.waiting.parentless.insert(id);
+        let parent = &state.replicated.get(id)?.spawn().parent;
+        // The game has freed the parent, and the session is about to despawn both or to keep both.
+        let is_undecided = state.proposals.has_node(parent.anchor) || state.waiting.has_changes();
+        let path = parent.path.escape_debug().to_string();
+        (!is_undecided).then(|| (path, state.waiting.unloaded.contains(&id)))
+    });
+    let Some((path, is_unloaded)) = found else {
+        return true;
+    };
+    if !is_unloaded {
+        let message = format!(
+            "its parent in the session, \"{path}\", is not in this scene. It stays below its present parent until that node exists"
+        );
+        report::remote_error(id, &message);
+    }
+    false
+}
+
+/// The confirmed values as Variants, if the scene lists the same properties as the session.
+fn confirmed_values(
+    state: &mut SessionState,
+    id: NodeId,
+) -> Result<Vec<(EngineValue, LogIndex)>, String> {
+    let (Some(replicated), Some(node)) = (state.replicated.get(id), state.scene.get(id)) else {
+        return Ok(Vec::new());
+    };
+    let specs = &replicated.spawn().properties;
+    let ours = node.config.properties.iter();
+    // Behind them is what a scene was spawned with beside its synced properties.
+    let synced = match replicated.scene() {
+        Some(_) => &specs[..specs.len().min(ours.len())],
+        None => specs,
+    };
+    let theirs = synced.iter().map(|spec| (spec.path.as_str(), spec.lane));
+    if !theirs.eq(ours.map(|(path, lane)| (path.as_str(), *lane))) {
+        let theirs: Vec<_> = synced.iter().map(|spec| spec.path.as_str()).collect();
+        return Err(format!(
+            "the session syncs [{}] here, which is not what this scene lists: is it the same version of the game?",
+            theirs.join(", ").escape_debug()
+        ));
+    }
+    let mut values = Vec::with_capacity(synced.len());
+    let properties = synced.iter().zip(replicated.versions());
+    for (at, (spec, version)) in PropertyKey::all_of(id).zip(properties) {
+        state.references.add(at, &spec.value, &state.directory);
+        values.push((variant::to_engine(&spec.value, &state.directory), *version));
+    }
+    Ok(values)
+}
+
+fn attach(
+    state: &mut SessionState,
+    id: NodeId,
+    properties: impl Iterator<Item = (PropertyTarget, (EngineValue, LogIndex))>,
+) {
+    let me = state.connection.me();
+    let Some(replicated) = state.replicated.get(id) else {
+        return;
+    };
+    let ownership = NodeOwnership::new(replicated.owner(), replicated.simulator());
+    let is_held = replicated.owner() != PlayerId::SERVER;
+    let is_at_rest =
+        replicated.is_confirmed() && (is_held || replicated.simulator().player == PlayerId::SERVER);
+    // While the node was not in the scene, nothing was heard of its simulator, who may not be silent.
+    state
+        .simulators
+        .heard(replicated.simulator().player, clock::now());
+    let Some(node) = state.scene.get_mut(id) else {
+        return;
+    };
+    let lanes = node.config.properties.iter().map(|(_, lane)| *lane);
+    let properties = properties.zip(lanes);
+    let properties = properties.map(|((target, (shown, version)), lane)| {
+        SyncedProperty::new(target, lane, shown, version)
+    });
+    let properties = properties.collect();
+    node.bind(ownership, properties);
+    node.apply_authority(me);
+    if let Some(body) = node.body_mut().filter(|_| is_at_rest) {
+        body.confirmed(false);
+    }
+    let receives_live = node.receives_live();
+    state.scene.changed(id);
+    if let Some(channel) = state.connection.channel().filter(|_| !receives_live) {
+        channel.set_interest(id, false);
+    }
+}
+
+/// Adds a node of the scene to the session. If another player does so first, theirs counts.
+fn declare(id: NodeId) {
+    if let Some(spawn) = declaration::propose_declared(id) {
+        with_state(|state| state.replicated.add_proposed(spawn));
+        bind(id);
+    }
+}
+
+/// Adds what is outside of the current scene to a session whose world this player has just ended, behind that. Scripts can go on calling
+/// its methods.
+pub(crate) fn declare_anew() {
+    let scene = instantiate::tree_root()
+        .and_then(|root| root.get_tree_or_null())
+        .and_then(|tree| tree.get_current_scene());
+    let is_outside = |root: &Gd<Node>| {
+        let scene = scene.as_ref();
+        scene.is_none_or(|scene| scene != root && !scene.is_ancestor_of(root))
+    };
+    let outside = with_state(|state| {
+        let nodes = state.scene.iter();
+        let declared = nodes.filter(|(_, node)| node.spawned_with.is_none());
+        let outside = declared.filter(|(_, node)| is_outside(&node.root));
+        let outside = outside.map(|(id, _)| id).collect();
+        state.parents_first(outside)
+    });
+    for id in outside {
+        declaration::propose_declared(id);
+    }
+}

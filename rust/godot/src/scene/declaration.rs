@@ -1,0 +1,153 @@
+//! Declares nodes of the scene to the session, as they are here.
+
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    mutation::{Mutation, Origin, ParentRef, PropertySpec, Spawn},
+    value::Value,
+};
+
+use super::report;
+use crate::{
+    classes::session::with_state,
+    engine::{
+        property::{PathFault, PropertyTarget},
+        variant,
+    },
+    state::{OptimisticChange, PropertyKey, Proposal, SessionState},
+};
+
+/// Proposes to add a node of the scene to the session.
+pub(crate) fn propose_declared(id: NodeId) -> Option<Spawn> {
+    let properties = read_properties(id)?;
+    with_state(|state| {
+        let spawn = authored_spawn(state, id, properties)?;
+        let declared = OptimisticChange::Declare(id);
+        let proposal = Proposal::new(Mutation::Spawn(spawn.clone()), declared);
+        state.propose(proposal).map(|_| spawn)
+    })
+}
+
+/// If the host has just reloaded the node's scene, declares the new node directly after the end of
+/// its predecessor, so that a proposal from `_ready()` finds it.
+pub(crate) fn declare_if_reloaded(id: NodeId) {
+    let is_reloaded = with_state(|state| {
+        let node = state.scene.alive(id);
+        node.is_some_and(|node| node.spawned_with.is_none() && node.binding().is_none())
+            && state.waiting.ending.contains(&id)
+            && !state.proposals.has(&OptimisticChange::Declare(id))
+    });
+    if is_reloaded {
+        propose_declared(id);
+    }
+}
+
+/// Warns of the first node of the scene whose settings have no effect, since the session has it with others.
+pub(crate) fn warn_of_other_settings(id: NodeId) {
+    let found = with_state(|state| {
+        let own = state.scene.get(id).filter(|it| it.spawned_with.is_none())?;
+        let (own, theirs) = (own.config.policy, state.replicated.get(id)?.spawn().policy);
+        let node = state.synced_node(id).filter(|_| own != theirs)?;
+        state
+            .reported
+            .other_settings()
+            .then_some((node, own, theirs))
+    });
+    let Some((node, own, theirs)) = found else {
+        return;
+    };
+    let settings = [
+        ("write_access", own.write != theirs.write),
+        ("call_access", own.call != theirs.call),
+        ("ownership_transfer", own.transfer != theirs.transfer),
+        (
+            "despawn_with_owner",
+            own.on_owner_left != theirs.on_owner_left,
+        ),
+        (
+            "players_can_despawn",
+            own.players_can_despawn != theirs.players_can_despawn,
+        ),
+    ];
+    let names = settings.into_iter().filter(|(_, differs)| *differs);
+    let names: Vec<_> = names.map(|(name, _)| name).collect();
+    let message = format!(
+        "what this scene sets as {} has no effect: a node keeps the settings with which it came into the session's world. To change them, begin a new world: restart the server, with another folder if it keeps its world",
+        names.join(" and ")
+    );
+    report::warning(&node, &message);
+}
+
+/// The properties of a node that is in the scene but not in the session yet, with their present values: null for what cannot be sent.
+pub(crate) fn read_properties(id: NodeId) -> Option<Vec<PropertySpec>> {
+    let targets = resolve(id)?;
+    let values: Vec<_> = targets.iter().map(PropertyTarget::get).collect();
+    with_state(|state| {
+        let listed = state.scene.get(id)?.config.properties.iter();
+        let specs = listed
+            .zip(&values)
+            .map(|((path, lane), value)| PropertySpec {
+                path: path.clone(),
+                lane: *lane,
+                value: variant::to_value(value, &state.directory).unwrap_or(Value::Nil),
+            });
+        Some(specs.collect())
+    })
+}
+
+/// The spawn that declares a node of the scene, as it is here.
+pub(crate) fn authored_spawn(
+    state: &SessionState,
+    id: NodeId,
+    properties: Vec<PropertySpec>,
+) -> Option<Spawn> {
+    let node = state.scene.alive(id)?;
+    let parent = node.root.get_parent().map_or(
+        ParentRef {
+            anchor: NodeId::ROOT,
+            path: String::new(),
+        },
+        |parent| state.parent_ref(&parent),
+    );
+    Some(Spawn {
+        node: id,
+        origin: Origin::Authored,
+        parent,
+        name: node.root.get_name().to_string(),
+        policy: node.config.policy,
+        owner: PlayerId::SERVER,
+        properties,
+    })
+}
+
+/// Resolves a node's properties in the scene. Reports the first that leads nowhere.
+pub(crate) fn resolve(id: NodeId) -> Option<Vec<PropertyTarget>> {
+    let (root, properties) = with_state(|state| {
+        let node = state.scene.alive(id)?;
+        Some((node.root.clone(), node.config.properties.clone()))
+    })?;
+    let mut targets = Vec::with_capacity(properties.len());
+    for (at, (path, _)) in PropertyKey::all_of(id).zip(&properties) {
+        match PropertyTarget::resolve(&root, path) {
+            Ok(target) => targets.push(target),
+            Err(fault @ PathFault::Type { .. }) => {
+                targets.push(turn_off(at, &fault.to_string()));
+            }
+            Err(fault) => {
+                report::error_at(id, &format!("{fault}. The node is not synced."));
+                return None;
+            }
+        }
+    }
+    Some(targets)
+}
+
+/// A property that cannot be synced does not keep its node from it. Reports it once.
+pub(crate) fn turn_off(at: PropertyKey, fault: &str) -> PropertyTarget {
+    if with_state(|state| state.reported.refused_property(at)) {
+        let message = format!(
+            "{fault}. Every player keeps their own value; the node's other properties are synced."
+        );
+        report::error_at(at.node, &message);
+    }
+    PropertyTarget::off()
+}

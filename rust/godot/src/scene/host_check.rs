@@ -1,0 +1,121 @@
+//! Checks the nodes that guests add to a hosted session against the host's own scenes.
+//!
+//! The server has no scenes, so it takes a node's settings, parent and values from the player who
+//! adds the node. The hosting game compares them with its own scene when it first binds the node.
+
+use synced_protocol::{
+    id::NodeId,
+    mutation::{Access, Mutation, Origin, ParentRef, Policy, Spawn, Transaction, Transfer},
+};
+
+use super::{declaration, instantiate, report};
+use crate::{
+    classes::session::with_state,
+    state::{OptimisticChange, Proposal, SessionState},
+};
+
+/// Remembers a node of the scene that a guest has declared, for [`replaces`].
+pub(crate) fn note(state: &mut SessionState, spawn: &Spawn) {
+    // The host's own replacement of a node follows directly on the node's end.
+    let is_replacement = state.proposals.has(&OptimisticChange::EndScene(spawn.node))
+        || (state.takes_proposals(spawn.node) && !state.replicated.contains(spawn.node));
+    let is_hosted = state.connection.is_hosting() && state.connection.is_joined();
+    if is_hosted && spawn.origin == Origin::Authored && !is_replacement {
+        let parent = spawn.parent.clone();
+        state.waiting.unchecked.insert(spawn.node, parent);
+    }
+}
+
+/// Whether a guest has declared a node differently just before the host's own declaration arrived.
+pub(crate) fn has_overtaken(state: &SessionState, theirs: &Spawn) -> bool {
+    let ours = state.replicated.get(theirs.node);
+    let ours = ours.filter(|ours| !ours.is_confirmed() && theirs.origin == Origin::Authored);
+    state.connection.is_hosting()
+        && ours.is_some_and(|ours| {
+            let ours = ours.spawn();
+            (&ours.parent, ours.policy) != (&theirs.parent, theirs.policy)
+                || (!may_guests_write(ours.policy) && ours.properties != theirs.properties)
+        })
+}
+
+/// If this player hosts and a guest has added the node otherwise than the local scene has it,
+/// declares the node again or ends the spawned scene. Returns whether the node is not to be bound
+/// now.
+pub(crate) fn replaces(id: NodeId) -> bool {
+    let found = with_state(|state| {
+        let is_confirmed = state.replicated.get(id)?.is_confirmed();
+        let node = state.scene.get(id);
+        let node = node.filter(|_| is_confirmed && state.connection.is_hosting())?;
+        Some((node.spawned_with, state.waiting.unchecked.remove(&id)))
+    });
+    match found {
+        Some((Some(scene), _)) => ends_spawned(id, scene),
+        Some((None, declared_below)) => declares_again(id, declared_below.as_ref()).is_some(),
+        None => false,
+    }
+}
+
+fn ends_spawned(id: NodeId, scene: NodeId) -> bool {
+    let is_forged = with_state(|state| {
+        let ours = state.scene.get(id).map(|node| node.config.policy);
+        let theirs = state.replicated.get(id).map(|node| node.spawn().policy);
+        let is_forged = scene.spawner() != Some(state.connection.me()) && ours != theirs;
+        if is_forged && !state.waiting.ending.contains(&scene) {
+            state.propose_end(&[scene]);
+        }
+        is_forged
+    });
+    if is_forged {
+        let message = "its scene is despawned, because a guest has spawned it with other ownership settings than the host's scene has. Check that all players run the same version of the game";
+        report::remote_error(id, message);
+    }
+    is_forged
+}
+
+/// `declared_below` is present if a guest has declared the node, and this is its first binding.
+fn declares_again(id: NodeId, declared_below: Option<&ParentRef>) -> Option<()> {
+    let tree_root = instantiate::tree_root()?;
+    let (is_forged, has_fixed_values) = with_state(|state| {
+        let (ours, theirs) = (state.scene.alive(id)?, state.replicated.get(id)?.spawn());
+        let is_misplaced = declared_below.is_some_and(|parent| {
+            state.resolve_parent(parent, &tree_root) != ours.root.get_parent()
+        });
+        let listed = ours.config.properties.iter();
+        let specs = theirs.properties.iter();
+        let is_alike = ours.config.policy == theirs.policy
+            && specs
+                .map(|spec| (&spec.path, spec.lane))
+                .eq(listed.map(|(path, lane)| (path, *lane)));
+        let has_fixed_values = declared_below.is_some() && !may_guests_write(theirs.policy);
+        Some((is_misplaced || !is_alike, has_fixed_values))
+    })?;
+    if !is_forged && !has_fixed_values {
+        return None;
+    }
+    let properties = declaration::read_properties(id)?;
+    with_state(|state| {
+        if !is_forged && state.replicated.get(id)?.spawn().properties == properties {
+            return None;
+        }
+        let ours = declaration::authored_spawn(state, id, properties)?;
+        state.waiting.ending.insert(id);
+        let steps = vec![
+            Mutation::EndScene { nodes: vec![id] },
+            Mutation::Spawn(ours),
+        ];
+        let guards = Vec::new();
+        let proposal = Proposal {
+            transaction: Transaction { guards, steps },
+            changes: vec![OptimisticChange::EndScene(id)],
+        };
+        state.propose(proposal).map(drop)
+    })
+}
+
+/// Whether a guest may have written the node since its declaration.
+const fn may_guests_write(policy: Policy) -> bool {
+    !matches!(
+        (policy.write, policy.transfer),
+        (Access::Server, _) | (Access::Owner, Transfer::ByOwner)
+    )
+}

@@ -1,0 +1,21 @@
+//! Keeps the scene tree consistent with the session: binding, instantiation, parents and
+//! removal of nodes.
+
+pub(crate) mod binding;
+pub(crate) mod carried;
+pub(crate) mod confirm;
+pub(crate) mod confirmed_write;
+pub(crate) mod declaration;
+pub(crate) mod departure;
+pub(crate) mod digest;
+mod ending;
+pub(crate) mod host_check;
+pub(crate) mod instantiate;
+pub(crate) mod pool;
+mod pool_name;
+pub(crate) mod report;
+pub(crate) mod returning;
+pub(crate) mod scene_export;
+pub(crate) mod spawn_pose;
+pub(crate) mod spawn_properties;
+pub(crate) mod tree;

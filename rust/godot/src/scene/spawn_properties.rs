@@ -1,0 +1,64 @@
+//! The properties that a spawn may set beside those that the scene syncs.
+
+use godot::{
+    classes::{ClassDb, Node},
+    obj::EngineBitfield as _,
+    prelude::*,
+    register::info::PropertyUsageFlags,
+};
+
+use crate::{
+    classes::spawner::SyncedSpawner,
+    engine::{pose, property::PropertyPath},
+};
+
+/// Whether a spawn may set a property of the scene with this root: the root's transform, an
+/// exported variable of its script, or a property that the spawner lists.
+///
+/// `path` is in canonical form and may come from the network. It has to equal a name of the local
+/// project exactly, since the engine would normalize it.
+pub(crate) fn is_allowed(spawner: &Gd<SyncedSpawner>, root: &Gd<Node>, path: &str) -> bool {
+    root.is_instance_valid()
+        && (is_transform(root, path) || is_listed(spawner, path) || is_exported(root, path))
+}
+
+fn is_transform(root: &Gd<Node>, path: &str) -> bool {
+    let class = if root.is_class("Node3D") {
+        "Node3D"
+    } else if root.is_class("Node2D") {
+        "Node2D"
+    } else {
+        "Control"
+    };
+    // A script may declare a variable of such a name where the class has no such property.
+    let is_of_class = || {
+        let getter = ClassDb::singleton().class_get_property_getter(class, path);
+        root.is_class(class) && !getter.is_empty()
+    };
+    pose::is_part(path) && is_of_class()
+}
+
+fn is_listed(spawner: &Gd<SyncedSpawner>, path: &str) -> bool {
+    let is_wanted = |listed: &GString| PropertyPath::parse(&listed.to_string()).canonical() == path;
+    spawner.is_instance_valid() && spawner.bind().listed_properties().iter().any(is_wanted)
+}
+
+fn is_exported(root: &Gd<Node>, path: &str) -> bool {
+    let Some(script) = root.get_script() else {
+        return false;
+    };
+    script
+        .get_script_property_list()
+        .iter_shared()
+        .any(|entry| {
+            let usage = entry.get("usage").and_then(|usage| usage.try_to().ok());
+            let is_exported = usage.is_some_and(|usage: PropertyUsageFlags| {
+                usage.is_set(PropertyUsageFlags::SCRIPT_VARIABLE)
+                    && usage.is_set(PropertyUsageFlags::STORAGE)
+            });
+            is_exported
+                && entry
+                    .get("name")
+                    .is_some_and(|name| name.to_string() == path)
+        })
+}

@@ -1,0 +1,496 @@
+//! Detects local changes of synced properties, at the end of each frame.
+//!
+//! Reading a property may run a script. So a pass first reads everything while nothing is borrowed, and then compares. It reuses
+//! its lists from frame to frame.
+
+use godot::prelude::*;
+use synced_protocol::{
+    id::{LogIndex, NodeId, PropertyId},
+    limits::MAX_TREE_DEPTH,
+    mutation::{Access, Guard, Mutation, Transaction},
+    time::Micros,
+    value::Value,
+};
+use synced_transport::clock;
+
+use super::jumps;
+use crate::{
+    classes::session::with_state,
+    engine::{
+        directory::NodeDirectory,
+        property::PropertyWrite,
+        raw::EngineValue,
+        variant::{self, Unsupported},
+    },
+    features::physics,
+    scene::report,
+    state::{
+        FrameTime, LiveChange, LiveProperty, Myself, OptimisticChange, PropertyKey, PropertyState,
+        Proposal, SceneNode, SessionState, SharedBody, SyncedProperty, WatchList, WatchedProperty,
+    },
+};
+
+/// Properties that this player may not write are read once in this many frames, to detect a script that writes them all the same.
+const TURNS: u8 = 16;
+/// How long such a property may differ from the session, beyond three round trips. An animation that
+/// runs on every machine changes it here before the owner's change arrives, which may have to be
+/// retransmitted.
+const DIVERGENCE_GRACE: Micros = Micros::from_millis(250);
+
+/// The pass, with the lists that it reuses.
+#[derive(Debug, Default)]
+pub(crate) struct ChangeDetector {
+    /// The values of those properties that are read, in their order; `None` for a freed node.
+    values: Vec<Option<EngineValue>>,
+    /// Whose turn it is, below [`TURNS`].
+    turn: u8,
+    found: Findings,
+}
+
+/// What a comparison found. The first four lists are of one node at a time.
+#[derive(Debug, Default)]
+struct Findings {
+    changed: Vec<(PropertyId, Value)>,
+    /// Effects that have ended here, with the version of the write that started each.
+    ended: Vec<(PropertyId, Value, LogIndex)>,
+    /// With the local time of the change.
+    streamed: Vec<(PropertyId, Micros, Value)>,
+    settled: Vec<(PropertyId, EngineValue)>,
+    /// Confirmed values, which are proposed once the jumps of their nodes are read.
+    written: Vec<(NodeId, Vec<(PropertyId, Value)>)>,
+    reverts: Vec<PropertyWrite>,
+    /// Transforms of sleeping bodies, as they were confirmed.
+    exact: Vec<(NodeId, PropertyWrite)>,
+    refused: Vec<RefusedWrite>,
+}
+
+/// A local write that is not sent to the session.
+#[derive(Debug, Clone, Copy)]
+struct RefusedWrite {
+    at: PropertyKey,
+    reason: WriteRefusal,
+    /// Whether the script could not know better, so that only the signal is emitted.
+    is_excused: bool,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum WriteRefusal {
+    NotPermitted,
+    RoleMissing,
+    /// Of a live property, which only its owner streams.
+    NotOwned,
+    Unsupported(Unsupported),
+}
+
+/// What a node's properties are compared with.
+#[derive(Debug, Clone, Copy)]
+struct Comparison<'a> {
+    directory: &'a NodeDirectory,
+    rights: WriteRights,
+    frame: FrameTime,
+    /// How long a property that this player may not write keeps a local value.
+    grace: Micros,
+    /// Whether this player may have lost the node after the scripts wrote it in this frame.
+    has_just_lost: bool,
+}
+
+/// What this player may do with a node now.
+#[derive(Debug, Clone, Copy)]
+struct WriteRights {
+    may_write: bool,
+    /// Whether that depends on the player's role.
+    needs_role: bool,
+    is_held: bool,
+    is_owner: bool,
+    /// Whether physics moves the node's body for this player, which is streamed by itself.
+    is_simulated: bool,
+    /// Whether physics moves the node's body here, whoever decides.
+    is_awake: bool,
+    /// Whether the game has frozen the node's body.
+    is_frozen: bool,
+    rest_time: Micros,
+}
+
+impl ChangeDetector {
+    /// Proposes confirmed properties that changed, streams live ones, and confirms live ones at rest.
+    pub(crate) fn run(&mut self) {
+        let Some(mut list) = with_state(|state| state.watch_list.take(&mut state.scene)) else {
+            return;
+        };
+        self.values.clear();
+        let read = list.all().iter().filter(|watched| watched.is_read);
+        self.values
+            .extend(read.map(|watched| watched.target.read()));
+        let now = clock::now();
+        with_state(|state| self.compare_all(state, &mut list, now));
+        for (node, written) in self.found.written.drain(..) {
+            propose_with_jumps(node, written, now);
+        }
+        with_state(|state| {
+            state.watch_list.put_back(list);
+            state.write_order.end_frame();
+        });
+        for write in self.found.reverts.drain(..) {
+            write.apply();
+        }
+        for (node, write) in self.found.exact.drain(..) {
+            physics::show_exactly(node, &write);
+        }
+        for index in 0..self.found.refused.len() {
+            report_refused(self.found.refused[index]);
+        }
+        self.found.refused.clear();
+    }
+
+    /// Skips the nodes of which nothing was read. These are most nodes of most games: other players', at rest or streamed.
+    fn compare_all(&mut self, state: &mut SessionState, list: &mut WatchList, now: Micros) {
+        self.turn = (self.turn + 1) % TURNS;
+        let grace = Micros(3 * state.clock.round_trip().0) + DIVERGENCE_GRACE;
+        let roles = state.roster.roles(state.connection.me()).to_vec();
+        let me = state.connection.myself(&roles);
+        let frame = state.clock.frame_time(now);
+        let mut values = self.values.iter();
+        let nodes = list
+            .all_mut()
+            .chunk_by_mut(|one, next| one.at.node == next.at.node);
+        for (properties, turn) in nodes.zip((0..TURNS).cycle()) {
+            let is_turn = turn == self.turn;
+            if !properties.iter().any(|watched| watched.is_read) {
+                for watched in properties {
+                    watched.is_read = is_turn && watched.has_turns;
+                }
+                continue;
+            }
+            let id = properties[0].at.node;
+            let node = state.scene.get_mut(id);
+            let mut compared = node.and_then(|node| {
+                let rights = WriteRights::of(node, me)?;
+                let binding = node.binding_mut()?;
+                let comparison = Comparison {
+                    directory: &state.directory,
+                    rights,
+                    frame,
+                    grace,
+                    has_just_lost: std::mem::take(&mut binding.has_just_lost),
+                };
+                Some((comparison, binding))
+            });
+            for watched in &mut *properties {
+                let value = if watched.is_read { values.next() } else { None };
+                if let Some((comparison, binding)) = &mut compared
+                    && let Some(property) = binding.property_mut(watched.at.property)
+                {
+                    let value = value.and_then(Option::as_ref);
+                    comparison.compare(property, watched, value, &mut self.found);
+                }
+                watched.is_read |= is_turn && watched.has_turns;
+            }
+            self.found.send(state, id);
+        }
+    }
+}
+
+impl WriteRights {
+    fn of(node: &SceneNode, me: Myself<'_>) -> Option<Self> {
+        let ownership = node.ownership()?;
+        Some(Self {
+            may_write: ownership.may_write(node.config.policy.write, me),
+            needs_role: matches!(node.config.policy.write, Access::Role(_)),
+            is_held: ownership.is_held_by(me.id),
+            is_owner: ownership.is_owned_by(me.id),
+            is_simulated: node.body().is_some_and(SharedBody::is_simulated_by_me),
+            is_awake: node.is_body_awake(),
+            is_frozen: node.is_body_frozen(),
+            rest_time: node.config.rest_time,
+        })
+    }
+}
+
+impl Comparison<'_> {
+    fn compare(
+        &self,
+        property: &mut SyncedProperty,
+        watched: &mut WatchedProperty,
+        value: Option<&EngineValue>,
+        found: &mut Findings,
+    ) {
+        let WatchedProperty {
+            at,
+            target,
+            is_read,
+            has_turns,
+            ..
+        } = watched;
+        let WriteRights {
+            may_write,
+            is_held,
+            is_simulated,
+            is_frozen,
+            ..
+        } = self.rights;
+        // A script may have frozen the body since the last physics tick.
+        let is_held = is_held && !(property.is_of_body && is_simulated && !is_frozen);
+        *is_read = property.is_watched(may_write, is_held);
+        *has_turns = !property.is_moved_by_others(is_held);
+        let Some(value) = value else { return };
+        let is_written = property.is_written(value);
+        let diverged_at = property.diverged_at.take().unwrap_or(self.frame.now);
+        let is_tolerated = !self.has_just_lost && self.frame.now.since(diverged_at) < self.grace;
+        let mut revert = |value| {
+            let target = target.clone();
+            found.reverts.push(PropertyWrite { target, value });
+        };
+        let refused = |reason| RefusedWrite {
+            at: *at,
+            reason,
+            is_excused: self.has_just_lost && !matches!(reason, WriteRefusal::Unsupported(_)),
+        };
+        match &mut property.state {
+            PropertyState::Confirmed(slot) if !is_written => {
+                // A setter may take effect late, as the one that stops an animation. The value that
+                // was read back before that must count as a write again.
+                property.read_back.take_if(|_| slot.shown() == value);
+            }
+            PropertyState::Confirmed(slot)
+                if !may_write && target.has_ended(slot.shown(), value) =>
+            {
+                // Setting it back would start the effect again.
+                property.read_back = Some(value.clone());
+            }
+            PropertyState::Confirmed(_) if !may_write && is_tolerated => {
+                (property.diverged_at, *is_read) = (Some(diverged_at), true);
+            }
+            PropertyState::Confirmed(slot) => match self.check(value) {
+                Ok(ended) if slot.pending().is_none() && target.has_ended(slot.shown(), value) => {
+                    found.ended.push((at.property, ended, slot.version()));
+                }
+                Ok(value) => found.changed.push((at.property, value)),
+                Err(reason) => {
+                    revert(slot.shown().clone());
+                    found.refused.push(refused(reason));
+                }
+            },
+            PropertyState::Live(live) if is_held => self.compare_live(live, *at, value, found),
+            PropertyState::Live(live)
+                if property.is_of_body && is_frozen && live.is_moved_to(value) =>
+            {
+                let (value, is_moved_again) = live.set_back();
+                revert(value);
+                if is_moved_again {
+                    found.refused.push(refused(WriteRefusal::NotOwned));
+                }
+            }
+            PropertyState::Live(live)
+                if live.is_guarded()
+                    && (self.rights.is_awake
+                        || (self.rights.is_held && live.is_moved_to(value))) =>
+            {
+                live.left_to_others();
+            }
+            PropertyState::Live(live) if live.is_guarded() => {
+                if let Some(value) = live.guard(value) {
+                    let target = target.clone();
+                    let write = PropertyWrite { target, value };
+                    if property.is_of_body {
+                        found.exact.push((at.node, write));
+                    } else {
+                        found.reverts.push(write);
+                    }
+                }
+            }
+            PropertyState::Live(live) => {
+                match live.overwritten(value).filter(|_| !property.is_of_body) {
+                    Some(_) if is_tolerated => {
+                        (property.diverged_at, *is_read) = (Some(diverged_at), true);
+                    }
+                    Some(value) => {
+                        revert(value);
+                        found.refused.push(refused(WriteRefusal::NotOwned));
+                    }
+                    None => {}
+                }
+            }
+        }
+    }
+
+    fn check(&self, value: &Variant) -> Result<Value, WriteRefusal> {
+        if self.rights.may_write {
+            variant::to_value(value, self.directory).map_err(WriteRefusal::Unsupported)
+        } else if self.rights.needs_role {
+            Err(WriteRefusal::RoleMissing)
+        } else {
+            Err(WriteRefusal::NotPermitted)
+        }
+    }
+
+    fn compare_live(
+        &self,
+        live: &mut LiveProperty,
+        at: PropertyKey,
+        value: &EngineValue,
+        found: &mut Findings,
+    ) {
+        let WriteRights {
+            may_write,
+            is_owner,
+            rest_time,
+            ..
+        } = self.rights;
+        let rest_time = (is_owner && may_write).then_some(rest_time);
+        match live.read(value, self.frame, rest_time) {
+            LiveChange::Changed(stamp) if is_owner => {
+                match variant::to_value(value, self.directory) {
+                    Ok(value) => found.streamed.push((at.property, stamp, value)),
+                    Err(fault) => found.refused.push(RefusedWrite {
+                        at,
+                        reason: WriteRefusal::Unsupported(fault),
+                        is_excused: false,
+                    }),
+                }
+            }
+            LiveChange::Settled => found.settled.push((at.property, value.clone())),
+            LiveChange::Changed(_) | LiveChange::None => {}
+        }
+    }
+}
+
+impl Findings {
+    fn send(&mut self, state: &mut SessionState, node: NodeId) {
+        if !self.settled.is_empty() {
+            state.propose_settled(node, std::mem::take(&mut self.settled));
+            if state.is_at_rest(node)
+                && let Some(channel) = state.connection.channel()
+            {
+                channel.forget_live(node);
+            }
+        }
+        for (property, stamp, value) in self.streamed.drain(..) {
+            let binding = state.scene.get(node).and_then(SceneNode::binding);
+            if let Some((channel, binding)) = state.connection.channel().zip(binding) {
+                channel.set_live_marked(node, property, stamp, binding.mark(), value);
+            }
+        }
+        for (property, value, version) in self.ended.drain(..) {
+            // Every player who may write sees the effect end. A late one must not end the next.
+            let guard = Guard::VersionIs {
+                node,
+                property,
+                version,
+            };
+            propose(state, node, vec![(property, value)], Some(guard));
+        }
+        if !self.changed.is_empty() {
+            self.written.push((node, std::mem::take(&mut self.changed)));
+        }
+    }
+}
+
+/// Whether this player may write the node's confirmed properties.
+pub(crate) fn may_write(state: &SessionState, node: NodeId) -> bool {
+    let me = state
+        .connection
+        .myself(state.roster.roles(state.connection.me()));
+    let rights = state
+        .scene
+        .get(node)
+        .and_then(|node| WriteRights::of(node, me));
+    rights.is_some_and(|rights| rights.may_write)
+}
+
+/// Proposes a node's written values after the jumps of its ancestors, and together with its own.
+/// Runs getters, which may free any node.
+pub(crate) fn propose_with_jumps(node: NodeId, mut written: Vec<(PropertyId, Value)>, now: Micros) {
+    let above = |id: &NodeId| with_state(|state| jumps::held_ancestor(state, *id));
+    for ancestor in std::iter::successors(above(&node), above).take(MAX_TREE_DEPTH) {
+        let mut jumped = Vec::new();
+        jumps::append(ancestor, &mut jumped, now);
+        with_state(|state| {
+            if !jumped.is_empty()
+                && may_write(state, ancestor)
+                && state.write_order.is_first_jump(ancestor)
+            {
+                propose(state, ancestor, jumped, None);
+            }
+        });
+    }
+    jumps::append(node, &mut written, now);
+    if !written.is_empty() {
+        with_state(|state| propose(state, node, written, None));
+    }
+}
+
+/// Proposes written values. With a `guard`, the game is not notified of the answer.
+fn propose(
+    state: &mut SessionState,
+    node: NodeId,
+    properties: Vec<(PropertyId, Value)>,
+    guard: Option<Guard>,
+) {
+    let change = |(property, _): &(PropertyId, Value)| {
+        let property = *property;
+        let at = PropertyKey { node, property };
+        match guard {
+            Some(_) => OptimisticChange::EffectEnd(at),
+            None => OptimisticChange::Property(at),
+        }
+    };
+    let changes = properties.iter().map(change).collect();
+    let transaction = Transaction {
+        guards: guard.into_iter().collect(),
+        steps: vec![Mutation::SetProperties {
+            node,
+            properties: properties.clone(),
+        }],
+    };
+    if let Some(seq) = state.propose(Proposal {
+        transaction,
+        changes,
+    }) {
+        state.wrote(node, &properties, seq);
+    }
+}
+
+fn report_refused(refused: RefusedWrite) {
+    let RefusedWrite {
+        at,
+        reason,
+        is_excused,
+    } = refused;
+    let (code, message) = match reason {
+        WriteRefusal::NotPermitted => (
+            "not_owner",
+            "this player may not write the node. Call request_ownership() first, or choose another write_access".to_owned(),
+        ),
+        WriteRefusal::RoleMissing => (
+            "role_missing",
+            "the node's write_access requires a role that this player does not have".to_owned(),
+        ),
+        WriteRefusal::NotOwned => (
+            "not_owner",
+            "it is live, and only the node's owner moves it. Call request_ownership() first".to_owned(),
+        ),
+        WriteRefusal::Unsupported(fault) => (fault.code(), fault.to_string()),
+    };
+    if !is_excused {
+        report_once(at, &message);
+    }
+    if let Some(node) = with_state(|state| state.synced_node(at.node)) {
+        node.signals()
+            .write_rejected()
+            .emit(&GString::from(code), &GString::from(&message));
+    }
+}
+
+/// Reports once for each property: the game may write it in every frame.
+fn report_once(at: PropertyKey, reason: &str) {
+    let path = with_state(|state| {
+        let is_first = state.reported.refused_property(at);
+        let node = state.scene.get(at.node).filter(|_| is_first)?;
+        let (path, _) = node.config.properties.get(usize::from(at.property.0))?;
+        Some(path.clone())
+    });
+    if let Some(path) = path {
+        let message = format!("property \"{path}\" was changed here but is not synced: {reason}");
+        report::error_at(at.node, &message);
+    }
+}

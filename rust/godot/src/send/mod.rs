@@ -1,0 +1,9 @@
+//! Turns local changes and script calls into proposals and live values.
+
+pub(crate) mod call;
+pub(crate) mod change_detection;
+mod jumps;
+pub(crate) mod propose;
+pub(crate) mod spawn;
+pub(crate) mod teleport;
+pub(crate) mod written;

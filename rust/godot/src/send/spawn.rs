@@ -1,0 +1,383 @@
+//! Spawns a scene: here at once, and for every player once confirmed.
+
+use std::fmt;
+
+use godot::{classes::Node, prelude::*};
+use synced_protocol::{
+    id::PlayerId,
+    mutation::{Lane, Mutation, Origin, ParentRef, PropertySpec, Spawn, Transaction},
+};
+
+use super::written;
+use crate::{
+    classes::{session::with_state, spawner::SyncedSpawner},
+    engine::{
+        pose,
+        property::{self, PathFault, PropertyPath, PropertyTarget},
+        spawnable_scene::SceneFault,
+        variant::{self, Unsupported},
+    },
+    scene::{
+        binding::{self, BindingTime},
+        declaration,
+        instantiate::{Blueprint, FUNCTION, SceneInstance, emit_spawned},
+        pool, report, spawn_pose, spawn_properties,
+    },
+    state::{OptimisticChange, Proposal, SessionState},
+};
+
+/// Why nothing was spawned.
+#[derive(Debug)]
+pub(crate) enum SpawnFault {
+    NoSession,
+    NotListed,
+    NoParent,
+    NoSpawner,
+    Scene(SceneFault),
+    Data(Unsupported),
+    Unreadable,
+}
+
+/// What was spawned and is in the tree. A scene may spawn others in its `_ready()`: they are proposed after it, since they may be below it.
+#[derive(Debug)]
+pub(crate) struct SpawnedInstance {
+    spawner: Gd<SyncedSpawner>,
+    origin: Origin,
+    instance: SceneInstance,
+    /// Properties of its root that are set once.
+    initial: Vec<PropertySpec>,
+}
+
+impl fmt::Display for SpawnFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NoSession => {
+                f.write_str("there is no session. Wait for SyncedSession.session_joined.")
+            }
+            Self::NotListed => f.write_str("the scene is not in spawnable_scenes"),
+            Self::NoParent => f.write_str("spawn_path leads to no node"),
+            Self::NoSpawner => f.write_str("its SyncedSpawner is no longer in the tree"),
+            Self::Scene(fault) => fault.fmt(f),
+            Self::Data(fault) => write!(f, "the data is refused: {fault}"),
+            Self::Unreadable => {
+                f.write_str("a SyncedNode of it cannot be synced (see the error above)")
+            }
+        }
+    }
+}
+
+/// Instantiates the scene, adds it to the tree and proposes it. The handlers of `spawned` may have freed what is returned.
+pub(crate) fn spawn(
+    spawner: &Gd<SyncedSpawner>,
+    path: &str,
+    properties: &VarDictionary,
+    owned: bool,
+) -> Result<Gd<Node>, SpawnFault> {
+    let scene = spawner.bind().scene_index(path);
+    let scene = scene.ok_or(SpawnFault::NotListed)?;
+    let instance = instantiate(spawner, Blueprint::Scene(scene), owned)?;
+    let initial = set_properties(spawner, &instance, properties);
+    add(spawner, instance, scene, initial)
+}
+
+/// As [`spawn`], of what the spawner's function builds.
+pub(crate) fn spawn_custom(
+    spawner: &Gd<SyncedSpawner>,
+    data: &Variant,
+    owned: bool,
+) -> Result<Gd<Node>, SpawnFault> {
+    let value = with_state(|state| variant::to_value(data, &state.directory));
+    let value = value.map_err(SpawnFault::Data)?;
+    let instance = instantiate(spawner, Blueprint::Function(&value), owned)?;
+    let data = PropertySpec {
+        path: String::new(),
+        lane: Lane::Confirmed,
+        value,
+    };
+    add(spawner, instance, FUNCTION, vec![data])
+}
+
+fn instantiate(
+    spawner: &Gd<SyncedSpawner>,
+    blueprint: Blueprint,
+    owned: bool,
+) -> Result<SceneInstance, SpawnFault> {
+    propose_returned();
+    let id = with_state(|state| {
+        let connection = &mut state.connection;
+        let is_joined = connection.is_joined();
+        is_joined.then(|| (connection.next_spawn_id(), connection.me()))
+    });
+    let (id, me) = id.ok_or(SpawnFault::NoSession)?;
+    let owner = if owned { me } else { PlayerId::SERVER };
+    SceneInstance::new(spawner, blueprint, id, owner).map_err(SpawnFault::Scene)
+}
+
+/// Adds an instance to the tree and proposes it. `initial` are properties of its root that are set once.
+fn add(
+    spawner: &Gd<SyncedSpawner>,
+    mut instance: SceneInstance,
+    scene: u16,
+    initial: Vec<PropertySpec>,
+) -> Result<Gd<Node>, SpawnFault> {
+    let place = if spawner.is_instance_valid() {
+        let spawner = spawner.bind();
+        let place = spawner.id().zip(spawner.spawn_parent());
+        place.ok_or(SpawnFault::NoParent)
+    } else {
+        Err(SpawnFault::Scene(SceneFault::Freed))
+    };
+    if place.is_err() {
+        instance.free();
+    }
+    let (spawner_id, mut parent) = place?;
+    // Scripts may free both when the scene enters the tree.
+    let (root, spawner) = (instance.root.clone(), spawner.clone());
+    let outer = with_state(|state| state.waiting.spawned_within.replace(Vec::new()));
+    let added = instance.add_to(&mut parent);
+    let inner = with_state(|state| std::mem::replace(&mut state.waiting.spawned_within, outer));
+    added.map_err(SpawnFault::Scene)?;
+    let own = instance.nodes.first().map(|(id, _)| *id);
+    let parts = &mut instance.nodes;
+    parts.retain(|(id, node)| Some(*id) == own || node.is_instance_valid());
+    let spawned = SpawnedInstance {
+        spawner,
+        origin: Origin::Scene {
+            spawner: spawner_id,
+            scene,
+        },
+        instance,
+        initial,
+    };
+    confirm_in_order(spawned, inner.unwrap_or_default())?;
+    Ok(root)
+}
+
+/// Proposes the pooled scenes that have returned. Must run before a later spawn is proposed, since
+/// the session requires growing ids.
+pub(crate) fn propose_returned() {
+    pool::take_returned(|spawner, instance, scene, initial| {
+        let root = instance.root.clone();
+        if let Err(fault) = propose_added(spawner, instance, scene, initial) {
+            report::error(&root, &format!("it is not spawned again: {fault}"));
+        }
+    });
+}
+
+/// Proposes an instance that the game has added to the tree itself.
+fn propose_added(
+    spawner: Gd<SyncedSpawner>,
+    instance: SceneInstance,
+    scene: u16,
+    initial: Vec<PropertySpec>,
+) -> Result<(), SpawnFault> {
+    let id = spawner.is_instance_valid().then(|| spawner.bind().id());
+    let origin = Origin::Scene {
+        spawner: id.flatten().ok_or(SpawnFault::NoSpawner)?,
+        scene,
+    };
+    let spawned = SpawnedInstance {
+        spawner,
+        origin,
+        instance,
+        initial,
+    };
+    confirm_in_order(spawned, Vec::new())
+}
+
+/// Proposes an instance and the `inner` ones that it has spawned, after any scene that is still
+/// entering the tree.
+fn confirm_in_order(
+    spawned: SpawnedInstance,
+    inner: Vec<SpawnedInstance>,
+) -> Result<(), SpawnFault> {
+    let all = std::iter::once(spawned).chain(inner);
+    let due = with_state(|state| match &mut state.waiting.spawned_within {
+        Some(outer) => {
+            outer.extend(all);
+            Vec::new()
+        }
+        None => all.collect(),
+    });
+    let mut due = due.into_iter();
+    due.next().map_or(Ok(()), |mut first| confirm(&mut first))?;
+    for mut spawned in due {
+        if let Err(fault) = confirm(&mut spawned) {
+            report::error(&spawned.spawner, &format!("spawn: {fault}"));
+        }
+    }
+    Ok(())
+}
+
+/// Proposes what is in the tree.
+fn confirm(spawned: &mut SpawnedInstance) -> Result<(), SpawnFault> {
+    let SpawnedInstance {
+        spawner,
+        origin,
+        instance,
+        initial,
+    } = spawned;
+    written::flush(instance.nodes.first().map(|(id, _)| *id));
+    if propose(instance, *origin, std::mem::take(initial)).is_none() {
+        let is_alive = instance.is_alive();
+        if instance.root.is_instance_valid() {
+            instance.root.queue_free();
+        }
+        return Err(if is_alive {
+            SpawnFault::Unreadable
+        } else {
+            SpawnFault::Scene(SceneFault::Freed)
+        });
+    }
+    for (id, _) in &instance.nodes {
+        binding::bind_if_possible(*id, BindingTime::WithinCommit);
+    }
+    emit_spawned(spawner, &instance.root);
+    Ok(())
+}
+
+/// Sets the properties that a script has passed to `spawn()`, and reports those that it may not
+/// set. Returns the pose, and those that the scene does not sync: they are sent once, with the
+/// spawn.
+fn set_properties(
+    spawner: &Gd<SyncedSpawner>,
+    instance: &SceneInstance,
+    properties: &VarDictionary,
+) -> Vec<PropertySpec> {
+    let Some((_, synced)) = instance.nodes.first() else {
+        return Vec::new();
+    };
+    let listed = synced.bind().config().properties;
+    let parent = spawner
+        .is_instance_valid()
+        .then(|| spawner.bind().spawn_parent())
+        .flatten();
+    let mut initial = Vec::new();
+    // A setter may free any node.
+    for (name, value) in properties.iter_shared() {
+        let path = PropertyPath::parse(&name.stringify().to_string()).canonical();
+        let is_listed = listed.iter().any(|(listed, _)| *listed == path);
+        if (is_listed && pose::is_pose(&path)) || spawn_pose::is_converted(&instance.root, &path) {
+            initial.extend(spawn_pose::set(
+                &instance.root,
+                parent.as_ref(),
+                &path,
+                &value,
+            ));
+            continue;
+        }
+        if !is_listed {
+            match initial_property(spawner, &instance.root, &path, &value) {
+                Ok(spec) => initial.push(spec),
+                Err(_) if !instance.is_alive() => break,
+                Err(fault) => {
+                    report::error_once(spawner, &format!("spawn: {fault}"));
+                    continue;
+                }
+            }
+        }
+        // The engine may convert a synced value, which is read back. Any other value is set as the
+        // receivers will set it.
+        let is_container =
+            [VariantType::ARRAY, VariantType::DICTIONARY].contains(&value.get_type());
+        match PropertyTarget::resolve(&instance.root, &path) {
+            Ok(target) if !is_listed || is_container => target.set(&value.into()),
+            _ => property::set(&instance.root, &path, &value),
+        }
+    }
+    initial
+}
+
+fn initial_property(
+    spawner: &Gd<SyncedSpawner>,
+    root: &Gd<Node>,
+    path: &str,
+    value: &Variant,
+) -> Result<PropertySpec, String> {
+    if let Err(
+        fault @ (PathFault::Empty
+        | PathFault::NoNode(_)
+        | PathFault::NoProperty { .. }
+        | PathFault::Misspelled { .. }),
+    ) = PropertyTarget::resolve(root, path)
+    {
+        return Err(format!("\"{path}\" is not set: {fault}"));
+    }
+    if !spawn_properties::is_allowed(spawner, root, path) {
+        return Err(format!(
+            "\"{path}\" is not set: a spawn sets only the transform, synced properties and exported variables. Add @export to the variable, or add \"{path}\" to the spawner's spawn_properties"
+        ));
+    }
+    let value = with_state(|state| variant::to_value(value, &state.directory));
+    Ok(PropertySpec {
+        path: path.to_owned(),
+        lane: Lane::Confirmed,
+        value: value.map_err(|fault| format!("\"{path}\" is not set: {fault}"))?,
+    })
+}
+
+fn propose(instance: &SceneInstance, origin: Origin, initial: Vec<PropertySpec>) -> Option<()> {
+    let mut properties = Vec::with_capacity(instance.nodes.len());
+    for (id, _) in &instance.nodes {
+        properties.push(declaration::read_properties(*id)?);
+    }
+    properties.first_mut()?.extend(initial);
+    with_state(|state| {
+        let top = instance.nodes.first()?.0;
+        let mut spawns = Vec::with_capacity(properties.len());
+        for ((id, _), properties) in instance.nodes.iter().zip(properties) {
+            let node = state.scene.alive(*id)?;
+            let (origin, parent, name) = if *id == top {
+                (
+                    origin,
+                    state.parent_ref(&node.root.get_parent()?),
+                    instance.root.get_name().to_string(),
+                )
+            } else {
+                let path = path_to_parent(&instance.root, &node.root);
+                (
+                    Origin::Part,
+                    ParentRef { anchor: top, path },
+                    node.root.get_name().to_string(),
+                )
+            };
+            spawns.push(Spawn {
+                node: *id,
+                origin,
+                parent,
+                name,
+                policy: node.config.policy,
+                owner: instance.owner,
+                properties,
+            });
+        }
+        propose_all(state, spawns, OptimisticChange::Spawn(top))
+    })
+}
+
+/// The path from a scene's root to the parent of a node in it. Empty for the root and its children.
+fn path_to_parent(scene_root: &Gd<Node>, node: &Gd<Node>) -> String {
+    match node.get_parent() {
+        Some(parent) if node != scene_root && parent != *scene_root => {
+            scene_root.get_path_to(&parent).to_string()
+        }
+        _ => String::new(),
+    }
+}
+
+fn propose_all(
+    state: &mut SessionState,
+    spawns: Vec<Spawn>,
+    change: OptimisticChange,
+) -> Option<()> {
+    let guards = Vec::new();
+    let steps = spawns.iter().cloned().map(Mutation::Spawn).collect();
+    state.propose(Proposal {
+        transaction: Transaction { guards, steps },
+        changes: vec![change],
+    })?;
+    for spawn in spawns {
+        state.replicated.add_proposed(spawn);
+    }
+    Some(())
+}

@@ -1,0 +1,92 @@
+//! Sends a script's writes before its next call, spawn or other operation.
+//!
+//! Godot does not signal that a property was written, so writes are found by reading. The change
+//! detection does that at the end of the frame, which is too late for an operation in between.
+
+use synced_protocol::{
+    id::{NodeId, PropertyId},
+    value::Value,
+};
+use synced_transport::clock;
+
+use super::change_detection;
+use crate::{
+    classes::session::with_state,
+    engine::{raw::EngineValue, variant},
+    scene::departure,
+    state::{PropertyKey, SessionState, WatchList, WatchedProperty},
+};
+
+/// Proposes the despawns of freed and pooled nodes, teleports, and the confirmed properties that
+/// scripts have written since they were last read.
+/// `subject` is the node of the operation that follows. Runs getters, which may
+/// free any node.
+pub(crate) fn flush(subject: Option<NodeId>) {
+    departure::run_if_final();
+    let taken = with_state(|state| {
+        if !state.connection.is_joined() {
+            return None;
+        }
+        let order = &mut state.write_order;
+        subject.into_iter().for_each(|node| order.touched(node));
+        let nodes: Option<Vec<_>> = order.limited_to().map(Iterator::collect);
+        Some((state.watch_list.take(&mut state.scene)?, nodes))
+    });
+    let Some((list, nodes)) = taken else { return };
+    let values = read(&list, nodes.as_deref());
+    let written: Vec<_> = with_state(|state| {
+        state.write_order.searched(values.len(), list.all().len());
+        let nodes = values.chunk_by(|(one, _), (next, _)| one.node == next.node);
+        let mut written: Vec<_> = nodes.filter_map(|values| written(state, values)).collect();
+        for node in state.write_order.take_teleported() {
+            let is_listed = written.iter().any(|(other, _)| *other == node);
+            if !is_listed && change_detection::may_write(state, node) {
+                written.push((node, Vec::new()));
+            }
+        }
+        written
+    });
+    for (node, values) in written {
+        change_detection::propose_with_jumps(node, values, clock::now());
+    }
+    // Only now, so that a getter which makes a call does not begin another search.
+    with_state(|state| state.watch_list.put_back(list));
+}
+
+/// Reads the confirmed properties that this player may have written: of `nodes`, or of all nodes.
+fn read(list: &WatchList, nodes: Option<&[NodeId]>) -> Vec<(PropertyKey, EngineValue)> {
+    let read = |watched: &WatchedProperty| {
+        let is_wanted = watched.is_read && watched.is_confirmed;
+        Some((watched.at, is_wanted.then(|| watched.target.read())??))
+    };
+    match nodes {
+        Some(nodes) => {
+            let properties = nodes.iter().flat_map(|node| list.of(*node));
+            properties.filter_map(read).collect()
+        }
+        None => list.all().iter().filter_map(read).collect(),
+    }
+}
+
+/// Returns those values of one node that are new. The change detection reports refused writes.
+fn written(
+    state: &mut SessionState,
+    values: &[(PropertyKey, EngineValue)],
+) -> Option<(NodeId, Vec<(PropertyId, Value)>)> {
+    let written = values.iter().filter_map(|(at, value)| {
+        let property = state.scene.property_mut(*at)?;
+        let value = property.is_written(value).then_some(value)?;
+        let value = variant::to_value(value, &state.directory);
+        Some((at.property, value.ok()?))
+    });
+    let written: Vec<_> = written.collect();
+    let node = values[0].0.node;
+    if !written.is_empty()
+        && !state.write_order.is_applying(node)
+        && change_detection::may_write(state, node)
+    {
+        state.write_order.touched(node);
+        return Some((node, written));
+    }
+    None
+}

@@ -1,0 +1,13 @@
+//! Starts a session and runs the passes of each frame. Also has its settings and statistics.
+
+mod alloc_count;
+pub(crate) mod frame;
+pub(crate) mod mods;
+pub(crate) mod monitors;
+pub(crate) mod network;
+pub(crate) mod network_conditions;
+pub(crate) mod options;
+mod retry;
+mod server_log;
+pub(crate) mod settings;
+pub(crate) mod statistics;

@@ -1,0 +1,64 @@
+//! The game's mods: what the server of this game runs, or what a player's writes are predicted by.
+
+use godot::classes::FileAccess;
+use synced_client::session::PredictedRules;
+use synced_mods::Mod;
+use synced_protocol::{
+    id::PlayerId,
+    mutation::{Rejection, Transaction},
+};
+use synced_server_core::{ModRules, RuleSet, Rules};
+use synced_world::World;
+
+use super::options::Options;
+
+/// The mods that the option `mods` names, by their paths.
+#[derive(Debug)]
+pub(crate) struct GameMods(Vec<(String, Mod)>);
+
+impl GameMods {
+    /// # Errors
+    /// Which of them cannot be loaded, and why.
+    pub(crate) fn load(options: &Options<'_>) -> Result<Self, String> {
+        let paths = options.texts("mods")?.into_iter();
+        let mods: Result<_, _> = paths.map(|path| Ok((path.clone(), load(&path)?))).collect();
+        mods.map(Self)
+    }
+
+    /// For the server of this game.
+    pub(crate) fn into_rules(self) -> RuleSet {
+        let mods = self.0.into_iter();
+        let rules = mods.map(|(path, game_mod)| Box::new(ModRules::new(path, game_mod)));
+        rules.map(|rules| rules as Box<dyn Rules>).collect()
+    }
+
+    /// For a player of a server that runs the same ones.
+    pub(crate) fn into_prediction(self) -> Option<Box<dyn PredictedRules>> {
+        (!self.0.is_empty()).then(|| Box::new(self) as _)
+    }
+}
+
+impl PredictedRules for GameMods {
+    fn decide(
+        &mut self,
+        world: &World,
+        player: PlayerId,
+        transaction: &mut Transaction,
+    ) -> Result<(), Rejection> {
+        self.0.iter_mut().try_for_each(|(_, game_mod)| {
+            let decision = game_mod.decide(world, player, transaction);
+            decision.verdict.as_result()
+        })
+    }
+}
+
+fn load(path: &str) -> Result<Mod, String> {
+    let file = FileAccess::get_file_as_bytes(path);
+    if file.is_empty() {
+        let fault = FileAccess::get_open_error();
+        return Err(format!(
+            "the mod \"{path}\" cannot be read ({fault:?}): is it there, and among the non-resource files that are exported?"
+        ));
+    }
+    Mod::load(file.as_slice()).map_err(|fault| format!("the mod \"{path}\": {fault}"))
+}

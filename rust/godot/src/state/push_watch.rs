@@ -1,0 +1,48 @@
+//! Detects the pushes of scripts, by comparing a body's velocities before and after the scripts
+//! run.
+
+use synced_client::physics::{LocalPushes, PushContext, Velocities};
+
+use crate::engine::rigid_body::RigidBody;
+
+/// What the velocities of a body are unless a script has changed them.
+#[derive(Debug, Default, Clone, Copy, PartialEq)]
+pub(super) enum PushWatch {
+    /// The body is not watched: it is new, frozen, owned, or simulated by this player.
+    #[default]
+    Off,
+    /// A physics step has run since they were read. The node has its result in the next tick.
+    Stepped,
+    Known(Velocities),
+}
+
+impl PushWatch {
+    /// Accepts the present velocities: the extension itself may have set them.
+    pub(super) fn begin(&mut self, body: &RigidBody) {
+        *self = Self::Known(body.server_velocities());
+    }
+
+    /// Reads the result of the last physics step, before the scripts of a frame.
+    pub(super) fn after_step(&mut self, body: &RigidBody) {
+        if *self == Self::Stepped {
+            self.begin(body);
+        }
+    }
+
+    /// Reports a change of the velocities since they were read. A physics step follows, unless
+    /// [`Self::begin`] is called before.
+    pub(super) fn detect(
+        &mut self,
+        body: &RigidBody,
+        pushes: &mut LocalPushes,
+        context: PushContext,
+    ) {
+        let before = match *self {
+            Self::Off => return,
+            Self::Stepped => body.node_velocities(),
+            Self::Known(velocities) => velocities,
+        };
+        *self = Self::Stepped;
+        pushes.compare(before, body.server_velocities(), context);
+    }
+}

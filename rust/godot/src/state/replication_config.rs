@@ -1,0 +1,127 @@
+//! The settings of a `SyncedNode` from the inspector, as the protocol has them.
+
+use godot::{classes::Node, prelude::*};
+use synced_protocol::{
+    limits::{MAX_NAME_BYTES, MAX_PROPERTIES},
+    mutation::{Lane, Policy},
+    time::Micros,
+};
+
+use crate::engine::{property::PropertyPath, rigid_body::RigidBody};
+
+/// The properties that have a body's position.
+const POSITIONS: [&str; 4] = [
+    "transform",
+    "global_transform",
+    "position",
+    "global_position",
+];
+/// Those that have its rotation or motion alone.
+const ROTATIONS: [&str; 9] = [
+    "rotation",
+    "rotation_degrees",
+    "quaternion",
+    "basis",
+    "global_rotation",
+    "global_rotation_degrees",
+    "global_basis",
+    "linear_velocity",
+    "angular_velocity",
+];
+
+/// The settings of one `SyncedNode`, fixed while it is in the tree.
+#[derive(Debug, Clone)]
+pub(crate) struct ReplicationConfig {
+    pub policy: Policy,
+    /// The canonical path and lane of each property. The index in the list is the property's id.
+    pub properties: Vec<(String, Lane)>,
+    pub rest_time: Micros,
+}
+
+impl ReplicationConfig {
+    /// The properties in the order that all machines use: confirmed ones first, each list as in the inspector.
+    pub(crate) fn properties(
+        confirmed: &PackedStringArray,
+        live: &PackedStringArray,
+        root: Option<&Gd<Node>>,
+    ) -> Vec<(String, Lane)> {
+        let lane = |paths: &PackedStringArray, lane: Lane| -> Vec<_> {
+            paths
+                .as_slice()
+                .iter()
+                .map(|path| (PropertyPath::parse(&path.to_string()).canonical(), lane))
+                .collect()
+        };
+        let mut live = lane(live, Lane::Live);
+        let is_body = root.is_some_and(|root| RigidBody::of(root).is_some());
+        if is_body && live.iter().any(|(path, _)| POSITIONS.contains(&&**path)) {
+            let places = |path: &str| POSITIONS.contains(&path) || ROTATIONS.contains(&path);
+            let placing = live.iter_mut().filter(|(path, _)| places(path));
+            placing.for_each(|(_, lane)| *lane = Lane::Body);
+        }
+        [lane(confirmed, Lane::Confirmed), live].concat()
+    }
+
+    /// What is wrong with the list itself, whatever is in the scene.
+    pub(crate) fn list_faults(properties: &[(String, Lane)]) -> Vec<String> {
+        let mut faults = Vec::new();
+        if properties.len() > MAX_PROPERTIES {
+            faults.push(format!(
+                "{} properties are synced, at most {MAX_PROPERTIES} can be",
+                properties.len()
+            ));
+        }
+        for (index, (path, _)) in properties.iter().enumerate() {
+            if path.len() > MAX_NAME_BYTES {
+                faults.push(format!(
+                    "property \"{path}\" has a path longer than {MAX_NAME_BYTES} bytes"
+                ));
+            }
+            if properties[..index]
+                .iter()
+                .any(|(earlier, _)| earlier == path)
+            {
+                faults.push(format!("property \"{path}\" is listed twice"));
+            }
+        }
+        faults
+    }
+
+    /// What is set by two listed properties, since one is a part of the other.
+    pub(crate) fn list_overlaps(properties: &[(String, Lane)]) -> Vec<String> {
+        const PARTS: [&str; 6] = [
+            "position",
+            "rotation",
+            "rotation_degrees",
+            "quaternion",
+            "basis",
+            "scale",
+        ];
+        let paths = || properties.iter().map(|(path, _)| path.as_str());
+        let transforms = paths().filter_map(|path| path.strip_suffix("transform"));
+        let overlaps = transforms.flat_map(|node| {
+            let is_part = move |path: &&str| {
+                let part = path.strip_prefix(node);
+                part.is_some_and(|part| PARTS.contains(&part))
+            };
+            paths().filter(is_part).map(move |part| {
+                format!("\"{node}transform\" has \"{part}\" in it: remove one of them, or both set it in turns.")
+            })
+        });
+        overlaps.collect()
+    }
+
+    /// The listed properties that physics writes on every machine, and that a shared body includes.
+    pub(crate) fn list_body_state(properties: &[(String, Lane)]) -> Vec<String> {
+        const STATE: [&str; 3] = ["sleeping", "linear_velocity", "angular_velocity"];
+        let is_body = properties.iter().any(|(_, lane)| *lane == Lane::Body);
+        let listed = properties.iter().map(|(path, _)| path.as_str());
+        let state = listed.filter(|path| is_body && STATE.contains(path));
+        let warning = |path| {
+            format!(
+                "Remove \"{path}\": a body with a live transform shares it already, and a second copy can stop the body in flight."
+            )
+        };
+        state.map(warning).collect()
+    }
+}
