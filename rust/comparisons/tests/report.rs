@@ -28,10 +28,10 @@ fn every_section_measures_and_has_its_chapter() -> Outcome {
     suite.run(&out, &mut |_| {})?;
     let report = fs::read_to_string(out.join(REPORT)).unwrap();
     for text in [
-        "one server on loopback, from a proposal until own confirmation, p50 |",
+        "one server on loopback, latency of own confirmation, p50 |",
         "| players 3 | confirmed |",
-        "| objects 3, clients 1, loss_percent 0 | SyncedNode by MultiplayerSynchronizer |",
-        "| objects 5, clients 3, loss_percent 0 | SyncedNode headless by renet |",
+        "| objects 3, clients 1, loss_percent 0 | SyncedNode / MultiplayerSynchronizer |",
+        "| objects 5, clients 3, loss_percent 0 | SyncedNode headless / renet |",
         "| updates 100 | confirmed, by a script |",
         "(memory-over-time.svg)",
     ] {

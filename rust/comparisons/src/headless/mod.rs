@@ -107,7 +107,7 @@ impl Library {
             let gaps: Distribution = received.gaps_ms.into_iter().collect();
             Ok(vec![
                 value(
-                    "IP bytes an update",
+                    "IP bytes per update",
                     "",
                     (traffic.up.bytes + traffic.down.bytes) as f64 / updates,
                 ),

@@ -221,7 +221,7 @@ pub fn ratios(samples: &[Sample], ours: &str, theirs: &str) -> String {
         let cells: Vec<_> = cells.collect();
         let _ = writeln!(
             text,
-            "| {settings} | {ours} by {theirs} | {} |",
+            "| {settings} | {ours} / {theirs} | {} |",
             cells.join(" | ")
         );
     }

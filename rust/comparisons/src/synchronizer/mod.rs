@@ -174,7 +174,7 @@ impl GodotSession<'_> {
         let updates = f64::from(self.work.objects) * updates_hz * span.as_secs_f64();
         let value = |figure, unit, value| MeasuredValue::new(self.by.name(), figure, unit, value);
         let mut values = vec![
-            value("IP bytes an update", "", bytes / updates),
+            value("IP bytes per update", "", bytes / updates),
             value(UPDATES, "1/s", updates_hz),
             value("server CPU", "%", cpu(0)),
             value("client CPU", "%", cpu(1)),

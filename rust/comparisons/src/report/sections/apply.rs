@@ -30,10 +30,12 @@ const LOADS: [(Lane, u32, f64); 4] = [
 ];
 
 const ABOUT: &str = "\
-Players without an engine write properties of nodes that a headless Godot has in its scene, so many that each load arrives in one frame. \
-The addon measures itself what it takes of that frame on the main thread: reading messages, setting properties, emitting signals, and looking for own \
-changes. *Confirmed* updates come in a commit each, the most expensive way; *live* ones in datagrams. *By a script* is what a GDScript takes to set the same \
-properties of nodes that it has in a list: the engine's own share.";
+Clients without an engine write properties of nodes in a headless Godot instance, so that each \
+batch of updates arrives within one frame. The addon measures its own main-thread time in that \
+frame: reading messages, setting properties, emitting signals and detecting local changes. Each \
+*confirmed* update arrives in its own commit, which is the most expensive case. *Live* updates \
+arrive in datagrams. *By a script* is the time that GDScript takes to set the same properties on a \
+list of nodes, which shows the engine's share of the cost.";
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
     let loads = bench.by_length(&LOADS[..], &LOADS[..2], &LOADS[..1]);
@@ -71,7 +73,7 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
         at_most,
     });
     Ok(Chapter {
-        title: "The main thread in Godot",
+        title: "Main-thread time in Godot",
         text: format!("{ABOUT}\n\n{}", table(samples)),
         targets: targets.into(),
         ..Chapter::default()

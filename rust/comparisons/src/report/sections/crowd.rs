@@ -30,15 +30,15 @@ const MEASURED: [(Writes, &str, &str); 4] = [
     (
         Writes::Both,
         "confirmed",
-        "confirmed operations, live ones beside them",
+        "confirmed operations, mixed load",
     ),
     (
         Writes::Both,
         "live",
-        "live values, confirmed ones beside them",
+        "live values, mixed load",
     ),
-    (Writes::Confirmed, "confirmed", "confirmed operations alone"),
-    (Writes::Live, "live", "live values alone"),
+    (Writes::Confirmed, "confirmed", "confirmed operations only"),
+    (Writes::Live, "live", "live values only"),
 ];
 const CROWDS: [(u32, Writes); 5] = [
     (PLAYERS, Writes::Both),
@@ -50,14 +50,20 @@ const CROWDS: [(u32, Writes); 5] = [
 const TIME_MAX: Duration = Duration::from_secs(60);
 
 const ABOUT: &str = "\
-Every player writes one confirmed and one live operation of 1 KB a second in the same frame, or one of them alone, and all others see them. \
-Players are this project's client without an engine, at 90 frames a second; they, the five servers and everything else share this machine. \
-A confirmed operation is *ordered* when the leader has it in its log (the wait for the end of the writer's frame included), *committed* when its \
-commit has arrived at another player, and *applied* when a frame of that player has read it; *confirmed* is all three. *own* is the way back \
-to the writer, *live* that of a live value into another player's frame. *frame late* is by how much the players' frames were late: where that \
-is milliseconds, the machine is too small for the crowd, and every latency has it in it twice.
+Once per second, every player writes a 1 KB confirmed operation and a 1 KB live operation in the \
+same frame, and all other players receive them. Rows marked *alone* use only one of the two lanes. \
+The players are SyncedNode clients without an engine, running at 90 fps on the same machine as the \
+five servers.
 
-The latency to beat, without rendering, is 16.5 ms in the mean and 22 ms at p99.";
+The latency of a confirmed operation has three stages. *order* lasts until the operation is in the \
+leader's log, including the wait for the end of the writer's frame. *commit* lasts until the \
+commit arrives at another player, and *apply* until that player's next frame reads it. *confirmed* \
+is the total. *own* is the time until the writer receives the confirmation, and *live* is the time \
+until a live value reaches another player's frame. *frame late* is the scheduling delay of the \
+players' frames. If it reaches milliseconds, the machine is overloaded, and every latency includes \
+that delay twice.
+
+The reference latency to beat, excluding rendering, is a mean of 16.5 ms and a p99 of 22 ms.";
 
 /// What the players of a crowd write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -120,7 +126,7 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
         &drawn,
     )?;
     Ok(Chapter {
-        title: "A crowd on five servers",
+        title: "Load test on five servers",
         text: format!("{ABOUT}\n\n{}\n{}", table(&latencies), table(&costs)),
         charts: chart.into_iter().collect(),
         targets: targets(samples),
@@ -131,7 +137,7 @@ fn targets(samples: &[Sample]) -> Vec<FigureTarget> {
     let targets = MEASURED.into_iter().flat_map(|(writes, lane, what)| {
         TARGETS_MS.map(|(figure, at_most)| FigureTarget {
             what: format!(
-                "{PLAYERS} players, {what}: 1 KB, written until another sees it, {figure}"
+                "{PLAYERS} players, {what}: latency of a 1 KB write to another player, {figure}"
             ),
             measured: find(samples, lane, &settings((PLAYERS, writes)), figure),
             unit: "ms",

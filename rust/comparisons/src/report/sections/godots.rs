@@ -20,8 +20,10 @@ pub(super) const SECTION: Section = Section {
 };
 
 const ABOUT: &str = "\
-The crowd of a hundred again, two of which are real Godots, headless, at 90 frames a second. An operation counts as seen when a script finds it in \
-the tree. The playout delay of live values is zero. *Of the crowd* is what players without an engine wrote, *of the other Godot* what the other Godot did.";
+This is the same load test with 100 players, two of which are headless Godot instances running at \
+90 fps. An operation counts as received when a script sees it in the scene tree. The playout delay \
+of live values is zero. Rows marked *of the crowd* measure writes from the clients without an \
+engine, and rows marked *of the other Godot* measure writes from the other Godot instance.";
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
     let span = Duration::from_secs(bench.by_length(5, 3, 1));
@@ -55,7 +57,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
     Ok(Chapter {
-        title: "Real Godots in the crowd",
+        title: "Load test with Godot clients",
         text: format!("{ABOUT}\n\n{}", table(samples)),
         ..Chapter::default()
     })

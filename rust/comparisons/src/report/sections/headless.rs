@@ -1,4 +1,4 @@
-//! Beside renet, without an engine.
+//! Compared with renet, without an engine.
 
 use synced_tests::Outcome;
 
@@ -23,10 +23,13 @@ const WORKS: [MovingObjects; 2] = [MovingObjects::new(100, 4), MovingObjects::ne
 const SMALLEST: [MovingObjects; 1] = [MovingObjects::new(5, 3)];
 
 const ABOUT: &str = "\
-The same poses by libraries without an engine: a mover sends that of each object sixty times a second, a server relays all of them to each client. \
-Both encrypt. Latency is from sending to arrival; there are no frames. *server CPU* is that of the server alone, in percent of one core.
+This section replicates the same poses without an engine. One client sends each object's pose 60 \
+times per second, and a server relays the poses to every other client. Both libraries encrypt \
+their traffic. Latency is measured from sending to arrival, without frames. *server CPU* covers \
+only the server, in percent of one core.
 
-The second table divides SyncedNode's figures by those of renet: in **bold** where renet is better.";
+The second table shows the ratio of SyncedNode's figures to renet's. Ratios in **bold** favor \
+renet.";
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
     let works = bench.by_length(&WORKS[..], &WORKS[..], &SMALLEST);
@@ -42,7 +45,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
     let ratios = ratios(samples, Library::Synced.name(), Library::Renet.name());
     Ok(Chapter {
-        title: "Beside renet, without an engine",
+        title: "Compared with renet, without an engine",
         text: format!("{ABOUT}\n\n{}\n{ratios}", table(samples)),
         ..Chapter::default()
     })

@@ -35,7 +35,7 @@ pub(super) const SECTION: Section = Section {
 const GAME: (&str, &str) = ("report", "1");
 const NUMBER: PropertyId = PropertyId(0);
 const OWN: &str = "own confirmation";
-const OTHER: &str = "with another player";
+const OTHER: &str = "replication";
 const TARGET_MS: f64 = 0.5;
 /// Between two proposals, so that none waits for another.
 const PAUSE: Duration = Duration::from_millis(2);
@@ -44,9 +44,10 @@ const WARM_UP: u32 = 50;
 const TIME_MAX: Duration = Duration::from_secs(10);
 
 const ABOUT: &str = "\
-`synced serve` and two players on loopback, encrypted. One player proposes a number and flushes at once; both poll without a pause, so that no frame \
-is in it. *Own confirmation* is until the proposer's client reports it confirmed, *with another player* until the other's client reports the new \
-value. A game adds the wait for its own frame.";
+`synced serve` and two clients run on loopback, with encryption. One client proposes a number and \
+flushes immediately. Both clients poll continuously, so the figures include no frame time. *Own \
+confirmation* is the time until the proposing client reports the confirmation. *Replication* is \
+the time until the other client reports the new value. In a game, add the wait for the next frame.";
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
     let proposals = bench.by_length(500, 300, 20);
@@ -68,13 +69,13 @@ fn settings() -> RunSettings {
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
     let targets = [OWN, OTHER].map(|subject| FigureTarget {
-        what: format!("one server on loopback, from a proposal until {subject}, p50"),
+        what: format!("one server on loopback, latency of {subject}, p50"),
         measured: find(samples, subject, &settings(), "p50"),
         unit: "ms",
         at_most: TARGET_MS,
     });
     Ok(Chapter {
-        title: "One server, without frames",
+        title: "Standalone server latency",
         text: format!("{ABOUT}\n\n{}", table(samples)),
         targets: targets.into(),
         ..Chapter::default()

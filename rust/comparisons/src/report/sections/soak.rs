@@ -33,9 +33,11 @@ const GROWTH: &str = "growth in the second half";
 const GROWTH_MB_MAX: f64 = 4.0;
 
 const ABOUT: &str = "\
-Twenty players on five servers, each with six confirmed operations of 1 KB and a live one a second, all seen by everybody and checked for \
-loss and order. Memory is resident memory. Servers retain log, newest frames and a cache up to their limits, which are reached in the first half; \
-*growth in the second half* is that of the least-squares line. Measured only with `--soak`, since it takes half an hour.";
+Twenty players use five servers for half an hour. Each player writes six confirmed operations of 1 \
+KB and one live operation per second. All players receive every operation, and check for loss and \
+reordering. Memory is the resident set size. Servers retain the log, recent frames and a cache up \
+to their limits, which they reach in the first half of the run. *growth in the second half* is \
+based on a least-squares fit. This section runs only with `--soak`.";
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
     let seconds = bench.by_length(1_800, 1_800, 4);
@@ -49,7 +51,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
     let output = BenchOutput::of(&arguments, Duration::from_secs(seconds.into()) + MARGIN)?;
     let surroundings = watch.end();
     if let Some(why) = output.broken() {
-        bench.remark(format!("It did not hold: {why}."));
+        bench.remark(format!("The soak test failed: {why}."));
     }
     let mut values = output.latencies();
     for process in output.processes() {
@@ -105,7 +107,7 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
         at_most: GROWTH_MB_MAX,
     });
     Ok(Chapter {
-        title: "Half an hour",
+        title: "Soak test",
         text: format!("{ABOUT}\n\n{}", table(&whole)),
         charts: chart.into_iter().collect(),
         targets: target.into_iter().collect(),

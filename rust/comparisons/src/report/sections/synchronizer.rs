@@ -24,7 +24,7 @@ pub(super) const SECTION: Section = Section {
 
 const OURS: Replication = Replication::SyncedNode;
 const THEIRS: Replication = Replication::MultiplayerSynchronizer;
-const BYTES: &str = "IP bytes an update";
+const BYTES: &str = "IP bytes per update";
 /// Half of what `MultiplayerSynchronizer` takes for [`TYPICAL`] work.
 const BYTES_TARGET: f64 = 23.0;
 const TYPICAL: MovingObjects = MovingObjects::new(100, 4);
@@ -43,13 +43,17 @@ const WORKS: [MovingObjects; 9] = [
 const SMALLEST: [MovingObjects; 1] = [MovingObjects::new(3, 1)];
 
 const ABOUT: &str = "\
-One player hosts and moves objects sixty times a second, the others see them; SyncedNode and `MultiplayerSynchronizer` over ENet, with default \
-settings, take turns in the same Godot processes. ENet's packets are in the clear, SyncedNode's are TLS 1.3. *IP bytes an update* are those of whole \
-packets, both ways, for each update of one object that a client saw. *latency* is from the change to the end of the first frame that shows it, \
-*gap* from one frame that shows an object elsewhere to the next, *error* how far an object is shown from where it was a constant lag before. \
-CPU is in percent of one core; the host is the server.
+One player hosts and moves objects 60 times per second, and the other players observe them. \
+SyncedNode and `MultiplayerSynchronizer` over ENet run alternately in the same Godot processes, \
+with default settings. ENet's packets are unencrypted, and SyncedNode's use TLS 1.3. *IP bytes per \
+update* counts whole packets in both directions, per object update that a client received. \
+*latency* is the time from a change to the end of the first frame that shows it. *gap* is the time \
+between two frames in which an object moves. *error* is the distance between an object's displayed \
+position and its true position a constant delay earlier. CPU is in percent of one core, and the \
+host counts as the server.
 
-The second table divides SyncedNode's figures by the other's: in **bold** where `MultiplayerSynchronizer` is better.";
+The second table shows the ratio of SyncedNode's figures to `MultiplayerSynchronizer`'s. Ratios in \
+**bold** favor `MultiplayerSynchronizer`.";
 
 const fn lossy(loss_percent: u16) -> MovingObjects {
     MovingObjects {
@@ -83,7 +87,7 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
     };
     let drawn: Vec<_> = samples.iter().filter(is_drawn).cloned().collect();
     let chart = Chart::new(
-        ("bytes-by-objects.svg", "IP bytes an update, four clients"),
+        ("bytes-by-objects.svg", "IP bytes per update, four clients"),
         ("objects", "bytes"),
         &drawn,
     )?;
@@ -95,7 +99,7 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
     };
     let ratios = ratios(samples, OURS.name(), THEIRS.name());
     Ok(Chapter {
-        title: "Beside MultiplayerSynchronizer",
+        title: "Compared with MultiplayerSynchronizer",
         text: format!("{ABOUT}\n\n{}\n{ratios}", table(samples)),
         charts: chart.into_iter().collect(),
         targets: vec![target],
