@@ -1,4 +1,5 @@
-# From a tag such as v0.1.0: tests, builds and publishes the archive for Godot's Asset Library, the servers, and the symbols of both.
+# On a tag such as v0.1.0, tests, builds and publishes the addon archive for Godot's Asset Library,
+# the server archives, and their debug symbols.
 name: release
 on:
   push:
@@ -19,7 +20,7 @@ jobs:
       image: debian:trixie # the scripts take Godot, Wine and an emulator from Debian
       options: --privileged # Wine gets a root folder of its own
     env:
-      RUST: "1.95.0" # another compiler gives other bytes
+      RUST: "1.95.0" # pinned, so that builds are reproducible
     steps:
       - run: |
           apt-get update

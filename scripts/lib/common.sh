@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What every script shares: where things are, how to speak, how to fail, how to wait for one another.
+# Shared by all scripts: paths, logging, error handling and locking.
 
 # shellcheck disable=SC2034
 REPOSITORY=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -9,12 +9,12 @@ EXIT_USAGE=2
 # shellcheck disable=SC2034
 EXIT_UNAVAILABLE=3
 
-# Standard output belongs to results; what is said to people, a line an argument, goes to standard error.
+# Prints each argument as a line on standard error. Standard output is reserved for results.
 say() {
   printf '%s\n' "$@" >&2
 }
 
-# Ends the script (or the subshell) with an error; further arguments are lines that say what to do.
+# Exits the script or subshell with an error. Further arguments are printed as hints.
 fail() {
   printf 'error: %s\n' "$1" >&2
   shift
@@ -27,12 +27,12 @@ fail_usage() {
   exit "$EXIT_USAGE"
 }
 
-# Prints the comment at the head of the running script, which is its help.
+# Prints the script's header comment as its help.
 print_help() {
   sed -n -e '1d' -e '/^#/!q' -e 's/^# \{0,1\}//p' "$0"
 }
 
-# For scripts without arguments of their own.
+# For scripts that take no arguments.
 accept_only_help() {
   case "${1:-}" in
     "") ;;
@@ -52,19 +52,20 @@ version_at_least() {
   [ "$major" -gt "${2%%.*}" ] || { [ "$major" -eq "${2%%.*}" ] && [ "$minor" -ge "${2#*.}" ]; }
 }
 
-# with_lock FILE COMMAND...: runs COMMAND in a subshell, one process at a time where the machine has flock.
+# with_lock FILE COMMAND...: runs COMMAND in a subshell, holding a lock on FILE if flock is
+# available.
 with_lock() (
   file=$1
   shift
   mkdir -p "$(dirname "$file")" || fail "cannot write to $(dirname "$file")"
   if have flock; then
     exec 9>"$file" || exit 1
-    flock --nonblock 9 || { say "waiting for another run, which holds $file"; flock 9; }
+    flock --nonblock 9 || { say "waiting for another process to release $file"; flock 9; }
   fi
   "$@" 9>&-
 )
 
-# step TITLE COMMAND...: runs COMMAND under a heading and says how long it took.
+# step TITLE COMMAND...: prints a heading, runs COMMAND and prints its duration.
 step() {
   local title=$1 started=$SECONDS
   shift

@@ -1,6 +1,7 @@
 # shellcheck shell=bash
-# What others have written is compiled once for all clones of the repository: its artifacts are kept in the cache, from where a
-# clone that has compiled nothing yet copies them. Cargo itself decides which of them still fit.
+# Dependencies are compiled once for all clones of the repository. Their artifacts are stored in the
+# cache, and copied into a clone that has no target directory yet. Cargo decides which of them are
+# still fresh.
 
 TARGET=${CARGO_TARGET_DIR:-$REPOSITORY/target}
 COMPILED=$CACHE/compiled-$(rustc --version | tr -c '[:alnum:].\n' -)
@@ -11,13 +12,14 @@ compiled_restore() {
   cp -a --reflink=auto "$COMPILED" "$TARGET"
 }
 
-# compiled_keep PROFILE: keeps what this clone has compiled of others (debug or demo), unless the cache has it.
+# compiled_keep PROFILE: copies this clone's compiled dependencies (debug or demo) to the cache,
+# unless they are already cached.
 compiled_keep() {
   if [ -z "$(comm -23 <(compiled_list "$TARGET/$1") <(compiled_list "$COMPILED/$1"))" ]; then return; fi
   with_lock "$CACHE/compiled.lock" compiled_copy "$1"
 }
 
-# One line for each crate and way to compile it, but ours.
+# Prints one line per dependency and build configuration.
 compiled_list() {
   find "$1/.fingerprint" -mindepth 1 -maxdepth 1 ! -name 'synced-*' ! -name 'simulator-*' -printf '%f\n' 2>/dev/null | sort
 }
@@ -30,7 +32,7 @@ compiled_copy() {
   find "$from/deps" -type f -name 'lib*' ! -name 'libsynced_*' ! -name 'libsimulator-*' \
     -exec cp -a --reflink=auto -t "$work/deps" {} +
   rm -rf "$work"/{.fingerprint,build}/{synced-*,simulator-*}
-  # Those of other compilers are of no use any more.
+  # Removes the artifacts of other compiler versions.
   find "$CACHE" -maxdepth 1 -name 'compiled-*' ! -path "$COMPILED" -exec rm -rf {} +
   mkdir -p "$COMPILED"
   rm -rf "${COMPILED:?}/$1"

@@ -1,11 +1,12 @@
 # shellcheck shell=bash
-# Compiles the extension and the server for every platform on one machine. Rust's standard libraries come from rustup, zig and cargo-zigbuild
-# from PyPI. An Android NDK is taken where ANDROID_NDK_HOME names one, and done without elsewhere.
+# Cross-compiles the extension and the server for every platform. Rust's standard libraries come
+# from rustup, and zig and cargo-zigbuild from PyPI. The Android NDK is optional, and is used if
+# ANDROID_NDK_HOME is set.
 
 CROSS_PLATFORMS=(windows linux linux-arm64 android macos)
 CROSS_RECIPE=3
 CROSS_ZIGBUILD_VERSION=0.24.1
-# The oldest C library, Android and macOS that the libraries load on.
+# The oldest supported versions of glibc, Android and macOS.
 CROSS_GLIBC=2.17
 CROSS_ANDROID=26
 CROSS_MACOS=11.0
@@ -16,7 +17,7 @@ CROSS_FILES=$REPOSITORY/scripts/lib/cross
 # shellcheck source=SCRIPTDIR/cross/android.sh
 . "$CROSS_FILES/android.sh"
 
-# Rust's names for a platform, one for each processor.
+# Prints a platform's Rust targets, one per architecture.
 cross_targets() {
   case "$1" in
     windows) echo x86_64-pc-windows-gnu ;;
@@ -28,7 +29,8 @@ cross_targets() {
   esac
 }
 
-# Where synced_node.gdextension looks for the library, below addons/synced_node/bin.
+# Prints the path at which synced_node.gdextension expects the library, relative to
+# addons/synced_node/bin.
 cross_installed() {
   case "$1" in
     windows) echo windows.x86_64/synced_node.dll ;;
@@ -39,12 +41,14 @@ cross_installed() {
   esac
 }
 
-# cross_build PLATFORM PART FILE SYMBOLS: compiles what is given to others. PART is --lib, the extension, or --bin=synced, the server.
-# SYMBOLS is FILE before it was stripped: by it the addresses of a crash become names and lines, for macOS names alone.
+# cross_build PLATFORM PART FILE SYMBOLS: builds a binary for distribution. PART is --lib for the
+# extension or --bin=synced for the server. SYMBOLS receives the unstripped FILE, which resolves
+# crash addresses to functions and lines (on macOS, only to functions).
 cross_build() {
   local platform=$1 part=$2 file=$3 symbols=$4 target built=() packages=(--package synced-godot)
   cross_prepare
-  # Both packages are named for either part, so that cargo compiles what they share once. There is no server for Android.
+  # Both packages are always selected, so that cargo compiles their shared dependencies once. There
+  # is no server for Android.
   if [ "$platform" != android ]; then packages+=(--package synced-server); fi
   for target in $(cross_targets "$platform"); do
     cross_require_std "$target"
@@ -72,7 +76,8 @@ cross_built() {
   esac
 }
 
-# cross_join FILE SYMBOLS BUILT...: one file for all of Apple's processors. What is stripped is signed anew, under its own name.
+# cross_join FILE SYMBOLS BUILT...: creates a universal macOS binary. Stripped binaries are signed
+# again under their final name.
 cross_join() {
   local file=$1 symbols=$2 built folder stripped=()
   shift 2
@@ -86,7 +91,8 @@ cross_join() {
   python3 "$CROSS_FILES/universal.py" "$file" "${stripped[@]}"
 }
 
-# Sets CROSS to the folder of what is made for linking, CROSS_TARGET to that of what is compiled.
+# Sets CROSS to the directory of the linker support files, and CROSS_TARGET to cargo's target
+# directory.
 cross_prepare() {
   CROSS=$CACHE/cross-$ZIG_VERSION-$CROSS_ZIGBUILD_VERSION-$CROSS_RECIPE
   CROSS_TARGET=${CARGO_TARGET_DIR:-$REPOSITORY/target}/platforms
@@ -110,29 +116,30 @@ cross_require_std() {
   rustup target add "$1" >&2 || fail "rustup could not fetch the standard library for $1 (see above)" "check the network, then try again"
 }
 
-# The linker of Rust's own toolchain.
+# Prints the path of the Rust toolchain's linker.
 cross_lld() {
   echo "$(rustc --print sysroot)/lib/rustlib/$(rustc -vV | sed -n 's/^host: //p')/bin/rust-lld"
 }
 
-# It lies beside the linker, and does not find its own library.
+# rust-objcopy is next to the linker, and needs help to find its shared library.
 cross_objcopy() {
   LD_LIBRARY_PATH=$(rustc --print sysroot)/lib "$(dirname "$(cross_lld)")/rust-objcopy" "$@"
 }
 
-# cross_cargo TARGET COMMAND ARGUMENT...: COMMAND is zigbuild or test. No path of this machine gets into what ships.
+# cross_cargo TARGET COMMAND ARGUMENT...: COMMAND is zigbuild or test. Local paths are remapped, so
+# that they do not appear in the binaries.
 cross_cargo() {
   local target=$1 command=$2 linked=$1 name flags
   shift 2
   name=$(echo "$target" | tr '[:lower:]-' '[:upper:]_')
   flags="--remap-path-prefix=$REPOSITORY=/synced-node --remap-path-prefix=$CROSS_TARGET=/synced-node/target/platforms --remap-path-prefix=${CARGO_HOME:-$HOME/.cargo}=/cargo"
-  # With ZIG_PATH it would prefer a package ziglang of python3, of whatever version.
+  # With ZIG_PATH, cargo-zigbuild would prefer any installed version of the ziglang Python package.
   export PATH=$CROSS/bin:$PATH CARGO_ZIGBUILD_ZIG_COMMAND=$ZIG ZIG_GLOBAL_CACHE_DIR=$CROSS/zig-cache
   export CARGO_INCREMENTAL=0 CARGO_TARGET_DIR=$CROSS_TARGET CARGO_PROFILE_DIST_STRIP=none
   case "$target" in
     *linux-gnu) linked=$target.$CROSS_GLIBC ;;
     *apple*)
-      # lld keeps to the list of exports, which zig's linker does not. Lines would need Apple's tools.
+      # lld honors the export list, and zig's linker does not. Line tables would need Apple's tools.
       export CARGO_PROFILE_DIST_DEBUG=false MACOSX_DEPLOYMENT_TARGET=$CROSS_MACOS
       flags+=" -Clinker=$(cross_lld) -Clinker-flavor=ld64.lld -Clink-arg=-syslibroot -Clink-arg=$CROSS/macos"
       flags+=" -Clink-arg=-S -Clink-arg=-adhoc_codesign -Clink-arg=-install_name -Clink-arg=@rpath/libsynced_node.dylib" ;;

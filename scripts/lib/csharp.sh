@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Compiles the addon's classes for C#, and the C# of the documentation.
+# Compiles the addon's C# classes and the C# examples in the documentation.
 
 csharp_check() {
   local dotnet blocks=$REPOSITORY/target/runs/csharp-blocks
@@ -10,13 +10,14 @@ csharp_check() {
     "$REPOSITORY"/addons/synced_node/docs/*.md
   export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1
   "$dotnet" build "$REPOSITORY/tests/csharp" --nologo --artifacts-path "$REPOSITORY/target/csharp" -p:Blocks="$blocks" >&2 ||
-    fail "the classes for C# or the code of docs/csharp.md do not compile (see above)"
+    fail "the C# classes or the examples in docs/csharp.md do not compile (see above)"
 }
 
-# Prints the path of the .NET SDK's program: the one on PATH, else conda-forge's; ends with EXIT_UNAVAILABLE where there can be none.
+# Prints the path of dotnet, from PATH or else from conda-forge. Exits with EXIT_UNAVAILABLE if
+# neither is available.
 dotnet_path() {
   type -P dotnet && return
-  have micromamba || { say "this machine has neither dotnet nor micromamba, which fetches it"; exit "$EXIT_UNAVAILABLE"; }
+  have micromamba || { say "dotnet is missing, and so is micromamba, which could install it"; exit "$EXIT_UNAVAILABLE"; }
   with_lock "$CACHE/dotnet.lock" dotnet_fetch >&2 || exit "$EXIT_UNAVAILABLE"
   printf '%s\n' "$CACHE/dotnet/lib/dotnet/dotnet"
 }

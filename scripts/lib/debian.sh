@@ -1,17 +1,18 @@
 # shellcheck shell=bash
-# Unpacks packages of a newer Debian, with all their libraries down to the C library, into a folder of the cache.
-# Needs apt and dpkg-deb, but no root: apt works on a state of its own, and nothing is installed.
-# The mirrors, proxies and passwords are those of the machine's own apt configuration.
+# Unpacks packages from a newer Debian release into the cache, with all their dependencies,
+# including libc. Needs apt and dpkg-deb, but not root: apt uses a private state directory, and
+# nothing is installed. Mirrors, proxies and credentials come from the machine's apt configuration.
 
 DEBIAN_SUITE=forky
-# Another processor's packages can be had too, for an emulator.
+# Set this to fetch packages for another architecture, for use with an emulator.
 DEBIAN_ARCHITECTURE=
 
-# debian_set NAME RECIPE MEGABYTES FINISH PACKAGE...: prints the folder of the set, which it makes if it is missing.
-# RECIPE is a number to raise when a set made by an older version of the scripts must not be used any more.
+# debian_set NAME RECIPE MEGABYTES FINISH PACKAGE...: prints the directory of a package set, and
+# creates the set if it is missing. Increment RECIPE to invalidate sets that older scripts created.
 #   tree/      the unpacked packages        loader     -> the set's own ld.so
 #   packages   their names and versions     libraries  -> the folder to give to its --library-path
-# FINISH is called with the folder, to add to it and to try it, before anyone else can see it.
+# FINISH is called with the directory to complete and test the set, before other processes can see
+# it.
 debian_set() {
   local name=$1 recipe=$2 target
   shift 2
@@ -23,8 +24,8 @@ debian_set() {
   printf '%s\n' "$target"
 }
 
-# debian_write_starter SET NAME PROGRAM: SET/NAME starts PROGRAM, a path in the set, by the set's own loader, since its C library may be newer
-# than the machine's.
+# debian_write_starter SET NAME PROGRAM: writes the launcher SET/NAME, which starts PROGRAM (a path
+# in the set) with the set's loader, because the set's libc may be newer than the machine's.
 debian_write_starter() {
   cat >"$1/$2" <<EOF
 #!/bin/sh
@@ -41,7 +42,7 @@ debian_architecture() {
 debian_require_tools() {
   local tool
   for tool in apt-get dpkg-deb flock; do
-    have "$tool" || fail "this machine has no $tool, so packages of Debian cannot be fetched" "$DEBIAN_INSTEAD"
+    have "$tool" || fail "this machine has no $tool, so Debian packages cannot be downloaded" "$DEBIAN_INSTEAD"
   done
 }
 
@@ -66,7 +67,7 @@ debian_require_space() {
   local free
   free=$(df -Pk "$CACHE" | awk 'NR == 2 { print int($4 / 1024) }')
   [ "$free" -ge "$1" ] ||
-    fail "$CACHE has $free MB free, and $1 MB are needed" "make room, or set XDG_CACHE_HOME to a larger place"
+    fail "$CACHE has $free MB free, and $1 MB are needed" "free some space, or set XDG_CACHE_HOME to a larger disk"
 }
 
 debian_fetch() {
@@ -85,7 +86,7 @@ debian_show_progress() {
     { fflush() }' >&2
 }
 
-# Leaves in $1 the package list of the first of the machine's archives that has the suite.
+# Finds the first configured archive that has the suite, and stores its package list in $1.
 debian_find_archive() {
   local apt=$1
   if debian_use_machine_keyring "$apt/keys" && debian_try_archives "$apt"; then return; fi
@@ -104,7 +105,8 @@ debian_use_machine_keyring() {
   return 1
 }
 
-# The package is verified by the keys that the machine already trusts, so the chain of trust holds.
+# The keyring package is verified with keys that the machine already trusts, which preserves the
+# chain of trust.
 debian_use_newest_keyring() (
   cd "$1" && apt-get download -q debian-archive-keyring >&2 && dpkg-deb -x debian-archive-keyring_*.deb unpacked &&
     cp -L unpacked/usr/share/keyrings/debian-archive-keyring.gpg debian.gpg && rm -rf unpacked ./*.deb
@@ -120,7 +122,8 @@ debian_try_archives() {
   return 1
 }
 
-# The archives that apt is set up for, as it says itself, whatever the format of its sources. No security ones.
+# Prints the archives that apt is configured to use, except security archives. Asking apt works for
+# any format of the source lists.
 debian_archives() {
   apt-get update --print-uris 2>/dev/null |
     sed -n "s,^'\(.*\)/dists/[^/]*/InRelease'.*,\1,p" | grep -v security | awk '!seen[$0]++'
@@ -130,7 +133,7 @@ debian_configure() {
   local apt=$1 architecture
   architecture=$(debian_architecture)
   echo "deb $2 $DEBIAN_SUITE main" >"$apt/sources.list"
-  # Nothing counts as installed, so that every library is fetched.
+  # With an empty status file, no package counts as installed, so every dependency is downloaded.
   : >"$apt/state/status"
   {
     apt-config dump | grep '^Acquire::' | grep -v -E '^Acquire::(IndexTargets|Languages)'
@@ -166,12 +169,12 @@ debian_apt() {
 debian_explain_no_archive() {
   grep -s -h '^[EW]:' "$1" | sed 's/^/  /' >&2 || true
   if [ ! -s "$1" ]; then
-    fail "apt on this machine knows no archive" "add a Debian mirror to its sources; or $DEBIAN_INSTEAD"
+    fail "apt has no package sources on this machine" "add a Debian mirror to its sources; or $DEBIAN_INSTEAD"
   elif grep -q -E 'resolv|[Cc]ould not connect|timed out|unreachable' "$1"; then
-    fail "the archive that apt is set up for cannot be reached" \
+    fail "apt's configured archive cannot be reached" \
       "check the network and apt's proxy settings, then try again; or $DEBIAN_INSTEAD"
   fi
-  fail "none of the archives that apt is set up for gives a trusted Debian $DEBIAN_SUITE" \
+  fail "none of apt's configured archives provides a trusted Debian $DEBIAN_SUITE" \
     "add a Debian mirror to apt's sources, or install debian-archive-keyring; or $DEBIAN_INSTEAD"
 }
 
@@ -190,6 +193,6 @@ debian_link_libraries() (
   for loader in tree/usr/lib*/ld-linux*.so.*; do ln -s "$loader" loader; break; done
   for library in tree/usr/lib/*/libc.so.6; do ln -s "$(dirname "$library")" libraries; break; done
   if [ ! -x loader ] || [ ! -d libraries ]; then
-    fail "Debian $DEBIAN_SUITE keeps its C library elsewhere than expected"
+    fail "Debian $DEBIAN_SUITE has its C library in an unexpected location"
   fi
 )

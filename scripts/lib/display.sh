@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# A display without a screen (Xvfb), a hand for its mouse and keyboard (xdotool), graphics drivers that need no graphics card (Mesa's
-# llvmpipe) and an OpenXR runtime that needs no headset (Monado), in the cache.
+# Installs a virtual display (Xvfb), input automation (xdotool), software rendering (Mesa's
+# llvmpipe) and an OpenXR runtime that needs no headset (Monado) into the cache.
 
 DISPLAY_RECIPE=3
 DISPLAY_MEGABYTES=1600
@@ -8,28 +8,30 @@ DISPLAY_PACKAGES=(xvfb mesa-vulkan-drivers monado-service libopenxr1-monado xdot
 DISPLAY_SCREEN=1280x720x24
 DISPLAY_START_SECONDS=30
 
-# Prints the folder of the display set; ends with EXIT_UNAVAILABLE where there can be none.
+# Prints the directory of the display set. Exits with EXIT_UNAVAILABLE if it cannot be installed.
 display_set() {
   # shellcheck disable=SC2034
-  DEBIAN_INSTEAD="go on without pictures"
+  DEBIAN_INSTEAD="continue without rendering"
   (debian_set display "$DISPLAY_RECIPE" "$DISPLAY_MEGABYTES" display_finish_set "${DISPLAY_PACKAGES[@]}") ||
     exit "$EXIT_UNAVAILABLE"
 }
 
 display_finish_set() {
-  display_gather_libraries "$1" || fail "Debian $DEBIAN_SUITE keeps Monado's libraries elsewhere than expected"
+  display_gather_libraries "$1" || fail "Debian $DEBIAN_SUITE has Monado's libraries in an unexpected location"
   display_write_runtime "$1"
   display_relocate_xvfb "$1"
   (display_start "$1") || fail "the Xvfb of Debian $DEBIAN_SUITE does not start on this machine" "$DEBIAN_INSTEAD"
   say "the display is ready"
 }
 
-# Links that an installation would have made, or that stand in for folders which are known to an installed system.
+# Creates the symlinks that a normal installation would provide, or that replace its library search
+# paths.
 display_gather_libraries() (
   cd -P "$1/libraries" && ln -s blas/libblas.so.? lapack/liblapack.so.? pulseaudio/*.so ../*.so.* . && [ -e libblas.so.3 ]
 )
 
-# Tells an OpenXR application which runtime to use. A path with a slash in it counts from this file.
+# Writes the OpenXR runtime manifest. A library path that contains a slash is relative to the
+# manifest.
 display_write_runtime() {
   cat >"$1/openxr_runtime.json" <<'EOF'
 {
@@ -39,8 +41,8 @@ display_write_runtime() {
 EOF
 }
 
-# Xvfb calls /usr/bin/xkbcomp, which the machine may not have, and no option moves it. So the copy that we use calls
-# programs/xkbcomp instead, seen from the folder that it is started in: a path of the same length.
+# Xvfb has a hard-coded path to /usr/bin/xkbcomp, which the machine may lack. This patches a copy of
+# Xvfb to run programs/xkbcomp instead, a relative path of the same length.
 display_relocate_xvfb() {
   mkdir "$1/programs"
   LC_ALL=C sed 's,\x00/usr/bin\x00,\x00programs\x00,' "$1/tree/usr/bin/Xvfb" >"$1/programs/Xvfb"
@@ -56,7 +58,8 @@ EOF
   chmod +x "$1"/programs/*
 }
 
-# Starts a private Xvfb, which ends when this process does, however that ends; sets DISPLAY when it answers.
+# Starts a private Xvfb, and sets DISPLAY once it is ready. Xvfb is terminated whenever this process
+# exits.
 display_start() {
   local log number
   log=$(mktemp)
@@ -78,8 +81,8 @@ display_run_xvfb() {
     -displayfd 1 -screen 0 "$DISPLAY_SCREEN" -xkbdir "$PWD/tree/usr/share/X11/xkb" -nolisten tcp -noreset
 }
 
-# display_exec SET COMMAND...: becomes COMMAND. A program (not a script) is started by the loader of the set: the drivers
-# there need its C library, which may be newer than the machine's.
+# display_exec SET COMMAND...: replaces this process with COMMAND. A binary is started with the
+# set's loader, because the drivers need the set's libc, which may be newer than the machine's.
 display_exec() {
   local set=$1 program
   program=$(type -P "$2") || fail "$2 is not a program that can be run"
@@ -91,7 +94,7 @@ display_exec() {
   exec "$program" "$@"
 }
 
-# Points what is started next at the drivers of the set, and away from any real screen.
+# Makes child processes use the set's drivers instead of a real display.
 display_export_drivers() {
   local graphics=$1/tree/usr
   unset WAYLAND_DISPLAY XAUTHORITY

@@ -1,24 +1,26 @@
 # shellcheck shell=bash
-# What runs the libraries of other platforms on Linux x86_64: Wine for Windows, qemu with a Godot of its own for Linux on arm64.
+# Runs other platforms' binaries on Linux x86_64: Wine for Windows, and qemu with an arm64 Godot for
+# Linux arm64.
 
 WINE_RECIPE=2
 WINE_MEGABYTES=1500
 ARM64_GODOT_RECIPE=2
 ARM64_GODOT_MEGABYTES=1200
 
-# Prints the path of a program that starts those of Windows; ends with EXIT_UNAVAILABLE where there can be none.
+# Prints the path of a Wine launcher. Exits with EXIT_UNAVAILABLE if Wine cannot be installed.
 wine_path() {
   local set
   # shellcheck disable=SC2034
-  DEBIAN_INSTEAD="go on without Windows"
-  # Newer releases had none when this was written.
+  DEBIAN_INSTEAD="continue without the Windows checks"
+  # Newer Debian releases had no Wine package when this was written.
   # shellcheck disable=SC2034
   DEBIAN_SUITE=trixie
   set=$(debian_set wine "$WINE_RECIPE" "$WINE_MEGABYTES" wine_finish_set wine64 bash coreutils) || exit "$EXIT_UNAVAILABLE"
   printf '%s\n' "$set/wine"
 }
 
-# Wine starts parts of itself from where Debian has them, so the set becomes its root folder. The machine's own is below /machine.
+# Wine starts its helpers from fixed Debian paths, so the set becomes its root directory. The
+# machine's root is mounted at /machine.
 wine_finish_set() {
   mkdir -p "$1/tree/machine"
   ln -sf /machine/etc/{hosts,resolv.conf} "$1/tree/etc"
@@ -26,10 +28,10 @@ wine_finish_set() {
 #!/usr/bin/env bash
 set=$(cd -P "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 home=${WINEPREFIX:-$set/home}
-# What an installation would have linked.
+# A normal installation would have linked this file.
 mkdir -p "$home/drive_c/windows/system32"
 cp -n "$set/tree/usr/x86_64-w64-mingw32/lib/zlib1.dll" "$home/drive_c/windows/system32"
-# A program that is named by its whole path, as cargo does.
+# Translates an absolute program path, which is how cargo passes it.
 case "$1" in /*) set -- "/machine$1" "${@:2}" ;; esac
 export WINESERVER=/usr/lib/wine/wineserver64 WINEPREFIX=/machine$home WINEDEBUG=${WINEDEBUG:--all}
 as=()
@@ -46,11 +48,12 @@ END
   "$1/wine" cmd /c exit >&2 || fail "the Wine of Debian $DEBIAN_SUITE does not start on this machine" "$DEBIAN_INSTEAD"
 }
 
-# Prints a folder in which `run` starts programs for Linux on arm64, and `godot` Debian's Godot; ends with EXIT_UNAVAILABLE where there can be none.
+# Prints a directory in which `run` starts Linux arm64 programs, and `godot` starts Debian's Godot.
+# Exits with EXIT_UNAVAILABLE if they cannot be installed.
 arm64_set() {
   local set qemu
   # shellcheck disable=SC2034
-  DEBIAN_INSTEAD="go on without arm64"
+  DEBIAN_INSTEAD="continue without the arm64 checks"
   qemu=$(debian_set qemu 1 200 qemu_finish_set qemu-user libc6) || exit "$EXIT_UNAVAILABLE"
   # shellcheck disable=SC2034
   DEBIAN_ARCHITECTURE=arm64
@@ -59,7 +62,7 @@ arm64_set() {
   printf '%s\n' "$set"
 }
 
-# It needs no libraries.
+# qemu is statically linked.
 qemu_finish_set() {
   "$1/tree/usr/bin/qemu-aarch64" --version >&2
 }

@@ -1,13 +1,13 @@
 # shellcheck shell=bash
-# etcd of Debian, in the cache: what the cluster is measured beside.
+# Installs Debian's etcd into the cache, for comparison with the cluster.
 
 ETCD_RECIPE=1
 ETCD_MEGABYTES=300
 
-# Prints the folder of the set; ends with EXIT_UNAVAILABLE where there can be none.
+# Prints the directory of the set. Exits with EXIT_UNAVAILABLE if it cannot be installed.
 etcd_set() {
   # shellcheck disable=SC2034
-  DEBIAN_INSTEAD="go on without etcd beside"
+  DEBIAN_INSTEAD="continue without the comparison with etcd"
   (debian_set etcd "$ETCD_RECIPE" "$ETCD_MEGABYTES" etcd_finish_set etcd-server) || exit "$EXIT_UNAVAILABLE"
 }
 

@@ -1,6 +1,7 @@
 # shellcheck shell=bash
-# Exports the demo project for every platform by Godot's own commands, as a user does, with the addon of an archive. Godot's export templates
-# cannot be had as packages, so files stand in for them; the one for Linux is Godot itself, and plays what was exported.
+# Exports the demo project for every platform as a user would, with Godot's own commands and the
+# addon from an archive. Godot's export templates are not available as packages, so placeholder
+# files replace them. The Linux template is Godot itself, which runs the exported game.
 
 EXPORTS=$REPOSITORY/target/runs/exports
 
@@ -26,21 +27,22 @@ exports_check() {
   # Godot signs the library again.
   exports_run macOS --export-release demo.app
   platforms_check_macos "$EXPORTS/macOS/demo.app/Contents/Frameworks/libsynced_node.dylib"
-  # Here Godot ends, and Gradle would make the apk of what it has written.
+  # Godot's part ends here. Gradle would build the APK from the exported files.
   exports_run Quest --export-debug demo.apk --install-android-build-template
   exports_has demo/android/build/libs/debug/arm64-v8a/libsynced_node.so "$libraries/android.arm64/libsynced_node.so"
-  grep -q android.permission.INTERNET "$manifest" || fail "the export for Quest may not use the network: see $manifest"
+  grep -q android.permission.INTERNET "$manifest" || fail "the Quest export lacks the Internet permission: see $manifest"
   grep -q IMMERSIVE_HMD "$manifest" || fail "the export for Quest does not start in the headset: see $manifest"
 }
 
-# exports_run PRESET --export-release|--export-debug FILE [OPTION...]: Godot gives 0 even where a library is missing.
+# exports_run PRESET --export-release|--export-debug FILE [OPTION...]: also checks Godot's output,
+# because Godot exits with 0 even if a library is missing.
 exports_run() {
   local log=$EXPORTS/$1.log code=0
   mkdir -p "$EXPORTS/$1"
   exports_godot "$GODOT4_BIN" --headless --path "$EXPORTS/demo" "${@:4}" "$2" "$1" "$EXPORTS/$1/$3" >"$log" 2>&1 || code=$?
   if [ "$code" -ne 0 ] || grep -q -E '^(SCRIPT )?ERROR:|completed with warnings' "$log"; then
     grep -v savepack "$log" >&2
-    fail "the demo project cannot be exported for $1 (exit code $code; Godot's output stands above)"
+    fail "the demo project cannot be exported for $1 (exit code $code; see Godot's output above)"
   fi
 }
 
@@ -53,26 +55,28 @@ exports_has() {
   cmp "$EXPORTS/$1" "$2" >&2 || fail "the export $1 is not the library of its platform"
 }
 
-# exports_play PROGRAM: hosts a session until all is at rest. Debian's Godot is started by its own loader, which took the program's place.
+# exports_play PROGRAM: hosts a session until all bodies are at rest. For Debian's Godot, PROGRAM is
+# a copy of its loader.
 exports_play() {
   local set starter=()
   set=$(dirname "$GODOT4_BIN")
   if [ -e "$set/loader" ]; then starter=(--library-path "$set/libraries:$set/libraries/pulseaudio" "$set/tree/usr/bin/godot"); fi
   exports_godot timeout 300 "$1" ${starter[@]+"${starter[@]}"} --headless -- --port "$(platforms_free_port)" --bot 0 \
-    --report "$EXPORTS/report.json" >&2 || fail "what was exported for Linux does not play (see above)"
+    --report "$EXPORTS/report.json" >&2 || fail "the Linux export failed to run (see above)"
 }
 
 exports_make_templates() {
   local set
   set=$(dirname "$GODOT4_BIN")
   mkdir -p "$1"
-  # Any program with resources: Godot puts the icon and the version there.
+  # Godot stores the icon and the version in the template's resources, so any program with resources
+  # works.
   echo "1 RCDATA { 0 }" >"$EXPORTS/resources.rc"
   ZIG_GLOBAL_CACHE_DIR=$CROSS/zig-cache "$ZIG" cc -target x86_64-windows-gnu "$CROSS_FILES/load.c" "$EXPORTS/resources.rc" \
     -o "$1/windows_release_x86_64.exe"
   touch "$1/linux_release.arm64"
   if [ -e "$set/loader" ]; then cp -L "$set/loader" "$1/linux_release.x86_64"; else cp -L "$GODOT4_BIN" "$1/linux_release.x86_64"; fi
-  # Any program for macOS can be signed, so the library does.
+  # Godot only needs a macOS binary that it can sign, so the library serves as the template.
   python3 - "$1" "$EXPORTS/addons/synced_node/bin/macos/libsynced_node.dylib" <<'END'
 import sys, zipfile
 
@@ -90,7 +94,7 @@ with zipfile.ZipFile(f"{folder}/android_source.zip", "w") as template:
 END
 }
 
-# Godot looks whether these are there. Only Gradle would use them.
+# Godot checks that these files exist. Only Gradle would run them.
 exports_make_android_sdk() {
   local tool
   for tool in platform-tools/adb build-tools/35.0.0/apksigner java/bin/java; do

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
-# Where the Godot extension lies in the addon.
+# Installs the Godot extension into the addon.
 
-# extension_install LIBRARY: puts it where synced_node.gdextension looks for it, and says so.
+# extension_install LIBRARY: copies LIBRARY to the path at which synced_node.gdextension expects it.
 extension_install() {
   local name target
   name=$(basename "$1")
@@ -25,7 +25,7 @@ extension_platform() {
   esac
 }
 
-# By renaming, so that a Godot that has the old library loaded keeps it whole.
+# Replaces the file by renaming, so that a running Godot keeps the old library intact.
 extension_replace() {
   if cmp -s "$1" "$2"; then return; fi
   mkdir -p "$(dirname "$2")"

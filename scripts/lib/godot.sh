@@ -1,12 +1,13 @@
 # shellcheck shell=bash
-# Finds a Godot that is new enough, or fetches one.
+# Finds or downloads a recent enough Godot.
 
-# The extension is built against this version of the engine's interface.
+# The extension is built against this version of the engine's API.
 GODOT_VERSION_MIN=4.6
 GODOT_RECIPE=1
 GODOT_MEGABYTES=1000
 
-# Prints the path of a program to start Godot with: $GODOT4_BIN, else the one on PATH, else Debian's in the cache.
+# Prints the path of a Godot launcher: $GODOT4_BIN, or Godot from PATH, or Debian's Godot in the
+# cache.
 godot_launcher() {
   if [ -n "${GODOT4_BIN:-}" ]; then
     godot_from_environment
@@ -15,15 +16,16 @@ godot_launcher() {
   fi
 }
 
-# For the scripts and tests that are started next, so that they need not look for it again.
+# Exports Godot's path, so that child scripts and tests do not search for it again.
 godot_export() {
   GODOT4_BIN=$(godot_launcher)
   export GODOT4_BIN
   say "$GODOT4_BIN"
 }
 
-# godot_fetch: fetches Godot and a display from the network where they are missing, while the processors compile; godot_await, at the
-# latest, says what went wrong and exports Godot's path. Where there can be no display, the caller finds out when it needs one.
+# godot_fetch: downloads Godot and the display set in the background, if they are missing.
+# godot_await reports any error and exports Godot's path. A missing display is reported only when
+# the caller needs one.
 godot_fetch() {
   godot_log=$(mktemp)
   # shellcheck disable=SC2064
@@ -41,7 +43,7 @@ godot_from_environment() {
   local program version
   program=$(type -P "$GODOT4_BIN") || fail "GODOT4_BIN=$GODOT4_BIN is not a program that can be run"
   version=$(godot_version "$program")
-  [ -n "$version" ] || fail "GODOT4_BIN=$GODOT4_BIN gives no version of Godot when called with --version"
+  [ -n "$version" ] || fail "GODOT4_BIN=$GODOT4_BIN prints no Godot version when called with --version"
   version_at_least "$version" "$GODOT_VERSION_MIN" ||
     fail "GODOT4_BIN=$GODOT4_BIN is Godot $version, and $GODOT_VERSION_MIN or newer is needed"
   (cd "$(dirname "$program")" && printf '%s/%s\n' "$PWD" "$(basename "$program")")
@@ -56,12 +58,12 @@ godot_from_path() {
       printf '%s\n' "$program"
       return
     fi
-    say "passing over $program: ${version:-no Godot}, and $GODOT_VERSION_MIN or newer is needed"
+    say "skipping $program: ${version:-not Godot}, and $GODOT_VERSION_MIN or newer is needed"
   done
   return 1
 }
 
-# Prints nothing when the program is no Godot.
+# Prints nothing if the program is not Godot.
 godot_version() {
   "$1" --headless --version </dev/null 2>/dev/null | grep -E '^[0-9]+\.[0-9]+' | tail -n 1 || true
 }
@@ -82,8 +84,8 @@ godot_finish_set() {
   say "Godot $version is ready"
 }
 
-# The set brings a newer C library than the machine may have, so its own loader has to start it.
-# With a display set, that one's libraries come first: the graphics drivers are there.
+# The set's libc may be newer than the machine's, so Godot is started with the set's loader. If
+# there is a display set, its libraries take precedence, because it has the graphics drivers.
 godot_write_launcher() {
   cat >"$1" <<'EOF'
 #!/usr/bin/env bash

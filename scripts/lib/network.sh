@@ -1,13 +1,14 @@
 # shellcheck shell=bash
-# iproute2 and nftables of Debian, in the cache: for networks of several hosts on one machine, and what breaks them.
+# Installs Debian's iproute2 and nftables into the cache, to emulate networks of several hosts and
+# inject faults.
 
 NETWORK_RECIPE=1
 NETWORK_MEGABYTES=200
 
-# Prints the folder of the set; ends with EXIT_UNAVAILABLE where there can be none.
+# Prints the directory of the set. Exits with EXIT_UNAVAILABLE if it cannot be installed.
 network_set() {
   # shellcheck disable=SC2034
-  DEBIAN_INSTEAD="go on without networks of several hosts"
+  DEBIAN_INSTEAD="continue without the tests that need network namespaces"
   (debian_set network "$NETWORK_RECIPE" "$NETWORK_MEGABYTES" network_finish_set iproute2 nftables) || exit "$EXIT_UNAVAILABLE"
 }
 
@@ -21,7 +22,8 @@ network_finish_set() {
     fail "iproute2 and nftables of Debian $DEBIAN_SUITE do not start on this machine" "$DEBIAN_INSTEAD"
 }
 
-# Whether this user may make networks, and the kernel has what they are made of.
+# Checks that this user may create network namespaces, and that the kernel has the required
+# features.
 network_is_allowed() {
   local name=synced-try-$$
   "$1/ip" netns add "$name" 2>/dev/null || return 1

@@ -1,11 +1,13 @@
 # shellcheck shell=bash
-# Tries the archives of scripts/package as far as one Linux machine can: in Debian's Godot, in another for arm64 under qemu, in Wine, and by
-# what the files for Android and macOS ask of their system. Nobody's device is replaced by that.
+# Tests the archives of scripts/package as far as one Linux machine can: in Debian's Godot, in an
+# arm64 Godot under qemu, in Wine, and by inspecting the Android and macOS binaries. This does not
+# replace testing on real devices.
 
 ANDROID_PAGE=0x4000
 PLATFORM_GAME=$REPOSITORY/tests/godot/archive
 
-# test_platforms ARCHIVE: that of the addon, beside which those of the servers are.
+# test_platforms ARCHIVE: ARCHIVE is the addon's archive. The server archives are in the same
+# directory.
 test_platforms() {
   local archive=$1 unpacked=$REPOSITORY/target/runs/archive library servers platform
   rm -rf "$unpacked"
@@ -15,9 +17,9 @@ test_platforms() {
   for platform in windows linux linux-arm64 macos; do
     platforms_unpack "$(platforms_server_archive "$archive" "$platform")" "$servers/$platform"
   done
-  step "no path of this machine" platforms_check_paths "$unpacked"
+  step "no local paths in the binaries" platforms_check_paths "$unpacked"
   step "Linux: the oldest C library" platforms_check_glibc "$library"/linux.*/*.so "$servers"/linux*/synced
-  step "Android: what it asks of Android 8" platforms_check_android "$library/android.arm64/libsynced_node.so"
+  step "Android: imported symbols" platforms_check_android "$library/android.arm64/libsynced_node.so"
   step "macOS: versions, signatures and exports" platforms_check_macos "$library/macos/libsynced_node.dylib" "$servers/macos/synced"
   step "Linux x86_64: the server with a mod" platforms_serve "$servers/linux" ./synced
   step "Linux x86_64: two players from the archive" platforms_play "$archive" x86_64 "$GODOT4_BIN"
@@ -41,7 +43,7 @@ platforms_unpack() {
 }
 
 platforms_check_paths() {
-  if grep -r -a -l -F -e "$REPOSITORY/" -e "${CARGO_HOME:-$HOME/.cargo}/" -e "${RUSTUP_HOME:-$HOME/.rustup}/" "$1" >&2; then fail "these files name folders of this machine, so another would give other bytes"; fi
+  if grep -r -a -l -F -e "$REPOSITORY/" -e "${CARGO_HOME:-$HOME/.cargo}/" -e "${RUSTUP_HOME:-$HOME/.rustup}/" "$1" >&2; then fail "these files contain local paths, so the build is not reproducible"; fi
 }
 
 platforms_check_glibc() {
@@ -49,7 +51,7 @@ platforms_check_glibc() {
   for library in "$@"; do
     newest=$(readelf --version-info --wide "$library" | grep -o 'GLIBC_[0-9.]*' | sort -u -V | tail -n 1)
     printf 'GLIBC_%s\n%s\n' "$CROSS_GLIBC" "$newest" | sort -C -V -r ||
-      fail "$library needs $newest, and has to load with $CROSS_GLIBC" "see who asks: readelf --dyn-syms --wide $library"
+      fail "$library needs $newest, and has to load with $CROSS_GLIBC" "find the symbol with: readelf --dyn-syms --wide $library"
   done
 }
 
@@ -58,7 +60,7 @@ platforms_check_android() {
   unknown=$(readelf --dyn-syms --wide "$1" | awk '$7 == "UND" && $8 != "" && $5 != "WEAK" { sub(/@.*/, "", $8); print $8 }' | LC_ALL=C sort -u |
     LC_ALL=C comm -23 - "$CROSS_FILES/android_symbols")
   [ -z "$unknown" ] || fail "the library for Android needs $(echo "$unknown" | tr '\n' ' ')" \
-    "if Android 8 (API $CROSS_ANDROID) has them by bionic's libc.map.txt, add them to scripts/lib/cross/android_symbols"
+    "if bionic's libc.map.txt lists them for Android 8 (API $CROSS_ANDROID), add them to scripts/lib/cross/android_symbols"
   readelf --segments --wide "$1" | awk -v page="$ANDROID_PAGE" '$1 == "LOAD" && $NF != page { exit 1 }' ||
     fail "the library for Android does not load on devices with pages of 16 KiB"
 }
@@ -73,10 +75,11 @@ platforms_check_macos_file() {
   local found
   found=$(python3 "$CROSS_FILES/macos_check.py" "$1")
   [ "$found" = "$(printf '%s\n' "arm64 $CROSS_MACOS signed$2" "x86_64 $CROSS_MACOS signed$2")" ] ||
-    fail "$1 is not as it should be: $found"
+    fail "$1 has unexpected properties: $found"
 }
 
-# platforms_play ARCHIVE NAME GODOT: unpacks the archive into a game, as a user does, and lets the addon's own runner play it.
+# platforms_play ARCHIVE NAME GODOT: unpacks the archive into a game as a user would, and tests the
+# game with the addon's test runner.
 platforms_play() {
   local game=$REPOSITORY/target/runs/archive-$2 port
   rm -rf "$game"
@@ -86,7 +89,7 @@ platforms_play() {
   port=$(platforms_free_port)
   (cd "$game" && GODOT=$3 SYNCED_NODE_PORT=$port XDG_DATA_HOME=$game.data "$3" --headless \
     --script res://addons/synced_node/testing/run.gd -- --timeout=300 res://tests/icon_test.gd </dev/null >&2) ||
-    fail "two players of the archive's addon do not see the same on $2 (see above)"
+    fail "the two-player test of the packaged addon failed on $2 (see above)"
 }
 
 platforms_free_port() {
@@ -99,7 +102,8 @@ platforms_play_arm64() {
   platforms_play "$1" arm64 "$set/godot"
 }
 
-# platforms_serve FOLDER STARTER...: runs the server that is in FOLDER with a mod, which sees what players of this machine do.
+# platforms_serve FOLDER STARTER...: runs the server in FOLDER with a mod, and checks that the mod
+# sees the changes of local players.
 platforms_serve() (
   local here=$REPOSITORY/target/runs/archive/servers/linux/synced server
   cd "$1" || exit 1
@@ -118,7 +122,7 @@ platforms_serve() (
     sleep 0.2
   done
   "$here" bench --url "$(sed -n 's/^invite //p' output | tr -d '\r')" --game platforms --players 2 --processes 1 --seconds 2 >&2 &&
-    grep -q ' mod: ' output || { cat output >&2; fail "players or the mod do not get along with the server of $PWD (see above)"; }
+    grep -q ' mod: ' output || { cat output >&2; fail "the clients or the mod failed with the server in $PWD (see above)"; }
 )
 
 platforms_serve_arm64() {
@@ -126,7 +130,7 @@ platforms_serve_arm64() {
   set=$(arm64_set) || exit
   platforms_serve "$1" "$set/run" ./synced
   (CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_RUNNER=$set/run cross_cargo aarch64-unknown-linux-gnu test --profile dist --package synced-mods \
-    --test sandbox --test translated) || fail "the sandbox of mods does not work on arm64 as elsewhere (see above)"
+    --test sandbox --test translated) || fail "the mod sandbox tests failed on arm64 (see above)"
 }
 
 platforms_serve_windows() {
@@ -135,7 +139,8 @@ platforms_serve_windows() {
   platforms_serve "$1" "$wine" synced.exe
 }
 
-# The extension loads, and the tests of QUIC and of the sandbox pass: Wine has fewer options for sockets than Windows.
+# Checks that the extension loads and that the QUIC and sandbox tests pass. Wine supports fewer
+# socket options than Windows.
 platforms_try_windows() {
   local wine loader=$REPOSITORY/target/runs/load.exe
   wine=$(wine_path) || exit

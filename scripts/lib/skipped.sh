@@ -1,11 +1,11 @@
 # shellcheck shell=bash
 # Records the checks that did not run, for the list at the end of scripts/test.
 #
-# Bash ignores `set -e` inside a function that is called by `if`, `&&` or `||`. Such a function
-# would go on after a failed command, so functions with several steps are never called that way.
+# Bash ignores `set -e` inside a function that is called from `if`, `&&` or `||`. Such a function
+# would continue after a failed command, so functions with several steps are never called that way.
 
 SKIPPED=()
-# How many of them this machine could not run, as opposed to those that the mode leaves out.
+# The number of checks that this machine could not run, as opposed to checks that the mode excludes.
 UNAVAILABLE=0
 
 # skip REASON CHECK...: records checks that this mode does not run.
@@ -21,8 +21,8 @@ skip_unavailable() {
   UNAVAILABLE=$((UNAVAILABLE + $# - 1))
 }
 
-# optional_step TITLE COMMAND...: a step that is skipped if it ends with EXIT_UNAVAILABLE. It runs
-# in a subshell.
+# optional_step TITLE COMMAND...: runs a step in a subshell, and records it as skipped if it exits
+# with EXIT_UNAVAILABLE.
 optional_step() {
   local code
   set +e

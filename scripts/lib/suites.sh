@@ -1,16 +1,16 @@
 # shellcheck shell=bash
-# Selects and runs the Rust tests, by nextest's filtersets. A test fails if it lacks a prerequisite,
-# so the tests that cannot run here are filtered out, and nextest counts them as skipped.
+# Selects and runs the Rust tests with nextest filtersets. A test fails if a prerequisite is
+# missing, so tests that cannot run here are filtered out, and nextest counts them as skipped.
 
-# All crates but the one that only --full compiles.
+# All crates except synced-comparisons, which only --full compiles.
 TESTED=(--workspace --exclude synced-comparisons --locked)
 
 END_TO_END='package(synced-tests)'
 XR_TOOLS='binary_id(synced-tests::xr_tools)'
-# Marked #[ignore], but no tests of their own: other tests start them as child processes.
+# These #[ignore] tests are helpers that other tests start as child processes.
 CHILDREN='package(synced-storage) and (test(=killed::child) or test(=full_disk::log_is_full)
   or test(=full_disk::snapshot_has_no_space))'
-# These may end with Failure::inconclusive on a busy machine. Each runs alone, and once.
+# These tests may return Failure::inconclusive on a busy machine. Each runs once, on its own.
 MEASUREMENTS='(binary_id(synced-tests::hands) and test(/^(comparison|headset)::/))
   or (binary_id(synced-tests::xr) and test(/^(capture::|samples::samples_are_fresh)/))
   or (binary_id(synced-tests::network) and test(/^hostile_set::/))'
@@ -18,7 +18,7 @@ MEASUREMENTS='(binary_id(synced-tests::hands) and test(/^(comparison|headset)::/
 # The tests that this machine cannot run.
 excluded='none()'
 
-# suites_list FILTERSET [OPTION...]: prints the binary and the name of each test, one test a line.
+# suites_list FILTERSET [OPTION...]: prints the binary and the name of each test, one test per line.
 suites_list() {
   cargo nextest list "${TESTED[@]}" --lib --bins --tests --cargo-quiet --message-format oneline \
     --filterset "$1" "${@:2}"
@@ -30,8 +30,8 @@ suites_run() {
     --filterset "($1) and not ($excluded)" "${@:2}"
 }
 
-# suites_need WHAT FILTERSET PROBE...: skips these tests if the command PROBE fails with exit code
-# EXIT_UNAVAILABLE. Any other failure of it is an error.
+# suites_need WHAT FILTERSET PROBE...: skips these tests if the command PROBE exits with
+# EXIT_UNAVAILABLE. Any other failure of PROBE is an error.
 suites_need() {
   local what=$1 filter=$2 code=0 output list tests
   output=$("${@:3}" 2>&1) || code=$?
@@ -99,8 +99,8 @@ suites_run_measurements() {
   for test in "${tests[@]}"; do suites_measure "${test% *}" "${test#* }"; done
 }
 
-# suites_measure BINARY TEST: nextest has no result for a test that finds it cannot be judged, so
-# this function reports the result.
+# suites_measure BINARY TEST: runs a measurement and reports its result, because nextest has no
+# status for an inconclusive test.
 suites_measure() {
   local output reason
   if output=$(suites_run "binary_id($1) and test(=$2)" --color never 2>&1); then
@@ -116,7 +116,7 @@ suites_measure() {
   skip_unavailable "The measurement is inconclusive, because $reason:" "$1 $2"
 }
 
-# The tests with #[ignore], other than those that have a prerequisite or a parent.
+# The #[ignore] tests, except child processes and tests with a prerequisite.
 SLOW="not ($CHILDREN) and not $XR_TOOLS"
 
 suites_skip_slow() {
@@ -126,7 +126,8 @@ suites_skip_slow() {
   skip "Only --full runs these tests:" "${tests[@]}"
 }
 
-# Those of server_core measure and play a million transactions, so they need optimized code.
+# The slow server_core tests measure performance and run a million transactions, so they need an
+# optimized build.
 suites_run_slow() {
   local options=(--profile slow --run-ignored only)
   cargo nextest run --locked --package synced-server-core --cargo-profile dist "${options[@]}"

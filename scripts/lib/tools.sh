@@ -1,8 +1,8 @@
 # shellcheck shell=bash
-# The tools on the Rust side.
+# Finds or installs the Rust tools.
 
 CARGO_DENY_VERSION=0.20.2
-# The version that is taken from conda-forge.
+# The version to install from conda-forge.
 CARGO_DENY_CONDA_VERSION=0.19.0
 NEXTEST_VERSION=0.9.143
 
@@ -22,7 +22,7 @@ tools_require_nextest() {
   export PATH=$root/bin:$PATH:${CARGO_HOME:-$HOME/.cargo}/bin
 }
 
-# Prints the path of a cargo-deny that needs no compiling: from the cache, PATH or conda-forge.
+# Prints the path of a prebuilt cargo-deny, from the cache, PATH or conda-forge.
 tools_find_cargo_deny() {
   local conda=$CACHE/cargo-deny-$CARGO_DENY_CONDA_VERSION
   if type -P "$CACHE/cargo-deny-$CARGO_DENY_VERSION/bin/cargo-deny" || type -P cargo-deny; then return; fi
@@ -33,7 +33,8 @@ tools_find_cargo_deny() {
   type -P "$conda/bin/cargo-deny"
 }
 
-# Prints the path of cargo-deny, built into the cache if it is missing, so that the user's own tools stay as they are.
+# Prints the path of cargo-deny. If it is missing, builds it into the cache, leaving the user's own
+# tools unchanged.
 tools_cargo_deny() {
   local root=$CACHE/cargo-deny-$CARGO_DENY_VERSION
   if tools_find_cargo_deny; then return; fi
@@ -43,7 +44,7 @@ tools_cargo_deny() {
   printf '%s\n' "$root/bin/cargo-deny"
 }
 
-# In the cache's own target folder: one that the caller has set may be in use.
+# Builds in a target directory in the cache, because the caller's may be in use.
 tools_install() {
   local root=$1 name=$2 version=$3 target=$CACHE/.making-$2
   if [ -x "$root/bin/$name" ]; then return; fi

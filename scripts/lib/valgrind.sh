@@ -1,10 +1,10 @@
 # shellcheck shell=bash
-# Valgrind, which counts instructions: the machine's own, or Debian's in the cache.
+# Finds Valgrind, or installs Debian's into the cache. It is used to count instructions.
 
 VALGRIND_RECIPE=1
 VALGRIND_MEGABYTES=300
 
-# Prints the path of a valgrind; ends with EXIT_UNAVAILABLE where there can be none.
+# Prints the path of valgrind. Exits with EXIT_UNAVAILABLE if it cannot be installed.
 valgrind_path() {
   local set
   if have valgrind; then command -v valgrind; return; fi
@@ -15,7 +15,8 @@ valgrind_path() {
   printf '%s\n' "$set/valgrind"
 }
 
-# The set's own loader starts it, since its C library may be newer than the machine's; what it runs has the machine's.
+# Valgrind is started with the set's loader, because its libc may be newer than the machine's. The
+# program under test uses the machine's libc.
 valgrind_finish_set() {
   cat >"$1/valgrind" <<'END'
 #!/bin/sh

@@ -1,10 +1,10 @@
 # shellcheck shell=bash
-# WebP's tools of Debian, in the cache: they make a film of pictures.
+# Installs Debian's WebP tools into the cache, to encode images as an animation.
 
 WEBP_RECIPE=1
 WEBP_MEGABYTES=700
 
-# Prints the path of img2webp; ends with EXIT_UNAVAILABLE where there can be none.
+# Prints the path of img2webp. Exits with EXIT_UNAVAILABLE if it cannot be installed.
 webp_encoder() {
   local set
   if have img2webp; then command -v img2webp; return; fi

@@ -1,14 +1,16 @@
 # shellcheck shell=bash
-# An OpenXR runtime without a headset: Monado with its remote driver, whose head and hands a program moves over TCP.
+# An OpenXR runtime that needs no headset: Monado with its remote driver, which receives head and
+# hand poses over TCP.
 
 XR_START_SECONDS=30
 XR_TRIES=5
-# Below the ports that systems give out by themselves.
+# Below the ephemeral port range.
 XR_PORT_MIN=20000
 XR_PORTS=12000
 
-# xr_start SET: starts a private Monado, which ends when this process does, however that ends. Tells applications of it
-# by XDG_RUNTIME_DIR and XR_RUNTIME_JSON, and whoever moves the hands by SYNCED_NODE_XR_PORT.
+# xr_start SET: starts a private Monado, which is terminated whenever this process exits. Exports
+# XDG_RUNTIME_DIR and XR_RUNTIME_JSON for applications, and SYNCED_NODE_XR_PORT for the program that
+# moves the hands.
 xr_start() {
   local try folder port
   for ((try = 1; try <= XR_TRIES; try++)); do
@@ -26,7 +28,8 @@ xr_start() {
   return 1
 }
 
-# xr_wait LOG KEEPER: waits until Monado listens; fails when it ends before, or when its port is another program's.
+# xr_wait LOG KEEPER: waits until Monado is listening. Fails if Monado exits first, or if its port
+# is in use.
 xr_wait() {
   local deadline=$((SECONDS + XR_START_SECONDS))
   while [ "$SECONDS" -lt "$deadline" ] && kill -0 "$2" 2>/dev/null; do
@@ -37,7 +40,8 @@ xr_wait() {
   return 1
 }
 
-# xr_exec_monado SET FOLDER PORT: becomes Monado, with its socket and settings in FOLDER, moved by whoever connects to PORT.
+# xr_exec_monado SET FOLDER PORT: replaces this process with Monado. Its socket and settings are in
+# FOLDER, and it receives poses on PORT.
 xr_exec_monado() {
   local set=$1 folder=$2 port=$3
   mkdir -p "$folder/monado-config/monado"

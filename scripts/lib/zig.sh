@@ -1,10 +1,11 @@
 # shellcheck shell=bash
-# zig: compiles C for every platform and links it, for scripts/package and for mods. PyPI has it.
+# Installs zig from PyPI. It compiles and links C for every platform, for scripts/package and for
+# mods.
 
 ZIG_VERSION=0.17.1
 ZIG=$CACHE/zig-$ZIG_VERSION/ziglang/zig
 
-# Fetches it, once for all clones.
+# Downloads zig once for all clones.
 zig_prepare() {
   if [ ! -x "$ZIG" ]; then with_lock "$CACHE/zig.lock" zig_fetch; fi
 }
@@ -13,10 +14,10 @@ zig_fetch() {
   if [ ! -x "$ZIG" ]; then zig_unpack "$CACHE/zig-$ZIG_VERSION" ziglang "$ZIG_VERSION"; fi
 }
 
-# zig_unpack FOLDER PACKAGE VERSION: what a package of PyPI holds, without those that it asks for.
+# zig_unpack FOLDER PACKAGE VERSION: unpacks a PyPI package without its dependencies.
 zig_unpack() {
   local work=$1.making
-  have python3 || fail "python3 is missing, by which $2 is fetched from PyPI" "install python3 with its module venv"
+  have python3 || fail "python3 is needed to download $2 from PyPI, but is missing" "install python3 with its module venv"
   say "fetching $2 $3 from PyPI, once"
   rm -rf "$work"
   python3 -m venv "$work/python" >&2 || fail "python3 cannot make a virtual environment (see above)" "install its module venv"

@@ -1,12 +1,13 @@
 # shellcheck shell=bash
-# What an Android NDK would give: a C compiler, a linker, an unwinder, the start of a shared object, the names of the system's libraries.
+# Replaces the Android NDK: a C compiler, a linker, an unwinder, startup code for shared objects,
+# and stubs of the system libraries.
 
-# Exports where the tools are, and adds to cross_cargo's flags.
+# Exports the tools' paths, and extends the flags of cross_cargo.
 cross_use_android() {
   local ndk=${ANDROID_NDK_HOME:-${ANDROID_NDK_ROOT:-}} tools
   if [ -n "$ndk" ]; then
     tools=$(echo "$ndk"/toolchains/llvm/prebuilt/*/bin)
-    [ -x "$tools/llvm-ar" ] || fail "ANDROID_NDK_HOME=$ndk holds no Android NDK" "correct it, or unset it to build without one"
+    [ -x "$tools/llvm-ar" ] || fail "ANDROID_NDK_HOME=$ndk does not contain an Android NDK" "correct it, or unset it to build without one"
     export CC_aarch64_linux_android=$tools/aarch64-linux-android$CROSS_ANDROID-clang AR_aarch64_linux_android=$tools/llvm-ar
     export CARGO_TARGET_AARCH64_LINUX_ANDROID_LINKER=$CC_aarch64_linux_android
     flags+=" -Clink-arg=-Wl,-z,max-page-size=16384"
@@ -18,7 +19,7 @@ cross_use_android() {
   flags+=" -Clinker-flavor=ld.lld"
 }
 
-# cross_make_android_parts FOLDER: in FOLDER/android, from zig's sources.
+# cross_make_android_parts FOLDER: builds the replacements from zig's sources, in FOLDER/android.
 cross_make_android_parts() {
   local CROSS=$1 CROSS_LLD out=$1/android unwind=${ZIG%/*}/lib/libunwind file name
   CROSS_LLD=$(cross_lld)

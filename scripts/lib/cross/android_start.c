@@ -1,4 +1,4 @@
-// What an NDK links into the start and end of each shared object.
+// The startup and shutdown code that the NDK links into each shared object.
 extern void __cxa_finalize(void *);
 __attribute__((visibility("hidden"))) void *__dso_handle = &__dso_handle;
 __attribute__((destructor)) static void on_unload(void) { __cxa_finalize(&__dso_handle); }

@@ -1,4 +1,4 @@
-"""archive.py FOLDER ARCHIVE: zips what FOLDER holds. The same files give the same bytes, whenever and wherever."""
+"""archive.py FOLDER ARCHIVE: zips the contents of FOLDER reproducibly."""
 import pathlib, sys, zipfile
 
 folder, archive = map(pathlib.Path, sys.argv[1:])

@@ -1,5 +1,5 @@
-"""macos_check.py LIBRARY: prints a line for each processor: its name, the oldest macOS, whether it is signed, what it exports if it
-is no program."""
+"""macos_check.py LIBRARY: prints one line per architecture, with its name, its minimum macOS
+version, whether it is signed, and for a library its exports."""
 import pathlib, struct, sys
 
 PROCESSORS = {0x0100000C: "arm64", 0x01000007: "x86_64"}
@@ -9,7 +9,7 @@ PROGRAM = 2
 
 file = pathlib.Path(sys.argv[1]).read_bytes()
 magic, count = struct.unpack_from(">II", file)
-assert magic == 0xCAFEBABE, "no universal library"
+assert magic == 0xCAFEBABE, "not a universal binary"
 for index in range(count):
     processor, _, start, size, _ = struct.unpack_from(">IIIII", file, 8 + 20 * index)
     library = file[start : start + size]

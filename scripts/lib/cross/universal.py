@@ -1,4 +1,4 @@
-"""universal.py TARGET LIBRARY...: joins Mach-O libraries for several processors into one file."""
+"""universal.py TARGET LIBRARY...: joins Mach-O libraries into a universal binary."""
 import pathlib, struct, sys
 
 ALIGNMENT = 14  # 16 KiB, the pages of Apple's processors
