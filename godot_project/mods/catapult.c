@@ -1,4 +1,4 @@
-/* The whole catapult: once somebody has pulled its lever, it winds itself up, throws its stone, and fetches it back. */
+/* Moves the catapult. When a player pulls its lever, it winds up, throws its stone and resets. */
 #include "synced_mod.h"
 
 #define WINDING_SEC 1.0f

@@ -1,4 +1,4 @@
-/* Each player has a locker, and nobody can open another's. */
+/* Each player has a locker that no other player can open. */
 #include "synced_mod.h"
 
 static const char LOCKER[] = "Locker";

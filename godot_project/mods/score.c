@@ -1,4 +1,4 @@
-/* Counts how many crates of the tower have fallen. No player can write the board, not even the one who hosts. */
+/* Counts the tower's fallen crates. No player can write the score, not even the host. */
 #include "synced_mod.h"
 
 #define CRATES 100

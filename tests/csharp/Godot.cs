@@ -1,4 +1,4 @@
-// What SyncedNode's classes and the documentation use of Godot's C# library, as it is declared there, without any content.
+// Empty declarations of the parts of Godot's C# API that the addon and its documentation use.
 #pragma warning disable
 using System;
 using System.Collections;

@@ -1,5 +1,5 @@
-// SyncedNode's classes for C#. docs/csharp.md tells how to use them; what each member does is in the editor's help (F1).
-// Written by a test from what the extension has: change that instead.
+// SyncedNode's C# classes. See docs/csharp.md for usage, and the editor's help (F1) for each member.
+// Generated from the extension by a test. Do not edit.
 #nullable disable
 using Godot;
 using Godot.Collections;

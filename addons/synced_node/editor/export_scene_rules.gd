@@ -1,17 +1,18 @@
 extends SceneTree
-## Writes what the project's scenes say about their synced nodes into a file for dedicated servers: synced serve --scene-rules FILE.
+## Exports the settings of the project's synced nodes to a file for dedicated servers: synced serve
+## --scene-rules FILE.
 ##
 ##   godot --headless --script res://addons/synced_node/editor/export_scene_rules.gd -- [FILE]
 ##
-## Exit code 0 if every scene could be read. No script gets further than _init().
+## Exits with code 0 if every scene could be read. Of the scenes' scripts, only _init() runs.
 
 const Project := preload("res://addons/synced_node/testing/project.gd")
 const DEFAULT_FILE := "res://scene_rules.json"
-## The nodes below which the game's scripts add scenes that they open.
+## The setting that lists the nodes to which the game's scripts add scenes.
 const LEVEL_PARENTS := "synced_node/servers/level_parents"
 const SCENE_EXTENSIONS: PackedStringArray = ["tscn", "scn"]
 
-## What each scene has, by its file.
+## The description of each scene, by file path.
 var _scenes := {}
 ## The name of each scene's root.
 var _names := {}
@@ -31,17 +32,18 @@ func _initialize() -> void:
 	quit(code)
 
 
-## The extension of a project that was never opened is loaded by the next process.
+## In a project that has never been opened, the extension loads only in a new process after the
+## import.
 func _export_after_import(arguments: PackedStringArray) -> int:
 	if FileAccess.file_exists(Project.EXTENSION_LIST):
-		printerr("SyncedNode is not loaded: the first error above says why.")
+		printerr("SyncedNode is not loaded. See the first error above for the cause.")
 		return 1
 	if not Project.import():
 		return 1
 	return run(arguments)
 
 
-## Exports in a process of its own, and prints what that does.
+## Runs the export in a separate process, and prints its output.
 static func run(arguments: PackedStringArray) -> int:
 	var output := []
 	var command: PackedStringArray = [
@@ -53,12 +55,12 @@ static func run(arguments: PackedStringArray) -> int:
 	return code
 
 
-## Whether it was written; a script error ends this with false.
+## Returns whether the file was written. A script error also makes this return false.
 func _export(path: String) -> bool:
 	var pending := Array(Project.files("res://", SCENE_EXTENSIONS))
 	pending = pending.filter(func(scene: String) -> bool: return not scene.begins_with("res://addons/"))
 	for scene: String in pending:
-		# A spawner may list scenes of addons.
+		# A spawner may list scenes from addons.
 		for spawner: Dictionary in _describe(scene).get("spawners", []):
 			pending.append_array(spawner["scenes"])
 	if _failed:
@@ -69,21 +71,21 @@ func _export(path: String) -> bool:
 	DirAccess.make_dir_recursive_absolute(path.get_base_dir())
 	var file := FileAccess.open(path, FileAccess.WRITE)
 	if file == null:
-		printerr("%s cannot be written: %s" % [path, error_string(FileAccess.get_open_error())])
+		printerr("Cannot write %s: %s" % [path, error_string(FileAccess.get_open_error())])
 		return false
 	file.store_string(JSON.stringify(rules, "  ", false) + "\n")
-	print("%s has the rules of %d scenes" % [path, _scenes.size()])
+	print("Wrote %s with the rules of %d scenes." % [path, _scenes.size()])
 	return true
 
 
-## What a scene has; nothing if it was described before.
+## Returns the description of a scene, or an empty dictionary if it was already described.
 func _describe(path: String) -> Dictionary:
 	if path in _names:
 		return {}
 	var scene := load(path) as PackedScene
 	var instance := scene.instantiate() if scene != null else null
 	if instance == null:
-		printerr("%s cannot be opened. If the game does not use it, put an empty file .gdignore beside it." % path)
+		printerr("Cannot open %s. If the game does not use it, add an empty .gdignore file to its folder." % path)
 		_failed = true
 		return {}
 	_names[path] = String(instance.name)
@@ -94,7 +96,8 @@ func _describe(path: String) -> Dictionary:
 	return described
 
 
-## Where each scene can be opened. The main scene comes first: its rules count where another one has nodes of the same path.
+## Lists the tree paths at which each scene can be opened. The main scene comes first, so that its
+## rules win if another scene has nodes at the same paths.
 func _opened() -> Array[Dictionary]:
 	var opened: Array[Dictionary] = []
 	var files := _scenes.keys()
@@ -125,4 +128,4 @@ func _warn_of_conflicts(opened: Array[Dictionary]) -> void:
 			var path: String = (place["path"] as String).path_join(node["path"])
 			var known: Array = first.get_or_add(path, [node, place["scene"]])
 			if known[0] != node:
-				print("%s is in %s and in %s, with other rules: the first ones count. Give the root of one scene another name." % [path, known[1], place["scene"]])
+				print("%s has different rules in %s and %s. The first scene's rules are used. Rename the root of one of the scenes." % [path, known[1], place["scene"]])

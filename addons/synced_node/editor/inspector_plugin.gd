@@ -1,6 +1,6 @@
 @tool
 extends EditorInspectorPlugin
-## Puts pickers where the plain inspector would show arrays of typed strings.
+## Replaces the inspector's editors for string arrays with property and scene pickers.
 
 const PropertyPicker := preload("property_picker.gd")
 const ScenePicker := preload("scene_picker.gd")
@@ -15,17 +15,17 @@ func _parse_property(object: Object, type: Variant.Type, name: String, hint: Pro
 		hint_string: String, usage: int, wide: bool) -> bool:
 	var entries := _readable(hint_string)
 	if type == TYPE_INT and hint == PROPERTY_HINT_ENUM and entries != hint_string:
-		# This asks again, with the readable entries.
+		# This calls _parse_property() again, with the readable entries.
 		add_property_editor(name, EditorInspector.instantiate_property_editor(object, type, name, hint, entries, usage, wide))
 		return true
-	if name == SyncedProperties.CONFIRMED:  # One picker stands for both arrays.
+	if name == SyncedProperties.CONFIRMED:  # One picker edits both arrays.
 		add_property_editor_for_multiple_properties("Synced Properties", SyncedProperties.LANES, PropertyPicker.new())
 	if name == ScenePicker.PROPERTY:
 		add_property_editor(name, ScenePicker.new())
 	return name == ScenePicker.PROPERTY or name in SyncedProperties.LANES
 
 
-## "WhenFree,ByOwner" as "When Free,By Owner".
+## Converts "WhenFree,ByOwner" to "When Free,By Owner".
 func _readable(entries: String) -> String:
 	var words := Array(entries.split(",")).map(func(entry: String) -> String: return entry.capitalize().replace("Xr", "XR"))
 	return ",".join(words)

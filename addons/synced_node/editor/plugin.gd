@@ -1,9 +1,10 @@
 @tool
 extends EditorPlugin
-## Adds the property picker of [SyncedNode] and the scene picker of [SyncedSpawner] to the inspector, keeps the warnings in the scene
-## tree up to date, and exports the rules of the scenes for dedicated servers.
+## Adds the property picker of [SyncedNode] and the scene picker of [SyncedSpawner] to the
+## inspector, keeps configuration warnings up to date, and exports scene rules for dedicated
+## servers.
 
-## Loaded only with the extension, whose classes it names.
+## Not preloaded, because the script refers to the extension's classes.
 const INSPECTOR_PLUGIN := "res://addons/synced_node/editor/inspector_plugin.gd"
 const EXTENSION := "res://addons/synced_node/synced_node.gdextension"
 const ExportSceneRules := preload("res://addons/synced_node/editor/export_scene_rules.gd")
@@ -23,8 +24,8 @@ func _enter_tree() -> void:
 	add_inspector_plugin(_inspector_plugin)
 	_add_setting(ExportSceneRules.LEVEL_PARENTS, PackedStringArray())
 	add_tool_menu_item(EXPORT_ITEM, _export_scene_rules)
-	get_undo_redo().history_changed.connect(_update_warnings)  # Something was done,
-	get_undo_redo().version_changed.connect(_update_warnings)  # undone or redone.
+	get_undo_redo().history_changed.connect(_update_warnings)  # On a new action.
+	get_undo_redo().version_changed.connect(_update_warnings)  # On undo or redo.
 
 
 func _exit_tree() -> void:
@@ -50,12 +51,12 @@ func _export_scene_rules() -> void:
 	var is_exported := ExportSceneRules.run([]) == 0
 	var toaster := EditorInterface.get_editor_toaster()
 	if is_exported:
-		toaster.push_toast("%s is for synced serve --scene-rules" % ExportSceneRules.DEFAULT_FILE)
+		toaster.push_toast("Exported %s. Pass it to synced serve --scene-rules." % ExportSceneRules.DEFAULT_FILE)
 	else:
-		toaster.push_toast("The scene rules were not exported: the output says why.", EditorToaster.SEVERITY_ERROR)
+		toaster.push_toast("Could not export the scene rules. See the Output panel for details.", EditorToaster.SEVERITY_ERROR)
 
 
-## Any change of the scene may bring a warning or settle it, at any of the nodes.
+## Any change to the scene can add or resolve a warning on any node.
 func _update_warnings() -> void:
 	var scene := EditorInterface.get_edited_scene_root()
 	if scene == null:
@@ -65,7 +66,7 @@ func _update_warnings() -> void:
 			node.update_configuration_warnings()
 
 
-## Why there is no extension, and what to do about it.
+## Returns why the extension is not loaded, and how to fix it.
 func _missing_extension() -> String:
 	var extension := ConfigFile.new()
 	extension.load(EXTENSION)
@@ -73,6 +74,6 @@ func _missing_extension() -> String:
 		if Array(platform.split(".")).all(OS.has_feature):
 			var library: String = extension.get_value("libraries", platform)
 			if FileAccess.file_exists(library):
-				return "restart the editor. If that does not help, the first error in its output says why %s cannot be loaded." % library
-			return "the library for %s is missing. It belongs at %s: scripts/build-extension of the source repository builds it there." % [platform, library]
+				return "restart the editor. If that does not help, see the first error in the Output panel for why %s cannot be loaded." % library
+			return "the library for %s is missing. It belongs at %s. To build it, run scripts/build-extension in the source repository." % [platform, library]
 	return "there is no library for this platform, %s %s." % [OS.get_name(), Engine.get_architecture_name()]

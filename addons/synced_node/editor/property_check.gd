@@ -1,8 +1,8 @@
 @tool
 extends RefCounted
-## Says what is wrong with a synced property before the game runs.
+## Validates synced properties in the editor.
 
-## The types of [Variant] that mean the same on another machine.
+## The [Variant] types that can be replicated.
 const SYNCABLE_TYPES: PackedInt32Array = [
 	TYPE_BOOL, TYPE_INT, TYPE_FLOAT, TYPE_STRING, TYPE_STRING_NAME, TYPE_NODE_PATH,
 	TYPE_VECTOR2, TYPE_VECTOR2I, TYPE_VECTOR3, TYPE_VECTOR3I, TYPE_VECTOR4, TYPE_QUATERNION,
@@ -14,13 +14,14 @@ const SYNCABLE_TYPES: PackedInt32Array = [
 ]
 
 
-## The node that the properties belong to; null if [member SyncedNode.root_path] leads nowhere.
+## Returns the node that the properties belong to, or null if [member SyncedNode.root_path] is
+## invalid.
 static func root_of(synced: SyncedNode) -> Node:
 	return synced.get_node_or_null(synced.root_path) if synced.is_inside_tree() else null
 
 
-## The path of a node's property as [SyncedNode] writes it: "property", ".:property:part" or
-## "Child/Path:property".
+## Returns the path of a node's property in the format of [SyncedNode]: "property",
+## ".:property:part" or "Child/Path:property".
 static func path_to(root: Node, node: Node, property: String) -> String:
 	return property if node == root and ":" not in property else "%s:%s" % [root.get_path_to(node), property]
 
@@ -37,7 +38,7 @@ static func unexported_variables(node: Node) -> PackedStringArray:
 	return names
 
 
-## The node that [param path] names; null if it is not there.
+## Returns the node that [param path] refers to, or null if it does not exist.
 static func node_of(root: Node, path: String) -> Node:
 	var node_part := path.get_slice(":", 0) if ":" in path else ""
 	return root if node_part.is_empty() else root.get_node_or_null(node_part)
@@ -47,7 +48,8 @@ static func property_of(path: String) -> String:
 	return path.substr(path.find(":") + 1)
 
 
-## What is wrong with [param path], in one sentence; empty if nothing is.
+## Returns a sentence that describes the problem with [param path], or an empty string if it is
+## valid.
 static func problem(synced: SyncedNode, path: String) -> String:
 	var root := root_of(synced)
 	if root == null:
@@ -55,17 +57,17 @@ static func problem(synced: SyncedNode, path: String) -> String:
 	var node := node_of(root, path)
 	var found := _find_property(root, path)
 	if not found.is_empty():
-		return "" if _is_syncable(found) else "A value of type %s cannot cross the network." % type_string(found["type"])
+		return "" if _is_syncable(found) else "A value of type %s cannot be replicated." % type_string(found["type"])
 	for meant in _other_spellings(path):
 		if not _find_property(root, meant).is_empty():
 			return "This is not a valid property path. Write “%s”." % meant
 	if node == null:
-		return "There is no node here."
+		return "The node does not exist."
 	return "%s has no property “%s”." % [node.name, property_of(path).get_slice(":", 0)]
 
 
-## The paths that a common mistake may stand for: ".:rotation:y" for "rotation:y" and "rotation.y",
-## and "Lid:rotation:y" for "Lid/rotation:y".
+## Returns possible corrections for common mistakes: ".:rotation:y" for "rotation:y" and
+## "rotation.y", and "Lid:rotation:y" for "Lid/rotation:y".
 static func _other_spellings(path: String) -> PackedStringArray:
 	var node := path.get_slice(":", 0) if ":" in path else ""
 	var spellings := PackedStringArray()
@@ -76,7 +78,7 @@ static func _other_spellings(path: String) -> PackedStringArray:
 	return spellings
 
 
-## TYPE_NIL stands for a property that takes any type. Of objects, only nodes can be synced.
+## TYPE_NIL means that the property accepts any type. The only objects that can be synced are nodes.
 static func _is_syncable(property: Dictionary) -> bool:
 	if property["type"] != TYPE_OBJECT:
 		return property["type"] in SYNCABLE_TYPES or property["type"] == TYPE_NIL
@@ -84,14 +86,15 @@ static func _is_syncable(property: Dictionary) -> bool:
 	return not ClassDB.class_exists(type) or ClassDB.is_parent_class(type, "Node")
 
 
-## The description of the property that [param path] names; empty if there is none. The type of a
-## subproperty such as "rotation:y" is not checked.
+## Returns the property info for [param path], or an empty dictionary if the property does not
+## exist. The type of a subproperty such as "rotation:y" is not checked.
 static func _find_property(root: Node, path: String) -> Dictionary:
 	var node := node_of(root, path)
 	if node == null:
 		return {}
 	var candidates := node.get_property_list()
-	# In the editor a node has only the exported variables of its script, unless that is a tool script.
+	# In the editor, a node has only the exported variables of its script, unless it is a tool
+	# script.
 	var script := node.get_script() as Script
 	var is_placeholder := script != null and not script.is_tool()
 	if is_placeholder:

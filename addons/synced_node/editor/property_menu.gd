@@ -1,7 +1,8 @@
 @tool
 extends PopupMenu
-## Asks for a property of a node, or of one below it. What is synced most comes first; the rest is found by the editor's own dialogs,
-## which offer neither [code]transform[/code] nor variables without [code]@export[/code].
+## A menu for choosing a property of a node or of one of its descendants. It lists the most commonly
+## synced properties, and opens the editor's own dialogs for the rest. Those dialogs offer neither
+## [code]transform[/code] nor variables without [code]@export[/code].
 
 signal property_found(path: String)
 signal node_refused(reason: String)
@@ -45,8 +46,8 @@ func _ask_for_property(node: Node) -> void:
 	if not variables.is_empty():
 		add_separator()
 	add_item("Other property…", OTHER_PROPERTY)
-	if node == _root and node.get_child_count() > 1:  # More than the SyncedNode.
-		add_item("Of another node…", OTHER_NODE)
+	if node == _root and node.get_child_count() > 1:  # Not only the SyncedNode.
+		add_item("From another node…", OTHER_NODE)
 	if item_count == 1:
 		_open_property_dialog()
 	else:

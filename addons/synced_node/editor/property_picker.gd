@@ -1,6 +1,6 @@
 @tool
 extends EditorProperty
-## The list of a [SyncedNode]'s properties with their lanes, in place of two arrays of typed strings.
+## Shows a [SyncedNode]'s properties and their lanes as one list, instead of two string arrays.
 
 const PropertyCheck := preload("property_check.gd")
 const PropertyMenu := preload("property_menu.gd")
@@ -32,7 +32,7 @@ func _init() -> void:
 	menu.node_refused.connect(_show_note)
 
 
-## An undo would otherwise show only at the inspector's next periodic refresh.
+## Refreshes on undo, which would otherwise appear only at the inspector's next periodic update.
 func _enter_tree() -> void:
 	EditorInterface.get_editor_undo_redo().version_changed.connect(update_property)
 
@@ -64,10 +64,11 @@ func _set_read_only(is_fixed: bool) -> void:
 		row.fix(is_fixed)
 
 
-## What moves all the time begins on the live lane; everything else is confirmed.
+## Properties that change continuously default to the live lane, and all others to the confirmed
+## lane.
 func add_property(path: String) -> void:
 	if _properties.has(path):
-		_show_note("“%s” is synced already." % path)
+		_show_note("“%s” is already synced." % path)
 		return
 	_show_note("")
 	var spatial := PropertyCheck.property_of(path) in ["transform", "position", "rotation", "quaternion", "basis"]

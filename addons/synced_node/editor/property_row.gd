@@ -1,14 +1,14 @@
 @tool
 extends VBoxContainer
-## One synced property: its path, its lane, and what is wrong with it.
+## A row that shows a synced property's path, lane and warning.
 
 signal lane_selected(lane: String)
 signal remove_pressed
 
 const SyncedProperties := preload("synced_properties.gd")
 const LANE_NAMES: PackedStringArray = ["Confirmed", "Live"]
-const LANE_TOOLTIP := "Confirmed: every change arrives, in order, and is never taken back.\n" \
-	+ "Live: the newest value wins; for what moves all the time."
+const LANE_TOOLTIP := "Confirmed: every change arrives, in order, and is never rolled back.\n" \
+	+ "Live: only the latest value is delivered. Use it for values that change continuously."
 
 var path: String
 var path_label := Label.new()
@@ -26,7 +26,7 @@ func _init(property_path: String, lane: String, icon: Texture2D, problem: String
 	add_child(HSeparator.new())
 
 
-## Whether nothing can be changed here.
+## Makes the row read-only or editable.
 func fix(is_fixed: bool) -> void:
 	lane_button.disabled = is_fixed
 	remove_button.disabled = is_fixed
@@ -38,7 +38,7 @@ func _notification(what: int) -> void:
 		warning_label.add_theme_color_override(&"font_color", get_theme_color(&"warning_color", &"Editor"))
 
 
-## The path has a line of its own, since the default dock is too narrow for it beside the buttons.
+## The path has its own line, because the default dock is too narrow to fit it next to the buttons.
 func _build_path(icon: Texture2D) -> HBoxContainer:
 	var picture := TextureRect.new()
 	picture.texture = icon

@@ -1,6 +1,6 @@
 @tool
 extends EditorProperty
-## The scenes that a [SyncedSpawner] may spawn, chosen from the project's files.
+## Edits the list of scenes that a [SyncedSpawner] can spawn.
 
 const PROPERTY := "spawnable_scenes"
 
@@ -58,7 +58,7 @@ func _scenes() -> PackedStringArray:
 	return (get_edited_object().get(PROPERTY) as PackedStringArray).duplicate()
 
 
-## The inspector makes the change, and the undo of it.
+## The inspector applies the change and handles undo.
 func _commit(changed: PackedStringArray) -> void:
 	emit_changed(PROPERTY, changed)
 
@@ -77,7 +77,7 @@ func _build_row(index: int) -> HBoxContainer:
 	var remove := Button.new()
 	remove.flat = true
 	remove.icon = get_theme_icon(&"Remove", &"EditorIcons")
-	remove.tooltip_text = "Do not spawn this scene any more"
+	remove.tooltip_text = "Remove this scene from the list"
 	remove.pressed.connect(remove_scene.bind(index))
 	row.add_child(remove)
 	return row

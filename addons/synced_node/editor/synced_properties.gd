@@ -1,6 +1,6 @@
 @tool
 extends RefCounted
-## The properties of one [SyncedNode] over both lanes, and the edits of them, each of which can be undone.
+## Reads and edits the properties of a [SyncedNode] on both lanes, with undo support.
 
 const CONFIRMED := "confirmed_properties"
 const LIVE := "live_properties"
@@ -15,12 +15,13 @@ func _init(node: SyncedNode, undo_redo: EditorUndoRedoManager) -> void:
 	_undo_redo = undo_redo
 
 
-## The paths of one lane, in their own order.
+## Returns the paths on one lane, in their stored order.
 func paths(lane: String) -> PackedStringArray:
 	return (_node.get(lane) as PackedStringArray).duplicate()
 
 
-## Every path as [code][path, lane][/code], sorted by path, so that a row stays where it is when its lane changes.
+## Returns [code][path, lane][/code] for every property. Sorted by path, so that a row does not move
+## when its lane changes.
 func entries() -> Array[Array]:
 	var found: Array[Array] = []
 	for lane in LANES:

@@ -20,7 +20,7 @@ func _init() -> void:
 func _initialize() -> void:
 	var network: Dictionary = JSON.parse_string(OS.get_environment("SYNCED_TEST_NETWORK"))
 	if not network.is_empty():
-		# The options override the project settings one by one.
+		# Each option overrides only the corresponding project setting.
 		SyncedSession.set_network_conditions(SyncedSession.get_network_conditions().merged(network, true))
 	var path := OS.get_environment("SYNCED_TEST")
 	var script := load(path) as GDScript

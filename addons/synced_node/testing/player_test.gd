@@ -1,14 +1,15 @@
 extends Node
-## What a test does in the game of each player: override [method _test], which runs in all of them. See docs/testing.md.
+## The base class for multiplayer tests. Override [method _test], which runs in every player's game.
+## See docs/testing.md.
 
 const _Verdict := preload("res://addons/synced_node/testing/verdict.gd")
 
-## Which player this is, from 1 on. The first one hosts.
+## This player's number, starting at 1. Player 1 hosts.
 var player := OS.get_environment("SYNCED_TEST_PLAYER").to_int()
 var players := OS.get_environment("SYNCED_TEST_PLAYERS").to_int()
 ## A free port for the session.
 var port := OS.get_environment("SYNCED_TEST_PORT").to_int()
-## The open scene.
+## The current scene.
 var scene: Node:
 	get: return get_tree().current_scene
 
@@ -32,8 +33,9 @@ func _test() -> void:
 	check("the test script has no _test() method: add one", false)
 
 
-## Opens a scene, and waits until all players are in one session. Starts it if the scene does not. For a menu, in which players start or join
-## a session themselves, [param in_session] is false: this only opens it.
+## Opens a scene, and waits until all players are in the same session. Starts the session if the
+## scene does not. If [param in_session] is false, only opens the scene. Use that for a menu in
+## which players host or join a session themselves.
 func open(path: String, in_session := true) -> void:
 	if in_session:
 		await _until_here("opened", player - 1)
@@ -45,10 +47,10 @@ func open(path: String, in_session := true) -> void:
 		SyncedSession.quick_start({"port": port})
 	await until("joined", SyncedSession.is_joined)
 	_come_to("opened")
-	await until("all players are there", func() -> bool: return SyncedSession.get_players().size() == players)
+	await until("all players have joined", func() -> bool: return SyncedSession.get_players().size() == players)
 
 
-## Waits until all players have come to this line.
+## Waits until all players have reached this line.
 func meet() -> void:
 	_meetings += 1
 	_come_to("meeting %d" % _meetings)
@@ -56,7 +58,7 @@ func meet() -> void:
 		await _until_here("meeting %d" % _meetings, other)
 
 
-## Waits until a condition holds. The test fails if it does not in time.
+## Waits until [param condition] returns true. The test fails after [param seconds].
 func until(what: String, condition: Callable, seconds := 10.0) -> void:
 	var deadline := Time.get_ticks_msec() + seconds * 1000.0
 	_pending.append(what)
@@ -73,7 +75,7 @@ func check(what: String, holds: bool) -> void:
 		_Verdict.record_failure()
 
 
-## The host last, so that no one loses the session.
+## The host leaves last, so that no client loses its session.
 func _leave() -> void:
 	if player < players:
 		await _until_here("left", player + 1)

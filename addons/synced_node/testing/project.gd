@@ -1,16 +1,16 @@
 extends RefCounted
-## What command line tools have to know of the project that they run in.
+## Project helpers for the addon's command line tools.
 
 const EXTENSION_LIST := "res://.godot/extension_list.cfg"
 
 
-## The program that runs this, or the one that the environment variable GODOT names.
+## Returns the GODOT environment variable if it is set, or else the path of the running executable.
 static func godot() -> String:
 	return OS.get_environment("GODOT") if OS.has_environment("GODOT") else OS.get_executable_path()
 
 
-## Imports a project that has never been opened. An import that meets an extension which is not listed aborts at its end
-## (godotengine/godot#111048), so they are listed before.
+## Imports a project that has never been opened. Extensions are listed first, because an import that
+## finds an unlisted extension crashes on exit (godotengine/godot#111048).
 static func import() -> bool:
 	if FileAccess.file_exists(EXTENSION_LIST):
 		return true
@@ -27,7 +27,7 @@ static func import() -> bool:
 	return code == 0
 
 
-## All files below a folder with one of these extensions.
+## Returns all files below a folder that have one of these extensions.
 static func files(folder: String, extensions: PackedStringArray) -> PackedStringArray:
 	var found := PackedStringArray()
 	if FileAccess.file_exists(folder.path_join(".gdignore")):

@@ -1,13 +1,15 @@
 extends SceneTree
-## Plays tests of a game by several players, each in a headless Godot of its own. Exit code 0 if all passed.
+## Runs multiplayer tests, with one headless Godot process per player. Exits with code 0 if all
+## tests pass.
 ##
 ##   godot --headless --path . --script res://addons/synced_node/testing/run.gd -- [OPTION...] TEST...
 ##
-## Options: --players=2, --timeout=60 (seconds), --fps=N, and the network of each guest: --round-trip=MSEC, --jitter=MSEC,
-## --loss=PERCENT, --bandwidth=KBPS, --outage=MSEC, --outage-interval=MSEC. See docs/testing.md.
+## Options: --players=2, --timeout=60 (seconds), --fps=N, and the network conditions of each client:
+## --round-trip=MSEC, --jitter=MSEC, --loss=PERCENT, --bandwidth=KBPS, --outage=MSEC,
+## --outage-interval=MSEC. See docs/testing.md.
 ##
-## A TEST is a script that extends player_test.gd. Players are started by the program that runs this, or by the one that the
-## environment variable GODOT names.
+## A TEST is a script that extends player_test.gd. Players use the same executable as this script,
+## unless the GODOT environment variable names another.
 
 const PLAYER := "res://addons/synced_node/testing/player.gd"
 const Project := preload("res://addons/synced_node/testing/project.gd")
@@ -45,7 +47,7 @@ func _run() -> bool:
 		else:
 			tests.append(argument)
 	if tests.is_empty() or not Project.import():
-		printerr("No test was played." if not tests.is_empty() else "Name a test: res://tests/my_test.gd")
+		printerr("No tests were run." if not tests.is_empty() else "Specify a test, such as res://tests/my_test.gd")
 		return false
 	var failed := Array(tests).filter(func(test: String) -> bool: return not _passes(test))
 	print("%d of %d tests passed" % [tests.size() - failed.size(), tests.size()])

@@ -1,6 +1,6 @@
 extends RefCounted
-## The result of each player of a test, kept as files in the test's folder. An exit code cannot
-## carry it, because any later [method SceneTree.quit] of the game replaces the code.
+## Stores each player's test result as a file in the test's folder. An exit code would be
+## unreliable, because any later [method SceneTree.quit] call in the game overwrites it.
 
 
 ## Fails the test. Can be called in a player's process, from any thread.

@@ -1,19 +1,19 @@
 extends Node3D
-## A player's hand, as that player sees it. For others it is drawn by the scene that draws it there.
+## Replicates a player's hand as that player sees it. Other players render it with the same scene.
 
-## What XR Tools calls a hand_offset_mode in which it leaves the mesh where it is.
+## The hand_offset_mode in which XR Tools does not move the mesh.
 const OFFSET_DISABLED := 4
 
 @export var tracker := &""
 
-## The scene of the hand; empty if it has none of its own.
+## The path of the hand's scene, or an empty string if the hand is not a separate scene.
 var scene := "":
 	set(value):
 		if value != scene:
 			scene = value
 			_draw_hand()
 
-## Where the scene's mesh is relative to the hand.
+## The transform of the scene's mesh, relative to the hand.
 var offset := Transform3D.IDENTITY:
 	set(value):
 		offset = value
@@ -43,7 +43,7 @@ func _look_at_own_hand() -> void:
 		offset = mesh.transform
 
 
-## The player's own hand is there already.
+## Shows a remote hand. The local player's hand is already in the scene.
 func _draw_hand() -> void:
 	if is_inside_tree() and _synced.is_owner():
 		return
@@ -54,14 +54,14 @@ func _draw_hand() -> void:
 		return
 	_hand.set(&"hand_offset_mode", OFFSET_DISABLED)
 	add_child(_hand)
-	# It would follow its controller in each physics step, and there is none.
+	# A remote hand has no controller to follow in each physics step.
 	_hand.set_physics_process(false)
 	_hand.top_level = false
 	_hand.transform = Transform3D.IDENTITY
 	_place_mesh()
 
 
-## Null if the scene is no hand: what another player says may be wrong.
+## Returns null if the scene is not a hand. The path comes from another player, and may be invalid.
 func _instantiate_hand() -> Node3D:
 	var packed := load(scene) as PackedScene if scene.begins_with("res://") else null
 	var hand := packed.instantiate() if packed != null else null
@@ -69,7 +69,7 @@ func _instantiate_hand() -> Node3D:
 		return hand
 	if hand != null:
 		hand.free()
-	push_error("\"%s\" is no hand of XR Tools: is it the same version of the game?" % scene)
+	push_error("\"%s\" is not an XR Tools hand. Check that all players have the same version of the game." % scene)
 	return null
 
 

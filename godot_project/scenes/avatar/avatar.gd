@@ -1,7 +1,7 @@
 class_name Avatar
 extends Node3D
-## One player in the room: a head and two hands, which follow that player's controllers on every machine.
-## The avatar itself stands where the player's play space is.
+## A player's head and two hands, which follow that player's controllers on every machine. The
+## avatar's origin is the origin of the player's play area.
 
 signal bot_reported(bot_player_id: int)
 
@@ -12,9 +12,10 @@ const TINTS: PackedColorArray = [
 
 var player_id := 0
 var display_name := ""
-## What a bot is doing: "playing" or "resting"; empty for people.
+## A bot's current activity, such as "playing" or "resting". Empty for human players.
 var activity := ""
-## Set before the avatar enters the tree, for the own one alone: its trackers move by themselves.
+## If true, the trackers use generated motion. Set it only for the local avatar, before it enters
+## the tree.
 @export var is_synthetic := false:
 	set(value):
 		is_synthetic = value
@@ -42,12 +43,12 @@ static func tint_of(player: int) -> Color:
 	return TINTS[player % TINTS.size()]
 
 
-## What the player draws with.
+## The color of this player's strokes on the whiteboard.
 func ink() -> Color:
 	return tint().darkened(0.35)
 
 
-## The player does not see the own head from inside.
+## Hides the head, so that it does not block the local player's view.
 func hide_head() -> void:
 	_head_shape.hide()
 

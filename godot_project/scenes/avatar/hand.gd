@@ -1,6 +1,6 @@
 class_name Hand
 extends Node3D
-## A hand that can hold one thing and throw it. What moves the hand is not its business.
+## A hand that can hold and throw one object. Other nodes move the hand.
 
 const GRAB_METERS := 0.16
 
@@ -27,7 +27,7 @@ func grab(thing: Throwable) -> bool:
 	return true
 
 
-## The free thing that the hand touches; null if there is none.
+## Returns the nearest free object within reach, or null.
 func nearest() -> Throwable:
 	var found: Throwable
 	var found_meters := GRAB_METERS
@@ -39,13 +39,13 @@ func nearest() -> Throwable:
 	return found
 
 
-## What is held flies as the hand moves.
+## Releases the held object with the hand's velocity.
 func release() -> void:
 	if is_holding():
 		_held.grab.release()
 
 
-## What is held flies at a velocity in metres a second, however the hand moves.
+## Releases the held object with [param velocity], in meters per second.
 func throw(velocity: Vector3) -> void:
 	if is_holding():
 		var thrown := _held

@@ -1,6 +1,6 @@
 class_name Ball
 extends Throwable
-## A ball in the colour of the player who took it out of the air.
+## A ball in the color of the player who spawned it.
 
 const GROUP := &"balls"
 

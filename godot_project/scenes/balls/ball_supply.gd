@@ -1,11 +1,11 @@
 class_name BallSupply
 extends Node3D
-## Puts a new ball into any empty hand. A player's oldest balls vanish.
+## Spawns balls into empty hands, and despawns a player's oldest balls.
 
 const GROUP := &"ball_supplies"
 const BALL := "res://scenes/balls/ball.tscn"
 const BALLS_MAX := 8
-## In front of the fingers.
+## The ball's position relative to the hand, in front of the fingers.
 const IN_HAND := Vector3(0.0, 0.03, -0.13)
 
 var _mine: Array[Ball] = []
@@ -17,7 +17,7 @@ func _ready() -> void:
 	add_to_group(GROUP)
 
 
-## Null without a session.
+## Returns the new ball, or null without a session.
 func put_into(hand: Hand) -> Ball:
 	var place := Transform3D(Basis.IDENTITY, to_local(hand.to_global(IN_HAND)))
 	var ball := _spawner.spawn(BALL, {"transform": place, "player_id": SyncedSession.get_player_id()}) as Ball

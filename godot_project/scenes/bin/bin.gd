@@ -1,6 +1,6 @@
 class_name Bin
 extends Node3D
-## What falls in is gone for everyone. Who threw it says so.
+## Despawns objects that fall in. The player who threw an object despawns it.
 
 const GROUP := &"bins"
 

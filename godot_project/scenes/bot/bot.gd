@@ -1,7 +1,7 @@
 class_name Bot
 extends Node
-## A player that plays by itself from a seed, throws balls at the tower with the others, waits until all is at rest, and writes down
-## what it saw.
+## An automated player. It plays randomly from a seed, throws balls at the tower with the other
+## players, waits until everything is at rest, and writes a report.
 
 signal finished(exit_code: int)
 
@@ -40,11 +40,11 @@ func run() -> void:
 	if _arguments.bot_seconds > 0.0:
 		await _throws.take_turns()
 	if _arguments.leaves:
-		_say("leaves while its ball flies")
+		_say("leaves while its ball is in flight")
 		finished.emit(0)
 		return
 	_avatar.activity = "resting"
-	_say("waits for the others, and until all is at rest")
+	_say("waits for the other players, and for all bodies to rest")
 	var is_at_rest := await _rest.reached(_arguments.players)
 	_write_report(is_at_rest)
 	_avatar.synced.call_synced(&"report_written")

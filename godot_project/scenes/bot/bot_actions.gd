@@ -1,9 +1,9 @@
 class_name BotActions
 extends Node
-## The things that a bot does to the room, each counted.
+## Performs and counts a bot's actions in the room.
 
 const ANSWER_SEC := 5.0
-## Every so often there is a moment at which bots grab the same cup, if they are at it in time.
+## The interval between contests, in which all bots that arrive in time grab the same cup at once.
 const CONTEST_USEC := 1_500_000
 const CONTEST_NOTICE_USEC := 700_000
 const CONTEST_CHANCE := 0.5
@@ -85,14 +85,14 @@ func _put_a_cup_into_the_bin() -> void:
 	_let_go("despawned")
 
 
-## Presses every locker once, although one alone is this player's.
+## Presses every locker once, although only one belongs to this player.
 func try_lockers() -> void:
 	for locker: Locker in get_tree().get_nodes_in_group(Locker.GROUP):
 		var refusals: Array[String] = []
 		var on_refused := func(_code: String, message: String) -> void: refusals.append(message)
 		locker.synced.write_rejected.connect(on_refused)
 		locker.press()
-		# Until the write is proposed, and then until it is decided.
+		# Waits until the write is sent, and then until it is confirmed or rejected.
 		await get_tree().process_frame
 		await get_tree().process_frame
 		while locker.synced.is_pending():
@@ -157,7 +157,7 @@ func _next_contest_usec() -> int:
 	return earliest - earliest % CONTEST_USEC + CONTEST_USEC
 
 
-## The same one for every bot that aims at the same moment.
+## Returns the same cup for every bot that passes the same time.
 func _contested_cup(moment_usec: int) -> Cup:
 	var cups := get_tree().get_nodes_in_group(Cup.GROUP)
 	cups.sort_custom(func(a: Cup, b: Cup) -> bool: return a.synced.get_synced_id() < b.synced.get_synced_id())

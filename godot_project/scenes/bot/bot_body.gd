@@ -1,6 +1,6 @@
 class_name BotBody
 extends Node
-## Moves an avatar as a person would: walks, looks, reaches, swings. Each movement can be awaited.
+## Makes an avatar walk, look, reach and swing like a person. Each movement can be awaited.
 
 const WALK_METERS_PER_SEC := 4.0
 const TURN_RADIANS_PER_SEC := 9.0
@@ -10,7 +10,7 @@ const STAND_METERS := 1.2
 const ARM_METERS := 0.5
 const REST: Dictionary[bool, Vector3] = {true: Vector3(-0.26, 1.15, -0.34), false: Vector3(0.26, 1.15, -0.34)}
 
-## With synthetic trackers the head and the hands are not ours to move.
+## False if synthetic trackers move the head and hands instead.
 var moves_trackers := true
 
 var _avatar: Avatar
@@ -29,12 +29,12 @@ func stand_up() -> void:
 			hand.transform = Transform3D(Basis.IDENTITY, REST[hand.is_left])
 
 
-## To within an arm's length of a point.
+## Walks to within arm's reach of a point.
 func walk_to(point: Vector3) -> void:
 	await _walk(_standing_point(point), point)
 
 
-## Back to where it began, before the tower.
+## Walks back to the starting position in front of the tower.
 func take_place() -> void:
 	await _walk(_place, (get_tree().get_first_node_in_group(Tower.GROUP) as Tower).global_position + Vector3.UP)
 	await relax(_avatar.right_hand)
@@ -52,7 +52,8 @@ func reach(hand: Hand, point: Vector3, seconds: float) -> void:
 			hand.global_transform = from.interpolate_with(goal, smoothstep(0.0, seconds, passed))
 
 
-## Draws the hand back, then forward at a velocity in metres a second, which it still has at the end.
+## Draws the hand back, then swings it forward. The hand ends at [param velocity], in meters per
+## second.
 func swing(hand: Hand, velocity: Vector3, seconds: float) -> void:
 	await reach(hand, hand.global_position - velocity * seconds * 0.4, 0.15)
 	var passed := 0.0
@@ -90,7 +91,7 @@ func _standing_point(point: Vector3) -> Vector3:
 	return flat - flat.normalized() * ARM_METERS
 
 
-## True when it faces that way.
+## Turns toward a point. Returns true once the avatar faces it.
 func _face(point: Vector3, delta: float) -> bool:
 	var direction := _flat(point) - _flat(_avatar.global_position)
 	if direction.length() < 0.05:

@@ -1,13 +1,13 @@
 class_name BotRest
 extends Node
-## Knows when nothing in the room changes any more.
+## Detects when the room has stopped changing.
 
 const POLL_SEC := 0.1
 const STILL_SEC := 1.5
 const REST_TIMEOUT_SEC := 90.0
 const REPORT_TIMEOUT_SEC := 30.0
 
-## Why rest was not reached; empty if it was.
+## Why the room did not come to rest, or an empty string if it did.
 var problem := ""
 
 var _reported: Dictionary[int, bool] = {}
@@ -20,13 +20,14 @@ func _ready() -> void:
 	get_tree().node_added.connect(_on_node_added)
 
 
-## Waits until as many players have come to the tower.
+## Waits until this many players have arrived at the tower.
 func all_ready(players: int) -> void:
 	while _count("ready") < players:
 		await get_tree().create_timer(POLL_SEC).timeout
 
 
-## Whether, with at least so many players there, the digest stood still for a while before the time was over.
+## Waits until at least [param players] players are resting and the digest has been stable for a
+## while. Returns false on timeout.
 func reached(players: int) -> bool:
 	var still_sec := 0.0
 	var waited_sec := 0.0
@@ -38,7 +39,8 @@ func reached(players: int) -> bool:
 	return problem.is_empty()
 
 
-## Leaving takes an avatar out of the room, so nobody leaves before all have written down what they saw.
+## Waits until all bots have written their reports. Leaving earlier would remove an avatar and
+## change their results.
 func all_reported() -> void:
 	var waited_sec := 0.0
 	while not _have_all_reported() and waited_sec < REPORT_TIMEOUT_SEC:
@@ -48,7 +50,7 @@ func all_reported() -> void:
 
 func _unrest(players: int) -> String:
 	var resting := _count("resting")
-	return _unrest_of_things() if resting >= players else "only %d players rest" % resting
+	return _unrest_of_things() if resting >= players else "only %d players are resting" % resting
 
 
 func _unrest_of_things() -> String:
@@ -63,7 +65,7 @@ func _unrest_of_things() -> String:
 	var digest := SyncedSession.get_digest()
 	var stands_still := digest == _last_digest
 	_last_digest = digest
-	return "" if stands_still else "the digest changes"
+	return "" if stands_still else "the digest is still changing"
 
 
 func _count(activity: String) -> int:

@@ -1,14 +1,14 @@
 class_name BotThrows
 extends Node
-## Throws balls at the tower, in turn with the other players.
+## Throws balls at the tower, taking turns with the other players.
 
 const BALLS := 2
-## Between the throws of two players.
+## The time between two players' throws.
 const TURN_SEC := 0.8
 const SPEED := 9.5
 const LOWEST_AIM := 1.4
 const HIGHEST_AIM := 0.7
-## After the last throw, so that the ball is in the air.
+## The delay after the last throw, which lets the ball get into the air.
 const FLIGHT_SEC := 0.15
 
 var _avatar: Avatar
@@ -43,7 +43,7 @@ func _throw(at_msec: int, height: float) -> void:
 	await _body.relax(hand)
 
 
-## That of a throw which meets the aim.
+## Returns the launch velocity of a throw that lands at the offset [param way].
 func _velocity(way: Vector3) -> Vector3:
 	var seconds := way.length() / SPEED
 	var gravity: float = ProjectSettings.get_setting("physics/3d/default_gravity")

@@ -17,7 +17,8 @@ func _physics_process(_delta: float) -> void:
 			_last_at[ball] = ball.global_position
 
 
-## The longest path of such a ball. Its distance from the start would not do: it may bounce back.
+## Returns the longest path that such a ball traveled. Its distance from the start would be
+## misleading, because a ball can bounce back.
 func meters() -> float:
 	return 0.0 if _meters.is_empty() else _meters.values().max()
 

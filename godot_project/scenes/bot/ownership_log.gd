@@ -1,8 +1,8 @@
 class_name OwnershipLog
 extends Node
-## Writes down every change of a cup's owner, in the order in which this player saw them.
+## Records every change of a cup's owner, in the order in which this player saw them.
 
-## By the cup's id, as text: each [code][from, to][/code].
+## Maps each cup's ID, as a string, to a list of [code][from, to][/code] pairs.
 var changes: Dictionary[String, Array] = {}
 
 var _known: Dictionary[Cup, bool] = {}
@@ -14,7 +14,7 @@ func _ready() -> void:
 	get_tree().node_added.connect(_on_node_added)
 
 
-## A cup that is hung elsewhere comes by a second time.
+## This is called again for a cup that is reparented.
 func _on_node_added(node: Node) -> void:
 	if node is Cup:
 		_listen_to.call_deferred(node)

@@ -1,9 +1,9 @@
 class_name TreeText
 extends RefCounted
-## What every synced node shows, as text, so that two players whose digests differ can be compared.
+## Describes the state of every synced node as text, to compare players whose digests differ.
 
 
-## By the node's id, as text.
+## Returns the descriptions, keyed by node ID as a string.
 static func of(tree: SceneTree) -> Dictionary[String, String]:
 	var texts: Dictionary[String, String] = {}
 	for node: SyncedNode in tree.root.find_children("*", "SyncedNode", true, false):

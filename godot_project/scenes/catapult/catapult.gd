@@ -1,19 +1,19 @@
 class_name Catapult
 extends Node3D
-## Draws a catapult. How it moves is all in [code]mods/catapult.c[/code].
+## Displays a catapult. Its movement is computed by [code]mods/catapult.c[/code].
 
 const GROUP := &"catapults"
 const THROWN_RADIANS := -0.35
 const RESTING_RADIANS := 0.5
 const WOUND_RADIANS := 1.75
-## How fast what is drawn follows what the mod says ten times a second.
+## How fast the displayed pose follows the mod's values, which update ten times per second.
 const FOLLOW_PER_SEC := 14.0
 
-## From 0 to 1. At 1 it throws.
+## From 0 to 1. The catapult fires at 1.
 var winding := 0.0
-## The session's time at which it threw.
+## The session time at which the catapult fired.
 var released_at := 0
-## Where the stone is, from the spoon.
+## The stone's position relative to the spoon.
 var stone := Vector3.ZERO
 
 @onready var synced: SyncedNode = $SyncedNode
@@ -30,7 +30,7 @@ func press() -> void:
 	synced.call_synced(&"pulled")
 
 
-## Called on every machine, and told to the mod.
+## Called on every machine. The mod reacts to this call.
 @rpc("any_peer", "call_local", "reliable")
 func pulled() -> void:
 	pass

@@ -1,6 +1,6 @@
 class_name Cup
 extends Throwable
-## A cup, which stays on a shelf when it is let go there.
+## A cup, which stays on a shelf when it is released there.
 
 const GROUP := &"cups"
 

@@ -1,11 +1,12 @@
 @tool
 class_name LatheMesh
 extends PrimitiveMesh
-## A profile turned about the y axis, as a potter would.
+## A mesh made by revolving a profile around the Y axis.
 
 const SEGMENTS := 40
 
-## From the bottom of the inside over the rim to the bottom of the outside, or the other way about: x is the radius.
+## The points from the inside bottom over the rim to the outside bottom, or in reverse. X is the
+## radius.
 @export var profile: PackedVector2Array:
 	set(value):
 		profile = value

@@ -1,7 +1,8 @@
 extends Node
-## Draws what players saw side by side, each from where he stood, as numbered pictures; or all of it at the end in one picture.
+## Renders the players' recorded views side by side as numbered images, or renders the final state
+## as a single image.
 ##
-## After [code]--[/code]: a folder, or a file that ends with .png; then the recordings.
+## Arguments after [code]--[/code]: an output folder or a .png file, followed by the recordings.
 
 const GAME := preload("res://scenes/main/main.tscn")
 const FRAMES_PER_SEC := 20.0
@@ -11,7 +12,7 @@ const GAP := 4
 ## Before the first throw and after the last crate has fallen, little happens.
 const BEGIN_SEC := 0.4
 const LENGTH_SEC := 7.0
-## In the end all leave.
+## A margin before the end of the recording, where all players leave.
 const BEFORE_LEAVING_USEC := 1_000_000
 const EYE := Vector3(0.0, 1.75, 0.0)
 const LOOK_AT := Vector3(0.0, 1.05, 0.0)
@@ -32,7 +33,7 @@ func _ready() -> void:
 	for path in arguments.slice(1):
 		_recordings.append(Recording.new(path))
 	_game = GAME.instantiate()
-	# What the script of the game does is to begin a session.
+	# Removes the game's script, which would start a session.
 	_game.set_script(null)
 	_game.get_node("Hud").free()
 	_viewport.add_child(_game)
@@ -43,7 +44,7 @@ func _ready() -> void:
 	get_tree().quit()
 
 
-## Without a graphics card, what nobody sees in small pictures would take most of the time.
+## Disables effects that are barely visible in small images but dominate software rendering time.
 func _spare_the_renderer() -> void:
 	RenderingServer.directional_shadow_atlas_set_size(2048, true)
 	RenderingServer.directional_soft_shadow_filter_set_quality(RenderingServer.SHADOW_QUALITY_SOFT_LOW)

@@ -1,13 +1,14 @@
 class_name Recorder
 extends Node
-## Writes down what this player sees, tick by tick, so that it can be drawn later, at whatever speed. See [Recording].
+## Records this player's view in each physics tick, so that it can be rendered later at any speed.
+## See [Recording].
 
 var _file: FileAccess
 ## The roots of all SyncedNodes, by path, and the names of their confirmed properties.
 var _roots: Dictionary[NodePath, Node3D] = {}
 var _properties: Dictionary[NodePath, PackedStringArray] = {}
 var _is_outdated := true
-## What was written last: the scene, the transform, and the confirmed properties by name.
+## The last recorded state of each node: its scene, transform and confirmed properties by name.
 var _written: Dictionary[NodePath, Array] = {}
 
 
@@ -24,7 +25,7 @@ func _ready() -> void:
 		_file.store_var(SyncedSession.get_player_id())
 
 
-## What has not changed since the last tick is left out, what is gone is null.
+## Unchanged nodes are omitted, and removed nodes are recorded as null.
 func _physics_process(_delta: float) -> void:
 	var changes := {}
 	if _is_outdated:

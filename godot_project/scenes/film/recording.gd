@@ -1,6 +1,6 @@
 class_name Recording
 extends RefCounted
-## What a player saw, as a [Recorder] has written it.
+## A player's view, as recorded by a [Recorder].
 
 var player_id := 0
 var begins_usec := 0
@@ -26,7 +26,8 @@ func _init(path: String) -> void:
 	ends_usec = _ticks[-1][0]
 
 
-## Puts everything in a game that is in no session where it was at a moment, which is not before the last one.
+## Applies the state at [param at_usec] to a game that has no session. The time must not decrease
+## between calls.
 func show_in(game: Node, at_usec: int) -> void:
 	while _next < _ticks.size() and _ticks[_next][0] <= at_usec:
 		_things.merge(_ticks[_next][1], true)

@@ -1,6 +1,6 @@
 class_name Hud
 extends CanvasLayer
-## Tells where the session stands, what the crosshair points at, and the keys.
+## Shows the session's state, the object under the crosshair, and the controls.
 
 const MESSAGE_SEC := 4.0
 const STATE_NAMES: Dictionary[int, String] = {

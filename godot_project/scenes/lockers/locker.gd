@@ -1,6 +1,7 @@
 class_name Locker
 extends Node3D
-## Opens when it is pressed. Who may do that is not here but in [code]mods/lockers.c[/code], where no player can change it.
+## A locker that opens when pressed. [code]mods/lockers.c[/code] decides who may open it, so that
+## players cannot bypass the rule.
 
 const GROUP := &"lockers"
 const OPEN_RADIANS := -1.9
@@ -24,7 +25,7 @@ func _ready() -> void:
 	_turn_door()
 
 
-## The player whose locker it is.
+## Returns the ID of the player that this locker belongs to.
 func owner_id() -> int:
 	return name.trim_prefix("Locker").to_int()
 

@@ -1,12 +1,12 @@
 extends Node3D
-## Starts the session, puts this player's avatar into the room, and hands it to whoever is to drive it.
+## Starts the session, spawns this player's avatar, and attaches an input controller or a bot to it.
 
 const AVATAR := "res://scenes/avatar/avatar.tscn"
 const XR_INPUT := preload("res://scenes/player/xr_input.tscn")
-## From the tower.
+## The players' starting distance from the tower.
 const PLACE_METERS := 4.5
 const FIRST_PLACE_RADIANS := 0.3
-## The golden angle: however many they are, no two stand close together.
+## The golden angle, which spreads any number of players evenly around the tower.
 const PLACE_STEP_RADIANS := 2.4
 const EXIT_FAILED := 1
 const EXIT_USAGE := 2
@@ -44,7 +44,7 @@ func _on_session_joined(player_id: int) -> void:
 		_start_player(avatar)
 
 
-## The session is over for good, and what was spawned in it is gone.
+## The session has ended permanently, and all spawned nodes have been removed.
 func _on_session_failed(reason: String) -> void:
 	if not _is_joined:
 		return
@@ -79,7 +79,7 @@ func _spawn_avatar(player_id: int) -> Avatar:
 	}) as Avatar
 
 
-## Whoever drives the avatar goes with it.
+## The input controller is a child of the avatar, so that both are freed together.
 func _start_player(avatar: Avatar) -> void:
 	if XrInput.is_available():
 		avatar.add_child(XR_INPUT.instantiate())

@@ -1,7 +1,7 @@
 class_name DesktopInput
 extends Node
-## Drives an avatar by mouse and keyboard: looks, walks, and reaches with the right hand for what is under the crosshair, else for a
-## new ball, which is thrown there.
+## Controls an avatar with mouse and keyboard. The right hand grabs the object under the crosshair,
+## or else a new ball to throw.
 
 signal pointed_at(what: String)
 
@@ -15,7 +15,7 @@ const REST_RIGHT := Vector3(0.24, -0.26, -0.5)
 const REST_LEFT := Vector3(-0.26, -0.34, -0.42)
 const HOLD := Vector3(0.16, -0.16, -0.55)
 
-## With synthetic trackers the head and the hands are not ours to move.
+## False if synthetic trackers move the head and hands instead.
 var moves_trackers := true
 
 var _avatar: Avatar
@@ -119,7 +119,7 @@ func _reach_or_press() -> void:
 		(get_tree().get_first_node_in_group(BallSupply.GROUP) as BallSupply).put_into(_avatar.right_hand)
 
 
-## Balls are thrown at the crosshair, whatever else falls from the hand.
+## Throws a ball at the crosshair, and drops any other object.
 func _let_go() -> void:
 	if _avatar.right_hand.held() is Ball:
 		_avatar.right_hand.throw(-_camera.global_basis.z * THROW_METERS_PER_SEC + Vector3.UP)

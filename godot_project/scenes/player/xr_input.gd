@@ -1,7 +1,8 @@
 class_name XrInput
 extends XROrigin3D
-## Drives the avatar that it is a child of by a headset and two controllers: grip grabs, presses, or has a new ball, trigger draws on the board, the stick walks.
-## The head and the hands follow by themselves, through the trackers of their SyncedNodes.
+## Controls the parent avatar with a headset and two controllers. The grip grabs, presses a button
+## or spawns a ball. The trigger draws on the whiteboard, and the stick walks. The trackers of the
+## avatar's SyncedNodes move the head and hands.
 
 const PRESSED := 0.6
 const WALK_METERS_PER_SEC := 1.8
@@ -15,7 +16,8 @@ var _strokes: Dictionary[Hand, PackedVector2Array] = {}
 @onready var _camera: XRCamera3D = $XRCamera3D
 
 
-## Whether a headset is there and was started (the project setting xr/openxr/enabled, or --xr-mode on).
+## Returns whether OpenXR is initialized (by the project setting xr/openxr/enabled, or --xr-mode
+## on).
 static func is_available() -> bool:
 	var openxr := XRServer.find_interface("OpenXR")
 	return openxr != null and openxr.is_initialized()

@@ -1,5 +1,5 @@
 shader_type spatial;
-// A floor of planks, each in a tint of its own.
+// A floor of planks, each with a different tint.
 
 uniform vec3 light_wood : source_color = vec3(0.52, 0.33, 0.2);
 uniform vec3 dark_wood : source_color = vec3(0.34, 0.2, 0.12);

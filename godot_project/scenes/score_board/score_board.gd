@@ -1,6 +1,7 @@
 class_name ScoreBoard
 extends Node3D
-## Shows how many crates have fallen, which [code]mods/score.c[/code] counts. It takes no other number from anybody.
+## Shows the number of fallen crates. [code]mods/score.c[/code] counts them, and rejects writes from
+## players.
 
 const GROUP := &"score_boards"
 

@@ -1,32 +1,36 @@
 class_name Arguments
 extends RefCounted
-## What the game was told on the command line after [code]--[/code].
+## The command line arguments after [code]--[/code].
 
 const HELP := """After `--`:
-  --connect URL     join the session there      --host          host a session for the network
-  --port N          the port to host on         --name NAME     the player's name
-  --synthetic       hands that move by themselves
-  --bot SECONDS     play by itself, with --seed N; then, when --players N are there, throw balls at the tower
-                    with them, and when all is at rest write --report FILE.json. With 0 only watch and write
-  --leaves          a bot that leaves when it has thrown its last ball
-  --record FILE     what a bot sees of the tower, for scenes/film"""
+  --connect URL     join the session at this URL
+  --host            host a session that other machines can join
+  --port N          the port to host on
+  --name NAME       the player's name
+  --synthetic       move the head and hands with generated motion
+  --bot SECONDS     play automatically, using --seed N. Once --players N have arrived, throw balls
+                    at the tower, and write --report FILE.json when everything is at rest. With 0,
+                    only watch and write the report
+  --leaves          make the bot leave after throwing its last ball
+  --record FILE     record the bot's view of the tower, for scenes/film"""
 const DEFAULT_PORT := 4870
 
-## Else of the project settings: a headset has no command line.
+## Defaults to a project setting, because a headset has no command line.
 var url: String = ProjectSettings.get_setting_with_override("demo/session_url")
 var hosts := false
 var port := DEFAULT_PORT
 var player_name := ""
 var is_synthetic := false
-## -1 for people.
+## How long the bot plays, or -1 for a human player.
 var bot_seconds := -1.0
 var bot_seed := 1
 var report_file := ""
 var recording_file := ""
 var leaves := false
-## So many players throw balls together, and have to be there before a bot reports.
+## The number of players who throw balls together. All must be present before a bot writes its
+## report.
 var players := 1
-## What was wrong; empty if nothing was.
+## The parsing error, or an empty string.
 var problem := ""
 
 var _words: PackedStringArray
@@ -47,7 +51,8 @@ func is_bot() -> bool:
 	return bot_seconds >= 0.0
 
 
-## Told nothing, the game finds a session or hosts one, as often as it takes.
+## Returns true if no session was specified. The game then joins or hosts one, and does so again
+## whenever the session ends.
 func leaves_place_open() -> bool:
 	return url.is_empty() and not hosts and not is_bot()
 

@@ -1,6 +1,7 @@
 class_name SessionStarter
 extends Node
-## Gets the game into a session. Told nothing, it joins the one on this machine, or hosts it if there is none.
+## Joins or hosts a session. By default, it joins the session on this machine, or hosts one if there
+## is none.
 
 signal gave_up(reason: String)
 signal _answered(joined: bool)
@@ -8,7 +9,8 @@ signal _answered(joined: bool)
 ## How long to look for a session on this machine before hosting one.
 const LOOK_AROUND_MSEC := 500
 const CONNECT_MSEC := 5000
-## The rules of the game, in C beside these files. `synced mod build` compiles them.
+## The game's rules. Their C sources are in the same folder, and are compiled with
+## `synced mod build`.
 const MODS: Array[String] = ["res://mods/lockers.elf", "res://mods/score.elf", "res://mods/catapult.elf"]
 
 var _last_failure := ""
@@ -33,7 +35,8 @@ func start(arguments: Arguments) -> void:
 		gave_up.emit(_last_failure)
 
 
-## Two games that start at once may both find nobody. Just one of them gets the port; the other one joins it.
+## Two games that start at the same time may both fail to find a session. Only one can bind the
+## port, and the other then joins it.
 func _join_or_host(port: int) -> bool:
 	var url := "synced://127.0.0.1:%d" % port
 	return await _connect_to(url, LOOK_AROUND_MSEC) or await _host(port) or await _connect_to(url, CONNECT_MSEC)

@@ -1,6 +1,6 @@
 class_name Shelf
 extends Node3D
-## Boards with places. A cup let go near a free place becomes a child of the shelf, on every machine.
+## A shelf with slots. A cup released near a free slot is reparented to the shelf on every machine.
 
 const GROUP := &"shelves"
 const REACH_METERS := 0.3
@@ -26,7 +26,7 @@ func take(cup: Cup) -> void:
 	cup.synced.release_ownership()
 
 
-## Hangs a cup that was taken from a shelf among the loose ones again.
+## Reparents a cup that was taken from a shelf back to the loose cups.
 static func take_off(cup: Cup) -> void:
 	if cup.get_parent() is ShelfPlace:
 		cup.synced.reparent_synced(cup.get_tree().get_first_node_in_group(&"loose_cups"))

@@ -1,6 +1,6 @@
 class_name ShelfPlace
 extends Node3D
-## Room for one cup.
+## A slot for one cup.
 
 
 func is_free() -> bool:

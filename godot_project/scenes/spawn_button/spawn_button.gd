@@ -1,6 +1,6 @@
 class_name SpawnButton
 extends Node3D
-## Makes a new cup for everyone when it is pressed.
+## A button that spawns a cup for all players.
 
 const GROUP := &"spawn_buttons"
 const CUPS_MAX := 20
@@ -17,7 +17,7 @@ func _ready() -> void:
 	add_to_group(GROUP)
 
 
-## Null if the room is full, or without a session.
+## Returns the new cup, or null if the room is full or there is no session.
 func press() -> Cup:
 	if not SyncedSession.is_joined() or get_tree().get_nodes_in_group(Cup.GROUP).size() >= CUPS_MAX:
 		return null

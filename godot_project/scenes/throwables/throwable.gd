@@ -1,6 +1,6 @@
 class_name Throwable
 extends RigidBody3D
-## A body that one player at a time holds. Let go, it flies, falls and rests alike for everyone.
+## A body that one player at a time can hold. Once released, it moves the same way for all players.
 
 const ALL := &"throwables"
 

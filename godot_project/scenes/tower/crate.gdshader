@@ -1,5 +1,5 @@
 shader_type spatial;
-// A crate of boards in a frame, painted.
+// A painted crate made of boards in a frame.
 
 uniform vec3 paint : source_color = vec3(0.8, 0.6, 0.4);
 uniform float half_size = 0.125;

@@ -1,7 +1,8 @@
 @tool
 class_name Tower
 extends Node3D
-## A round tower of a hundred crates. Nothing here shares them: each crate has a SyncedNode.
+## A round tower of a hundred crates. This script has no networking code: each crate has a
+## SyncedNode.
 
 const GROUP := &"towers"
 const CRATE := preload("res://scenes/tower/crate.tscn")
@@ -22,7 +23,7 @@ func _enter_tree() -> void:
 		add_child(crate)
 
 
-## Puts every crate back, for everyone.
+## Resets every crate for all players.
 func build_again() -> void:
 	for number in get_child_count():
 		var crate: RigidBody3D = get_child(number)
@@ -34,7 +35,7 @@ func build_again() -> void:
 		synced.release_ownership()
 
 
-## How many crates are not where they were built.
+## Returns the number of crates that have left their initial position.
 func fallen() -> int:
 	var fallen_crates := 0
 	for number in get_child_count():
@@ -44,7 +45,7 @@ func fallen() -> int:
 	return fallen_crates
 
 
-## Each storey is turned by half a crate, as bricks are laid.
+## Each layer is rotated by half a crate, like brickwork.
 func _place_of(number: int) -> Transform3D:
 	var storey := floori(float(number) / CRATES_A_STOREY)
 	var turn := TAU / CRATES_A_STOREY * (number + storey / 2.0)

@@ -1,6 +1,6 @@
 class_name StrokeCanvas
 extends Control
-## Draws strokes into the texture of the whiteboard, and only when they change.
+## Draws strokes into the whiteboard's texture whenever they change.
 
 const GROUP := &"stroke_canvases"
 const LINE_WIDTH := 7.0

@@ -1,17 +1,19 @@
 class_name Whiteboard
 extends Node3D
-## A board that everyone draws on. All strokes are one confirmed property, so a late joiner sees them too.
+## A whiteboard that all players draw on. All strokes are stored in one confirmed property, so late
+## joiners see them too.
 ##
-## Two players may finish a stroke at the same time. Each proposes "if nobody drew since, these strokes and mine"; one of
-## the two is rejected, and tries again on top of the other's. So no stroke is lost.
+## Two players may finish a stroke at the same time. Each sends a transaction that appends a stroke
+## only if the property's version is unchanged. One of the transactions is rejected and retried on
+## top of the other, so no stroke is lost.
 
 const GROUP := &"whiteboards"
 const SIZE_METERS := Vector2(1.9, 1.05)
-## With as many points, the whole board stays far below the largest value that can cross.
+## These limits keep the property far below the maximum size of a replicated value.
 const STROKES_MAX := 24
 const POINTS_MAX := 40
 
-## Each is [code][color, points][/code], the points from (0, 0) top left to (1, 1).
+## Each stroke is [code][color, points][/code]. Points range from (0, 0) at the top left to (1, 1).
 var strokes: Array = []:
 	set(value):
 		strokes = value
@@ -31,7 +33,7 @@ func _ready() -> void:
 	_redraw()
 
 
-## Adds a finished stroke. It is shown at once.
+## Adds a finished stroke, and shows it immediately.
 func add_stroke(color: Color, points: PackedVector2Array) -> void:
 	_waiting.append([color, _thinned(points)])
 	_redraw()
@@ -47,7 +49,7 @@ func is_settled() -> bool:
 	return _waiting.is_empty()
 
 
-## Where a ray meets the board, from (0, 0) to (1, 1); Vector2.INF if it does not.
+## Returns where a ray hits the board, from (0, 0) to (1, 1), or Vector2.INF if it misses.
 func board_point(from: Vector3, direction: Vector3) -> Vector2:
 	var hit: Variant = Plane(global_basis.z, global_position).intersects_ray(from, direction)
 	if hit == null:

@@ -1,5 +1,5 @@
 shader_type spatial;
-// Mown grass around a round floor of stone, upon which the tower stands.
+// Mown grass around the round stone floor on which the tower stands.
 
 uniform vec3 light_grass : source_color = vec3(0.4, 0.6, 0.3);
 uniform vec3 dark_grass : source_color = vec3(0.31, 0.5, 0.25);

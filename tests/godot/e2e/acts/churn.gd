@@ -1,6 +1,7 @@
 class_name Churn
 extends Node
-## Grabs, releases, writes, moves, spawns, despawns, reparents and calls things at random, from a seed.
+## Randomly grabs, releases, writes, moves, spawns, despawns, reparents and calls nodes, from a
+## seed.
 
 const SPAWNED_MAX := 8
 const THING := "res://things/thing.tscn"
@@ -56,7 +57,7 @@ func _grab() -> bool:
 	if thing == null:
 		return false
 	var request := thing.synced.request_ownership()
-	# Its parent may have been despawned in this very frame.
+	# The node's parent may have been despawned in this frame.
 	if request == 0:
 		return false
 	requests.append(request)
@@ -114,7 +115,8 @@ func _queue_free() -> bool:
 	return true
 
 
-## Reparents a spawned thing, to the scene or to another spawned thing, which may be despawned with its children.
+## Reparents a spawned node to the scene or to another spawned node, which may later be despawned
+## with its children.
 func _hang_elsewhere() -> bool:
 	var thing := _any(func(thing: Thing) -> bool: return _is_spawned(thing) and _is_own(thing))
 	if thing == null:
@@ -155,7 +157,7 @@ func _move(delta: float) -> void:
 		thing.position += Vector3(_random.randf() - 0.5, _random.randf() - 0.5, _random.randf() - 0.5) * delta
 
 
-## Untyped, since it may have been freed.
+## The argument is untyped, because the node may have been freed.
 func _is_still_own(thing: Variant) -> bool:
 	return is_instance_valid(thing) and _is_own(thing)
 

@@ -1,6 +1,7 @@
 class_name Circle
 extends RefCounted
-## A trace of a hand that moves in a circle once a second and turns along, like a stone in a sling.
+## Generates the trace of a hand that moves in a circle once per second and rotates with it, like a
+## stone in a sling.
 
 const CENTRE := Vector3(0.5, 1.2, 0.0)
 const RADIUS := 0.3
@@ -8,7 +9,7 @@ const RADIANS_PER_SEC := TAU
 const SAMPLES := 1000
 
 
-## Its grip is closed during the first half of each round.
+## The grip is closed during the first half of each revolution.
 static func write_trace(path: String) -> void:
 	var file := FileAccess.open(path, FileAccess.WRITE)
 	for number in SAMPLES:

@@ -1,6 +1,7 @@
 class_name CrowdPlayer
 extends Node
-## One of a crowd of players, most of them headless: writes as they do, and measures when it sees the others' operations.
+## A Godot player in a load test in which most clients have no engine. It writes like those clients,
+## and measures the latency of their operations.
 
 const MEMBER := "res://things/crowd_member.tscn"
 ## The name prefix of the crowd's nodes.
@@ -8,8 +9,8 @@ const SPAWNER_NAME := "Crowd"
 const BYTES := 1024
 const LIVE_PARTS := 3
 
-## A flat row for each operation seen: its kind (0 confirmed, 1 live; plus 2 if a Godot wrote it), its time in microseconds since 1970,
-## and its latency.
+## One flattened row per received operation: its kind (0 confirmed, 1 live; plus 2 if a Godot player
+## wrote it), its Unix time in microseconds, and its latency.
 var seen := PackedFloat64Array()
 
 var _spawner := SyncedSpawner.new()
@@ -40,7 +41,8 @@ class Schedule:
 		return true
 
 
-## `share` of the interval passes before the first operation, so that players do not write all at once.
+## `share` of the interval passes before the first operation, so that players do not write all at
+## once.
 static func begin(player: Node, confirmed_hz: float, live_hz: float, share: float) -> void:
 	var act := CrowdPlayer.new()
 	act.name = "CrowdPlayer"
@@ -82,7 +84,8 @@ func _on_despawned(member: CrowdMember) -> void:
 	_others.erase(member)
 
 
-## Runs when a game's scripts do: after received changes are applied, before own changes are collected.
+## Runs at the same point as a game's scripts: after received changes are applied, and before local
+## changes are collected.
 func _process(_delta: float) -> void:
 	if _own == null:
 		return

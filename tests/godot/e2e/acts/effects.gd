@@ -2,7 +2,7 @@ class_name Effects
 extends Node3D
 ## An animation, particles and a sound that end by themselves. The animation also hides a lamp.
 
-## How often the animation has started here.
+## How many times the animation has started on this machine.
 var starts := 0
 
 var animation := AnimationPlayer.new()

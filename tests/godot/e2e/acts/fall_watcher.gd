@@ -1,10 +1,11 @@
 class_name FallWatcher
 extends Node
-## Counts for how many physics ticks in a row a body that flies stood still in the air, and how far it turned in one of them.
+## Measures the longest run of physics ticks in which a flying body stood still, and its largest
+## rotation in one tick.
 
-## What is above this height flies.
+## A body above this height counts as flying.
 const GROUND := 2.0
-## A body that moves less in a tick stands still.
+## A body that moves less than this in a tick counts as standing still.
 const STILL := 0.01
 
 var longest_stop := 0

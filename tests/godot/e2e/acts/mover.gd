@@ -20,7 +20,7 @@ static func begin(player: Node, things: Array[Node3D], seconds: float) -> void:
 	player.add_child(mover)
 
 
-## By the clock, since Godot's `delta` lags behind where frames vary.
+## Uses the system clock, because Godot's `delta` lags behind when frame times vary.
 func _process(_delta: float) -> void:
 	var now := Time.get_ticks_usec()
 	var delta := (now - _moved_usec) / 1e6

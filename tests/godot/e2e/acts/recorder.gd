@@ -2,9 +2,11 @@ class_name Recorder
 extends Node
 ## Records a hand's shown position and time in each frame, and all of its samples.
 
-## For each frame: the shown time since the first one in microseconds, the position, the playout delay in seconds.
+## For each frame: the shown time since the first one in microseconds, the position, the playout
+## delay in seconds.
 var shown: Array[Array] = []
-## For each sample: its time since the first shown one in microseconds, position, rotation and velocities as numbers.
+## For each sample: its time since the first shown one in microseconds, position, rotation and
+## velocities as numbers.
 var samples: Array[Array] = []
 var jumps := 0
 
@@ -35,7 +37,8 @@ func _process(_delta: float) -> void:
 	_read(at)
 
 
-## All samples a little older than the shown time have arrived, unless they are lost.
+## Reads samples slightly older than the displayed time, which have all arrived unless they were
+## lost.
 func _read(shown_usec: int) -> void:
 	var until := shown_usec - 200_000
 	var read := _synced.get_trajectory(_read_until_usec, until)

@@ -1,5 +1,5 @@
 extends Node
-## What the code blocks of the documentation take for granted.
+## Declares the names that the documentation's code blocks assume.
 
 const SKIN_HEIGHT := 0.9
 

@@ -1,16 +1,16 @@
 extends RefCounted
-## Writes the addon's classes for C#: the extension's as ClassDB tells of them, in the names of C#.
+## Generates the addon's C# classes from the extension's entries in ClassDB.
 
-const HEAD := """// SyncedNode's classes for C#. docs/csharp.md tells how to use them; what each member does is in the editor's help (F1).
-// Written by a test from what the extension has: change that instead.
+const HEAD := """// SyncedNode's C# classes. See docs/csharp.md for usage, and the editor's help (F1) for each member.
+// Generated from the extension by a test. Do not edit.
 #nullable disable
 using Godot;
 using Godot.Collections;
 using Array = Godot.Collections.Array;
 """
-## What no game uses.
+## Classes that games do not use directly.
 const INTERNAL: Array[String] = ["SyncedDriver", "SyncedOpenXrExtension", "SyncedSnapZone"]
-## Where C# has another name than Godot.
+## The types whose C# name differs from Godot's.
 const TYPES := {
 	TYPE_NIL: "Variant", TYPE_BOOL: "bool", TYPE_INT: "long", TYPE_FLOAT: "double", TYPE_STRING: "string",
 	TYPE_PACKED_STRING_ARRAY: "string[]", TYPE_PACKED_INT64_ARRAY: "long[]", TYPE_PACKED_VECTOR3_ARRAY: "Vector3[]",
@@ -61,7 +61,7 @@ static func _methods(name: String) -> Array:
 		accessors.append(ClassDB.class_get_property_setter(name, property.name))
 	var methods := ClassDB.class_get_method_list(name, true).filter(func(method: Dictionary) -> bool:
 		return not method.name.begins_with("_") and method.name not in accessors)
-	# The extension registers them in another order with each build.
+	# The extension registers methods in a different order in each build.
 	methods.sort_custom(func(one: Dictionary, other: Dictionary) -> bool: return one.name < other.name)
 	return methods.map(_method)
 
@@ -101,7 +101,7 @@ static func _event(event: Dictionary) -> String:
 		"" if types.is_empty() else "<%s>" % types, event.name.to_pascal_case(), event.name, event.name]
 
 
-## As Godot has it for C#, which does not know the extension's classes.
+## Returns the type as Godot's C# bindings expose it. They do not know the extension's classes.
 static func _type(value: Dictionary) -> String:
 	if value.class_name.begins_with("Synced") and value.usage & PROPERTY_USAGE_CLASS_IS_ENUM:
 		return "long"

@@ -13,7 +13,8 @@ const NODE: Array[StringName] = [
 ]
 const GRAB: Array[StringName] = [&"grabbed", &"grab_confirmed", &"grab_denied", &"released"]
 
-## For each emitter (a synced node's id as text, a grab's path, or "session") and signal: the arguments of each emission.
+## For each emitter (a synced node's id as text, a grab's path, or "session") and signal: the
+## arguments of each emission.
 var _written: Dictionary[String, Dictionary] = {}
 
 
@@ -22,7 +23,7 @@ func _enter_tree() -> void:
 	get_tree().node_added.connect(_on_node_added)
 
 
-## Stops recording signals of new nodes, which would take time.
+## Stops recording the signals of new nodes, to keep this cost out of measurements.
 func leave_out_nodes() -> void:
 	get_tree().node_added.disconnect(_on_node_added)
 

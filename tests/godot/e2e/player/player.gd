@@ -1,6 +1,6 @@
 extends Node
-## Runs GDScript for a test. A request is a line of JSON with a script, which can use the functions of words.gd; the response is a line of
-## JSON too. Requests are processed one at a time.
+## Runs GDScript for a test. A request is a line of JSON with a script, which can use the functions
+## of words.gd; the response is a line of JSON too. Requests are processed one at a time.
 
 const FRAME := "extends \"res://player/words.gd\"\n\n\nfunc run() -> Variant:\n"
 
@@ -16,7 +16,7 @@ func _ready() -> void:
 	var port := arguments[arguments.find("--control") + 1].to_int()
 	var error := _test.connect_to_host("127.0.0.1", port)
 	if error != OK:
-		push_error("no way to the test at port %d: %s" % [port, error_string(error)])
+		push_error("cannot connect to the test on port %d: %s" % [port, error_string(error)])
 		get_tree().quit(1)
 
 

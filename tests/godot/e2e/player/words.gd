@@ -2,7 +2,7 @@ extends RefCounted
 ## The functions that a test's scripts can use.
 
 var player: Node
-## The signals so far.
+## The signals emitted so far.
 var journal: Journal
 ## The open scene.
 var world: Node
@@ -40,7 +40,7 @@ func grab(path: NodePath) -> SyncedGrab:
 	return world.get_node(path).get_node("SyncedGrab")
 
 
-## Whether the body is kept where it is, since a hand holds it.
+## Whether the body is frozen because a hand holds it.
 func is_frozen(path: NodePath) -> bool:
 	var body: RigidBody3D = world.get_node(path)
 	return PhysicsServer3D.body_get_mode(body.get_rid()) == PhysicsServer3D.BODY_MODE_STATIC
@@ -63,7 +63,7 @@ func spawner() -> SyncedSpawner:
 	return world.get_node("SyncedSpawner")
 
 
-## As text, since JSON numbers do not hold 64-bit integers.
+## Returns the digest as a string, because JSON numbers cannot hold 64-bit integers.
 func digest() -> String:
 	return str(SyncedSession.get_digest())
 
@@ -102,14 +102,14 @@ func avatars() -> int:
 	return world.get_children().filter(func(node: Node) -> bool: return node.name.begins_with("Avatar")).size()
 
 
-## The things whose label begins with a text.
+## Returns the things whose label starts with [param beginning].
 func labelled(beginning: String) -> Array:
 	var things := synced_nodes().map(func(node: SyncedNode) -> Node: return node.get_root())
 	return things.filter(func(thing: Thing) -> bool:
 		return thing.label.begins_with(beginning) and not thing.is_queued_for_deletion())
 
 
-## The thing with this very label, or null.
+## Returns the thing with exactly this label, or null.
 func one(label: String) -> Thing:
 	return labelled(label).filter(func(thing: Thing) -> bool: return thing.label == label).pop_back()
 
@@ -122,7 +122,8 @@ func is_below(label: String, parent: Node) -> bool:
 	return one(label) != null and one(label).get_parent() == parent
 
 
-## Lets this frame last until a file exists, and does something at its end: before anything is applied that came meanwhile.
+## Blocks this frame until a file exists, and then calls [param then] before any changes that
+## arrived in the meantime are applied.
 func stall_until(file: String, then: Callable) -> void:
 	var stall := func() -> void:
 		while not FileAccess.file_exists(file):
@@ -147,7 +148,7 @@ func scripted(node: Node, code: String) -> Node:
 	return node
 
 
-## Adds an AnimationPlayer that knows these animations.
+## Adds an AnimationPlayer with these animations.
 func animated(node: Node, animations: PackedStringArray) -> Node:
 	var library := AnimationLibrary.new()
 	for animation_name in animations:
@@ -175,7 +176,7 @@ func press(action: StringName) -> void:
 	player.get_viewport().push_input(event)
 
 
-## Adds a node with a SyncedNode of these settings to this player's scene only.
+## Adds a node and a SyncedNode with these settings, only to this player's scene.
 func add_synced(node_name: String, root: Node, settings: Dictionary) -> void:
 	var synced_node := SyncedNode.new()
 	synced_node.name = "SyncedNode"
@@ -186,7 +187,8 @@ func add_synced(node_name: String, root: Node, settings: Dictionary) -> void:
 	world.add_child(root)
 
 
-## At some times of the last second: the velocities fitted up to a sample, and those of the sample itself.
+## Returns the fitted velocities and the sample's own velocities at several times in the last
+## second.
 func fits(hand_thing: Thing) -> Array:
 	var now := SyncedSession.get_session_time_usec()
 	var found := []
@@ -217,7 +219,7 @@ func things() -> Array[Node3D]:
 	return found
 
 
-## For each synced node's id, its state here as text.
+## Maps each synced node's ID to its local state as text.
 func tree() -> Dictionary[String, String]:
 	var texts: Dictionary[String, String] = {}
 	for node in synced_nodes():

@@ -1,5 +1,5 @@
 extends Node3D
-## Hears a bell that hangs in it.
+## Counts the strokes of its child bell.
 
 var heard := 0
 

@@ -1,5 +1,5 @@
 extends Thing
-## A bell that knows the lamp beside it in each way that a scene offers.
+## A bell that refers to its sibling lamp in every way that a scene supports.
 
 signal rang
 

@@ -1,11 +1,11 @@
 class_name CrowdMember
 extends Node
-## A crowd player's node: operations of 1 KB that begin with their time and number.
+## A load test player's node. Each operation has 1 KB, and starts with its timestamp and number.
 
 const NUMBER_AT := 8
 
 var confirmed := PackedByteArray()
-## The parts of a live operation. When the last one is there, all are, unless some were lost.
+## The parts of a live operation. Once the last part has arrived, all have, unless some were lost.
 var live_1 := PackedByteArray()
 var live_2 := PackedByteArray()
 var live_3 := PackedByteArray()
@@ -17,12 +17,12 @@ var live_seen := 0
 @onready var synced: SyncedNode = $SyncedNode
 
 
-## In microseconds since 1970.
+## Returns the operation's Unix time in microseconds.
 static func made_usec(operation: PackedByteArray) -> int:
 	return operation.decode_s64(0)
 
 
-## 0 if the value is no operation, like a node's initial value.
+## Returns 0 if the value is not an operation, such as a node's initial value.
 static func number(operation: PackedByteArray) -> int:
 	return operation.decode_s64(NUMBER_AT) if operation.size() > NUMBER_AT + 7 else 0
 

@@ -8,7 +8,7 @@ var _frame_probes: Dictionary[String, Callable] = {}
 var _tick_probes: Dictionary[String, Callable] = {}
 
 
-## Adds a node with a SyncedNode of these live properties and other settings.
+## Adds a node and a SyncedNode with these live properties and other settings.
 func add(node_name: String, root: Node, live: Array, settings := {}) -> Node:
 	var synced := SyncedNode.new()
 	synced.name = "SyncedNode"
@@ -44,7 +44,7 @@ func drifting(body: Node) -> Node:
 	return body
 
 
-## Takes the ownership of these children.
+## Takes ownership of these children.
 func take(names: Array) -> void:
 	for node_name: String in names:
 		var synced: SyncedNode = get_node(node_name + "/SyncedNode")
@@ -53,7 +53,8 @@ func take(names: Array) -> void:
 			await get_tree().process_frame
 
 
-## Records the result of a probe after each frame, when everything is where it was drawn.
+## Records the result of a probe after each frame, while all nodes are still at their drawn
+## positions.
 func watch(key: String, probe: Callable) -> void:
 	seen[key] = []
 	_frame_probes[key] = probe

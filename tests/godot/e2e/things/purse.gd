@@ -2,7 +2,7 @@ class_name Purse
 extends Node3D
 ## A node with each kind of method and variable that a remote call or a spawn may or may not reach.
 
-## Every forbidden thing that has happened in this process.
+## Every forbidden access that has happened in this process.
 static var breaches: Array[String] = []
 
 @export var exported := 0
@@ -65,7 +65,7 @@ func greet_twice() -> void:
 	_record("greet_twice")
 
 
-## Records the coins of every purse, and which of them are there.
+## Records which purses exist, and the coins in each.
 @rpc("any_peer", "call_local")
 func count() -> void:
 	var purses := get_parent().get_children().filter(func(node: Node) -> bool:
@@ -74,6 +74,6 @@ func count() -> void:
 
 
 func _record(method: String) -> void:
-	# A hostile server calls without end.
+	# Limits the list, because a hostile server can send any number of calls.
 	if calls.size() < 100:
 		calls.append([method, SyncedSession.get_remote_sender_id()])

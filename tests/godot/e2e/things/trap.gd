@@ -1,11 +1,12 @@
 class_name Trap
 extends Node3D
-## Frees nodes at moments at which few games do it.
+## Frees nodes at unusual moments.
 
-## What the next spawned trap does at each of these moments, once: `set` and `get` of its label, and `ready`.
+## The action that the next spawned trap runs once at each of these moments: `set` and `get` of its
+## label, and `ready`.
 static var prepared: Dictionary[StringName, Callable] = {}
 
-## What this trap alone does at the next reads of its label, one action for each read.
+## The actions that this trap runs on the next reads of its label, one per read.
 var at_reads: Array[Callable] = []
 
 var label := "":

@@ -1,5 +1,5 @@
 extends Node3D
-## Choosing a kind of weapon fills it.
+## Setting the kind of weapon also refills its shots.
 
 var shots := 0
 var kind := 0:

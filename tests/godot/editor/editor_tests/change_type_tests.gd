@@ -1,6 +1,6 @@
 @tool
 extends "suite.gd"
-## Godot's own multiplayer nodes are replaced as the migration page says: by "Change Type…" in the scene tree's menu.
+## Replaces Godot's multiplayer nodes with "Change Type…", as the migration guide describes.
 
 
 func test_a_spawner_keeps_its_scenes() -> void:

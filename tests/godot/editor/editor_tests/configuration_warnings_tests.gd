@@ -10,7 +10,7 @@ func before_each() -> void:
 	await check_warns(node, "")
 
 
-func test_a_root_path_to_no_node_is_warned_of() -> void:
+func test_an_invalid_root_path_is_warned_of() -> void:
 	node.root_path = ^"../Nowhere"
 	await check_warns(node, "Root path \"../Nowhere\" leads to no node")
 
@@ -50,7 +50,7 @@ func test_a_node_without_properties_is_fine_above_other_synced_nodes() -> void:
 	await check_warns(node, "")
 
 
-func test_a_property_whose_type_cannot_cross_is_warned_of() -> void:
+func test_an_unsupported_property_type_is_warned_of() -> void:
 	node.live_properties = ["Sign:region_rect"]
 	await check_warns(node, "cannot be synced")
 
@@ -67,7 +67,7 @@ func test_a_tracker_that_does_not_exist_is_warned_of() -> void:
 	await check_warns(node, "there is no tracker \"left_foot\": choose left_hand, right_hand or head")
 
 
-func test_a_tracker_of_a_root_that_is_no_node3d_is_warned_of() -> void:
+func test_a_tracker_without_a_node3d_root_is_warned_of() -> void:
 	node.tracker = "head"
 	await check_warns(node, "")
 	node.confirmed_properties = []

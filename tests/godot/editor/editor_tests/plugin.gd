@@ -1,6 +1,7 @@
 @tool
 extends EditorPlugin
-## Runs every test once the editor is up and quits it: exit code 0 if all passed, else 1.
+## Runs all tests once the editor is ready, and quits with exit code 0 if they pass or 1 if they
+## fail.
 
 const Tests: Array[GDScript] = [
 	preload("property_picker_tests.gd"),

@@ -16,13 +16,13 @@ func test_properties_of_the_root_and_of_a_child_are_found() -> void:
 	check_equal(PropertyCheck.problem(node, "Bulb:light_color"), "", "of a child")
 
 
-func test_a_value_that_cannot_cross_is_named_with_its_type() -> void:
+func test_an_unsupported_type_is_reported_by_name() -> void:
 	check_equal(PropertyCheck.problem(node, "Bulb:light_projector"),
-			"A value of type Object cannot cross the network.", "object")
+			"A value of type Object cannot be replicated.", "object")
 
 
-func test_a_path_to_no_node_is_told() -> void:
-	check_equal(PropertyCheck.problem(node, "Gone:visible"), "There is no node here.", "node")
+func test_a_path_to_a_missing_node_is_reported() -> void:
+	check_equal(PropertyCheck.problem(node, "Gone:visible"), "The node does not exist.", "node")
 	node.root_path = ^"../Nowhere"
 	check_equal(PropertyCheck.problem(node, "visible"), "Root Path leads to no node.", "root")
 
@@ -46,7 +46,7 @@ func test_variables_without_export_are_found() -> void:
 	await check_warns(node, "")
 	node.confirmed_properties = ["area"]
 	await check_warns(node, "cannot be synced")
-	check_equal(PropertyCheck.problem(node, "area"), "A value of type Rect2 cannot cross the network.", "type")
+	check_equal(PropertyCheck.problem(node, "area"), "A value of type Rect2 cannot be replicated.", "type")
 
 
 func test_a_misspelled_subproperty_gets_the_right_path_as_a_hint() -> void:

@@ -13,7 +13,7 @@ func before_each() -> void:
 	picker = await inspect(node, PropertyPicker)
 
 
-func test_the_picker_stands_in_place_of_both_arrays() -> void:
+func test_the_picker_replaces_both_arrays() -> void:
 	var raw := 0
 	for editor: EditorProperty in EditorInterface.get_inspector().find_children("*", "EditorProperty", true, false):
 		if editor != picker and str(editor.get_edited_property()) in ["confirmed_properties", "live_properties"]:
@@ -22,7 +22,7 @@ func test_the_picker_stands_in_place_of_both_arrays() -> void:
 	check_equal(shown(), PackedStringArray(["visible"]), "rows")
 
 
-func test_an_added_property_is_confirmed_and_what_moves_is_live() -> void:
+func test_added_properties_are_confirmed_except_for_movement() -> void:
 	picker.add_property("Bulb:light_energy")
 	picker.add_property("transform")
 	check_equal(node.confirmed_properties, PackedStringArray(["visible", "Bulb:light_energy"]), "confirmed")
@@ -81,7 +81,7 @@ func test_a_property_that_is_listed_twice_is_marked_once() -> void:
 	check_equal(warnings, PackedStringArray(["", "This property is listed twice."]), "warnings")
 
 
-func test_what_moves_a_node_is_offered_first() -> void:
+func test_the_transform_is_offered_first() -> void:
 	picker.add_button.pressed.emit()
 	await settle()
 	check_equal(picker.menu.get_item_text(0), "Position and rotation (transform)", "first item")

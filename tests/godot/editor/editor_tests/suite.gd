@@ -1,6 +1,7 @@
 @tool
 extends RefCounted
-## The base of all test suites: a fresh copy of the test scene in the editor, and checks whose failures are collected.
+## The base of all test suites: a fresh copy of the test scene in the editor, and checks whose
+## failures are collected.
 
 const SCENE := "res://world.tscn"
 const FRAMES_TO_SETTLE := 4
@@ -36,13 +37,14 @@ func scene_node(path: NodePath) -> Node:
 	return EditorInterface.get_edited_scene_root().get_node(path)
 
 
-## Checks that the editor shows a warning with this text at a node; none at all if the text is empty.
+## Checks that the editor shows a warning with this text for a node, or no warning if the text is
+## empty.
 func check_warns(node: Node, text: String) -> void:
 	node.update_configuration_warnings()
 	await check_warned(node, text)
 
 
-## As [method check_warns], without telling the editor that the warnings may have changed.
+## Like [method check_warns], but without asking the editor to update the warnings.
 func check_warned(node: Node, text: String) -> void:
 	var deadline := Time.get_ticks_msec() + WARNED_WITHIN_MSEC
 	while not _warns(node, text) and Time.get_ticks_msec() < deadline:

@@ -1,6 +1,6 @@
 @tool
 extends Object
-## The real mouse and keyboard, by xdotool.
+## Controls the real mouse and keyboard through xdotool.
 
 
 static func move(to: Vector2) -> void:
@@ -16,7 +16,7 @@ static func drag(from: Vector2, to: Vector2) -> void:
 	_do(["mousemove", str(int(to.x)), str(int(to.y)), "sleep", "0.2", "mouseup", "1"])
 
 
-## Keys by their names, such as "ctrl+s".
+## Presses keys by name, such as "ctrl+s".
 static func press(keys: String) -> void:
 	_do(["key", keys])
 

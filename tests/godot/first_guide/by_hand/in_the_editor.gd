@@ -1,10 +1,10 @@
 @tool
 extends EditorPlugin
-## Does in the editor what the first guide says. Asks the editor itself where things are, and clicks there.
+## Follows the first tutorial in the editor. Looks up the position of each control, and clicks it.
 
 const Hand := preload("res://by_hand/hand.gd")
 const TIMEOUT_MSEC := 30_000
-## Until the editor has done what a click or a key asks for.
+## How long to wait for the editor to handle a click or a key.
 const SETTLE_SEC := 0.5
 
 
@@ -109,7 +109,7 @@ func _choose(text: String) -> void:
 		var at := Vector2(menu.position) + Vector2(40, y)
 		Hand.move(at)
 		await get_tree().create_timer(0.05).timeout
-		await get_tree().process_frame  # On a slow machine the mouse has not arrived before.
+		await get_tree().process_frame  # On a slow machine, the mouse arrives a frame later.
 		if menu.get_focused_item() >= 0 and menu.get_item_text(menu.get_focused_item()) == text:
 			Hand.click(at)
 			await _settle()
@@ -132,7 +132,7 @@ func _shown(type: String, is_wanted: Callable) -> Control:
 	return await _found(type, func(control: Control) -> bool: return control.is_visible_in_tree() and is_wanted.call(control))
 
 
-## The first node of a class that is the wanted one, as soon as there is one.
+## Waits for a node of this class that matches [param is_wanted], and returns it.
 func _found(type: String, is_wanted: Callable) -> Node:
 	var deadline := Time.get_ticks_msec() + TIMEOUT_MSEC
 	while Time.get_ticks_msec() < deadline:
@@ -150,7 +150,7 @@ func _fail(text: String) -> void:
 	get_tree().quit(1)
 
 
-## Once the control has come to rest: the editor lays itself out over some frames.
+## Clicks once the control has stopped moving, because the editor's layout takes several frames.
 func _click(control: Control, area: Rect2) -> void:
 	var seen := Vector2.INF
 	while seen != control.get_screen_position():

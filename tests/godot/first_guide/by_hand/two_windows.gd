@@ -1,8 +1,9 @@
 extends Node
-## Drags the icon in one window, then in the other, and waits in both until it is there. The first window starts the second.
+## Drags the icon in each window in turn, and waits until both windows show the new position. The
+## first window starts the second.
 
 const Hand := preload("hand.gd")
-## Where the icon goes: by the first window, then by the second.
+## The positions to which the first and the second window drag the icon.
 const PLACES: Array[Vector2] = [Vector2(300, 100), Vector2(150, 250)]
 const SECOND := "--second-window"
 const TIMEOUT_SEC := 60.0
@@ -27,7 +28,7 @@ func _play() -> void:
 			Hand.drag(corner + icon.position, corner + PLACES[turn])
 		while icon.position != PLACES[turn]:
 			await get_tree().process_frame
-	if other != 0:  # The second window has seen the first place, or it would not have dragged the icon to the second.
+	if other != 0:  # The second window drags the icon only after seeing the first position.
 		OS.kill(other)
 		_end("the icon moved in both windows", 0)
 

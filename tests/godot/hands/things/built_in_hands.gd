@@ -1,6 +1,7 @@
 class_name BuiltInHands
 extends Node3D
-## Two hands that MultiplayerSynchronizer shares: one player hosts and sets the pose in each frame, the other shows the latest one.
+## Two hands replicated by MultiplayerSynchronizer. The host sets the poses in each frame, and the
+## other player shows the latest ones.
 
 const USEC_PER_SAMPLE := 1000.0
 
@@ -35,7 +36,7 @@ func leave() -> void:
 	multiplayer.multiplayer_peer = OfflineMultiplayerPeer.new()
 
 
-## Begins to play the traces in a folder. Returns their starting time in microseconds since 1970.
+## Starts playing the traces in a folder. Returns their start as Unix time in microseconds.
 func begin(folder: String) -> float:
 	for hand in SyncedHands.HANDS:
 		_read(hand, folder.path_join(hand.to_lower() + ".trace"))
@@ -43,7 +44,7 @@ func begin(folder: String) -> float:
 	return _begun_usec
 
 
-## The time at which a hand is shown is not known.
+## Returns 0, because the displayed time of a hand is unknown.
 func shown_usec(_hand: String) -> int:
 	return 0
 

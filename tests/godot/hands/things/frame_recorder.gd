@@ -1,9 +1,9 @@
 class_name FrameRecorder
 extends Node
-## Records at the end of each frame what is shown of both hands.
+## Records the displayed pose of both hands at the end of each frame.
 
-## A row for each frame: the time in microseconds since 1970, session time or 0, and for each hand its shown time or 0, position and
-## quaternion.
+## A row for each frame: the time in microseconds since 1970, session time or 0, and for each hand
+## its shown time or 0, position and quaternion.
 var rows: Array = []
 
 var _hands: Node3D

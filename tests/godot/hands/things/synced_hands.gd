@@ -1,6 +1,6 @@
 class_name SyncedHands
 extends Node3D
-## Two hands that follow traces for their owner, and are shared by SyncedNode.
+## Two hands that play traces for their owner, replicated by SyncedNode.
 
 const HANDS: PackedStringArray = ["Left", "Right"]
 

@@ -1,5 +1,5 @@
 extends Node3D
-## Players collect coins; who is quicker gets more. The session keeps the rules.
+## Players compete to collect coins. The session enforces the rules.
 
 const PORT := 4871
 const COINS := 12

@@ -1,5 +1,5 @@
 extends Node3D
-## A cube that runs to the nearest coin by itself, so that the game can be tried without hands.
+## A cube that automatically moves to the nearest coin, so that the game runs without input.
 
 const SPEED := 4.0
 const REACH := 0.6
@@ -32,7 +32,8 @@ func _process(delta: float) -> void:
 		_take(coin.get_node("SyncedNode"))
 
 
-## All of it or nothing: should another player be first, the coin is gone and this changes nothing.
+## The transaction is atomic. If another player was first, the coin no longer exists and nothing
+## changes.
 func _take(coin: SyncedNode) -> void:
 	SyncedTransaction.new() \
 			.require_exists(coin) \

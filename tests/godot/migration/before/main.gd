@@ -1,5 +1,5 @@
 extends Node3D
-## Players collect coins; who is quicker gets more. The server keeps the rules.
+## Players compete to collect coins. The server enforces the rules.
 
 const PORT := 4871
 const COINS := 12
@@ -53,7 +53,7 @@ func _add_coin(number: int) -> void:
 	$Coins.add_child(coin, true)
 
 
-## A player asks; the server decides, so that a coin is never counted twice.
+## A client requests a coin and the server decides, so that a coin is never counted twice.
 @rpc("any_peer", "call_local", "reliable")
 func take(coin_path: NodePath) -> void:
 	if not multiplayer.is_server():

@@ -1,5 +1,5 @@
 extends Node3D
-## A cube that runs to the nearest coin by itself, so that the game can be tried without hands.
+## A cube that automatically moves to the nearest coin, so that the game runs without input.
 
 const SPEED := 4.0
 const REACH := 0.6

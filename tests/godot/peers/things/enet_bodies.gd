@@ -1,6 +1,6 @@
 class_name EnetBodies
 extends PeersWorld
-## Shared by MultiplayerSynchronizer over ENet: position and rotation are sent in each frame.
+## Replicated by MultiplayerSynchronizer over ENet, which sends position and rotation in each frame.
 
 
 func sharer(properties: PackedStringArray) -> Node:

@@ -1,6 +1,6 @@
 class_name PeersBody
 extends Node3D
-## Something that moves.
+## A moving body.
 
 ## The time of its last movement, in microseconds since 1970.
 var stamp := 0

@@ -1,6 +1,6 @@
 class_name PeersRecorder
 extends Node
-## Records at the end of each frame what is shown of some bodies.
+## Records the displayed position of some bodies at the end of each frame.
 
 ## A flat row for each frame: the time, the timestamp, and x and y of each watched body.
 var numbers := PackedFloat64Array()

@@ -1,6 +1,7 @@
 class_name PeersWorld
 extends Node3D
-## Bodies that move in circles, the same for every way to share them. One player moves them, the others watch.
+## Bodies that move in circles, identically for every replication method. One player moves them, and
+## the others observe.
 
 const RADIUS := 0.5
 const PERIOD_SEC := 2.0
@@ -14,7 +15,7 @@ static var count := 1
 var bodies: Array[PeersBody] = []
 ## The count of frames in which the bodies were moved.
 var frames := 0
-## The longest time between two of them.
+## The longest time between two such frames.
 var pause_usec := 0.0
 
 var _is_moving := false
@@ -33,7 +34,7 @@ func _enter_tree() -> void:
 		add_child(body)
 
 
-## Creates the node that shares these properties of its parent.
+## Creates the node that replicates these properties of its parent.
 func sharer(_properties: PackedStringArray) -> Node:
 	return null
 
@@ -42,7 +43,7 @@ static func middle() -> int:
 	return count >> 1
 
 
-## The body in the middle also shares the time of its last movement.
+## Returns the middle body, which also replicates the time of its last movement.
 func stamped() -> PeersBody:
 	return bodies[middle()]
 

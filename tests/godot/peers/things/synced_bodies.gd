@@ -1,6 +1,6 @@
 class_name SyncedBodies
 extends PeersWorld
-## Shared by SyncedNode: position and rotation are live properties.
+## Replicated by SyncedNode, with position and rotation as live properties.
 
 
 func sharer(properties: PackedStringArray) -> Node:

@@ -1,7 +1,7 @@
 class_name BuiltInCrates
 extends Crates
-## Shared by MultiplayerSynchronizer over ENet. The host simulates every body, whose position and rotation are sent in each frame;
-## the others show them. Each player moves his own hand.
+## Replicated by MultiplayerSynchronizer over ENet. The host simulates every body, and sends its
+## position and rotation in each frame. Each player moves their own hand.
 
 
 var _sharing_usec := 0.0
@@ -11,7 +11,7 @@ func _ready() -> void:
 	get_tree().multiplayer_poll = false
 
 
-## As the scene tree would do it, but measured.
+## Polls the multiplayer API as the scene tree would, and measures the time.
 func _process(_delta: float) -> void:
 	var before := Time.get_ticks_usec()
 	multiplayer.poll()
@@ -52,7 +52,7 @@ func has_peers(number: int) -> bool:
 	return multiplayer.get_peers().size() == number
 
 
-## Everybody is told who moves a hand.
+## Notifies all players that this player controls a hand.
 func take_hand(player: int) -> void:
 	_give_hand.rpc(player)
 

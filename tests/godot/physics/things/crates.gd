@@ -1,6 +1,7 @@
 class_name Crates
 extends Node3D
-## Towers of crates, and for each player a hand that pushes them over and a ball to throw at them. Whoever extends this shares them.
+## Towers of crates, with a hand and a ball for each player to knock them over. Subclasses implement
+## replication.
 
 const CRATE := preload("res://things/crate.tscn")
 const BALL := preload("res://things/ball.tscn")
@@ -12,7 +13,7 @@ const CRATES_A_TOWER := 8
 ## The distance between two towers.
 const SPACING := 3.0
 const SIDE := (TOWERS_A_SIDE - 1) * SPACING
-## Above every tower.
+## A height above all towers.
 const HANDS_HEIGHT := CRATES_A_TOWER + 2.0
 
 var crates: Array[RigidBody3D] = []
@@ -29,28 +30,28 @@ func _enter_tree() -> void:
 		hands.append(_add(HAND, player, beside(player) + Vector3.UP * HANDS_HEIGHT))
 
 
-## Where a tower stands.
+## Returns the position of a tower's base.
 static func foot_of(tower: int) -> Vector3:
 	return Vector3(tower % TOWERS_A_SIDE, 0.0, floori(tower / float(TOWERS_A_SIDE))) * SPACING
 
 
-## A place on the ground beside the towers, another for each player.
+## Returns a different position on the ground next to the towers for each player.
 static func beside(player: int) -> Vector3:
 	var outwards := Vector3.RIGHT.rotated(Vector3.UP, TAU * player / PLAYERS)
 	return Vector3(SIDE, 0.0, SIDE) / 2.0 + outwards * (SIDE / 2.0 + 8.0)
 
 
-## Creates the node that shares its parent's place and rotation.
+## Creates the node that replicates its parent's position and rotation.
 func sharer() -> Node:
 	return null
 
 
-## Makes a hand this player's own. His number is that of his hand and his ball.
+## Takes control of a hand. A player's number is also the index of their hand and ball.
 func take_hand(_player: int) -> void:
 	pass
 
 
-## Takes a body to a place, and lets go of it there with a velocity.
+## Moves a body to a position, and releases it there with a velocity.
 func throw(_body: RigidBody3D, _from: Vector3, _velocity: Vector3) -> void:
 	pass
 
@@ -67,7 +68,7 @@ func burst() -> void:
 		throw(crate, crate.position, Vector3(randf_range(-1.0, 1.0), randf_range(4.0, 8.0), randf_range(-1.0, 1.0)))
 
 
-## What sharing has taken of the main thread since this was last asked, in microseconds.
+## Returns the main-thread time spent on replication since the last call, in microseconds.
 func sharing_usec() -> float:
 	return 0.0
 
@@ -76,7 +77,7 @@ func are_at_rest() -> bool:
 	return crates.all(func(crate: RigidBody3D) -> bool: return crate.sleeping or crate.freeze)
 
 
-## Every crate's transform as twelve numbers, of which the last are its place.
+## Returns every crate's transform as twelve numbers. The last three are its position.
 func transforms() -> Array:
 	return crates.map(func(crate: RigidBody3D) -> Array:
 		var basis := crate.basis

@@ -1,14 +1,14 @@
 class_name CratesPlayer
 extends Node
-## Plays with the crates as a seed says: pushes towers over with a hand, and throws a ball at others.
+## Pushes towers over with a hand and throws a ball at others, randomly from a seed.
 
-## Speeds in metres a second.
+## Speeds in meters per second.
 const STROKE_SPEED := 3.0
 const TRAVEL_SPEED := 6.0
 const THROW_SPEED := 14.0
 ## How far from a tower's middle a stroke begins and ends.
 const REACH := 1.4
-## As long as towers stand that nobody has touched, hands alone touch them.
+## The first towers are only pushed by hand, while untouched towers remain.
 const STROKES_BEFORE_THROWS := 3
 
 var _crates: Crates
@@ -16,7 +16,7 @@ var _number: int
 var _random := RandomNumberGenerator.new()
 var _strokes := 0
 var _seconds_left := 0.0
-## Where the hand goes next: positions and speeds.
+## The hand's next waypoints, as positions and speeds.
 var _path: Array[Array] = []
 
 
@@ -55,7 +55,7 @@ func _move(delta: float) -> void:
 		_path.pop_front()
 
 
-## Through the upper half of a tower, and back above all.
+## Plans a stroke through the upper half of a tower, and back up above all towers.
 func _plan_stroke(foot: Vector3) -> void:
 	var height := Vector3.UP * _random.randf_range(0.5, 0.9) * Crates.CRATES_A_TOWER
 	var half := Vector3.RIGHT.rotated(Vector3.UP, _random.randf_range(0.0, TAU)) * REACH
@@ -68,7 +68,7 @@ func _plan_stroke(foot: Vector3) -> void:
 	]
 
 
-## So that it would hit the upper half of the tower, were there no other before it.
+## Aims at the upper half of a tower. Another tower may be in the way.
 func _throw_at(foot: Vector3) -> void:
 	var from := Crates.beside(_number) + Vector3.UP * 4.0
 	var way := foot + Vector3.UP * 6.0 - from
@@ -76,7 +76,7 @@ func _throw_at(foot: Vector3) -> void:
 	_crates.throw(_crates.balls[_number], from, way / seconds + Vector3.UP * 9.8 * seconds / 2.0)
 
 
-## At first each player has towers of his own.
+## Each player starts with different towers.
 func _next_tower() -> Vector3:
 	if _strokes < STROKES_BEFORE_THROWS:
 		return Crates.foot_of(_number + Crates.PLAYERS * 2 * _strokes)

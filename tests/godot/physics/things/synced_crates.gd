@@ -1,6 +1,6 @@
 class_name SyncedCrates
 extends Crates
-## Shared by SyncedNode: the transform is a live property.
+## Replicated by SyncedNode, with the transform as a live property.
 
 
 func sharer() -> Node:

@@ -1,15 +1,16 @@
 class_name TickRecorder
 extends Node
-## Records in each physics tick where the crates are, how fast they move and which of them this player touches, and in each frame what
-## sharing took of the main thread. Writes all to a file, which tests/src/physics/recording.rs reads.
+## Records the crates' positions and speeds and this player's contacts in each physics tick, and the
+## main-thread time of replication in each frame. Writes a file that tests/src/physics/recording.rs
+## reads.
 
-## Two bodies that collide stay this far apart at most. A hand is moved into what it touches.
+## The maximum gap between two colliding bodies. A hand penetrates the bodies that it touches.
 const GAP := 0.02
 const TOUCHED_MAX := 8
 
 var _crates: Crates
 var _numbers: Dictionary[RID, int] = {}
-## This player's hand and ball, and the queries for what they touch.
+## This player's hand and ball, and the queries for their contacts.
 var _touching: Array[Node3D] = []
 var _queries: Array[PhysicsShapeQueryParameters3D] = []
 var _is_on := false
@@ -19,7 +20,7 @@ var _positions := PackedVector3Array()
 var _velocities := PackedVector3Array()
 ## For each touch: the tick, the crate, and whether it was by the hand (0) or by the ball (1).
 var _touches := PackedInt32Array()
-## For each frame: its time, and what sharing took, in microseconds.
+## For each frame: its time, and the time spent on replication, in microseconds.
 var _frames := PackedFloat64Array()
 
 

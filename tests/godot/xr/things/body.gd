@@ -1,5 +1,5 @@
 extends Node3D
-## A player's head and hands. Drawn to the headset where there is one.
+## A player's head and hands. Renders to the headset if there is one.
 
 func _ready() -> void:
 	var openxr := XRServer.find_interface("OpenXR")

@@ -1,6 +1,6 @@
 class_name Controller
 extends Node
-## A controller without a headset. Everything else is as with a real one: Godot's XRServer has it, and XR Tools follows it.
+## An emulated controller. It is registered with XRServer, so XR Tools treats it like a real one.
 
 const RELEASED := 0.0
 const PRESSED := 1.0
@@ -30,7 +30,7 @@ func place() -> Vector3:
 	return _pose.origin
 
 
-## Turns so that the hand's pickup function points at a place.
+## Rotates the controller so that the hand's pickup function points at [param target].
 func point_at(target: Vector3, pickup: Node3D) -> void:
 	_pose.basis = _pose.looking_at(target).basis * pickup.basis.inverse()
 	_put(_pose.origin)

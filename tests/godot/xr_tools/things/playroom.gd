@@ -1,16 +1,16 @@
 class_name Playroom
 extends Node3D
-## A room to play in with Godot XR Tools, and what a player does there with the right hand.
+## A test room for Godot XR Tools, with actions for the player's right hand.
 
 const BEFORE_IT := Vector3(0.0, 0.05, 0.2)
 const METERS_PER_SEC := 3.0
 
-## The name and the owner of each thing that the hand had to let go of.
+## The name and owner of each object whose pickup was denied.
 var denied: Array = []
 
 @onready var right_hand := Controller.plug_in(self, &"right_hand", Vector3(0.0, 1.4, 0.8))
 @onready var left_hand := Controller.plug_in(self, &"left_hand", Vector3(-0.4, 1.4, 0.8))
-## What the player sees of the right hand.
+## The visible right hand of the local player.
 @onready var seen_hand: Node3D = $XROrigin3D/RightHand/CollisionHand/Hand
 @onready var pickup: Node3D = $XROrigin3D/RightHand/CollisionHand/Pickup
 
@@ -40,13 +40,13 @@ func has_snapped(zone: NodePath, path: NodePath) -> bool:
 	return get_node(zone).get(&"picked_up_object") == get_node(path)
 
 
-## Another player's right hand, as it is shown here.
+## Returns the local copy of another player's right hand.
 func hand_of(player_id: int) -> Node3D:
 	var hands := hands_of(player_id)
 	return null if hands.is_empty() else hands[0].get_node("RightHand") as Node3D
 
 
-## The pairs of hands that are shown of a player.
+## Returns the pairs of hands that are displayed for a player.
 func hands_of(player_id: int) -> Array[Node]:
 	return $SyncedXRTools.find_children("Hands_%d_*" % player_id, "", false, false)
 
@@ -78,14 +78,14 @@ func release_grip() -> void:
 	await get_tree().create_timer(0.1).timeout
 
 
-## Throws what the hand holds straight up. The hand lets go while it still moves.
+## Throws the held object straight up, releasing it while the hand is still moving.
 func throw_up(meters_per_sec: float) -> void:
 	right_hand.move_to(right_hand.place() + Vector3.UP, meters_per_sec)
 	await get_tree().create_timer(0.2).timeout
 	right_hand.release_grip()
 
 
-## Closes the hand as soon as a thing comes by.
+## Closes the hand as soon as the object comes within reach.
 func catch(path: NodePath) -> void:
 	while not _is_offered(pickable(path)):
 		await get_tree().process_frame
@@ -97,7 +97,8 @@ func point_at(path: NodePath) -> void:
 	var thing := pickable(path)
 	right_hand.point_at(thing.global_position, pickup)
 	await get_tree().create_timer(0.2).timeout
-	# XR Tools 4.5.1 looks for a method "can_ranged_grab" where there is a property, so that it finds nothing.
+	# XR Tools 4.5.1 looks for a method "can_ranged_grab", but that is a property, so it finds no
+	# objects in range.
 	var in_range: Array = pickup.get(&"_object_in_ranged_area")
 	if thing not in in_range:
 		in_range.append(thing)
