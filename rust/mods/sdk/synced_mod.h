@@ -1,9 +1,10 @@
-/* The interface of SyncedNode's mods: game rules in C that the session's server runs.
+/* The C API for SyncedNode mods, which are game rules that run on the server.
  *
- * A mod is asked about every change that a player proposes on the confirmed lane, before anybody sees it, and may change the world on its
- * own. It has the functions on_propose, on_event and tick, or some of them. There are the standard headers
- * of the compiler, but no C library, no files, no clock and no random numbers. What it keeps in variables is gone at the next
- * call: what is to last belongs into the properties of nodes.
+ * A mod checks every change that a player proposes on the confirmed lane, before other players see
+ * it. It can also change the world itself. Define any of on_propose, on_event and tick. The
+ * compiler's freestanding headers are available, but there is no C library, file system, clock or
+ * random number generator. Global variables are reset before each call, so store persistent state
+ * in node properties.
  */
 #ifndef SYNCED_MOD_H
 #define SYNCED_MOD_H
@@ -14,15 +15,15 @@
 
 #define SYNCED_MOD_KEEP __attribute__((used, retain))
 
-/* The version of this interface, which the server checks. */
+/* The ABI version, which the server checks. */
 SYNCED_MOD_KEEP static const uint32_t synced_mod_abi = 1;
 
-/* A player, as SyncedSession.get_player_id() gives it; 0 is the server. */
+/* A player's ID, as returned by SyncedSession.get_player_id(). 0 is the server. */
 typedef uint32_t PlayerID;
-/* A synced node; 0 is none, or the root. */
+/* A synced node's ID. 0 means no node, or the root. */
 typedef uint64_t NodeID;
 
-/* As Godot's Variant.Type. */
+/* Matches Godot's Variant.Type. */
 typedef enum VariantType {
 	TYPE_NIL = 0,
 	TYPE_BOOL = 1,
@@ -58,19 +59,20 @@ typedef enum VariantType {
 
 typedef struct Variant {
 	uint32_t type; /* VariantType */
-	uint32_t size; /* of text in bytes; of an array in items; of a dictionary in pairs */
+	uint32_t size; /* bytes of a string, items of an array, or pairs of a dictionary */
 	union {
 		bool bool_value;
 		int64_t int_value;
 		double float_value;
-		/* Of vectors, quaternions and colours x, y, z, w; of a basis its columns; of a transform its columns, then the origin. */
+		/* Vectors, quaternions and colors: x, y, z, w. A basis: its columns.
+		 * A transform: its columns, then the origin. */
 		float floats[12];
-		int32_t ints[4];      /* of TYPE_VECTOR2I and TYPE_VECTOR3I */
-		NodeID node;          /* of TYPE_OBJECT */
-		const char *string;   /* with a zero at its end */
+		int32_t ints[4];      /* for TYPE_VECTOR2I and TYPE_VECTOR3I */
+		NodeID node;          /* for TYPE_OBJECT */
+		const char *string;   /* null-terminated */
 		const char *const *strings;
-		const struct Variant *items; /* of an array, or of a dictionary: a key and a value in turn */
-		const void *data;     /* of the other packed arrays */
+		const struct Variant *items; /* array items, or alternating keys and values */
+		const void *data;     /* for the other packed arrays */
 	};
 } Variant;
 
@@ -80,38 +82,41 @@ typedef struct Property {
 } Property;
 
 typedef enum MutationType {
-	MUTATION_SPAWN = 1,              /* a new node with these properties; also the first time that anybody brings a node of the scene */
+	MUTATION_SPAWN = 1,              /* a spawned node, or the first declaration of a scene node */
 	MUTATION_DESPAWN = 2,
-	MUTATION_REPARENT = 3,           /* to below `parent` */
-	MUTATION_SET_PROPERTIES = 4,     /* these properties, which may not be all */
+	MUTATION_REPARENT = 3,           /* moves the node below `parent` */
+	MUTATION_SET_PROPERTIES = 4,     /* `properties` lists only the written properties */
 	MUTATION_TRANSFER_OWNERSHIP = 5, /* to `new_owner` */
-	MUTATION_CALL = 6,               /* of `method` with these arguments, for everyone who is in the session */
+	MUTATION_CALL = 6,               /* calls `method` with `arguments` */
 } MutationType;
 
 typedef struct Mutation {
 	uint32_t type;   /* MutationType */
-	PlayerID player; /* who proposes it */
+	PlayerID player; /* the player who proposes the mutation */
 	NodeID node;
 	const char *node_name; /* in the scene tree */
-	PlayerID owner;        /* who owns the node now; 0 if nobody does */
+	PlayerID owner;        /* the node's current owner, or 0 if it is unowned */
 	PlayerID new_owner;
-	NodeID parent; /* the nearest synced node above, or 0 */
+	NodeID parent; /* the nearest synced ancestor, or 0 */
 	const char *method;
-	uint32_t size; /* how many properties or arguments there are */
+	uint32_t size; /* the number of properties or arguments */
 	Property *properties;
 	Variant *arguments;
 } Mutation;
 
-/* The mod's own function: returns NULL to allow a mutation, or a reason, which the player's script sees. It may change the values of
- * the properties and arguments; everyone gets the changed ones. Of a transaction with several mutations it is asked about each, and
- * one that is rejected takes the others with it. */
+/* Optional callback that checks a mutation. Return NULL to accept it, or a reason to reject it. The
+ * reason is passed to the player's script. If you modify the properties or arguments, all players
+ * receive the modified values. It is called for each mutation of a transaction, and rejecting one
+ * rejects the whole transaction. */
 SYNCED_MOD_KEEP const char *on_propose(Mutation *mutation);
 
-/* The mod's own function, if it has one: a player's mutation was confirmed. Here and in `tick` the mod may change the world itself. What it
- * changes is confirmed a moment later, all of it or nothing; until then get_property() gives the former values. */
+/* Optional callback for a player's confirmed mutation. The mod can change the world here and in
+ * `tick`. Its changes are confirmed atomically shortly afterward. Until then, get_property()
+ * returns the old values. */
 SYNCED_MOD_KEEP void on_event(const Mutation *mutation);
 
-/* The mod's own function, if it has one: called ten times a second while there are players, with SyncedSession.get_session_time_usec(). */
+/* Optional callback that runs ten times per second while players are connected. The argument is the
+ * value of SyncedSession.get_session_time_usec(). */
 SYNCED_MOD_KEEP void tick(uint64_t session_time_usec);
 
 static inline uint64_t synced_mod_call(uint64_t number, uint64_t first, uint64_t second, uint64_t third, uint64_t fourth) {
@@ -127,37 +132,37 @@ static inline uint64_t synced_mod_call(uint64_t number, uint64_t first, uint64_t
 /* Writes a line to the server's log. */
 static inline void print(const char *text) { synced_mod_call(500, (uint64_t)text, 0, 0, 0); }
 
-/* The node of the scene at a path from the root, like "Main/Door"; 0 if it is not in the session. Where its SyncedNode has another name,
- * that belongs to the path. */
+/* Returns the scene node at a path from the root, such as "Main/Door", or 0 if it is not in the
+ * session. If its SyncedNode has been renamed, append that name to the path. */
 static inline NodeID get_node(const char *path) { return synced_mod_call(501, (uint64_t)path, 0, 0, 0); }
 
-/* Reads a property as it is confirmed. Returns false and leaves TYPE_NIL if the node does not have it. */
+/* Reads a property's confirmed value. If it does not exist, stores TYPE_NIL and returns false. */
 static inline bool get_property(NodeID node, const char *name, Variant *value) {
 	return synced_mod_call(502, node, (uint64_t)name, (uint64_t)value, 0);
 }
 
-/* Who owns a node; 0 if nobody does. */
+/* Returns the node's owner, or 0 if it is unowned. */
 static inline PlayerID get_owner(NodeID node) { return (PlayerID)synced_mod_call(503, node, 0, 0, 0); }
 
-/* Whether a player's signed token names this role, like "admin". */
+/* Returns whether a player's signed token grants this role, such as "admin". */
 static inline bool has_role(PlayerID player, const char *role) {
 	return synced_mod_call(508, player, (uint64_t)role, 0, 0);
 }
 
-/* Sets a property. Returns false if the node does not have it. */
+/* Sets a property. Returns false if the property does not exist. */
 static inline bool set_property(NodeID node, const char *name, Variant value) {
 	return synced_mod_call(504, node, (uint64_t)name, (uint64_t)&value, 0);
 }
 
-/* Calls a method of the node's script for everyone, as SyncedNode.call_synced() does. */
+/* Calls a method of the node's script for every player, as SyncedNode.call_synced() does. */
 static inline void call_synced(NodeID node, const char *method, const Variant *arguments, uint32_t size) {
 	synced_mod_call(505, node, (uint64_t)method, (uint64_t)arguments, size);
 }
 
-/* Gives a node to a player; to 0, nobody owns it. */
+/* Transfers ownership of a node to a player. With 0, the node becomes unowned. */
 static inline void give_ownership(NodeID node, PlayerID player) { synced_mod_call(506, node, player, 0, 0); }
 
-/* Removes a node and those below it. */
+/* Despawns a node and its descendants. */
 static inline void despawn(NodeID node) { synced_mod_call(507, node, 0, 0, 0); }
 
 static inline Variant variant_bool(bool value) { return (Variant) { .type = TYPE_BOOL, .bool_value = value }; }
@@ -170,7 +175,7 @@ static inline Variant variant_string(const char *value) {
 	return (Variant) { .type = TYPE_STRING, .size = size, .string = value };
 }
 
-/* Whether two texts are the same. */
+/* Returns whether two strings are equal. */
 static inline bool string_equals(const char *first, const char *second) {
 	while (*first && *first == *second) first++, second++;
 	return *first == *second;

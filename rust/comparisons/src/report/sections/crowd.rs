@@ -32,11 +32,7 @@ const MEASURED: [(Writes, &str, &str); 4] = [
         "confirmed",
         "confirmed operations, mixed load",
     ),
-    (
-        Writes::Both,
-        "live",
-        "live values, mixed load",
-    ),
+    (Writes::Both, "live", "live values, mixed load"),
     (Writes::Confirmed, "confirmed", "confirmed operations only"),
     (Writes::Live, "live", "live values only"),
 ];
