@@ -6,7 +6,7 @@ use synced_protocol::{
 };
 use tokio::sync::mpsc;
 
-use crate::{clock, connection_group::ConnectionGroup, limits};
+use crate::{clock, connection::group::ConnectionGroup, limits};
 
 /// Storage for what a server of a cluster must not forget.
 ///

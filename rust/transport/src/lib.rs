@@ -91,72 +91,52 @@
 //! The congestion window is fixed, since one that shrinks on loss delays live data by hundreds of milliseconds. This is not congestion
 //! control: the logic must limit its own rate, and lower it when [`TransportStats`] shows loss.
 
-mod accept;
 mod address;
-mod address_error;
-mod client;
 pub mod clock;
 pub mod cluster;
 mod conditioner;
-mod congestion;
-mod connect;
 mod connection;
-mod connection_group;
-mod connection_handle;
-mod connection_slots;
-mod crypto;
 mod disk;
 mod driver;
-mod driver_thread;
-mod endpoint_role;
+mod endpoint;
 mod error;
-mod files;
-mod fingerprint;
-mod framing;
-mod handshake_rate;
-mod host_port;
-mod identity;
 pub mod limits;
-mod non_gro_socket;
 pub mod operator;
-mod packet_socket;
 mod peers;
-mod plain_socket;
-mod player_connections;
+mod players;
 pub mod process_usage;
-mod quic_config;
-mod reachable_ip;
-mod reader;
 mod sanitize;
-mod send_queue;
-mod served_certificate;
-mod server;
-mod server_verifier;
-mod signals;
 mod socket;
 mod stats;
 #[cfg(test)]
 mod testing;
 mod timer;
-mod trust;
-mod writer;
+mod tls;
 
-pub use address::ServerAddress;
-pub use address_error::{AddressError, DEFAULT_PORT};
-pub use client::{ClientEndpoint, ClientEndpointConfig};
+pub use address::{
+    error::{AddressError, DEFAULT_PORT},
+    host_port::HostPort,
+    reachable_ip::reachable_ip,
+    server_address::ServerAddress,
+};
 pub use conditioner::{conditions::NetworkConditions, control::NetworkConditioner};
-pub use crypto::crypto_provider;
 pub use disk::{Disk, DiskReports, WriteOutcome};
-pub use driver_thread::{ClientThread, DriverHandle};
+pub use driver::{
+    signals::{StopSignal, Waker},
+    thread::{ClientThread, DriverHandle},
+};
+pub use endpoint::{
+    client::{ClientEndpoint, ClientEndpointConfig},
+    cluster::{ClusterEndpoint, PeerEndpointConfig},
+    server::{ServerEndpoint, ServerEndpointConfig},
+};
 pub use error::TransportError;
-pub use fingerprint::{Fingerprint, InvalidFingerprint};
-pub use host_port::HostPort;
-pub use identity::{CERTIFICATE_FILE, KEY_FILE, ServerIdentity};
-pub use packet_socket::{PacketNetwork, PacketSocket};
-pub use peers::endpoint::{ClusterEndpoint, PeerEndpointConfig};
-pub use reachable_ip::reachable_ip;
-pub use served_certificate::ServedCertificate;
-pub use server::{ServerEndpoint, ServerEndpointConfig};
-pub use signals::{StopSignal, Waker};
+pub use socket::simulated::{PacketNetwork, PacketSocket};
 pub use stats::{TransportCounters, TransportStats};
-pub use trust::Trust;
+pub use tls::{
+    crypto::crypto_provider,
+    fingerprint::{Fingerprint, InvalidFingerprint},
+    identity::{CERTIFICATE_FILE, KEY_FILE, ServerIdentity},
+    served_certificate::ServedCertificate,
+    trust::Trust,
+};

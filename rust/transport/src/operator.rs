@@ -7,14 +7,12 @@ use synced_protocol::link::CloseCode;
 use tokio::{net::lookup_host, time};
 
 use crate::{
-    address_error::AddressError,
+    address::{error::AddressError, host_port::HostPort},
     cluster::{Credentials, Subject, cluster_verifier},
-    connection::close,
-    host_port::HostPort,
+    connection::{quic_config::client_endpoint_config, task::close},
     limits,
     peers::{quic_config, refusals},
-    quic_config::client_endpoint_config,
-    socket::BoundSocket,
+    socket::bound::BoundSocket,
 };
 
 /// Sends a request to the server of a cluster at `address`, its `host:port` for other servers, and returns the response. Both are

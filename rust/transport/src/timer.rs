@@ -128,11 +128,11 @@ mod imp {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::driver_thread;
+    use crate::driver::thread;
 
     #[test]
     fn a_timer_is_never_early_even_after_a_cancelled_one() {
-        let runtime = driver_thread::runtime().unwrap();
+        let runtime = thread::runtime().unwrap();
         runtime.block_on(async {
             let mut timer = PreciseTimer::new().unwrap();
             for (far, near) in [(50_000, 2_000), (300, 3_000), (900, 900), (1, 500)] {
@@ -151,7 +151,7 @@ mod tests {
 
     #[test]
     fn a_past_deadline_returns_immediately_and_the_last_one_never() {
-        let runtime = driver_thread::runtime().unwrap();
+        let runtime = thread::runtime().unwrap();
         runtime.block_on(async {
             let mut timer = PreciseTimer::new().unwrap();
             timer.until(Micros::ZERO).await;

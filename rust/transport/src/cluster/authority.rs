@@ -17,9 +17,11 @@ use super::{
 };
 use crate::{
     error::TransportError,
-    files,
-    fingerprint::Fingerprint,
-    identity::{self, certificate_error},
+    tls::{
+        files,
+        fingerprint::Fingerprint,
+        identity::{self, certificate_error},
+    },
 };
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);

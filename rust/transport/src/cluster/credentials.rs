@@ -4,10 +4,15 @@ use std::path::Path;
 
 use rustls::pki_types::{CertificateDer, UnixTime};
 
-use super::{
-    CertificateFiles, CertificateUsage, ClusterId, IssuedCertificate, Subject, check_chain,
+use super::{CertificateFiles, ClusterId, IssuedCertificate, Subject};
+use crate::{
+    error::TransportError,
+    tls::{
+        chain::{CertificateUsage, check_chain},
+        fingerprint::Fingerprint,
+        identity::ServerIdentity,
+    },
 };
-use crate::{error::TransportError, fingerprint::Fingerprint, identity::ServerIdentity};
 
 /// A certificate with its private key and the authority that signed it. They have been verified to belong together.
 #[derive(Debug, Clone)]

@@ -20,14 +20,12 @@
 //! ```
 
 mod authority;
-mod chain;
 mod credentials;
 mod keys;
 mod names;
 mod verifier;
 
 pub use authority::{CertificateAuthority, IssuedCertificate};
-pub(crate) use chain::{CertificateUsage, check_chain};
 pub use credentials::Credentials;
 pub use names::{ClusterId, InvalidClusterId, Subject};
 pub(crate) use verifier::{ClusterVerifier, cluster_verifier};

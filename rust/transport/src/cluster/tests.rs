@@ -9,7 +9,7 @@ use super::*;
 use crate::{
     Fingerprint, ServerIdentity, Trust,
     testing::TempDir,
-    trust::{TrustPolicy, verify_chain},
+    tls::trust::{TrustPolicy, verify_chain},
 };
 use synced_protocol::id::ServerId;
 

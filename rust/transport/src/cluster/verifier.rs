@@ -5,8 +5,11 @@ use std::sync::Arc;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use synced_protocol::id::ServerId;
 
-use super::{CertificateUsage, ClusterId, Credentials, Subject, check_chain};
-use crate::server_verifier::{CertificatePolicy, ServerVerifier};
+use super::{ClusterId, Credentials, Subject};
+use crate::tls::{
+    chain::{CertificateUsage, check_chain},
+    server_verifier::{CertificatePolicy, ServerVerifier},
+};
 
 /// Verifies the certificate of a cluster's server.
 pub(crate) type ClusterVerifier = ServerVerifier<ClusterServers>;

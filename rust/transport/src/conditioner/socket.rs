@@ -241,7 +241,10 @@ mod tests {
     use tokio::net::UdpSocket;
 
     use super::*;
-    use crate::{NetworkConditions, plain_socket, socket::bind};
+    use crate::{
+        NetworkConditions,
+        socket::{bound::bind, plain},
+    };
 
     /// A conditioned socket and a plain peer.
     struct Pair {
@@ -253,7 +256,7 @@ mod tests {
     impl Pair {
         async fn new() -> Self {
             let system = bind("127.0.0.1:0".parse().unwrap()).unwrap();
-            let system = plain_socket::wrap(system, &TokioRuntime).unwrap();
+            let system = plain::wrap(system, &TokioRuntime).unwrap();
             let conditioner = NetworkConditioner::new(1);
             let socket = Arc::new(ConditionedSocket::new(system, conditioner.clone()));
             let mut poller = socket.clone().create_io_poller();

@@ -18,8 +18,7 @@ use super::{
 };
 use crate::{
     cluster::{ClusterId, Subject},
-    connection,
-    connection_slots::ConnectionSlot,
+    connection::{slots::ConnectionSlot, task},
     limits,
 };
 
@@ -108,7 +107,7 @@ impl PeerAcceptor {
             reason: RefusalReason::ProtocolViolation,
             detail,
         };
-        connection::require_datagrams(connection).map_err(|error| broken(error.to_string()))?;
+        task::require_datagrams(connection).map_err(|error| broken(error.to_string()))?;
         let streams = match (
             PeerStreams::accept(connection).await,
             connection.close_reason(),

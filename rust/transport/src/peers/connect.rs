@@ -13,9 +13,8 @@ use tokio::{
 
 use super::{connection::PeerConnectionEvent, quic_config, refusals};
 use crate::{
-    address_error::AddressError,
+    address::{error::AddressError, host_port::HostPort},
     cluster::{ClusterVerifier, Credentials, cluster_verifier},
-    host_port::HostPort,
     limits::{
         PEER_CONNECT_TIMEOUT, PEER_FAST_RECONNECT_INTERVAL, PEER_FAST_RECONNECT_PERIOD,
         PEER_FAST_RECONNECT_TIMEOUT, PEER_RECONNECT_INTERVAL,
@@ -229,7 +228,7 @@ mod tests {
     use crate::{
         cluster::CertificateAuthority,
         limits::{PEER_IDLE_TIMEOUT, PEER_VERSIONS},
-        socket::BoundSocket,
+        socket::bound::BoundSocket,
     };
 
     const VERSIONS: RangeInclusive<u16> = PEER_VERSIONS;

@@ -16,13 +16,15 @@ use tokio::{
 
 use super::{refusals, streams::PeerStreams};
 use crate::{
-    connection::close,
-    connection_slots::ConnectionSlot,
+    connection::{
+        reader::{self, StreamEnd},
+        send_queue::SendQueue,
+        slots::ConnectionSlot,
+        task::close,
+        writer::{FrameWriteError, FrameWriter},
+    },
     limits,
-    reader::{self, StreamEnd},
-    send_queue::SendQueue,
     stats::{self, TransportStats},
-    writer::{FrameWriteError, FrameWriter},
 };
 
 /// Events of peers and operators, for the driver.

@@ -25,31 +25,29 @@ use super::{
     peer_set::PeerSet,
 };
 use crate::{
-    accept::Acceptor,
-    clock, connection,
-    connection_group::ConnectionGroup,
+    clock,
+    connection::{accept::Acceptor, group::ConnectionGroup, send_queue::SendQueueFull, task},
     disk::{Disk, DiskReport, DiskWriter},
     limits,
-    player_connections::log_panic,
-    send_queue::SendQueueFull,
+    players::connections::log_panic,
     stats::TransportStats,
 };
 
 /// The connections with the other servers, and the disk.
 #[derive(Debug)]
 pub(crate) struct PeerConnections<D> {
-    pub(super) peers: PeerSet,
-    pub(super) acceptor: Acceptor,
-    pub(super) handles: BTreeMap<ServerId, PeerConnectionHandle>,
-    pub(super) last_serial: u64,
-    pub(super) disk: DiskWriter<D>,
-    pub(super) requests: PendingRequests,
-    pub(super) senders: PeerEventSenders,
-    pub(super) events: mpsc::Receiver<PeerConnectionEvent>,
-    pub(super) datagrams: mpsc::Receiver<PeerPayload>,
-    pub(super) bulk: mpsc::Receiver<PeerPayload>,
-    pub(super) tasks: JoinSet<()>,
-    pub(super) stats: Arc<TransportStats>,
+    pub(crate) peers: PeerSet,
+    pub(crate) acceptor: Acceptor,
+    pub(crate) handles: BTreeMap<ServerId, PeerConnectionHandle>,
+    pub(crate) last_serial: u64,
+    pub(crate) disk: DiskWriter<D>,
+    pub(crate) requests: PendingRequests,
+    pub(crate) senders: PeerEventSenders,
+    pub(crate) events: mpsc::Receiver<PeerConnectionEvent>,
+    pub(crate) datagrams: mpsc::Receiver<PeerPayload>,
+    pub(crate) bulk: mpsc::Receiver<PeerPayload>,
+    pub(crate) tasks: JoinSet<()>,
+    pub(crate) stats: Arc<TransportStats>,
 }
 
 /// An event that the driver handles.
@@ -129,7 +127,7 @@ impl<L: PeerLogic + Send, D: Disk + Send> ConnectionGroup<L> for PeerConnections
         let _ = time::timeout(timeout, self.wait_until_all_closed(logic)).await;
         self.disk.end();
         let endpoint = self.acceptor.endpoint();
-        connection::close_endpoint(endpoint, CloseCode::ServerStopping);
+        task::close_endpoint(endpoint, CloseCode::ServerStopping);
         let _ = time::timeout(limits::DRAIN_TIMEOUT, endpoint.wait_idle()).await;
     }
 }
@@ -163,7 +161,7 @@ impl<D: Disk + Send> PeerConnections<D> {
         let (server, connection) = (established.server, established.connection);
         if !self.peers.contains(server) {
             // It was established while the logic removed the server.
-            return connection::close(&connection, CloseCode::Done);
+            return task::close(&connection, CloseCode::Done);
         }
         if let Some(previous) = self.handles.get(&server) {
             previous.close_now(CloseCode::Superseded);
@@ -172,7 +170,7 @@ impl<D: Disk + Send> PeerConnections<D> {
         }
         self.last_serial += 1;
         let handle = PeerConnectionHandle::new(self.last_serial, connection.clone());
-        tracing::info!(remote = %connection::remote(&connection), "connected with {server}");
+        tracing::info!(remote = %task::remote(&connection), "connected with {server}");
         let task = PeerConnectionTask {
             server,
             serial: handle.serial,
@@ -305,7 +303,7 @@ impl<D: Disk + Send> PeerConnections<D> {
                 Some(_) = self.bulk.recv() => {}
                 Some(event) = self.events.recv() => match event {
                     PeerConnectionEvent::Down(server, serial, why) => self.on_down(logic, server, serial, &why),
-                    PeerConnectionEvent::Up(established) => connection::close(&established.connection, CloseCode::ServerStopping),
+                    PeerConnectionEvent::Up(established) => task::close(&established.connection, CloseCode::ServerStopping),
                     PeerConnectionEvent::Frame(..) | PeerConnectionEvent::Operator(..) | PeerConnectionEvent::Request(..) => {}
                 },
             }

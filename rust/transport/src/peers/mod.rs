@@ -15,14 +15,13 @@
 //!
 //! The ALPN protocol `synced-peer/<version>` selects the version.
 
-mod acceptor;
-mod connect;
-mod connection;
-mod connection_handle;
-mod connections;
-pub(crate) mod endpoint;
-mod operator_requests;
-mod peer_set;
+pub(crate) mod acceptor;
+pub(crate) mod connect;
+pub(crate) mod connection;
+pub(crate) mod connection_handle;
+pub(crate) mod connections;
+pub(crate) mod operator_requests;
+pub(crate) mod peer_set;
 pub(crate) mod quic_config;
 mod reconnect;
 pub(crate) mod refusals;

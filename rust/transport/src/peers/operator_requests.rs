@@ -12,10 +12,10 @@ use tokio::{
 };
 
 use super::connection::PeerConnectionEvent;
-use crate::{connection_slots::ConnectionSlot, limits};
+use crate::{connection::slots::ConnectionSlot, limits};
 
 /// Serves the requests of one connection until it ends. Each has its own stream, with the whole request, then the response.
-pub(super) async fn serve(
+pub(crate) async fn serve(
     connection: Connection,
     _slot: ConnectionSlot,
     events: mpsc::Sender<PeerConnectionEvent>,
@@ -67,13 +67,13 @@ async fn forward(
 
 /// Requests that the logic has not responded to yet.
 #[derive(Debug, Default)]
-pub(super) struct PendingRequests {
+pub(crate) struct PendingRequests {
     last: u64,
     waiting: BTreeMap<RequestId, oneshot::Sender<Bytes>>,
 }
 
 impl PendingRequests {
-    pub(super) fn insert(&mut self, answer_to: oneshot::Sender<Bytes>) -> RequestId {
+    pub(crate) fn insert(&mut self, answer_to: oneshot::Sender<Bytes>) -> RequestId {
         self.waiting.retain(|_, waiting| !waiting.is_closed());
         self.last += 1;
         let request = RequestId(self.last);
@@ -81,7 +81,7 @@ impl PendingRequests {
         request
     }
 
-    pub(super) fn respond(&mut self, request: RequestId, answer: Bytes) {
+    pub(crate) fn respond(&mut self, request: RequestId, answer: Bytes) {
         if let Some(waiting) = self.waiting.remove(&request) {
             // Fails only if the operator has disconnected.
             let _ = waiting.send(answer);

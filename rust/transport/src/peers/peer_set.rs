@@ -12,7 +12,7 @@ use super::{connect::ConnectContext, reconnect::Reconnector};
 
 /// The peers that the logic wants, and the tasks that connect to them.
 #[derive(Debug)]
-pub(super) struct PeerSet {
+pub(crate) struct PeerSet {
     me: ServerId,
     context: ConnectContext,
     wanted: BTreeMap<ServerId, WantedPeer>,
@@ -28,7 +28,7 @@ struct WantedPeer {
 }
 
 impl PeerSet {
-    pub(super) fn new(me: ServerId, context: ConnectContext) -> Self {
+    pub(crate) fn new(me: ServerId, context: ConnectContext) -> Self {
         Self {
             me,
             context,
@@ -38,17 +38,17 @@ impl PeerSet {
     }
 
     /// The ids of the current peers, and of later ones.
-    pub(super) fn known(&self) -> watch::Receiver<BTreeSet<ServerId>> {
+    pub(crate) fn known(&self) -> watch::Receiver<BTreeSet<ServerId>> {
         self.known.subscribe()
     }
 
-    pub(super) fn contains(&self, server: ServerId) -> bool {
+    pub(crate) fn contains(&self, server: ServerId) -> bool {
         self.wanted.contains_key(&server)
     }
 
     /// Replaces the peers; this server itself is ignored. Tasks that connect are spawned in `tasks`. Returns the removed peers,
     /// whose connections are to be closed. For a peer whose address has changed a new connection is made.
-    pub(super) fn replace(
+    pub(crate) fn replace(
         &mut self,
         peers: Vec<PeerAddress>,
         tasks: &mut JoinSet<()>,
@@ -87,7 +87,7 @@ impl PeerSet {
     }
 
     /// Removes all peers.
-    pub(super) fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         for server in self.servers().collect::<Vec<_>>() {
             self.remove(server);
         }

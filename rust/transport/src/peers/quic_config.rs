@@ -7,11 +7,15 @@ use rustls::{RootCertStore, server::WebPkiClientVerifier, sign::SingleCertAndKey
 
 use crate::{
     cluster::{ClusterVerifier, Credentials},
-    congestion::FixedWindow,
-    crypto::crypto_provider,
+    connection::{
+        congestion::FixedWindow,
+        quic_config::{
+            ack_frequency, tls_error, transport_config, with_client_tls, with_server_tls,
+        },
+    },
     error::TransportError,
     limits,
-    quic_config::{ack_frequency, tls_error, transport_config, with_client_tls, with_server_tls},
+    tls::crypto::crypto_provider,
 };
 
 /// The ALPN protocol of operators.

@@ -11,7 +11,7 @@ use super::{
     connection::{EstablishedPeer, PeerConnectionEvent},
     streams::PeerStreams,
 };
-use crate::{clock, connection, limits};
+use crate::{clock, connection::task, limits};
 
 /// Connects to one peer, again after each lost connection. Of two servers, the one with the lower id connects.
 #[derive(Debug)]
@@ -84,7 +84,7 @@ impl Reconnector {
         let mut connector = PeerConnector::new(context, peer, self.attempts)?;
         let on_timeout = || log_unreachable(unreachable_log, peer, "no answer");
         let connection = connector.until_connected(last_address, on_timeout).await?;
-        connection::require_datagrams(&connection).map_err(|reason| reason.to_string())?;
+        task::require_datagrams(&connection).map_err(|reason| reason.to_string())?;
         match PeerStreams::open(&connection).await {
             Ok(streams) => Ok((connection, streams)),
             Err(error) => Err(error.0),

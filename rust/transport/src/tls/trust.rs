@@ -13,14 +13,14 @@ use rustls::{
 };
 use rustls_native_certs::CertificateResult;
 
-use crate::{
-    cluster::{CertificateUsage, check_chain},
+use super::{
+    chain::{CertificateUsage, check_chain},
     crypto::crypto_provider,
-    error::TransportError,
     fingerprint::Fingerprint,
     identity,
     server_verifier::{CertificatePolicy, ServerVerifier},
 };
+use crate::error::TransportError;
 
 /// Which server certificates a client accepts. A fingerprint in the server's address takes precedence.
 ///

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use bytes::Bytes;
 use synced_protocol::link::CloseCode;
 
-use crate::{
-    connection::{self, DatagramDropped},
-    limits::SEND_QUEUE_BYTES_MAX,
+use super::{
     send_queue::{SendQueue, SendQueueFull},
+    task::{self, DatagramDropped},
 };
+use crate::limits::SEND_QUEUE_BYTES_MAX;
 
 /// Sends on a connection and closes it, without blocking.
 #[derive(Debug)]
@@ -40,7 +40,7 @@ impl ConnectionHandle {
     }
 
     pub(crate) fn send_datagram(&self, datagram: Bytes) -> Result<(), DatagramDropped> {
-        connection::send_datagram(&self.connection, datagram)
+        task::send_datagram(&self.connection, datagram)
     }
 
     /// Closes the connection once the queued frames have been delivered.
@@ -51,6 +51,6 @@ impl ConnectionHandle {
     /// Closes the connection immediately.
     pub(crate) fn close_now(&self, code: CloseCode) {
         self.queue.close(code);
-        connection::close(&self.connection, code);
+        task::close(&self.connection, code);
     }
 }

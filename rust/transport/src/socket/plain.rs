@@ -121,7 +121,10 @@ mod tests {
     use quinn::{AsyncTimer, Endpoint, TokioRuntime};
 
     use super::*;
-    use crate::{ServedCertificate, ServerIdentity, quic_config, socket::bind, trust::TrustPolicy};
+    use crate::{
+        ServedCertificate, ServerIdentity, connection::quic_config, socket::bound::bind,
+        tls::trust::TrustPolicy,
+    };
 
     /// A system whose sockets lack what quinn insists on.
     #[derive(Debug)]

@@ -8,15 +8,10 @@ use synced_protocol::{
 };
 use tokio::task;
 
+use super::signals::{StopSignal, Waker};
 use crate::{
-    clock,
-    connection_group::ConnectionGroup,
-    error::TransportError,
-    limits,
-    player_connections::PlayerConnections,
-    signals::{StopSignal, Waker},
-    stats::TransportStats,
-    timer::PreciseTimer,
+    clock, connection::group::ConnectionGroup, error::TransportError, limits,
+    players::connections::PlayerConnections, stats::TransportStats, timer::PreciseTimer,
 };
 
 /// Drives one logic with the connections of its endpoints, in one task.

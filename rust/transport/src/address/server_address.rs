@@ -2,12 +2,11 @@
 
 use std::{fmt, str::FromStr};
 
-use crate::{
-    address_error::{AddressError, FINGERPRINT_KEY, SCHEME},
-    fingerprint::Fingerprint,
+use super::{
+    error::{AddressError, FINGERPRINT_KEY, SCHEME},
     host_port::HostPort,
-    limits::SERVERS_MAX,
 };
+use crate::{limits::SERVERS_MAX, tls::fingerprint::Fingerprint};
 
 /// The address of a server, or of several servers of a cluster: `synced://host:port,host:port#sha256=fingerprint`.
 ///
@@ -99,7 +98,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::address_error::DEFAULT_PORT;
+    use crate::address::error::DEFAULT_PORT;
 
     fn parse(text: &str) -> Result<ServerAddress, AddressError> {
         text.parse()

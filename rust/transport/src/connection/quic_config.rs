@@ -15,9 +15,13 @@ use rustls::{
 };
 use synced_protocol::limits::MAX_UDP_PAYLOAD_BYTES;
 
+use super::congestion::FixedWindow;
 use crate::{
-    congestion::FixedWindow, crypto::crypto_provider, error::TransportError,
-    identity::ServerIdentity, limits, served_certificate::ServedCertificate,
+    error::TransportError,
+    limits,
+    tls::{
+        crypto::crypto_provider, identity::ServerIdentity, served_certificate::ServedCertificate,
+    },
 };
 
 /// The ALPN protocol, by which TLS rejects other protocols over QUIC.

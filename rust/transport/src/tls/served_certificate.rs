@@ -7,7 +7,7 @@ use rustls::{
     sign::CertifiedKey,
 };
 
-use crate::identity::ServerIdentity;
+use super::identity::ServerIdentity;
 
 /// What an endpoint presents to its clients.
 #[derive(Debug, Clone)]

@@ -11,13 +11,12 @@ use tokio::{
     task,
 };
 
-use crate::{
-    connection_group::ConnectionGroup,
-    driver::Driver,
-    error::TransportError,
-    limits,
+use super::{
+    event_loop::Driver,
     signals::{StopSignal, Waker},
-    stats::TransportStats,
+};
+use crate::{
+    connection::group::ConnectionGroup, error::TransportError, limits, stats::TransportStats,
 };
 
 /// A handle to a driver in another thread. Dropping it signals the driver to stop, without waiting.

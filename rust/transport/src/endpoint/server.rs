@@ -8,23 +8,25 @@ use synced_protocol::{
 };
 
 use crate::{
-    accept::Acceptor,
-    connection_group::{ConnectionGroup, NoPeers},
+    connection::{
+        accept::Acceptor,
+        group::{ConnectionGroup, NoPeers},
+        quic_config,
+    },
     disk::{Disk, DiskAlone},
-    driver::Driver,
-    driver_thread::{self, DriverHandle},
-    endpoint_role::EndpointRole,
+    driver::{
+        event_loop::Driver,
+        signals::{StopSignal, Waker},
+        thread::{self, DriverHandle},
+    },
     error::TransportError,
-    fingerprint::Fingerprint,
-    identity::ServerIdentity,
     limits,
-    packet_socket::PacketNetwork,
-    player_connections::PlayerConnections,
-    quic_config,
-    served_certificate::ServedCertificate,
-    signals::{StopSignal, Waker},
-    socket::BoundSocket,
+    players::{connections::PlayerConnections, role::EndpointRole},
+    socket::{bound::BoundSocket, simulated::PacketNetwork},
     stats::TransportStats,
+    tls::{
+        fingerprint::Fingerprint, identity::ServerIdentity, served_certificate::ServedCertificate,
+    },
 };
 
 /// How a server listens.
@@ -175,12 +177,12 @@ impl ServerEndpoint {
         peers: P,
         waker: Waker,
     ) -> Result<DriverHandle<L>, TransportError> {
-        let runtime = driver_thread::runtime()?;
+        let runtime = thread::runtime()?;
         let driver = {
             let _within = runtime.enter();
             self.into_driver(logic, peers)?
         };
-        driver_thread::spawn("synced-server", runtime, driver, waker)
+        thread::spawn("synced-server", runtime, driver, waker)
     }
 
     pub(crate) fn into_driver<L: Logic + Send, P: ConnectionGroup<L>>(

@@ -4,7 +4,7 @@ use std::{fmt, net::Ipv6Addr, str::FromStr};
 
 use rustls::pki_types::ServerName;
 
-use crate::address_error::{AddressError, DEFAULT_PORT};
+use super::error::{AddressError, DEFAULT_PORT};
 
 /// A host and a UDP port: `host:port`.
 ///

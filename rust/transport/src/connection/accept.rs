@@ -5,15 +5,12 @@ use std::sync::Arc;
 use quinn::{Endpoint, Incoming};
 use tokio::{sync::mpsc, task::JoinSet, time};
 
-use crate::{
-    clock,
-    connection::{self, ConnectionEvent, EstablishedConnection},
-    connection_slots::{ConnectionSlot, ConnectionSlots},
+use super::{
     handshake_rate::HandshakeRate,
-    limits,
-    sanitize::sanitize,
-    stats::TransportStats,
+    slots::{ConnectionSlot, ConnectionSlots},
+    task::{self, ConnectionEvent, EstablishedConnection},
 };
+use crate::{clock, limits, sanitize::sanitize, stats::TransportStats};
 
 /// Accepts connections of one endpoint as far as the limits allow.
 #[derive(Debug, Clone)]
@@ -146,7 +143,7 @@ pub(crate) async fn accept_player(
 ) {
     let remote = incoming.remote_address();
     let refused = match time::timeout(limits::HANDSHAKE_TIMEOUT, incoming).await {
-        Ok(Ok(connection)) => match connection::require_datagrams(&connection) {
+        Ok(Ok(connection)) => match task::require_datagrams(&connection) {
             Ok(()) => {
                 let established = EstablishedConnection {
                     connection,

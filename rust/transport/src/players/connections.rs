@@ -13,12 +13,14 @@ use tokio::{
     time,
 };
 
+use super::role::EndpointRole;
 use crate::{
     clock,
-    connection::{self, ConnectionEvent, ConnectionTask, EstablishedConnection, EventSenders},
-    connection_group::ConnectionGroup,
-    connection_handle::ConnectionHandle,
-    endpoint_role::EndpointRole,
+    connection::{
+        group::ConnectionGroup,
+        handle::ConnectionHandle,
+        task::{self, ConnectionEvent, ConnectionTask, EstablishedConnection, EventSenders},
+    },
     limits,
     stats::TransportStats,
 };
@@ -116,10 +118,10 @@ impl PlayerConnections {
     ) {
         if attempt.is_some_and(|attempt| self.attempts.remove(&attempt).is_none()) {
             // It was established while the logic closed it.
-            return connection::close(&established.connection, self.role.close_code());
+            return task::close(&established.connection, self.role.close_code());
         }
         let id = attempt.unwrap_or_else(|| self.next_id());
-        let remote = connection::remote(&established.connection);
+        let remote = task::remote(&established.connection);
         let handle = ConnectionHandle::new(established.connection.clone());
         let task = ConnectionTask {
             id,
@@ -234,7 +236,7 @@ impl PlayerConnections {
                 Some(_) = self.datagrams.recv() => {}
                 Some(event) = self.events.recv() => match event {
                     ConnectionEvent::Closed(connection, reason) => self.on_closed(logic, connection, reason),
-                    ConnectionEvent::Established(_, established) => connection::close(&established.connection, close_code),
+                    ConnectionEvent::Established(_, established) => task::close(&established.connection, close_code),
                     ConnectionEvent::Frame(..) | ConnectionEvent::ConnectFailed(..) => {}
                 },
             }

@@ -9,10 +9,12 @@ use tokio::{
     time,
 };
 
+use super::connect::Connector;
 use crate::{
-    accept::{self, Acceptor},
-    connect::Connector,
-    connection::{self, ConnectionEvent},
+    connection::{
+        accept::{self, Acceptor},
+        task::{self, ConnectionEvent},
+    },
     limits,
     stats::TransportStats,
 };
@@ -89,7 +91,7 @@ impl EndpointRole {
     /// Closes the endpoint after its connections, and waits for the last packets to be sent.
     pub(crate) async fn close_endpoint(&self) {
         if let Self::Server(acceptor, _) = self {
-            connection::close_endpoint(acceptor.endpoint(), self.close_code());
+            task::close_endpoint(acceptor.endpoint(), self.close_code());
             let _ = time::timeout(limits::DRAIN_TIMEOUT, acceptor.endpoint().wait_idle()).await;
         }
     }

@@ -9,12 +9,13 @@ use std::{
 use quinn::{AsyncUdpSocket, Endpoint, EndpointConfig, TokioRuntime};
 use socket2::{Domain, Protocol, Socket, Type};
 
+use super::{
+    non_gro, plain,
+    simulated::{PacketNetwork, PacketSocket, QuicPacketSocket},
+};
 use crate::{
     conditioner::{control::NetworkConditioner, socket::ConditionedSocket},
     limits::SOCKET_BUFFER_BYTES,
-    non_gro_socket,
-    packet_socket::{PacketNetwork, PacketSocket, QuicPacketSocket},
-    plain_socket,
 };
 
 /// A bound UDP socket of the system or of a simulated network.
@@ -63,15 +64,13 @@ impl BoundSocket {
         server: quinn::ServerConfig,
     ) -> io::Result<Endpoint> {
         self.endpoint(config, Some(server), |socket| {
-            plain_socket::wrap(socket, &TokioRuntime)
+            plain::wrap(socket, &TokioRuntime)
         })
     }
 
     /// Creates a client's endpoint on this socket. Must be called within a runtime.
     pub(crate) fn client_endpoint(self, config: EndpointConfig) -> io::Result<Endpoint> {
-        self.endpoint(config, None, |socket| {
-            non_gro_socket::wrap(socket, &TokioRuntime)
-        })
+        self.endpoint(config, None, |socket| non_gro::wrap(socket, &TokioRuntime))
     }
 
     /// Like [`client_endpoint`](Self::client_endpoint), behind an emulated network.
@@ -81,7 +80,7 @@ impl BoundSocket {
         conditioner: NetworkConditioner,
     ) -> io::Result<Endpoint> {
         self.endpoint(config, None, |socket| {
-            let socket = non_gro_socket::wrap(socket, &TokioRuntime)?;
+            let socket = non_gro::wrap(socket, &TokioRuntime)?;
             Ok(Arc::new(ConditionedSocket::new(socket, conditioner)))
         })
     }

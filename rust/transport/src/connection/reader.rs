@@ -5,7 +5,7 @@ use tokio::sync::mpsc;
 
 use bytes::Bytes;
 
-use crate::framing::FrameDecoder;
+use super::framing::FrameDecoder;
 
 /// Why a stream has no more frames.
 #[derive(Debug)]

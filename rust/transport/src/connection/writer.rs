@@ -6,7 +6,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use quinn::{SendStream, WriteError};
 use tokio::time;
 
-use crate::{framing, send_queue::SendQueue};
+use super::{framing, send_queue::SendQueue};
 
 /// Why no more frames can be written.
 #[derive(Debug)]

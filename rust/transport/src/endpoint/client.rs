@@ -8,21 +8,20 @@ use std::{
 use synced_protocol::link::Logic;
 
 use crate::{
-    address::ServerAddress,
+    address::server_address::ServerAddress,
     conditioner::control::NetworkConditioner,
-    connect::Connector,
-    connection_group::NoPeers,
-    driver::Driver,
-    driver_thread::ClientThread,
-    driver_thread::{self, DriverHandle},
-    endpoint_role::EndpointRole,
+    connection::group::NoPeers,
+    driver::{
+        event_loop::Driver,
+        signals::{StopSignal, Waker},
+        thread::{self, ClientThread, DriverHandle},
+    },
     error::TransportError,
     limits,
-    packet_socket::PacketNetwork,
-    player_connections::PlayerConnections,
-    signals::{StopSignal, Waker},
+    players::{connect::Connector, connections::PlayerConnections, role::EndpointRole},
+    socket::simulated::PacketNetwork,
     stats::TransportStats,
-    trust::{Trust, TrustPolicy},
+    tls::trust::{Trust, TrustPolicy},
 };
 
 /// How a client connects to its server.
@@ -114,12 +113,12 @@ impl ClientEndpoint {
         logic: L,
         waker: Waker,
     ) -> Result<DriverHandle<L>, TransportError> {
-        let runtime = driver_thread::runtime()?;
+        let runtime = thread::runtime()?;
         let driver = {
             let _within = runtime.enter();
             self.into_driver(logic)?
         };
-        driver_thread::spawn("synced-client", runtime, driver, waker)
+        thread::spawn("synced-client", runtime, driver, waker)
     }
 
     /// Like [`run`](Self::run), in a thread that many clients may share.

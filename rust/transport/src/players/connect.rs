@@ -16,17 +16,17 @@ use synced_protocol::link::{CloseReason, Target};
 use tokio::{net::lookup_host, task::JoinSet, task::spawn_blocking, time};
 
 use crate::{
-    address::ServerAddress,
+    address::{host_port::HostPort, server_address::ServerAddress},
     conditioner::control::NetworkConditioner,
-    connection::{self, EstablishedConnection},
-    host_port::HostPort,
+    connection::{
+        quic_config,
+        task::{self, EstablishedConnection},
+    },
     limits,
-    packet_socket::PacketNetwork,
     peers::refusals::NO_APPLICATION_PROTOCOL,
-    quic_config,
     sanitize::sanitize,
-    socket::BoundSocket,
-    trust::{TrustPolicy, TrustVerifier},
+    socket::{bound::BoundSocket, simulated::PacketNetwork},
+    tls::trust::{TrustPolicy, TrustVerifier},
 };
 
 /// Connects to one of the configured servers, or to another server that they named.
@@ -138,7 +138,7 @@ impl Connector {
         let connection = connecting
             .await
             .map_err(|error| connect_failure(address, error, &verifier))?;
-        connection::require_datagrams(&connection)
+        task::require_datagrams(&connection)
             .map_err(|reason| ConnectFailure::Unreachable(format!("{address}: {reason}")))?;
         Ok(EstablishedConnection {
             connection,
@@ -267,7 +267,7 @@ mod tests {
                 .clone()
                 .connect_to_address(address, "localhost".to_owned())
         });
-        let runtime = crate::driver_thread::runtime().unwrap();
+        let runtime = crate::driver::thread::runtime().unwrap();
         runtime.block_on(happy_eyeballs(attempts))
     }
 

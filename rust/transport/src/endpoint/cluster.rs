@@ -6,22 +6,24 @@ use quinn::Endpoint;
 use synced_protocol::{id::ServerId, peer::PeerLogic};
 use tokio::{sync::mpsc, task::JoinSet};
 
-use super::{
-    acceptor::PeerAcceptor, connect::ConnectContext, connection::PeerEventSenders,
-    connections::PeerConnections, operator_requests::PendingRequests, peer_set::PeerSet,
-    quic_config, refusals::RefusalLog,
-};
+use super::server::{ServerEndpoint, ServerEndpointConfig};
 use crate::{
-    accept::Acceptor,
     cluster::{Credentials, Subject},
+    connection::accept::Acceptor,
     disk::{Disk, DiskWriter},
-    driver::Driver,
-    driver_thread::{self, DriverHandle},
+    driver::{
+        event_loop::Driver,
+        signals::{StopSignal, Waker},
+        thread::{self, DriverHandle},
+    },
     error::TransportError,
     limits,
-    server::{ServerEndpoint, ServerEndpointConfig},
-    signals::{StopSignal, Waker},
-    socket::BoundSocket,
+    peers::{
+        acceptor::PeerAcceptor, connect::ConnectContext, connection::PeerEventSenders,
+        connections::PeerConnections, operator_requests::PendingRequests, peer_set::PeerSet,
+        quic_config, refusals::RefusalLog,
+    },
+    socket::bound::BoundSocket,
     stats::TransportStats,
 };
 
@@ -148,12 +150,12 @@ impl ClusterEndpoint {
         L: PeerLogic + Send + 'static,
         D: Disk + Send + 'static,
     {
-        let runtime = driver_thread::runtime()?;
+        let runtime = thread::runtime()?;
         let driver = {
             let _within = runtime.enter();
             self.into_driver(logic, disk)?
         };
-        driver_thread::spawn("synced-server", runtime, driver, waker)
+        thread::spawn("synced-server", runtime, driver, waker)
     }
 
     fn into_driver<L: PeerLogic + Send, D: Disk + Send>(
@@ -162,7 +164,7 @@ impl ClusterEndpoint {
         disk: D,
     ) -> Result<Driver<L, PeerConnections<D>>, TransportError> {
         let identity = self.config.credentials.identity();
-        let config = crate::quic_config::endpoint_config(identity, "peers");
+        let config = crate::connection::quic_config::endpoint_config(identity, "peers");
         let endpoint = self.socket.server_endpoint(config, self.server_config);
         let endpoint =
             endpoint.map_err(|error| TransportError::system("a socket poller", error))?;

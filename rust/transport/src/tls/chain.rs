@@ -3,7 +3,7 @@
 use rustls::pki_types::{CertificateDer, UnixTime};
 use webpki::{EndEntityCert, Error, KeyUsage, anchor_from_trusted_cert};
 
-use crate::crypto::crypto_provider;
+use super::crypto::crypto_provider;
 
 /// `serverAuth` of RFC 5280 section 4.2.1.12, as DER without tag and length.
 const SERVER_AUTHENTICATION: &[u8] = &[43, 6, 1, 5, 5, 7, 3, 1];

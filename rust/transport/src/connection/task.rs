@@ -10,14 +10,16 @@ use synced_protocol::{
 };
 use tokio::{sync::mpsc, time};
 
-use crate::{
-    connection_slots::ConnectionSlot,
-    limits,
+use super::{
     reader::{self, StreamEnd},
-    sanitize::sanitize,
     send_queue::SendQueue,
-    stats::{self, TransportStats},
+    slots::ConnectionSlot,
     writer::{FrameWriteError, FrameWriter},
+};
+use crate::{
+    limits,
+    sanitize::sanitize,
+    stats::{self, TransportStats},
 };
 
 /// Events of connections for the driver, in order for each connection.

@@ -17,7 +17,7 @@ use quinn::{
     udp::{RecvMeta, Transmit},
 };
 
-use crate::plain_socket;
+use super::plain;
 
 /// A socket whose GRO is disabled.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ pub(crate) fn wrap(
     runtime: &impl Runtime,
 ) -> io::Result<Arc<dyn AsyncUdpSocket>> {
     let same = socket.try_clone()?;
-    let wrapped = plain_socket::wrap(socket, runtime)?;
+    let wrapped = plain::wrap(socket, runtime)?;
     Ok(if disable_gro(&same) {
         Arc::new(NonGroSocket(wrapped))
     } else {
@@ -90,7 +90,7 @@ mod tests {
     use quinn::TokioRuntime;
 
     use super::*;
-    use crate::socket::bind;
+    use crate::socket::bound::bind;
 
     const PACKET_BYTES: usize = 100;
 
@@ -129,7 +129,7 @@ mod tests {
 
     #[tokio::test]
     async fn packets_that_were_sent_together_are_received_separately() {
-        let whole = plain_socket::wrap(socket(), &TokioRuntime).unwrap();
+        let whole = plain::wrap(socket(), &TokioRuntime).unwrap();
         if whole.max_receive_segments() == 1 {
             eprintln!("this system keeps packets apart by itself");
             return;

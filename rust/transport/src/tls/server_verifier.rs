@@ -9,7 +9,7 @@ use rustls::{
     pki_types::{CertificateDer, ServerName, UnixTime},
 };
 
-use crate::crypto::crypto_provider;
+use super::crypto::crypto_provider;
 
 /// Decides which certificates are accepted.
 pub(crate) trait CertificatePolicy: Debug + Send + Sync {

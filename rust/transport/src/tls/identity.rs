@@ -9,12 +9,12 @@ use rustls::{
     sign::CertifiedKey,
 };
 
-use crate::{
+use super::{
     crypto::crypto_provider,
-    error::TransportError,
     files::{read, write_new},
     fingerprint::Fingerprint,
 };
+use crate::error::TransportError;
 
 /// The certificate's file in the folder of [`ServerIdentity::load_or_create`].
 pub const CERTIFICATE_FILE: &str = "cert.pem";

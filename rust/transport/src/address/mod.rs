@@ -1,0 +1,6 @@
+//! Server addresses, and how they are parsed and printed.
+
+pub(crate) mod error;
+pub(crate) mod host_port;
+pub(crate) mod reachable_ip;
+pub(crate) mod server_address;

@@ -1,0 +1,5 @@
+//! The event loop that drives a logic, and the threads that run it.
+
+pub(crate) mod event_loop;
+pub(crate) mod signals;
+pub(crate) mod thread;
