@@ -6,7 +6,7 @@ use synced_protocol::{
 };
 use tokio::sync::mpsc;
 
-use crate::{clock, connection::group::ConnectionGroup, limits};
+use crate::{clock, connection::group::ConnectionGroup};
 
 /// Storage for what a server of a cluster must not forget.
 ///
@@ -78,94 +78,66 @@ impl<D: Disk> DiskWriter<D> {
         }
     }
 
-    /// Returns the event for the logic, if there is one already.
-    pub(crate) fn write(&mut self, write: StoreWrite) -> Option<PeerEvent> {
+    /// Starts a write, and notifies the logic if the write completes or fails immediately.
+    pub(crate) fn write(&mut self, logic: &mut impl PeerLogic, write: StoreWrite) {
         if self.failed {
-            return None;
+            return;
         }
         let id = write.id;
         match self.disk.write(write) {
-            Ok(WriteOutcome::Already) => Some(PeerEvent::Stored { write: id }),
-            Ok(WriteOutcome::Later) => None,
-            Err(reason) => self.event_for(DiskReport::Failed(reason)),
+            Ok(WriteOutcome::Already) => self.notify(logic, DiskReport::Stored(id)),
+            Ok(WriteOutcome::Later) => {}
+            Err(reason) => self.notify(logic, DiskReport::Failed(reason)),
         }
     }
 
-    /// Waits for the next report; `None` if no more can come. Cancel-safe.
+    /// Waits for the next report. Returns `None` if no more reports can arrive. Cancel-safe.
     pub(crate) async fn next_report(&mut self) -> Option<DiskReport> {
         self.reports.recv().await
     }
 
-    /// A report that is already there.
-    pub(crate) fn try_report(&mut self) -> Option<DiskReport> {
-        self.reports.try_recv().ok()
-    }
-
-    /// The event for the logic. Only the first failure is reported.
-    pub(crate) fn event_for(&mut self, report: DiskReport) -> Option<PeerEvent> {
-        match report {
-            DiskReport::Stored(write) => Some(PeerEvent::Stored { write }),
+    /// Only the first failure is passed to the logic.
+    fn notify(&mut self, logic: &mut impl PeerLogic, report: DiskReport) {
+        let event = match report {
+            DiskReport::Stored(write) => PeerEvent::Stored { write },
+            DiskReport::Failed(_) if self.failed => return,
             DiskReport::Failed(reason) => {
-                let first = !std::mem::replace(&mut self.failed, true);
-                first.then_some(PeerEvent::StoreFailed { reason })
+                self.failed = true;
+                PeerEvent::StoreFailed { reason }
             }
-        }
-    }
-
-    pub(crate) fn end(&mut self) {
-        self.disk.end();
+        };
+        logic.handle_peer(clock::now(), event);
     }
 }
 
-/// The disk of a server alone, which has no other servers.
-#[derive(Debug)]
-pub(crate) struct DiskAlone<D>(DiskWriter<D>);
-
-impl<D: Disk> DiskAlone<D> {
-    pub(crate) fn new(disk: D) -> Self {
-        Self(DiskWriter::new(disk))
-    }
-}
-
-impl<L: PeerLogic + Send, D: Disk + Send> ConnectionGroup<L> for DiskAlone<D> {
+impl<L: PeerLogic + Send, D: Disk + Send> ConnectionGroup<L> for DiskWriter<D> {
     type Event = DiskReport;
 
-    async fn next_event(&mut self) -> DiskReport {
-        match self.0.next_report().await {
-            Some(report) => report,
+    async fn next_event(&mut self) -> Option<DiskReport> {
+        match self.next_report().await {
+            Some(report) => Some(report),
             None => std::future::pending().await,
         }
     }
 
     fn handle_event(&mut self, logic: &mut L, report: DiskReport) {
-        if let Some(event) = self.0.event_for(report) {
-            logic.handle_peer(clock::now(), event);
-        }
+        self.notify(logic, report);
     }
 
     fn handle_pending(&mut self, logic: &mut L) {
-        while let Some(report) = self.0.try_report() {
-            self.handle_event(logic, report);
+        while let Ok(report) = self.reports.try_recv() {
+            self.notify(logic, report);
         }
     }
 
-    fn perform_outputs(&mut self, logic: &mut L) -> usize {
-        for done in 0..limits::OUTPUTS_MAX {
-            let Some(output) = logic.poll_peer_output() else {
-                return done;
-            };
-            if let PeerOutput::Store(write) = output
-                && let Some(event) = self.0.write(write)
-            {
-                logic.handle_peer(clock::now(), event);
-            }
+    fn perform_output(&mut self, logic: &mut L) -> Option<()> {
+        if let PeerOutput::Store(write) = logic.poll_peer_output()? {
+            self.write(logic, write);
         }
-        limits::OUTPUTS_MAX
+        Some(())
     }
-
-    fn begin_shutdown(&mut self, _: &mut L) {}
 
     async fn finish_shutdown(&mut self, _: &mut L) {
-        self.0.end();
+        self.disk.end();
     }
 }

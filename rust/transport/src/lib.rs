@@ -126,11 +126,13 @@ pub use driver::{
     thread::{ClientThread, DriverHandle},
 };
 pub use endpoint::{
-    client::{ClientEndpoint, ClientEndpointConfig},
-    cluster::{ClusterEndpoint, PeerEndpointConfig},
+    client::ClientEndpoint,
+    cluster::ClusterEndpoint,
     server::{ServerEndpoint, ServerEndpointConfig},
 };
 pub use error::TransportError;
+pub use peers::config::PeerEndpointConfig;
+pub use players::client_config::ClientEndpointConfig;
 pub use socket::simulated::{PacketNetwork, PacketSocket};
 pub use stats::{TransportCounters, TransportStats};
 pub use tls::{

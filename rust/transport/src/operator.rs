@@ -4,12 +4,12 @@ use std::{fmt, net::IpAddr, time::Duration};
 
 use quinn::{Connection, Endpoint};
 use synced_protocol::link::CloseCode;
-use tokio::{net::lookup_host, time};
+use tokio::time;
 
 use crate::{
     address::{error::AddressError, host_port::HostPort},
     cluster::{Credentials, Subject, cluster_verifier},
-    connection::{quic_config::client_endpoint_config, task::close},
+    connection::{quic::close, quic_config::client_endpoint_config},
     limits,
     peers::{quic_config, refusals},
     socket::bound::BoundSocket,
@@ -79,11 +79,13 @@ impl OperatorConnection {
     }
 
     async fn open(server: &HostPort, credentials: &Credentials) -> Result<Self, String> {
-        let addresses = lookup_host((server.host(), server.port()))
-            .await
-            .map_err(|error| format!("the name has no address: {error}"))?;
-        let mut failure = "the name has no address".to_owned();
-        for address in addresses.take(limits::ADDRESSES_MAX) {
+        let mut failure = String::new();
+        for address in server
+            .resolve()
+            .await?
+            .into_iter()
+            .take(limits::ADDRESSES_MAX)
+        {
             let verifier = cluster_verifier(credentials, None);
             let protocols = vec![quic_config::OPERATOR_PROTOCOL.to_vec()];
             let config = quic_config::client_config(credentials, verifier.clone(), protocols, true)
@@ -120,12 +122,8 @@ impl OperatorConnection {
             let response = receive.read_to_end(limits::OPERATOR_RESPONSE_BYTES_MAX);
             response.await.map_err(describe)
         };
-        // If the connection has ended, its reason says more.
         let response: Result<_, String> = response.await;
-        response.map_err(|error| match self.connection.close_reason() {
-            Some(reason) => refusals::describe(&reason),
-            None => error,
-        })
+        response.map_err(|error| refusals::describe_stream_error(&self.connection, &error))
     }
 }
 

@@ -17,8 +17,14 @@ use synced_protocol::{
 
 /// A logic with one output, which records its events.
 pub(crate) struct EventRecorder {
-    pub(crate) first: Option<Output>,
-    pub(crate) events: mpsc::Sender<Event>,
+    first: Option<Output>,
+    events: mpsc::Sender<Event>,
+}
+
+impl EventRecorder {
+    pub(crate) fn new(first: Option<Output>, events: mpsc::Sender<Event>) -> Self {
+        Self { first, events }
+    }
 }
 
 impl Logic for EventRecorder {

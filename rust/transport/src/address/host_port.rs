@@ -1,8 +1,13 @@
 //! A host and its port, as written in a server address.
 
-use std::{fmt, net::Ipv6Addr, str::FromStr};
+use std::{
+    fmt,
+    net::{Ipv6Addr, SocketAddr},
+    str::FromStr,
+};
 
 use rustls::pki_types::ServerName;
+use tokio::net::lookup_host;
 
 use super::error::{AddressError, DEFAULT_PORT};
 
@@ -12,8 +17,8 @@ use super::error::{AddressError, DEFAULT_PORT};
 /// [`DEFAULT_PORT`].
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct HostPort {
-    pub(crate) host: String,
-    pub(crate) port: u16,
+    host: String,
+    port: u16,
 }
 
 impl HostPort {
@@ -27,6 +32,17 @@ impl HostPort {
     #[must_use]
     pub fn port(&self) -> u16 {
         self.port
+    }
+
+    /// Returns at least one address, or an error message.
+    pub(crate) async fn resolve(&self) -> Result<Vec<SocketAddr>, String> {
+        let failed = |why: &dyn fmt::Display| format!("cannot resolve \"{}\": {why}", self.host);
+        let found = lookup_host((self.host(), self.port)).await;
+        let addresses: Vec<_> = found.map_err(|error| failed(&error))?.collect();
+        if addresses.is_empty() {
+            return Err(failed(&"no addresses found"));
+        }
+        Ok(addresses)
     }
 }
 
@@ -54,9 +70,9 @@ impl FromStr for HostPort {
     }
 }
 
-fn split_port(place: &str) -> Result<(&str, u16), AddressError> {
-    if let Some(bracketed) = place.strip_prefix('[') {
-        let unclosed = || AddressError::Host(place.to_owned());
+fn split_port(text: &str) -> Result<(&str, u16), AddressError> {
+    if let Some(bracketed) = text.strip_prefix('[') {
+        let unclosed = || AddressError::Host(text.to_owned());
         let (host, rest) = bracketed.split_once(']').ok_or_else(unclosed)?;
         host.parse::<Ipv6Addr>().map_err(|_| unclosed())?;
         return match rest.strip_prefix(':') {
@@ -65,9 +81,9 @@ fn split_port(place: &str) -> Result<(&str, u16), AddressError> {
             None => Err(unclosed()),
         };
     }
-    match place.split_once(':') {
-        None => Ok((place, DEFAULT_PORT)),
-        Some(_) if place.parse::<Ipv6Addr>().is_ok() => Ok((place, DEFAULT_PORT)),
+    match text.split_once(':') {
+        None => Ok((text, DEFAULT_PORT)),
+        Some(_) if text.parse::<Ipv6Addr>().is_ok() => Ok((text, DEFAULT_PORT)),
         Some((host, digits)) => Ok((host, port(digits)?)),
     }
 }

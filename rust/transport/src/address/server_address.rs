@@ -206,7 +206,13 @@ mod tests {
             ),
             pin in proptest::option::of(any::<[u8; 32]>()),
         ) {
-            let hosts = hosts.into_iter().map(|(host, port)| HostPort { host, port }).collect();
+            let hosts = hosts.into_iter().map(|(host, port)| {
+                let text = if host.contains(':') { format!("[{host}]") } else { host.clone() };
+                let parsed: HostPort = format!("{text}:{port}").parse().unwrap();
+                assert_eq!((parsed.host(), parsed.port()), (&*host, port));
+                parsed
+            });
+            let hosts = hosts.collect();
             let address = ServerAddress { hosts, fingerprint: pin.map(Fingerprint) };
             prop_assert_eq!(parse(&address.to_string()), Ok(address));
         }

@@ -13,7 +13,9 @@ use rustls::pki_types::CertificateDer;
 use synced_protocol::id::ServerId;
 
 use super::{
-    AUTHORITY_FILE, AUTHORITY_KEY_FILE, CertificateFiles, ClusterId, Subject, keys::KeySource,
+    file_names::{AUTHORITY_FILE, AUTHORITY_KEY_FILE, CertificateFiles},
+    keys::KeySource,
+    names::{ClusterId, Subject},
 };
 use crate::{
     error::TransportError,

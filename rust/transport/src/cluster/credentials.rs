@@ -4,7 +4,11 @@ use std::path::Path;
 
 use rustls::pki_types::{CertificateDer, UnixTime};
 
-use super::{CertificateFiles, ClusterId, IssuedCertificate, Subject};
+use super::{
+    authority::IssuedCertificate,
+    file_names::CertificateFiles,
+    names::{ClusterId, Subject},
+};
 use crate::{
     error::TransportError,
     tls::{

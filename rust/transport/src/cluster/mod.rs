@@ -21,38 +21,18 @@
 
 mod authority;
 mod credentials;
+mod file_names;
 mod keys;
 mod names;
 mod verifier;
 
 pub use authority::{CertificateAuthority, IssuedCertificate};
 pub use credentials::Credentials;
+pub use file_names::{
+    AUTHORITY_FILE, AUTHORITY_KEY_FILE, CertificateFiles, OPERATOR_FILES, SERVER_FILES,
+};
 pub use names::{ClusterId, InvalidClusterId, Subject};
 pub(crate) use verifier::{ClusterVerifier, cluster_verifier};
-
-/// The authority's certificate in the cluster's folder.
-pub const AUTHORITY_FILE: &str = "ca.pem";
-/// The authority's private key in the cluster's folder. Whoever has it can add servers.
-pub const AUTHORITY_KEY_FILE: &str = "ca-key.pem";
-/// The certificate chain and private key of a server, in its own folder.
-pub const SERVER_FILES: CertificateFiles = CertificateFiles {
-    certificate: "certificate.pem",
-    key: "key.pem",
-};
-/// The certificate chain and private key of the operator, in the cluster's folder.
-pub const OPERATOR_FILES: CertificateFiles = CertificateFiles {
-    certificate: "operator.pem",
-    key: "operator-key.pem",
-};
-
-/// The names of a certificate's two files.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct CertificateFiles {
-    /// The certificate chain, the authority last.
-    pub certificate: &'static str,
-    /// The private key.
-    pub key: &'static str,
-}
 
 #[cfg(test)]
 mod tests;

@@ -5,7 +5,10 @@ use std::sync::Arc;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use synced_protocol::id::ServerId;
 
-use super::{ClusterId, Credentials, Subject};
+use super::{
+    credentials::Credentials,
+    names::{ClusterId, Subject},
+};
 use crate::tls::{
     chain::{CertificateUsage, check_chain},
     server_verifier::{CertificatePolicy, ServerVerifier},

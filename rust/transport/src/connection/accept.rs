@@ -3,23 +3,21 @@
 use std::sync::Arc;
 
 use quinn::{Endpoint, Incoming};
-use tokio::{sync::mpsc, task::JoinSet, time};
+use tokio::task::JoinSet;
 
 use super::{
     handshake_rate::HandshakeRate,
+    policy::ConnectionPolicy,
     slots::{ConnectionSlot, ConnectionSlots},
-    task::{self, ConnectionEvent, EstablishedConnection},
 };
-use crate::{clock, limits, sanitize::sanitize, stats::TransportStats};
+use crate::{clock, limits, stats::TransportStats};
 
-/// Accepts connections of one endpoint as far as the limits allow.
-#[derive(Debug, Clone)]
-pub(crate) struct Acceptor {
-    endpoint: Endpoint,
+/// Applies the limits on incoming connections before any cryptography is done for them.
+#[derive(Debug)]
+pub(super) struct Acceptor {
+    policy: &'static ConnectionPolicy,
     slots: Arc<ConnectionSlots>,
-    unvalidated_max: usize,
-    /// `None` for other servers of a cluster, which retry every few milliseconds.
-    rate: Option<HandshakeRate>,
+    rate: HandshakeRate,
     stats: Arc<TransportStats>,
 }
 
@@ -32,89 +30,79 @@ enum IncomingDecision {
 }
 
 impl Acceptor {
-    pub(crate) fn new(
-        endpoint: Endpoint,
-        connections_max: usize,
-        unvalidated_max: usize,
+    pub(super) fn new(
+        policy: &'static ConnectionPolicy,
+        slots: Arc<ConnectionSlots>,
         stats: Arc<TransportStats>,
     ) -> Self {
+        let rate = HandshakeRate::default();
         Self {
-            endpoint,
-            slots: ConnectionSlots::new(connections_max),
-            unvalidated_max,
-            rate: None,
+            policy,
+            slots,
+            rate,
             stats,
         }
     }
 
-    /// Limits new connections to [`SITE_HANDSHAKES`](limits::SITE_HANDSHAKES).
-    pub(crate) fn with_rate_limit(self) -> Self {
-        let rate = Some(HandshakeRate::default());
-        Self { rate, ..self }
-    }
-
-    pub(crate) fn endpoint(&self) -> &Endpoint {
-        &self.endpoint
-    }
-
-    pub(crate) fn stop_accepting(&self) {
-        self.slots.close();
-    }
-
-    /// Runs `handshake` for each connection that is accepted, until the endpoint is closed.
-    pub(crate) async fn run<G>(mut self, handshake: impl Fn(Incoming, ConnectionSlot) -> G)
-    where
-        G: Future<Output = ()> + Send + 'static,
-    {
+    /// Runs `handshake` for each admitted connection, until the endpoint is closed.
+    pub(super) async fn run<F: Future<Output = ()> + Send + 'static>(
+        mut self,
+        endpoint: Endpoint,
+        handshake: impl Fn(Incoming, ConnectionSlot) -> F,
+    ) {
         let mut handshakes = JoinSet::new();
         loop {
             let incoming = tokio::select! {
                 biased;
                 Some(_) = handshakes.join_next() => continue,
-                incoming = self.endpoint.accept() => incoming,
+                incoming = endpoint.accept() => incoming,
             };
             let Some(incoming) = incoming else { return };
-            self.on_incoming(incoming, &mut handshakes, &handshake);
+            if let Some((incoming, slot)) = self.admit(incoming, handshakes.len()) {
+                handshakes.spawn(handshake(incoming, slot));
+            }
         }
     }
 
-    fn on_incoming<G>(
+    fn admit(
         &mut self,
         incoming: Incoming,
-        handshakes: &mut JoinSet<()>,
-        handshake: &impl Fn(Incoming, ConnectionSlot) -> G,
-    ) where
-        G: Future<Output = ()> + Send + 'static,
-    {
+        handshakes: usize,
+    ) -> Option<(Incoming, ConnectionSlot)> {
         let client = incoming.remote_address().ip();
         let validated = incoming.remote_address_validated();
-        let mut decision = decide(handshakes.len(), self.unvalidated_max, validated);
+        let mut decision = decide(
+            handshakes,
+            self.policy.handshakes_unvalidated_max,
+            validated,
+        );
         if decision == IncomingDecision::Accept
-            && let Some(rate) = &mut self.rate
-            && !rate.admits(clock::now(), client, validated)
+            && self.policy.limits_handshake_rate
+            && !self.rate.admits(clock::now(), client, validated)
         {
             decision = if validated {
-                tracing::debug!(%client, "refused: its network connects too often");
+                tracing::debug!(%client, "refused: too many handshakes from this network");
                 IncomingDecision::Refuse
             } else {
                 IncomingDecision::Retry
             };
         }
-        let slot = match decision {
-            IncomingDecision::Accept => self.slots.take(client),
-            IncomingDecision::Retry => return send_retry(incoming),
-            IncomingDecision::Refuse => return self.refuse(incoming),
-        };
-        let Some(slot) = slot else {
-            tracing::debug!(remote = %incoming.remote_address(), "refused: no connection is free for its network");
-            return self.refuse(incoming);
-        };
-        handshakes.spawn(handshake(incoming, slot));
-    }
-
-    fn refuse(&self, incoming: Incoming) {
+        match decision {
+            IncomingDecision::Accept => match self.slots.take(client) {
+                Some(slot) => return Some((incoming, slot)),
+                None => tracing::debug!(%client, "refused: no free connection for this network"),
+            },
+            IncomingDecision::Retry => {
+                if let Err(error) = incoming.retry() {
+                    error.into_incoming().refuse();
+                }
+                return None;
+            }
+            IncomingDecision::Refuse => {}
+        }
         self.stats.count_refused();
         incoming.refuse();
+        None
     }
 }
 
@@ -126,44 +114,6 @@ fn decide(in_progress: usize, unvalidated_max: usize, validated: bool) -> Incomi
     } else {
         IncomingDecision::Accept
     }
-}
-
-fn send_retry(incoming: Incoming) {
-    if let Err(error) = incoming.retry() {
-        error.into_incoming().refuse();
-    }
-}
-
-/// Completes the handshake of a player's connection.
-pub(crate) async fn accept_player(
-    incoming: Incoming,
-    slot: ConnectionSlot,
-    events: mpsc::Sender<ConnectionEvent>,
-    stats: Arc<TransportStats>,
-) {
-    let remote = incoming.remote_address();
-    let refused = match time::timeout(limits::HANDSHAKE_TIMEOUT, incoming).await {
-        Ok(Ok(connection)) => match task::require_datagrams(&connection) {
-            Ok(()) => {
-                let established = EstablishedConnection {
-                    connection,
-                    endpoint: None,
-                    slot: Some(slot),
-                };
-                // Fails only when the driver has ended.
-                return drop(
-                    events
-                        .send(ConnectionEvent::Established(None, established))
-                        .await,
-                );
-            }
-            Err(reason) => reason.to_string(),
-        },
-        Ok(Err(error)) => sanitize(error),
-        Err(_) => "the handshake took too long".to_owned(),
-    };
-    stats.count_refused();
-    tracing::debug!(%remote, "refused: {refused}");
 }
 
 #[cfg(test)]

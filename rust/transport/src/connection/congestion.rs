@@ -14,7 +14,13 @@ use quinn::congestion::{Controller, ControllerFactory};
 /// A congestion window that never changes, in bytes.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct FixedWindow {
-    pub(crate) bytes: u64,
+    bytes: u64,
+}
+
+impl FixedWindow {
+    pub(crate) const fn new(bytes: u64) -> Self {
+        Self { bytes }
+    }
 }
 
 impl Controller for FixedWindow {

@@ -1,52 +1,57 @@
-//! The driver's interface to a group of connections: those with players, or those with the other servers of a cluster.
+//! The driver's interface to a source of events.
 
-/// A group of connections that the driver serves. That with the other servers includes the disk.
+use std::convert::Infallible;
+
+use crate::limits::OUTPUTS_MAX;
+
+/// The player connections, the peer connections or the disk of a logic `L`.
 pub(crate) trait ConnectionGroup<L> {
-    /// Something that the logic must be notified of.
     type Event: Send;
 
-    /// Waits for the next event. Cancel-safe.
-    fn next_event(&mut self) -> impl Future<Output = Self::Event> + Send;
+    /// Waits for the next event. Returns `None` if the logic has nothing to do. Cancel-safe.
+    fn next_event(&mut self) -> impl Future<Output = Option<Self::Event>> + Send;
 
     /// Passes an event to the logic.
     fn handle_event(&mut self, logic: &mut L, event: Self::Event);
 
-    /// Passes the other events that are already there to the logic, datagrams first, and a limited number of each kind so that none
-    /// starves the others.
+    /// Passes a bounded number of queued events to the logic.
     fn handle_pending(&mut self, logic: &mut L);
 
-    /// Performs the logic's outputs, at most [`OUTPUTS_MAX`](crate::limits::OUTPUTS_MAX), and returns their number.
-    fn perform_outputs(&mut self, logic: &mut L) -> usize;
+    /// Performs the logic's next output for this group. Returns `None` if there is no output.
+    fn perform_output(&mut self, logic: &mut L) -> Option<()>;
 
-    /// Stops accepting connections, and closes each one once its queued data has been delivered.
-    fn begin_shutdown(&mut self, logic: &mut L);
+    /// Performs at most [`OUTPUTS_MAX`] outputs, and returns their number.
+    fn perform_outputs(&mut self, logic: &mut L) -> usize {
+        (0..OUTPUTS_MAX)
+            .map_while(|_| self.perform_output(logic))
+            .count()
+    }
 
-    /// Waits for this until its timeout, notifies the logic of each closed connection, and closes the endpoint.
+    /// Stops accepting connections, and closes each connection once its frames are delivered.
+    fn begin_shutdown(&mut self, _: &mut L) {}
+
+    /// Waits for the connections to close, notifies the logic, and releases all resources.
     fn finish_shutdown(&mut self, logic: &mut L) -> impl Future<Output = ()> + Send;
 }
 
-/// A server alone has no other servers, and no disk.
+/// The peers of an endpoint that has neither peers nor a disk.
 #[derive(Debug)]
 pub(crate) struct NoPeers;
 
 impl<L: Send> ConnectionGroup<L> for NoPeers {
-    type Event = std::convert::Infallible;
+    type Event = Infallible;
 
-    async fn next_event(&mut self) -> Self::Event {
+    async fn next_event(&mut self) -> Option<Infallible> {
         std::future::pending().await
     }
 
-    fn handle_event(&mut self, _: &mut L, event: Self::Event) {
-        match event {}
-    }
+    fn handle_event(&mut self, _: &mut L, _: Infallible) {}
 
     fn handle_pending(&mut self, _: &mut L) {}
 
-    fn perform_outputs(&mut self, _: &mut L) -> usize {
-        0
+    fn perform_output(&mut self, _: &mut L) -> Option<()> {
+        None
     }
-
-    fn begin_shutdown(&mut self, _: &mut L) {}
 
     async fn finish_shutdown(&mut self, _: &mut L) {}
 }

@@ -1,56 +1,52 @@
-//! The driver's handle to one player's connection.
+//! The state that the driver shares with the task of one connection.
 
-use std::sync::Arc;
-
-use bytes::Bytes;
+use quinn::Connection;
 use synced_protocol::link::CloseCode;
 
-use super::{
-    send_queue::{SendQueue, SendQueueFull},
-    task::{self, DatagramDropped},
-};
-use crate::limits::SEND_QUEUE_BYTES_MAX;
+use super::{quic, send_queue::SendQueue};
 
-/// Sends on a connection and closes it, without blocking.
+/// Selects one of a connection's reliable streams.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Stream {
+    Ordered,
+    /// Has a lower priority. Only peer connections have this stream.
+    Bulk,
+}
+
+/// A connection with the send queues of its streams. No method blocks.
 #[derive(Debug)]
-pub(crate) struct ConnectionHandle {
-    connection: quinn::Connection,
-    queue: Arc<SendQueue>,
+pub(super) struct ConnectionHandle {
+    connection: Connection,
+    queues: [SendQueue; 2],
 }
 
 impl ConnectionHandle {
-    pub(crate) fn new(connection: quinn::Connection) -> Self {
-        Self {
-            connection,
-            queue: Arc::new(SendQueue::new(SEND_QUEUE_BYTES_MAX)),
-        }
+    pub(super) fn new(connection: Connection, queue_bytes_max: usize) -> Self {
+        let queues = [queue_bytes_max; 2].map(SendQueue::new);
+        Self { connection, queues }
     }
 
-    pub(crate) fn queue(&self) -> Arc<SendQueue> {
-        self.queue.clone()
+    pub(super) fn connection(&self) -> &Connection {
+        &self.connection
     }
 
-    /// Whether the logic has not closed the connection yet.
-    pub(crate) fn is_open(&self) -> bool {
-        self.queue.close_code().is_none()
+    pub(super) fn queue(&self, stream: Stream) -> &SendQueue {
+        &self.queues[stream as usize]
     }
 
-    pub(crate) fn send_frame(&self, frame: Bytes) -> Result<(), SendQueueFull> {
-        self.queue.push(frame)
-    }
-
-    pub(crate) fn send_datagram(&self, datagram: Bytes) -> Result<(), DatagramDropped> {
-        task::send_datagram(&self.connection, datagram)
+    /// Returns the code of the first close request, if there was one.
+    pub(super) fn close_code(&self) -> Option<CloseCode> {
+        self.queue(Stream::Ordered).close_code()
     }
 
     /// Closes the connection once the queued frames have been delivered.
-    pub(crate) fn close(&self, code: CloseCode) {
-        self.queue.close(code);
+    pub(super) fn close(&self, code: CloseCode) {
+        self.queues.iter().for_each(|queue| queue.close(code));
     }
 
     /// Closes the connection immediately.
-    pub(crate) fn close_now(&self, code: CloseCode) {
-        self.queue.close(code);
-        task::close(&self.connection, code);
+    pub(super) fn close_now(&self, code: CloseCode) {
+        self.close(code);
+        quic::close(&self.connection, code);
     }
 }

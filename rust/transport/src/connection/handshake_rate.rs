@@ -14,7 +14,7 @@ const VALIDATED_RESERVE: usize = 3 * BURST / 4;
 const PRUNE_INTERVAL: Micros = Micros::from_secs(1);
 
 /// The recent connections of each [site](Network::site).
-#[derive(Debug, Default, Clone)]
+#[derive(Debug, Default)]
 pub(crate) struct HandshakeRate {
     sites: HashMap<Network, TokenBucket>,
     prune_at: Micros,

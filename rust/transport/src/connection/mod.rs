@@ -1,14 +1,23 @@
 //! The connection machinery that players and peers share.
+//!
+//! A [`ConnectionManager`](manager::ConnectionManager) owns the connections of one endpoint and
+//! runs one task per connection. A [`ConnectionPolicy`](policy::ConnectionPolicy) holds the limits
+//! that differ between players and peers.
 
-pub(crate) mod accept;
-pub(crate) mod congestion;
-pub(crate) mod framing;
+mod accept;
+mod congestion;
+pub(crate) mod event;
+mod framing;
 pub(crate) mod group;
 pub(crate) mod handle;
-pub(crate) mod handshake_rate;
+mod handshake_rate;
+pub(crate) mod listener;
+pub(crate) mod manager;
+pub(crate) mod policy;
+pub(crate) mod quic;
 pub(crate) mod quic_config;
-pub(crate) mod reader;
-pub(crate) mod send_queue;
+mod reader;
+mod send_queue;
 pub(crate) mod slots;
-pub(crate) mod task;
-pub(crate) mod writer;
+mod task;
+mod writer;

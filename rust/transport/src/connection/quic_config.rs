@@ -1,42 +1,34 @@
-//! The QUIC and TLS configuration of players' connections.
+//! Builds the QUIC and TLS configuration from a [`ConnectionPolicy`].
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
 
 use quinn::{
-    AckFrequencyConfig, EndpointConfig, IdleTimeout, TransportConfig, VarInt,
+    AckFrequencyConfig, EndpointConfig, IdleTimeout, Side, TransportConfig, VarInt,
     crypto::rustls::{QuicClientConfig, QuicServerConfig},
 };
 use quinn_proto::{HashedConnectionIdGenerator, RandomConnectionIdGenerator};
 use ring::hmac;
 use rustls::{
     client::{Resumption, danger::ServerCertVerifier},
-    server::NoServerSessionStorage,
+    server::{NoServerSessionStorage, ResolvesServerCert, danger::ClientCertVerifier},
+    sign::SingleCertAndKey,
     version::TLS13,
 };
 use synced_protocol::limits::MAX_UDP_PAYLOAD_BYTES;
 
-use super::congestion::FixedWindow;
+use super::{congestion::FixedWindow, policy::ConnectionPolicy};
 use crate::{
     error::TransportError,
     limits,
-    tls::{
-        crypto::crypto_provider, identity::ServerIdentity, served_certificate::ServedCertificate,
-    },
+    tls::{crypto::crypto_provider, identity::ServerIdentity},
 };
 
-/// The ALPN protocol, by which TLS rejects other protocols over QUIC.
-const ALPN: &[u8] = b"synced";
 #[expect(clippy::cast_possible_truncation, reason = "asserted below")]
 const UDP_PAYLOAD_BYTES: u16 = MAX_UDP_PAYLOAD_BYTES as u16;
 const _: () = assert!(UDP_PAYLOAD_BYTES as usize == MAX_UDP_PAYLOAD_BYTES);
 
-/// The application paces live traffic, so a gap in packet numbers is far more often reordering (jitter) than loss.
-const PACKET_THRESHOLD: u32 = 64;
 const TIME_THRESHOLD: f32 = 2.0;
 const ACK_ELICITING_THRESHOLD: u32 = 10;
-/// The assumed round-trip time of a new connection: a lost first packet is sent again after three times this.
-const INITIAL_RTT: Duration = Duration::from_millis(100);
-const MAX_ACK_DELAY: Duration = Duration::from_millis(20);
 
 /// The configuration of a client's endpoint. Since it has a socket for each connection, packets to it need no connection ID, which
 /// saves 8 bytes in each.
@@ -70,65 +62,58 @@ fn with_payload_limit(mut config: EndpointConfig) -> EndpointConfig {
     config
 }
 
+/// Returns the configuration for incoming connections. Resumption is disabled, because a resumed
+/// session does not present its certificate again, and 0-RTT data can be replayed.
 pub(crate) fn server_config(
-    certificate: ServedCertificate,
+    policy: &ConnectionPolicy,
+    verifier: Arc<dyn ClientCertVerifier>,
+    certificate: Arc<dyn ResolvesServerCert>,
+    protocols: Vec<Vec<u8>>,
     segmentation_offload: bool,
 ) -> Result<quinn::ServerConfig, TransportError> {
     let mut tls = rustls::ServerConfig::builder_with_provider(crypto_provider())
         .with_protocol_versions(&[&TLS13])
         .map_err(tls_error)?
-        .with_no_client_auth()
-        .with_cert_resolver(Arc::new(certificate));
-    tls.alpn_protocols = vec![ALPN.to_vec()];
-    let mut transport = transport_config(segmentation_offload);
-    transport.max_concurrent_bidi_streams(VarInt::from_u32(1));
-    with_server_tls(tls, transport)
-}
-
-/// Completes a server's configuration. There is no resumption: a resumed session would not present its certificate again, and data
-/// with 0-RTT can be replayed.
-pub(crate) fn with_server_tls(
-    mut tls: rustls::ServerConfig,
-    transport: TransportConfig,
-) -> Result<quinn::ServerConfig, TransportError> {
+        .with_client_cert_verifier(verifier)
+        .with_cert_resolver(certificate);
+    tls.alpn_protocols = protocols;
     tls.max_early_data_size = 0;
     tls.send_tls13_tickets = 0;
     tls.session_storage = Arc::new(NoServerSessionStorage {});
     let tls = QuicServerConfig::try_from(tls).map_err(tls_error)?;
     let mut config = quinn::ServerConfig::with_crypto(Arc::new(tls));
     config
-        .transport_config(Arc::new(transport))
+        .transport_config(transport_config(policy, Side::Server, segmentation_offload))
+        .migration(policy.allows_migration)
         .max_incoming(limits::HANDSHAKES_MAX)
         .incoming_buffer_size(limits::INCOMING_BUFFER_BYTES)
         .incoming_buffer_size_total(limits::INCOMING_BUFFERS_BYTES);
     Ok(config)
 }
 
+/// Returns the configuration for outgoing connections, which present `identity` if there is one.
+/// Resumption is disabled, because it would not verify the server's certificate again.
 pub(crate) fn client_config(
+    policy: &ConnectionPolicy,
     verifier: Arc<dyn ServerCertVerifier>,
+    identity: Option<&ServerIdentity>,
+    protocols: Vec<Vec<u8>>,
     segmentation_offload: bool,
 ) -> Result<quinn::ClientConfig, TransportError> {
-    let mut tls = rustls::ClientConfig::builder_with_provider(crypto_provider())
+    let builder = rustls::ClientConfig::builder_with_provider(crypto_provider())
         .with_protocol_versions(&[&TLS13])
         .map_err(tls_error)?
         .dangerous()
-        .with_custom_certificate_verifier(verifier)
-        .with_no_client_auth();
-    tls.alpn_protocols = vec![ALPN.to_vec()];
-    let mut transport = transport_config(segmentation_offload);
-    transport.keep_alive_interval(Some(limits::KEEP_ALIVE_INTERVAL));
-    with_client_tls(tls, transport)
-}
-
-/// Completes a client's configuration. There is no resumption, which would not verify the certificate again.
-pub(crate) fn with_client_tls(
-    mut tls: rustls::ClientConfig,
-    transport: TransportConfig,
-) -> Result<quinn::ClientConfig, TransportError> {
+        .with_custom_certificate_verifier(verifier);
+    let mut tls = match identity.map(ServerIdentity::certified_key) {
+        Some(key) => builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(key))),
+        None => builder.with_no_client_auth(),
+    };
+    tls.alpn_protocols = protocols;
     tls.resumption = Resumption::disabled();
     let tls = QuicClientConfig::try_from(tls).map_err(tls_error)?;
     let mut config = quinn::ClientConfig::new(Arc::new(tls));
-    config.transport_config(Arc::new(transport));
+    config.transport_config(transport_config(policy, Side::Client, segmentation_offload));
     Ok(config)
 }
 
@@ -136,40 +121,42 @@ pub(crate) fn tls_error(error: impl std::fmt::Display) -> TransportError {
     TransportError::system("TLS 1.3", error)
 }
 
-/// What clients and servers have in common. The peer may open no stream; a server then allows one.
-pub(crate) fn transport_config(segmentation_offload: bool) -> TransportConfig {
+fn transport_config(
+    policy: &ConnectionPolicy,
+    side: Side,
+    segmentation_offload: bool,
+) -> Arc<TransportConfig> {
+    // Only the connecting side may open streams.
+    let incoming_streams = u32::from(side.is_server()) * policy.streams_max;
+    let keeps_alive = side.is_client() || policy.server_keeps_alive;
+    let mut acks = AckFrequencyConfig::default();
+    acks.ack_eliciting_threshold(VarInt::from_u32(ACK_ELICITING_THRESHOLD))
+        .reordering_threshold(VarInt::from_u32(0))
+        .max_ack_delay(Some(policy.max_ack_delay));
     let mut config = TransportConfig::default();
     config
-        // No packet may exceed what every path carries, so there is no MTU discovery.
+        // Packets never exceed the size that every path supports, so MTU discovery is disabled.
         .initial_mtu(UDP_PAYLOAD_BYTES)
         .min_mtu(UDP_PAYLOAD_BYTES)
-        .initial_rtt(INITIAL_RTT)
         .mtu_discovery_config(None)
+        .initial_rtt(policy.initial_rtt)
         .enable_segmentation_offload(segmentation_offload)
-        .max_concurrent_bidi_streams(VarInt::from_u32(0))
+        .max_concurrent_bidi_streams(VarInt::from_u32(incoming_streams))
         .max_concurrent_uni_streams(VarInt::from_u32(0))
-        .stream_receive_window(VarInt::from_u32(limits::STREAM_WINDOW_BYTES))
-        .receive_window(VarInt::from_u32(limits::STREAM_WINDOW_BYTES))
-        .send_window(limits::SEND_WINDOW_BYTES)
-        .datagram_send_buffer_size(limits::DATAGRAM_SEND_BUFFER_BYTES)
+        .stream_receive_window(VarInt::from_u32(policy.stream_window_bytes))
+        .receive_window(VarInt::from_u32(
+            policy.streams_max * policy.stream_window_bytes,
+        ))
+        .send_window(policy.send_window_bytes)
+        .datagram_send_buffer_size(policy.datagram_send_buffer_bytes)
         .datagram_receive_buffer_size(Some(limits::DATAGRAM_RECEIVE_BUFFER_BYTES))
-        .congestion_controller_factory(Arc::new(FixedWindow {
-            bytes: limits::CONGESTION_WINDOW_BYTES,
-        }))
-        .packet_threshold(PACKET_THRESHOLD)
+        .congestion_controller_factory(Arc::new(FixedWindow::new(policy.congestion_window_bytes)))
+        .packet_threshold(policy.packet_threshold)
         .time_threshold(TIME_THRESHOLD)
-        .ack_frequency_config(Some(ack_frequency(MAX_ACK_DELAY)))
-        .max_idle_timeout(IdleTimeout::try_from(limits::IDLE_TIMEOUT).ok());
-    config
-}
-
-pub(crate) fn ack_frequency(max_ack_delay: Duration) -> AckFrequencyConfig {
-    let mut config = AckFrequencyConfig::default();
-    config
-        .ack_eliciting_threshold(VarInt::from_u32(ACK_ELICITING_THRESHOLD))
-        .reordering_threshold(VarInt::from_u32(0))
-        .max_ack_delay(Some(max_ack_delay));
-    config
+        .ack_frequency_config(Some(acks))
+        .keep_alive_interval(keeps_alive.then_some(policy.keep_alive_interval))
+        .max_idle_timeout(IdleTimeout::try_from(policy.idle_timeout).ok());
+    Arc::new(config)
 }
 
 #[cfg(test)]
@@ -177,8 +164,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_idle_timeout_can_be_encoded() {
+    fn the_idle_timeouts_can_be_encoded() {
         assert!(IdleTimeout::try_from(limits::IDLE_TIMEOUT).is_ok());
+        assert!(IdleTimeout::try_from(limits::PEER_IDLE_TIMEOUT).is_ok());
     }
 
     #[test]

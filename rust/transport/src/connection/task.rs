@@ -1,240 +1,212 @@
-//! The task of one player's connection: reads and writes its stream, reads its datagrams, and reports why it ended.
+//! The task of one connection: reads its datagrams, reads and writes its streams, and reports why
+//! the connection ended.
 
-use std::{net::SocketAddr, sync::Arc};
+use std::{
+    future::pending,
+    sync::{Arc, OnceLock},
+};
 
 use bytes::Bytes;
-use quinn::{ConnectionError, RecvStream, SendStream, Side, VarInt};
-use synced_protocol::{
-    limits::{MAX_DATAGRAM_BYTES, MAX_FRAME_BYTES},
-    link::{CloseCode, CloseReason, ConnectionId},
-};
+use quinn::{ConnectionError, RecvStream, SendStream, Side};
+use synced_protocol::{limits::MAX_DATAGRAM_BYTES, link::CloseCode};
 use tokio::{sync::mpsc, time};
 
 use super::{
+    event::{BidiStream, ConnectionEnd, ConnectionEvent, ConnectionKey, EstablishedConnection},
+    handle::{ConnectionHandle, Stream},
+    policy::ConnectionPolicy,
+    quic,
     reader::{self, StreamEnd},
-    send_queue::SendQueue,
-    slots::ConnectionSlot,
     writer::{FrameWriteError, FrameWriter},
 };
 use crate::{
     limits,
-    sanitize::sanitize,
     stats::{self, TransportStats},
 };
 
-/// Events of connections for the driver, in order for each connection.
+/// The data that all connection tasks of an endpoint share.
+///
+/// The channels to the driver are bounded. If the driver falls behind, the readers wait, and flow
+/// control slows the senders down. Sending fails only after the driver has ended.
 #[derive(Debug)]
-pub(crate) enum ConnectionEvent {
-    /// On a client, with the id that its logic chose.
-    Established(Option<ConnectionId>, EstablishedConnection),
-    ConnectFailed(ConnectionId, CloseReason),
-    Frame(ConnectionId, Bytes),
-    Closed(ConnectionId, CloseReason),
+pub(super) struct TaskContext<I, C> {
+    pub(super) policy: &'static ConnectionPolicy,
+    pub(super) events: mpsc::Sender<ConnectionEvent<I, C>>,
+    pub(super) datagrams: mpsc::Sender<(ConnectionKey<I>, Bytes)>,
+    pub(super) bulk: mpsc::Sender<(ConnectionKey<I>, Bytes)>,
+    pub(super) stats: Arc<TransportStats>,
 }
 
-/// A connection whose TLS handshake is complete.
 #[derive(Debug)]
-pub(crate) struct EstablishedConnection {
-    pub(crate) connection: quinn::Connection,
-    /// The endpoint, if this connection has one of its own.
-    pub(crate) endpoint: Option<quinn::Endpoint>,
-    /// Counts against the server's limit of connections.
-    pub(crate) slot: Option<ConnectionSlot>,
+pub(super) struct ConnectionTask<I, C> {
+    key: ConnectionKey<I>,
+    handle: Arc<ConnectionHandle>,
+    context: Arc<TaskContext<I, C>>,
 }
 
-/// Channels to the driver. Both are bounded: if the driver does not keep up, readers wait, and flow control makes the peers wait.
-#[derive(Debug, Clone)]
-pub(crate) struct EventSenders {
-    pub(crate) events: mpsc::Sender<ConnectionEvent>,
-    pub(crate) datagrams: mpsc::Sender<(ConnectionId, Bytes)>,
-}
+impl<I: Copy, C> ConnectionTask<I, C> {
+    pub(super) fn new(
+        key: ConnectionKey<I>,
+        handle: Arc<ConnectionHandle>,
+        context: Arc<TaskContext<I, C>>,
+    ) -> Self {
+        Self {
+            key,
+            handle,
+            context,
+        }
+    }
 
-/// The task of one connection. It ends with the first of its parts.
-#[derive(Debug)]
-pub(crate) struct ConnectionTask {
-    pub(crate) id: ConnectionId,
-    pub(crate) connection: quinn::Connection,
-    pub(crate) queue: Arc<SendQueue>,
-    pub(crate) senders: EventSenders,
-    pub(crate) stats: Arc<TransportStats>,
-}
-
-impl ConnectionTask {
-    /// Runs until the connection has ended and the driver knows why, then until the peer has been notified.
-    pub(crate) async fn run(self, endpoint: Option<quinn::Endpoint>, slot: Option<ConnectionSlot>) {
-        let reason = stats::sample_while(&self.connection, &self.stats, self.serve_streams()).await;
-        // Fails only when the driver has ended.
-        let _ = self
-            .senders
-            .events
-            .send(ConnectionEvent::Closed(self.id, reason))
-            .await;
-        drop(slot);
-        if let Some(endpoint) = endpoint {
+    /// Runs until the connection has ended and both the driver and the remote side are notified.
+    pub(super) async fn run(self, established: EstablishedConnection) {
+        let context = &self.context;
+        let serving = self.serve(established.streams);
+        let end = stats::sample_while(&established.connection, &context.stats, serving).await;
+        if context.policy.has_bulk_stream {
+            // Bulk frames use a separate channel. Wait until it is empty, so that `Closed` does not
+            // overtake them.
+            drop(context.bulk.reserve_many(context.bulk.max_capacity()).await);
+        }
+        let closed = ConnectionEvent::Closed(self.key, end);
+        let _ = context.events.send(closed).await;
+        drop(established.slot);
+        if let Some(endpoint) = established.endpoint {
             let _ = time::timeout(limits::DRAIN_TIMEOUT, endpoint.wait_idle()).await;
         }
     }
 
-    async fn serve_streams(&self) -> CloseReason {
-        let (send, receive) = tokio::select! {
-            biased;
-            streams = self.open_stream() => match streams {
-                Ok(streams) => streams,
-                Err(error) => return self.lost(error),
+    async fn serve(&self, streams: Option<[BidiStream; 2]>) -> ConnectionEnd {
+        let ((send, receive), bulk) = match streams {
+            Some([ordered, bulk]) => (ordered, Some(bulk)),
+            None => match self.open_stream().await {
+                Ok(ordered) => (ordered, None),
+                Err(end) => return end,
             },
-            // Without a stream there is nothing to flush.
-            code = self.queue.closing() => return self.close(code),
+        };
+        let (bulk_send, bulk_receive) = bulk.unzip();
+        tokio::select! {
+            biased;
+            end = self.read_datagrams() => end,
+            end = self.read_streams(receive, bulk_receive) => end,
+            end = self.write_streams(send, bulk_send) => end,
+        }
+    }
+
+    async fn open_stream(&self) -> Result<BidiStream, ConnectionEnd> {
+        let connection = self.handle.connection();
+        let opening = async {
+            match connection.side() {
+                Side::Client => connection.open_bi().await,
+                Side::Server => connection.accept_bi().await,
+            }
         };
         tokio::select! {
             biased;
-            reason = self.read_datagrams() => reason,
-            reason = self.read_frames(receive) => reason,
-            reason = self.write_until_closed(send) => reason,
+            stream = opening => stream.map_err(|error| self.lost(error)),
+            // Without a stream there is nothing to flush.
+            code = self.handle.queue(Stream::Ordered).closing() => Err(self.close(code)),
         }
     }
 
-    async fn open_stream(&self) -> Result<(SendStream, RecvStream), ConnectionError> {
-        match self.connection.side() {
-            Side::Client => self.connection.open_bi().await,
-            Side::Server => self.connection.accept_bi().await,
-        }
-    }
-
-    async fn read_datagrams(&self) -> CloseReason {
-        while let Ok(datagram) = self.connection.read_datagram().await {
+    async fn read_datagrams(&self) -> ConnectionEnd {
+        while let Ok(datagram) = self.handle.connection().read_datagram().await {
             if datagram.len() > MAX_DATAGRAM_BYTES {
                 return self.reject(format!(
-                    "sent a datagram of {} bytes; one has at most {MAX_DATAGRAM_BYTES}",
+                    "sent a datagram of {} bytes, but the limit is {MAX_DATAGRAM_BYTES}",
                     datagram.len()
                 ));
             }
-            let _ = self.senders.datagrams.send((self.id, datagram)).await;
+            let _ = self.context.datagrams.send((self.key, datagram)).await;
         }
-        // The reader of the stream reports why the connection was lost, after its last frame.
-        std::future::pending().await
+        // The stream readers report why the connection was lost, after the last frame.
+        pending().await
     }
 
-    async fn read_frames(&self, mut stream: RecvStream) -> CloseReason {
-        let wrap = |frame| ConnectionEvent::Frame(self.id, frame);
-        let sender = &self.senders.events;
-        match reader::read_frames(&mut stream, MAX_FRAME_BYTES, sender, wrap).await {
-            StreamEnd::Finished => self.await_close().await,
+    /// Reads every stream to its end, because one stream may still hold frames after the other has
+    /// reported the end of the connection. Returns the first reason.
+    async fn read_streams(&self, ordered: RecvStream, bulk: Option<RecvStream>) -> ConnectionEnd {
+        let first = OnceLock::new();
+        let ordered = async {
+            let wrap = |frame| ConnectionEvent::Frame(self.key, frame);
+            let _ = first.set(self.read(ordered, &self.context.events, wrap).await);
+        };
+        let bulk = async {
+            let Some(bulk) = bulk else { return };
+            let wrap = |frame| (self.key, frame);
+            let _ = first.set(self.read(bulk, &self.context.bulk, wrap).await);
+        };
+        tokio::join!(ordered, bulk);
+        let end = first.into_inner();
+        end.unwrap_or(ConnectionEnd::Local(CloseCode::Done))
+    }
+
+    async fn read<T>(
+        &self,
+        mut stream: RecvStream,
+        sender: &mpsc::Sender<T>,
+        wrap: impl Fn(Bytes) -> T,
+    ) -> ConnectionEnd {
+        let policy = self.context.policy;
+        match reader::read_frames(&mut stream, policy.frame_bytes_max, sender, wrap).await {
             StreamEnd::Malformed(text) => self.reject(text),
             StreamEnd::ConnectionLost(error) => self.lost(error),
+            // A graceful close finishes the streams first, and closes the connection once all data
+            // is acknowledged.
+            StreamEnd::Finished => {
+                let timeout = policy.flush_timeout + policy.idle_timeout;
+                match time::timeout(timeout, self.handle.connection().closed()).await {
+                    Ok(error) => self.lost(error),
+                    Err(_) => self.reject("closed a stream but not the connection".to_owned()),
+                }
+            }
         }
     }
 
-    /// A peer that closes finishes its stream first, and closes the connection once everything is acknowledged.
-    async fn await_close(&self) -> CloseReason {
-        let timeout = limits::CLOSE_FLUSH_TIMEOUT + limits::IDLE_TIMEOUT;
-        match time::timeout(timeout, self.connection.closed()).await {
-            Ok(error) => self.lost(error),
-            Err(_) => self.reject("ended its stream but not the connection".to_owned()),
-        }
-    }
-
-    async fn write_until_closed(&self, stream: SendStream) -> CloseReason {
-        let mut writer = FrameWriter::new(&self.queue, stream, limits::SEND_STALL_TIMEOUT);
+    async fn write_streams(&self, ordered: SendStream, bulk: Option<SendStream>) -> ConnectionEnd {
         let flush_timeout = async {
-            self.queue.closing().await;
-            time::sleep(limits::CLOSE_FLUSH_TIMEOUT).await;
+            self.handle.queue(Stream::Ordered).closing().await;
+            time::sleep(self.context.policy.flush_timeout).await;
         };
         let written = tokio::select! {
             biased;
-            written = writer.run() => written,
+            written = async {
+                tokio::try_join!(
+                    self.write(Stream::Ordered, Some(ordered)),
+                    self.write(Stream::Bulk, bulk),
+                )
+            } => written.map(drop),
             () = flush_timeout => Ok(()),
         };
         match written {
-            Ok(()) => self.close(self.queue.close_code().unwrap_or(CloseCode::Done)),
-            Err(FrameWriteError::Stopped) => self.reject("refuses to read its stream".to_owned()),
+            Ok(()) => self.close(self.handle.close_code().unwrap_or(CloseCode::Done)),
+            Err(FrameWriteError::Stopped) => self.reject("stopped reading a stream".to_owned()),
             Err(FrameWriteError::Stalled) => self.close(CloseCode::TooSlow),
-            Err(FrameWriteError::ConnectionLost) => std::future::pending().await,
+            Err(FrameWriteError::ConnectionLost) => pending().await,
         }
     }
 
-    fn close(&self, code: CloseCode) -> CloseReason {
-        close(&self.connection, code);
-        CloseReason::ByUs(code)
+    async fn write(&self, stream: Stream, send: Option<SendStream>) -> Result<(), FrameWriteError> {
+        let Some(send) = send else { return Ok(()) };
+        let (queue, timeout) = (self.handle.queue(stream), self.context.policy.stall_timeout);
+        FrameWriter::new(queue, send, timeout).run().await
     }
 
-    fn reject(&self, text: String) -> CloseReason {
-        close(&self.connection, CloseCode::Malformed);
-        CloseReason::Broken(text)
+    fn close(&self, code: CloseCode) -> ConnectionEnd {
+        quic::close(self.handle.connection(), code);
+        ConnectionEnd::Local(code)
     }
 
-    fn lost(&self, error: ConnectionError) -> CloseReason {
+    fn reject(&self, violation: String) -> ConnectionEnd {
+        quic::close(self.handle.connection(), CloseCode::Malformed);
+        ConnectionEnd::Violation(violation)
+    }
+
+    fn lost(&self, error: ConnectionError) -> ConnectionEnd {
         match error {
             ConnectionError::LocallyClosed => {
-                CloseReason::ByUs(self.queue.close_code().unwrap_or(CloseCode::Done))
+                ConnectionEnd::Local(self.handle.close_code().unwrap_or(CloseCode::Done))
             }
-            error => close_reason(error),
+            error => ConnectionEnd::Lost(error),
         }
     }
-}
-
-/// Closes a connection immediately; data that has not been sent is lost.
-pub(crate) fn close(connection: &quinn::Connection, code: CloseCode) {
-    connection.close(VarInt::from_u32(code.code()), code.to_string().as_bytes());
-}
-
-/// The datagram was not sent, or it replaced an older one.
-#[derive(Debug)]
-pub(crate) struct DatagramDropped;
-
-/// Sends a datagram. If the send buffer is full, the oldest datagrams are dropped.
-pub(crate) fn send_datagram(
-    connection: &quinn::Connection,
-    datagram: Bytes,
-) -> Result<(), DatagramDropped> {
-    let room = connection.datagram_send_buffer_space() >= datagram.len();
-    match connection.send_datagram(datagram) {
-        Ok(()) if room => Ok(()),
-        _ => Err(DatagramDropped),
-    }
-}
-
-/// Closes an endpoint and the connections that it still has.
-pub(crate) fn close_endpoint(endpoint: &quinn::Endpoint, code: CloseCode) {
-    endpoint.close(VarInt::from_u32(code.code()), code.to_string().as_bytes());
-}
-
-/// The peer's address, where an IPv4 address mapped to IPv6 is shown as IPv4.
-pub(crate) fn remote(connection: &quinn::Connection) -> SocketAddr {
-    let address = connection.remote_address();
-    SocketAddr::new(address.ip().to_canonical(), address.port())
-}
-
-/// Closes a connection whose peer does not accept datagrams of the largest size.
-///
-/// # Errors
-/// Why it was closed.
-pub(crate) fn require_datagrams(connection: &quinn::Connection) -> Result<(), CloseReason> {
-    match connection.max_datagram_size() {
-        Some(bytes) if bytes >= MAX_DATAGRAM_BYTES => Ok(()),
-        possible => {
-            close(connection, CloseCode::Malformed);
-            let possible = possible.unwrap_or(0);
-            Err(CloseReason::Broken(format!(
-                "takes datagrams of {possible} bytes; {MAX_DATAGRAM_BYTES} are needed"
-            )))
-        }
-    }
-}
-
-/// Why an established connection ended, if this side did not close it.
-fn close_reason(error: ConnectionError) -> CloseReason {
-    match error {
-        ConnectionError::ApplicationClosed(close) => {
-            CloseReason::ByPeer(close_code(close.error_code))
-        }
-        ConnectionError::TimedOut => CloseReason::TimedOut,
-        ConnectionError::Reset => CloseReason::Unreachable(
-            "it no longer knows this connection, as after a restart".to_owned(),
-        ),
-        error => CloseReason::Broken(sanitize(error)),
-    }
-}
-
-fn close_code(code: VarInt) -> CloseCode {
-    CloseCode::from_code(u32::try_from(code.into_inner()).unwrap_or(u32::MAX))
 }

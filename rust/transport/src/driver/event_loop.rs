@@ -63,10 +63,12 @@ impl<L: Logic + Send, P: ConnectionGroup<L>> Driver<L, P> {
             biased;
             () = stop.stopped() => return false,
             () = waker.woken() => woken = true,
-            event = self.peers.next_event() => self.peers.handle_event(&mut self.logic, event),
-            event = <PlayerConnections as ConnectionGroup<L>>::next_event(&mut self.players) => {
+            event = self.peers.next_event() => if let Some(event) = event {
+                self.peers.handle_event(&mut self.logic, event);
+            },
+            event = ConnectionGroup::<L>::next_event(&mut self.players) => if let Some(event) = event {
                 self.players.handle_event(&mut self.logic, event);
-            }
+            },
             // Events that are there already go before the deadline: after a stall the logic must not judge by the clock alone.
             () = self.timer.until(deadline) => task::yield_now().await,
         }

@@ -29,7 +29,7 @@ pub struct DriverHandle<L> {
 
 /// What runs the driver.
 #[derive(Debug)]
-pub(crate) enum Runner<L> {
+enum Runner<L> {
     /// A thread of its own.
     Thread(JoinHandle<L>),
     /// A task in a shared thread.
@@ -37,11 +37,7 @@ pub(crate) enum Runner<L> {
 }
 
 impl<L> DriverHandle<L> {
-    pub(crate) const fn new(
-        stop: StopSignal,
-        stats: Arc<TransportStats>,
-        runner: Runner<L>,
-    ) -> Self {
+    const fn new(stop: StopSignal, stats: Arc<TransportStats>, runner: Runner<L>) -> Self {
         Self {
             stop,
             stats,
@@ -101,17 +97,21 @@ pub(crate) fn runtime() -> Result<Runtime, TransportError> {
         .map_err(|error| TransportError::system("a runtime", error))
 }
 
-/// Runs `driver`, which was created within `runtime`, in a thread of this name.
+/// Creates a driver within a new runtime, and runs it in a new thread called `name`.
 pub(crate) fn spawn<L, S>(
     name: &str,
-    runtime: Runtime,
-    driver: Driver<L, S>,
     waker: Waker,
+    create: impl FnOnce() -> Result<Driver<L, S>, TransportError>,
 ) -> Result<DriverHandle<L>, TransportError>
 where
     L: Logic + Send + 'static,
     S: ConnectionGroup<L> + Send + 'static,
 {
+    let runtime = runtime()?;
+    let driver = {
+        let _within = runtime.enter();
+        create()?
+    };
     let stop = StopSignal::new();
     let stats = driver.stats();
     let body = {

@@ -1,15 +1,10 @@
 //! The client's QUIC endpoint.
 
-use std::{
-    sync::{Arc, atomic::AtomicUsize},
-    time::Duration,
-};
+use std::sync::Arc;
 
 use synced_protocol::link::Logic;
 
 use crate::{
-    address::server_address::ServerAddress,
-    conditioner::control::NetworkConditioner,
     connection::group::NoPeers,
     driver::{
         event_loop::Driver,
@@ -17,45 +12,11 @@ use crate::{
         thread::{self, ClientThread, DriverHandle},
     },
     error::TransportError,
-    limits,
-    players::{connect::Connector, connections::PlayerConnections, role::EndpointRole},
-    socket::simulated::PacketNetwork,
+    players::{
+        client_config::ClientEndpointConfig, connect::Connector, connections::PlayerConnections,
+    },
     stats::TransportStats,
-    tls::trust::{Trust, TrustPolicy},
 };
-
-/// How a client connects to its server.
-#[derive(Debug, Clone)]
-pub struct ClientEndpointConfig {
-    /// The server, or the servers of a cluster. A fingerprint in it takes precedence over `trust`.
-    pub server: ServerAddress,
-    /// Which certificates are accepted.
-    pub trust: Trust,
-    /// How long one [`Output::Connect`](synced_protocol::link::Output::Connect) may take.
-    pub connect_timeout: Duration,
-    /// Whether the system may be given several packets at once (GSO). Without it, a capture on loopback shows each packet by
-    /// itself.
-    pub segmentation_offload: bool,
-    /// A network to use instead of the system's.
-    pub network: Option<Arc<dyn PacketNetwork>>,
-    /// Emulates a bad network on the system's sockets.
-    pub conditioner: Option<NetworkConditioner>,
-}
-
-impl ClientEndpointConfig {
-    /// A client of `server` with the default [`Trust`] and [`CONNECT_TIMEOUT`](limits::CONNECT_TIMEOUT).
-    #[must_use]
-    pub fn new(server: ServerAddress) -> Self {
-        Self {
-            server,
-            trust: Trust::default(),
-            connect_timeout: limits::CONNECT_TIMEOUT,
-            segmentation_offload: true,
-            network: None,
-            conditioner: None,
-        }
-    }
-}
 
 /// A client that does not run yet. It sends nothing before its logic asks to connect.
 #[derive(Debug)]
@@ -70,17 +31,8 @@ impl ClientEndpoint {
     /// # Errors
     /// If a file with root certificates cannot be used.
     pub fn new(config: ClientEndpointConfig) -> Result<Self, TransportError> {
-        let connector = Connector {
-            policy: TrustPolicy::new(&config.trust, config.server.fingerprint())?,
-            servers: config.server,
-            connect_timeout: config.connect_timeout,
-            segmentation_offload: config.segmentation_offload,
-            network: config.network,
-            conditioner: config.conditioner,
-            attempt_count: AtomicUsize::new(0),
-        };
         Ok(Self {
-            connector,
+            connector: Connector::new(config)?,
             stats: Arc::default(),
         })
     }
@@ -113,12 +65,7 @@ impl ClientEndpoint {
         logic: L,
         waker: Waker,
     ) -> Result<DriverHandle<L>, TransportError> {
-        let runtime = thread::runtime()?;
-        let driver = {
-            let _within = runtime.enter();
-            self.into_driver(logic)?
-        };
-        thread::spawn("synced-client", runtime, driver, waker)
+        thread::spawn("synced-client", waker, || self.into_driver(logic))
     }
 
     /// Like [`run`](Self::run), in a thread that many clients may share.
@@ -139,7 +86,7 @@ impl ClientEndpoint {
     }
 
     fn into_driver<L: Logic + Send>(self, logic: L) -> Result<Driver<L, NoPeers>, TransportError> {
-        let role = EndpointRole::Client(Arc::new(self.connector));
-        Driver::new(logic, PlayerConnections::new(role, self.stats), NoPeers)
+        let players = PlayerConnections::client(self.connector, self.stats);
+        Driver::new(logic, players, NoPeers)
     }
 }

@@ -1,68 +1,30 @@
 //! The QUIC endpoints of a server of a cluster: one for players, one for other servers and operators.
 
-use std::{collections::BTreeMap, net::SocketAddr, ops::RangeInclusive, sync::Arc};
+use std::{net::SocketAddr, sync::Arc};
 
-use quinn::Endpoint;
 use synced_protocol::{id::ServerId, peer::PeerLogic};
-use tokio::{sync::mpsc, task::JoinSet};
 
 use super::server::{ServerEndpoint, ServerEndpointConfig};
 use crate::{
-    cluster::{Credentials, Subject},
-    connection::accept::Acceptor,
-    disk::{Disk, DiskWriter},
+    cluster::Subject,
+    connection::{listener::Listener, quic_config::endpoint_config},
+    disk::Disk,
     driver::{
         event_loop::Driver,
         signals::{StopSignal, Waker},
         thread::{self, DriverHandle},
     },
     error::TransportError,
-    limits,
-    peers::{
-        acceptor::PeerAcceptor, connect::ConnectContext, connection::PeerEventSenders,
-        connections::PeerConnections, operator_requests::PendingRequests, peer_set::PeerSet,
-        quic_config, refusals::RefusalLog,
-    },
-    socket::bound::BoundSocket,
+    peers::{config::PeerEndpointConfig, connections::PeerConnections, quic_config},
     stats::TransportStats,
 };
-
-/// How a server accepts connections from other servers and from operators.
-#[derive(Debug, Clone)]
-pub struct PeerEndpointConfig {
-    /// The UDP address to bind, another one than for players. This server also connects from it, so the others must be reachable
-    /// from it.
-    pub listen: SocketAddr,
-    /// The certificate, which says which server of which cluster this is.
-    pub credentials: Credentials,
-    /// The supported versions of the protocol between servers.
-    pub versions: RangeInclusive<u16>,
-    /// Whether the system may be given several packets at once (GSO). Without it, a capture on loopback shows each packet by
-    /// itself.
-    pub segmentation_offload: bool,
-}
-
-impl PeerEndpointConfig {
-    /// A server at `listen` that supports [`PEER_VERSIONS`](limits::PEER_VERSIONS).
-    #[must_use]
-    pub fn new(listen: SocketAddr, credentials: Credentials) -> Self {
-        Self {
-            listen,
-            credentials,
-            versions: limits::PEER_VERSIONS,
-            segmentation_offload: true,
-        }
-    }
-}
 
 /// A server of a cluster that is bound to both of its addresses and does not run yet.
 #[derive(Debug)]
 pub struct ClusterEndpoint {
     players: ServerEndpoint,
-    socket: BoundSocket,
-    local_addr: SocketAddr,
+    listener: Listener,
     me: ServerId,
-    server_config: quinn::ServerConfig,
     config: PeerEndpointConfig,
     stats: Arc<TransportStats>,
 }
@@ -79,23 +41,16 @@ impl ClusterEndpoint {
         let Subject::Server(me) = peers.credentials.subject() else {
             return Err(TransportError::NotAServer);
         };
-        let bind_error = |source| TransportError::Bind {
-            listen: peers.listen,
-            source,
-        };
+        let credentials = &peers.credentials;
+        let configs = (
+            endpoint_config(credentials.identity(), "peers"),
+            quic_config::server_config(credentials, &peers.versions, peers.segmentation_offload)?,
+        );
         let network = players.network.clone();
-        let players = ServerEndpoint::bind(players)?;
-        let socket = BoundSocket::at(peers.listen, network.as_ref()).map_err(bind_error)?;
         Ok(Self {
-            players,
-            local_addr: socket.local_addr().map_err(bind_error)?,
-            socket,
+            players: ServerEndpoint::bind(players)?,
+            listener: Listener::bind(peers.listen, network.as_ref(), configs)?,
             me,
-            server_config: quic_config::server_config(
-                &peers.credentials,
-                &peers.versions,
-                peers.segmentation_offload,
-            )?,
             config: peers,
             stats: Arc::default(),
         })
@@ -110,7 +65,7 @@ impl ClusterEndpoint {
     /// The bound address for other servers, with the port that the system chose.
     #[must_use]
     pub fn peer_addr(&self) -> SocketAddr {
-        self.local_addr
+        self.listener.local_addr()
     }
 
     /// The counters of the endpoint for other servers. [`players`](Self::players) has its own.
@@ -150,12 +105,7 @@ impl ClusterEndpoint {
         L: PeerLogic + Send + 'static,
         D: Disk + Send + 'static,
     {
-        let runtime = thread::runtime()?;
-        let driver = {
-            let _within = runtime.enter();
-            self.into_driver(logic, disk)?
-        };
-        thread::spawn("synced-server", runtime, driver, waker)
+        thread::spawn("synced-server", waker, || self.into_driver(logic, disk))
     }
 
     fn into_driver<L: PeerLogic + Send, D: Disk + Send>(
@@ -163,71 +113,8 @@ impl ClusterEndpoint {
         logic: L,
         disk: D,
     ) -> Result<Driver<L, PeerConnections<D>>, TransportError> {
-        let identity = self.config.credentials.identity();
-        let config = crate::connection::quic_config::endpoint_config(identity, "peers");
-        let endpoint = self.socket.server_endpoint(config, self.server_config);
-        let endpoint =
-            endpoint.map_err(|error| TransportError::system("a socket poller", error))?;
-        let peers = start_peer_connections(self.me, self.config, endpoint, self.stats, disk);
+        let endpoint = self.listener.into_endpoint()?;
+        let peers = PeerConnections::start(self.me, self.config, endpoint, self.stats, disk);
         self.players.into_driver(logic, peers)
-    }
-}
-
-/// Starts to accept connections. Must be called within a runtime.
-fn start_peer_connections<D: Disk>(
-    me: ServerId,
-    config: PeerEndpointConfig,
-    endpoint: Endpoint,
-    stats: Arc<TransportStats>,
-    disk: D,
-) -> PeerConnections<D> {
-    let (event_sender, events) = mpsc::channel(limits::CONNECTION_EVENTS_MAX);
-    let (datagram_sender, datagrams) = mpsc::channel(limits::DATAGRAMS_MAX);
-    let (bulk_sender, bulk) = mpsc::channel(limits::PEER_BULK_FRAMES_MAX);
-    let senders = PeerEventSenders {
-        events: event_sender,
-        datagrams: datagram_sender,
-        bulk: bulk_sender,
-    };
-    let acceptor = Acceptor::new(
-        endpoint.clone(),
-        limits::PEER_CONNECTIONS_MAX,
-        limits::PEER_HANDSHAKES_UNVALIDATED_MAX,
-        stats.clone(),
-    );
-    let cluster = config.credentials.cluster().clone();
-    let peers = PeerSet::new(
-        me,
-        ConnectContext {
-            endpoint,
-            credentials: Arc::new(config.credentials),
-            versions: config.versions,
-            segmentation_offload: config.segmentation_offload,
-            events: senders.events.clone(),
-        },
-    );
-    let peer_acceptor = Arc::new(PeerAcceptor {
-        me,
-        cluster,
-        known: peers.known(),
-        events: senders.events.clone(),
-        refusal_log: RefusalLog::new(stats.clone()),
-    });
-    let mut tasks = JoinSet::new();
-    let accept = move |incoming, slot| peer_acceptor.clone().accept(incoming, slot);
-    tasks.spawn(acceptor.clone().run(accept));
-    PeerConnections {
-        peers,
-        acceptor,
-        handles: BTreeMap::new(),
-        last_serial: 0,
-        disk: DiskWriter::new(disk),
-        requests: PendingRequests::default(),
-        senders,
-        events,
-        datagrams,
-        bulk,
-        tasks,
-        stats,
     }
 }

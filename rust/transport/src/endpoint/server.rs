@@ -9,11 +9,12 @@ use synced_protocol::{
 
 use crate::{
     connection::{
-        accept::Acceptor,
         group::{ConnectionGroup, NoPeers},
-        quic_config,
+        listener::Listener,
+        policy::{ConnectionPolicy, PLAYER_POLICY},
+        quic_config::endpoint_config,
     },
-    disk::{Disk, DiskAlone},
+    disk::{Disk, DiskWriter},
     driver::{
         event_loop::Driver,
         signals::{StopSignal, Waker},
@@ -21,8 +22,8 @@ use crate::{
     },
     error::TransportError,
     limits,
-    players::{connections::PlayerConnections, role::EndpointRole},
-    socket::{bound::BoundSocket, simulated::PacketNetwork},
+    players::{connections::PlayerConnections, quic_config},
+    socket::simulated::PacketNetwork,
     stats::TransportStats,
     tls::{
         fingerprint::Fingerprint, identity::ServerIdentity, served_certificate::ServedCertificate,
@@ -65,13 +66,11 @@ impl ServerEndpointConfig {
 /// A server that is bound to its address and does not run yet.
 #[derive(Debug)]
 pub struct ServerEndpoint {
-    socket: BoundSocket,
-    local_addr: SocketAddr,
-    identity: ServerIdentity,
+    listener: Listener,
+    fingerprint: Fingerprint,
     certificate: ServedCertificate,
-    config: quinn::ServerConfig,
+    policy: &'static ConnectionPolicy,
     connections_max: usize,
-    handshakes_unvalidated_max: usize,
     close_code: CloseCode,
     stats: Arc<TransportStats>,
 }
@@ -82,20 +81,17 @@ impl ServerEndpoint {
     /// # Errors
     /// If the address cannot be bound.
     pub fn bind(config: ServerEndpointConfig) -> Result<Self, TransportError> {
-        let bind_error = |source| TransportError::Bind {
-            listen: config.listen,
-            source,
-        };
-        let socket = BoundSocket::at(config.listen, config.network.as_ref()).map_err(bind_error)?;
         let certificate = ServedCertificate::new(&config.identity);
+        let configs = (
+            endpoint_config(&config.identity, "players"),
+            quic_config::server_config(certificate.clone(), config.segmentation_offload)?,
+        );
         Ok(Self {
-            local_addr: socket.local_addr().map_err(bind_error)?,
-            socket,
-            config: quic_config::server_config(certificate.clone(), config.segmentation_offload)?,
-            identity: config.identity,
+            listener: Listener::bind(config.listen, config.network.as_ref(), configs)?,
+            fingerprint: config.identity.fingerprint(),
             certificate,
+            policy: &PLAYER_POLICY,
             connections_max: config.connections_max,
-            handshakes_unvalidated_max: limits::HANDSHAKES_UNVALIDATED_MAX,
             close_code: config.close_code,
             stats: Arc::default(),
         })
@@ -104,13 +100,13 @@ impl ServerEndpoint {
     /// The bound address, with the port that the system chose.
     #[must_use]
     pub fn local_addr(&self) -> SocketAddr {
-        self.local_addr
+        self.listener.local_addr()
     }
 
     /// The fingerprint that clients pin to trust this server.
     #[must_use]
     pub fn fingerprint(&self) -> Fingerprint {
-        self.identity.fingerprint()
+        self.fingerprint
     }
 
     /// The certificate, to replace it while the endpoint runs.
@@ -150,7 +146,7 @@ impl ServerEndpoint {
         logic: L,
         waker: Waker,
     ) -> Result<DriverHandle<L>, TransportError> {
-        self.spawn_beside(logic, NoPeers, waker)
+        thread::spawn("synced-server", waker, || self.into_driver(logic, NoPeers))
     }
 
     /// Like [`spawn`](Self::spawn), for a server alone that stores its log.
@@ -167,22 +163,8 @@ impl ServerEndpoint {
         L: PeerLogic + Send + 'static,
         D: Disk + Send + 'static,
     {
-        self.spawn_beside(logic, DiskAlone::new(disk), waker)
-    }
-
-    /// The driver serves `peers`, too.
-    fn spawn_beside<L: Logic + Send + 'static, P: ConnectionGroup<L> + Send + 'static>(
-        self,
-        logic: L,
-        peers: P,
-        waker: Waker,
-    ) -> Result<DriverHandle<L>, TransportError> {
-        let runtime = thread::runtime()?;
-        let driver = {
-            let _within = runtime.enter();
-            self.into_driver(logic, peers)?
-        };
-        thread::spawn("synced-server", runtime, driver, waker)
+        let start = || self.into_driver(logic, DiskWriter::new(disk));
+        thread::spawn("synced-server", waker, start)
     }
 
     pub(crate) fn into_driver<L: Logic + Send, P: ConnectionGroup<L>>(
@@ -190,19 +172,13 @@ impl ServerEndpoint {
         logic: L,
         peers: P,
     ) -> Result<Driver<L, P>, TransportError> {
-        let config = quic_config::endpoint_config(&self.identity, "players");
-        let endpoint = self.socket.server_endpoint(config, self.config);
-        let endpoint =
-            endpoint.map_err(|error| TransportError::system("a socket poller", error))?;
-        let acceptor = Acceptor::new(
-            endpoint,
+        let players = PlayerConnections::server(
+            self.listener.into_endpoint()?,
+            self.policy,
             self.connections_max,
-            self.handshakes_unvalidated_max,
-            self.stats.clone(),
-        )
-        .with_rate_limit();
-        let players =
-            PlayerConnections::new(EndpointRole::Server(acceptor, self.close_code), self.stats);
+            self.close_code,
+            self.stats,
+        );
         Driver::new(logic, players, peers)
     }
 }
@@ -221,20 +197,20 @@ mod tests {
         let listen = "127.0.0.1:0".parse().unwrap();
         let config = ServerEndpointConfig::new(listen, ServerIdentity::self_signed().unwrap());
         let mut server = ServerEndpoint::bind(config).unwrap();
-        server.handshakes_unvalidated_max = 0;
+        server.policy = &ConnectionPolicy {
+            handshakes_unvalidated_max: 0,
+            ..PLAYER_POLICY
+        };
         let address = server.local_addr().to_string().parse().unwrap();
         let (events, seen) = mpsc::channel();
-        let onlooker = |first| EventRecorder {
-            first,
-            events: events.clone(),
-        };
+        let recorder = |first| EventRecorder::new(first, events.clone());
         let client = ClientEndpoint::new(ClientEndpointConfig::new(address)).unwrap();
         let connect = Output::Connect {
             connection: ConnectionId(1),
             to: Target::Configured,
         };
-        let _server = server.spawn(onlooker(None), Waker::new()).unwrap();
-        let _client = client.spawn(onlooker(Some(connect)), Waker::new()).unwrap();
+        let _server = server.spawn(recorder(None), Waker::new()).unwrap();
+        let _client = client.spawn(recorder(Some(connect)), Waker::new()).unwrap();
         for _ in 0..2 {
             assert!(matches!(seen.recv().unwrap(), Event::Connected { .. }));
         }

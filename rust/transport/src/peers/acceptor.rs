@@ -1,6 +1,6 @@
 //! Accepts connections from other servers and from operators, and refuses everyone else.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeSet, fmt, sync::Arc};
 
 use quinn::{Connection, Incoming, VarInt, crypto::rustls::HandshakeData};
 use rustls::pki_types::CertificateDer;
@@ -11,30 +11,53 @@ use tokio::{
 };
 
 use super::{
-    connection::{EstablishedPeer, PeerConnectionEvent},
+    event::{OperatorEvent, PeerConnectionEvent},
     quic_config::OPERATOR_PROTOCOL,
     refusals::{PeerRefusal, RefusalLog, RefusalReason},
-    streams::PeerStreams,
+    streams,
 };
 use crate::{
     cluster::{ClusterId, Subject},
-    connection::{slots::ConnectionSlot, task},
+    connection::{
+        event::{ConnectionEvent, EstablishedConnection},
+        quic,
+        slots::ConnectionSlot,
+    },
     limits,
+    sanitize::sanitize,
+    stats::TransportStats,
 };
 
 /// Completes handshakes at the port for peers, and decides by the certificate who may connect.
 #[derive(Debug)]
-pub(crate) struct PeerAcceptor {
-    pub(crate) me: ServerId,
-    pub(crate) cluster: ClusterId,
+pub(super) struct PeerAcceptor {
+    me: ServerId,
+    cluster: ClusterId,
     /// The servers that the logic wants to be connected with.
-    pub(crate) known: watch::Receiver<BTreeSet<ServerId>>,
-    pub(crate) events: mpsc::Sender<PeerConnectionEvent>,
-    pub(crate) refusal_log: RefusalLog,
+    known: watch::Receiver<BTreeSet<ServerId>>,
+    events: mpsc::Sender<PeerConnectionEvent>,
+    refusal_log: RefusalLog,
 }
 
 impl PeerAcceptor {
-    pub(crate) async fn accept(self: Arc<Self>, incoming: Incoming, slot: ConnectionSlot) {
+    pub(super) fn new(
+        me: ServerId,
+        cluster: ClusterId,
+        known: watch::Receiver<BTreeSet<ServerId>>,
+        events: mpsc::Sender<PeerConnectionEvent>,
+        stats: Arc<TransportStats>,
+    ) -> Arc<Self> {
+        let refusal_log = RefusalLog::new(stats);
+        Arc::new(Self {
+            me,
+            cluster,
+            known,
+            events,
+            refusal_log,
+        })
+    }
+
+    pub(super) async fn accept(self: Arc<Self>, incoming: Incoming, slot: ConnectionSlot) {
         let remote = incoming.remote_address();
         let refused = match time::timeout(limits::PEER_HANDSHAKE_TIMEOUT, incoming).await {
             Ok(Ok(connection)) => match self.authorize(&connection) {
@@ -43,9 +66,9 @@ impl PeerAcceptor {
             }
             .inspect(|refused| close_refused(&connection, refused)),
             Ok(Err(error)) => {
-                RefusalReason::of(&error).map(|reason| PeerRefusal::unidentified(reason, &error))
+                RefusalReason::of(&error).map(|reason| unidentified_refusal(reason, &error))
             }
-            Err(_) => Some(PeerRefusal::unidentified(
+            Err(_) => Some(unidentified_refusal(
                 RefusalReason::ProtocolViolation,
                 &"the handshake took too long",
             )),
@@ -56,7 +79,7 @@ impl PeerAcceptor {
     }
 
     fn authorize(&self, connection: &Connection) -> Result<Subject, PeerRefusal> {
-        let unidentified = |reason, detail: &str| PeerRefusal::unidentified(reason, &detail);
+        let unidentified = |reason, detail: &str| unidentified_refusal(reason, &detail);
         let certificate = leaf(connection)
             .ok_or_else(|| unidentified(RefusalReason::NoCertificate, "none was asked for"))?;
         let (subject, cluster) = Subject::from_certificate(&certificate).ok_or_else(|| {
@@ -96,9 +119,8 @@ impl PeerAcceptor {
         let server = match subject {
             Subject::Server(server) => server,
             Subject::Operator => {
-                let operator = PeerConnectionEvent::Operator(connection.clone(), slot);
-                // Fails only when the driver has ended.
-                let _ = self.events.send(operator).await;
+                let operator = OperatorEvent::Connected(connection.clone(), slot);
+                let _ = self.events.send(ConnectionEvent::Custom(operator)).await;
                 return Ok(());
             }
         };
@@ -107,25 +129,33 @@ impl PeerAcceptor {
             reason: RefusalReason::ProtocolViolation,
             detail,
         };
-        task::require_datagrams(connection).map_err(|error| broken(error.to_string()))?;
-        let streams = match (
-            PeerStreams::accept(connection).await,
-            connection.close_reason(),
-        ) {
+        quic::require_datagrams(connection).map_err(|error| broken(error.to_string()))?;
+        let streams = match (streams::open(connection).await, connection.close_reason()) {
             (Ok(streams), _) => streams,
             // The peer has another connection, or is no longer wanted.
             (Err(_), Some(end)) if RefusalReason::of(&end).is_none() => return Ok(()),
-            (Err(error), _) => return Err(broken(error.0)),
+            (Err(error), _) => return Err(broken(error)),
         };
-        let established = EstablishedPeer {
-            server,
+        let established = Box::new(EstablishedConnection {
             connection: connection.clone(),
-            streams,
+            streams: Some(streams),
+            endpoint: None,
             slot: Some(slot),
-        };
-        // Fails only when the driver has ended.
-        let _ = self.events.send(PeerConnectionEvent::Up(established)).await;
+        });
+        let _ = self
+            .events
+            .send(ConnectionEvent::Established(server, established))
+            .await;
         Ok(())
+    }
+}
+
+/// Returns the refusal of a connection whose certificate names no known subject.
+fn unidentified_refusal(reason: RefusalReason, detail: &dyn fmt::Display) -> PeerRefusal {
+    PeerRefusal {
+        who: "a connection".to_owned(),
+        reason,
+        detail: sanitize(detail),
     }
 }
 

@@ -1,20 +1,19 @@
 //! Establishes the connection to a peer: starts attempt after attempt until one gets a response.
 
-use std::{fmt, net::SocketAddr, ops::RangeInclusive, sync::Arc, time::Duration};
+use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use quinn::{ClientConfig, Connecting, Connection, ConnectionError, Endpoint};
 use synced_protocol::peer::PeerAddress;
 use tokio::{
-    net::lookup_host,
     sync::mpsc,
     task::JoinSet,
     time::{self, Instant, Interval, MissedTickBehavior},
 };
 
-use super::{connection::PeerConnectionEvent, quic_config, refusals};
+use super::{config::PeerEndpointConfig, event::PeerConnectionEvent, quic_config, refusals};
 use crate::{
-    address::{error::AddressError, host_port::HostPort},
-    cluster::{ClusterVerifier, Credentials, cluster_verifier},
+    address::host_port::HostPort,
+    cluster::{ClusterVerifier, cluster_verifier},
     limits::{
         PEER_CONNECT_TIMEOUT, PEER_FAST_RECONNECT_INTERVAL, PEER_FAST_RECONNECT_PERIOD,
         PEER_FAST_RECONNECT_TIMEOUT, PEER_RECONNECT_INTERVAL,
@@ -23,12 +22,10 @@ use crate::{
 
 /// What a server needs to connect to others.
 #[derive(Debug, Clone)]
-pub(crate) struct ConnectContext {
-    pub(crate) endpoint: Endpoint,
-    pub(crate) credentials: Arc<Credentials>,
-    pub(crate) versions: RangeInclusive<u16>,
-    pub(crate) segmentation_offload: bool,
-    pub(crate) events: mpsc::Sender<PeerConnectionEvent>,
+pub(super) struct ConnectContext {
+    pub(super) endpoint: Endpoint,
+    pub(super) config: Arc<PeerEndpointConfig>,
+    pub(super) events: mpsc::Sender<PeerConnectionEvent>,
 }
 
 /// Why an attempt brought no connection.
@@ -65,12 +62,12 @@ impl<'a> PeerConnector<'a> {
         peer: &'a PeerAddress,
         first: usize,
     ) -> Result<Self, String> {
-        let verifier = cluster_verifier(&context.credentials, Some(peer.server));
+        let verifier = cluster_verifier(&context.config.credentials, Some(peer.server));
         let config = quic_config::client_config(
-            &context.credentials,
+            &context.config.credentials,
             verifier.clone(),
-            quic_config::peer_protocols(&context.versions),
-            context.segmentation_offload,
+            quic_config::peer_protocols(&context.config.versions),
+            context.config.segmentation_offload,
         );
         Ok(Self {
             context,
@@ -140,7 +137,9 @@ impl<'a> PeerConnector<'a> {
         let (context, config) = (self.context.clone(), self.config.clone());
         let verifier = self.verifier.clone();
         self.pending.spawn(async move {
-            let address = resolve(&host_port, attempt).await?;
+            let address = resolve(&host_port, attempt)
+                .await
+                .map_err(AttemptFailure::Refused)?;
             first_response(&context, config, address, &verifier, PEER_CONNECT_TIMEOUT).await
         });
     }
@@ -168,7 +167,7 @@ async fn first_response(
     verifier: &ClusterVerifier,
     timeout: Duration,
 ) -> Result<Connecting, AttemptFailure> {
-    let name = context.credentials.cluster().as_str();
+    let name = context.config.credentials.cluster().as_str();
     let mut attempt = context
         .endpoint
         .connect_with(config, address, name)
@@ -195,19 +194,13 @@ fn failure(verifier: &ClusterVerifier, error: &ConnectionError) -> AttemptFailur
     }
 }
 
-async fn resolve(address: &str, attempt: usize) -> Result<SocketAddr, AttemptFailure> {
-    let refused = |why: &dyn fmt::Display| AttemptFailure::Refused(why.to_string());
-    let host_port: HostPort = address
-        .parse()
-        .map_err(|error: AddressError| refused(&error))?;
-    let nowhere = |why| AttemptFailure::Refused(format!("the name has no address{why}"));
-    let addresses: Vec<_> = lookup_host((host_port.host(), host_port.port()))
-        .await
-        .map_err(|error| nowhere(format!(": {error}")))?
-        .collect();
-    let index = attempt.checked_rem(addresses.len());
-    let address = index.and_then(|index| addresses.get(index));
-    address.copied().ok_or_else(|| nowhere(String::new()))
+/// Successive attempts cycle through the addresses of the host.
+async fn resolve(address: &str, attempt: usize) -> Result<SocketAddr, String> {
+    let host_port = address
+        .parse::<HostPort>()
+        .map_err(|error| error.to_string())?;
+    let addresses = host_port.resolve().await?;
+    Ok(addresses[attempt % addresses.len()])
 }
 
 /// After a stall, missed ticks are not made up for.
@@ -226,23 +219,21 @@ mod tests {
 
     use super::*;
     use crate::{
-        cluster::CertificateAuthority,
-        limits::{PEER_IDLE_TIMEOUT, PEER_VERSIONS},
+        cluster::{CertificateAuthority, Credentials},
+        limits::PEER_IDLE_TIMEOUT,
         socket::bound::BoundSocket,
     };
-
-    const VERSIONS: RangeInclusive<u16> = PEER_VERSIONS;
 
     /// For server 1.
     fn context() -> ConnectContext {
         let authority = CertificateAuthority::new(&"cluster".parse().unwrap()).unwrap();
         let issued = authority.server(ServerId(1), &["localhost".to_owned()]);
-        let socket = BoundSocket::at("127.0.0.1:0".parse().unwrap(), None).unwrap();
+        let credentials = Credentials::issued(&issued.unwrap()).unwrap();
+        let listen = "127.0.0.1:0".parse().unwrap();
+        let socket = BoundSocket::at(listen, None).unwrap();
         ConnectContext {
             endpoint: socket.client_endpoint(EndpointConfig::default()).unwrap(),
-            credentials: Arc::new(Credentials::issued(&issued.unwrap()).unwrap()),
-            versions: VERSIONS,
-            segmentation_offload: true,
+            config: Arc::new(PeerEndpointConfig::new(listen, credentials)),
             events: mpsc::channel(1).0,
         }
     }
@@ -254,16 +245,16 @@ mod tests {
     /// With paused time, the test takes no real time.
     #[tokio::test(start_paused = true)]
     async fn a_lost_peer_is_tried_more_often_for_a_while_with_few_pending_attempts() {
-        let deaf = UdpSocket::bind("127.0.0.1:0").unwrap();
-        let address = deaf.local_addr().unwrap();
-        let (context, silences) = (context(), Cell::new(0_u64));
+        let silent = UdpSocket::bind("127.0.0.1:0").unwrap();
+        let address = silent.local_addr().unwrap();
+        let (context, timeouts) = (context(), Cell::new(0_u64));
         let peer = PeerAddress {
             server: ServerId(2),
             address: address.to_string(),
         };
         let mut connector = PeerConnector::new(&context, &peer, 0).unwrap();
         let connecting =
-            connector.until_connected(Some(address), || silences.set(silences.get() + 1));
+            connector.until_connected(Some(address), || timeouts.set(timeouts.get() + 1));
         let mut connecting = std::pin::pin!(connecting);
         let mut attempted = 0;
         let mut during = async |span: Duration| {
@@ -292,8 +283,8 @@ mod tests {
         let slow = ratio(PEER_IDLE_TIMEOUT, PEER_RECONNECT_INTERVAL);
         assert!(pending <= slow + 2, "{pending}");
         assert!(
-            (normal..=3 * normal).contains(&silences.get()),
-            "{silences:?}"
+            (normal..=3 * normal).contains(&timeouts.get()),
+            "{timeouts:?}"
         );
     }
 }

@@ -15,13 +15,13 @@
 //!
 //! The ALPN protocol `synced-peer/<version>` selects the version.
 
-pub(crate) mod acceptor;
-pub(crate) mod connect;
-pub(crate) mod connection;
-pub(crate) mod connection_handle;
+mod acceptor;
+pub(crate) mod config;
+mod connect;
 pub(crate) mod connections;
-pub(crate) mod operator_requests;
-pub(crate) mod peer_set;
+mod event;
+mod operator_requests;
+mod peer_set;
 pub(crate) mod quic_config;
 mod reconnect;
 pub(crate) mod refusals;

@@ -11,11 +11,14 @@ use tokio::{
     time,
 };
 
-use super::connection::PeerConnectionEvent;
-use crate::{connection::slots::ConnectionSlot, limits};
+use super::event::{OperatorEvent, PeerConnectionEvent};
+use crate::{
+    connection::{event::ConnectionEvent, slots::ConnectionSlot},
+    limits,
+};
 
 /// Serves the requests of one connection until it ends. Each has its own stream, with the whole request, then the response.
-pub(crate) async fn serve(
+pub(super) async fn serve(
     connection: Connection,
     _slot: ConnectionSlot,
     events: mpsc::Sender<PeerConnectionEvent>,
@@ -60,20 +63,20 @@ async fn forward(
         .await
         .ok()?;
     let (answer_to, answer) = oneshot::channel();
-    let asked = PeerConnectionEvent::Request(request.into(), answer_to);
+    let asked = ConnectionEvent::Custom(OperatorEvent::Request(request.into(), answer_to));
     events.send(asked).await.ok()?;
     answer.await.ok()
 }
 
 /// Requests that the logic has not responded to yet.
 #[derive(Debug, Default)]
-pub(crate) struct PendingRequests {
+pub(super) struct PendingRequests {
     last: u64,
     waiting: BTreeMap<RequestId, oneshot::Sender<Bytes>>,
 }
 
 impl PendingRequests {
-    pub(crate) fn insert(&mut self, answer_to: oneshot::Sender<Bytes>) -> RequestId {
+    pub(super) fn insert(&mut self, answer_to: oneshot::Sender<Bytes>) -> RequestId {
         self.waiting.retain(|_, waiting| !waiting.is_closed());
         self.last += 1;
         let request = RequestId(self.last);
@@ -81,7 +84,7 @@ impl PendingRequests {
         request
     }
 
-    pub(crate) fn respond(&mut self, request: RequestId, answer: Bytes) {
+    pub(super) fn respond(&mut self, request: RequestId, answer: Bytes) {
         if let Some(waiting) = self.waiting.remove(&request) {
             // Fails only if the operator has disconnected.
             let _ = waiting.send(answer);

@@ -2,17 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use synced_protocol::{id::ServerId, limits::MAX_SERVERS, peer::PeerAddress};
-use tokio::{
-    sync::watch,
-    task::{AbortHandle, JoinSet},
-};
+use synced_protocol::{id::ServerId, limits::MAX_SERVERS, link::CloseCode, peer::PeerAddress};
+use tokio::{sync::watch, task::AbortHandle};
 
-use super::{connect::ConnectContext, reconnect::Reconnector};
+use super::{connect::ConnectContext, event::OperatorEvent, reconnect::Reconnector};
+use crate::connection::manager::ConnectionManager;
+
+type PeerManager = ConnectionManager<ServerId, OperatorEvent>;
 
 /// The peers that the logic wants, and the tasks that connect to them.
 #[derive(Debug)]
-pub(crate) struct PeerSet {
+pub(super) struct PeerSet {
     me: ServerId,
     context: ConnectContext,
     wanted: BTreeMap<ServerId, WantedPeer>,
@@ -28,7 +28,7 @@ struct WantedPeer {
 }
 
 impl PeerSet {
-    pub(crate) fn new(me: ServerId, context: ConnectContext) -> Self {
+    pub(super) fn new(me: ServerId, context: ConnectContext) -> Self {
         Self {
             me,
             context,
@@ -38,85 +38,49 @@ impl PeerSet {
     }
 
     /// The ids of the current peers, and of later ones.
-    pub(crate) fn known(&self) -> watch::Receiver<BTreeSet<ServerId>> {
+    pub(super) fn known(&self) -> watch::Receiver<BTreeSet<ServerId>> {
         self.known.subscribe()
     }
 
-    pub(crate) fn contains(&self, server: ServerId) -> bool {
+    pub(super) fn contains(&self, server: ServerId) -> bool {
         self.wanted.contains_key(&server)
     }
 
-    /// Replaces the peers; this server itself is ignored. Tasks that connect are spawned in `tasks`. Returns the removed peers,
-    /// whose connections are to be closed. For a peer whose address has changed a new connection is made.
-    pub(crate) fn replace(
-        &mut self,
-        peers: Vec<PeerAddress>,
-        tasks: &mut JoinSet<()>,
-    ) -> Vec<ServerId> {
-        let me = self.me;
+    /// Replaces the peers, and closes the connections of removed peers. If the address of a peer
+    /// has changed, a new connection is opened. An entry for this server itself is ignored.
+    pub(super) fn replace(&mut self, peers: Vec<PeerAddress>, manager: &mut PeerManager) {
         if peers.len() > MAX_SERVERS {
             tracing::error!(
-                "the logic named {} servers; a cluster has at most {MAX_SERVERS}",
+                "{} peers exceed the limit of {MAX_SERVERS} servers",
                 peers.len()
             );
         }
-        let others = peers.into_iter().filter(|peer| peer.server != me);
+        let others = peers.into_iter().filter(|peer| peer.server != self.me);
         let peers: BTreeMap<_, _> = others
             .take(MAX_SERVERS)
-            .map(|peer| (peer.server, peer.address))
+            .map(|peer| (peer.server, peer))
             .collect();
-        let removed: Vec<_> = self
-            .servers()
-            .filter(|server| !peers.contains_key(server))
-            .collect();
-        for server in &removed {
-            self.remove(*server);
+        self.wanted.retain(|server, wanted| {
+            let Some(peer) = peers.get(server) else {
+                manager.close(*server, CloseCode::Done);
+                return false;
+            };
+            peer.address == wanted.address
+        });
+        for (server, peer) in peers {
+            self.wanted.entry(server).or_insert_with(|| WantedPeer {
+                address: peer.address.clone(),
+                reconnector: (self.me < server)
+                    .then(|| manager.spawn(Reconnector::new(self.context.clone(), peer).run())),
+            });
         }
-        for (server, address) in peers {
-            if self
-                .wanted
-                .get(&server)
-                .is_none_or(|wanted| wanted.address != address)
-            {
-                self.remove(server);
-                self.add(PeerAddress { server, address }, tasks);
-            }
-        }
-        self.known.send_replace(self.servers().collect());
-        removed
+        self.known
+            .send_replace(self.wanted.keys().copied().collect());
     }
+}
 
-    /// Removes all peers.
-    pub(crate) fn clear(&mut self) {
-        for server in self.servers().collect::<Vec<_>>() {
-            self.remove(server);
-        }
-        self.known.send_replace(BTreeSet::new());
-    }
-
-    fn servers(&self) -> impl Iterator<Item = ServerId> {
-        self.wanted.keys().copied()
-    }
-
-    fn add(&mut self, peer: PeerAddress, tasks: &mut JoinSet<()>) {
-        let (server, address) = (peer.server, peer.address.clone());
-        let reconnects = self.me < server;
-        let reconnector =
-            reconnects.then(|| tasks.spawn(Reconnector::new(self.context.clone(), peer).run()));
-        self.wanted.insert(
-            server,
-            WantedPeer {
-                address,
-                reconnector,
-            },
-        );
-    }
-
-    fn remove(&mut self, server: ServerId) {
-        let reconnector = self
-            .wanted
-            .remove(&server)
-            .and_then(|wanted| wanted.reconnector);
-        reconnector.iter().for_each(AbortHandle::abort);
+impl Drop for WantedPeer {
+    fn drop(&mut self) {
+        self.reconnector.iter().for_each(AbortHandle::abort);
     }
 }

@@ -2,20 +2,26 @@
 
 use std::{net::SocketAddr, time::Duration};
 
-use quinn::{Connection, ConnectionError};
+use quinn::ConnectionError;
 use synced_protocol::{log_throttle::LogThrottle, peer::PeerAddress};
 use tokio::time::{self, Instant};
 
 use super::{
     connect::{ConnectContext, PeerConnector},
-    connection::{EstablishedPeer, PeerConnectionEvent},
-    streams::PeerStreams,
+    streams,
 };
-use crate::{clock, connection::task, limits};
+use crate::{
+    clock,
+    connection::{
+        event::{ConnectionEvent, EstablishedConnection},
+        quic,
+    },
+    limits,
+};
 
 /// Connects to one peer, again after each lost connection. Of two servers, the one with the lower id connects.
 #[derive(Debug)]
-pub(crate) struct Reconnector {
+pub(super) struct Reconnector {
     context: ConnectContext,
     peer: PeerAddress,
     attempts: usize,
@@ -24,7 +30,7 @@ pub(crate) struct Reconnector {
 }
 
 impl Reconnector {
-    pub(crate) fn new(context: ConnectContext, peer: PeerAddress) -> Self {
+    pub(super) fn new(context: ConnectContext, peer: PeerAddress) -> Self {
         Self {
             context,
             peer,
@@ -35,13 +41,15 @@ impl Reconnector {
     }
 
     /// Runs until the task is aborted or the driver has ended.
-    pub(crate) async fn run(mut self) {
+    pub(super) async fn run(mut self) {
         let mut last_address = None;
         loop {
             match self.connect(last_address.take()).await {
-                Ok((connection, streams)) => {
-                    let since = Instant::now();
-                    if self.send_established(&connection, streams).await.is_err() {
+                Ok(established) => {
+                    let (since, connection) = (Instant::now(), established.connection.clone());
+                    let event =
+                        ConnectionEvent::Established(self.peer.server, Box::new(established));
+                    if self.context.events.send(event).await.is_err() {
                         return;
                     }
                     let end = connection.closed().await;
@@ -54,26 +62,11 @@ impl Reconnector {
         }
     }
 
-    async fn send_established(
-        &self,
-        connection: &Connection,
-        streams: PeerStreams,
-    ) -> Result<(), ()> {
-        let established = EstablishedPeer {
-            server: self.peer.server,
-            connection: connection.clone(),
-            streams,
-            slot: None,
-        };
-        let up = PeerConnectionEvent::Up(established);
-        self.context.events.send(up).await.map_err(drop)
-    }
-
     /// A peer that was connected a moment ago is also tried at its `last_address`.
     async fn connect(
         &mut self,
         last_address: Option<SocketAddr>,
-    ) -> Result<(Connection, PeerStreams), String> {
+    ) -> Result<EstablishedConnection, String> {
         self.attempts += 1;
         let Self {
             context,
@@ -84,11 +77,13 @@ impl Reconnector {
         let mut connector = PeerConnector::new(context, peer, self.attempts)?;
         let on_timeout = || log_unreachable(unreachable_log, peer, "no answer");
         let connection = connector.until_connected(last_address, on_timeout).await?;
-        task::require_datagrams(&connection).map_err(|reason| reason.to_string())?;
-        match PeerStreams::open(&connection).await {
-            Ok(streams) => Ok((connection, streams)),
-            Err(error) => Err(error.0),
-        }
+        quic::require_datagrams(&connection).map_err(|reason| reason.to_string())?;
+        Ok(EstablishedConnection {
+            streams: Some(streams::open(&connection).await?),
+            connection,
+            endpoint: None,
+            slot: None,
+        })
     }
 }
 

@@ -6,10 +6,15 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use quinn::{ConnectionError, TransportErrorCode};
+use quinn::{Connection, ConnectionError, TransportErrorCode};
 use synced_protocol::log_throttle::LogThrottle;
 
-use crate::{clock, sanitize::sanitize, stats::TransportStats};
+use crate::{
+    clock,
+    connection::quic::{self, NO_APPLICATION_PROTOCOL},
+    sanitize::sanitize,
+    stats::TransportStats,
+};
 
 /// TLS alerts (RFC 8446 section 6) as QUIC error codes (RFC 9001 section 4.8).
 const BAD_CERTIFICATE: u64 = 0x100 + 42;
@@ -22,7 +27,6 @@ const APPLICATION_ERROR: u64 = 0x0c;
 /// The certificate names an authority of the right name, but another one signed it.
 const DECRYPT_ERROR: u64 = 0x100 + 51;
 const CERTIFICATE_REQUIRED: u64 = 0x100 + 116;
-pub(crate) const NO_APPLICATION_PROTOCOL: u64 = 0x100 + 120;
 
 /// Why an incoming connection is refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -91,21 +95,17 @@ pub(crate) fn describe(error: &ConnectionError) -> String {
     }
 }
 
-/// Why a connection is refused.
+/// Describes a stream error. If the connection has ended, its close reason is more informative.
+pub(crate) fn describe_stream_error(connection: &Connection, error: &dyn fmt::Display) -> String {
+    let reason = connection.close_reason();
+    reason.map_or_else(|| error.to_string(), |reason| describe(&reason))
+}
+
+/// A refused connection, for the log.
 pub(crate) struct PeerRefusal {
     pub(crate) who: String,
     pub(crate) reason: RefusalReason,
     pub(crate) detail: String,
-}
-
-impl PeerRefusal {
-    pub(crate) fn unidentified(reason: RefusalReason, detail: &dyn fmt::Display) -> Self {
-        Self {
-            who: "somebody".to_owned(),
-            reason,
-            detail: sanitize(detail),
-        }
-    }
 }
 
 /// Counts refusals and logs each reason at most once a minute.
@@ -136,7 +136,7 @@ impl RefusalLog {
             return;
         };
         drop(throttle);
-        let remote = SocketAddr::new(remote.ip().to_canonical(), remote.port());
+        let remote = quic::canonical(remote);
         tracing::warn!(%remote, suppressed, "refused {who}: {reason} ({detail})");
     }
 }

@@ -1,131 +1,64 @@
-//! The two streams of a connection between servers: ordered and bulk.
+//! Opens the ordered stream and the bulk stream of a peer connection.
 
-use std::fmt;
+use std::error::Error;
 
-use quinn::{Connection, RecvStream, SendStream};
+use quinn::{Connection, RecvStream, Side};
 use tokio::time;
 
 use super::refusals;
-use crate::limits;
+use crate::{connection::event::BidiStream, limits};
 
-/// The type of a stream, which is its first byte in each direction.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[repr(u8)]
-enum StreamType {
-    Ordered = 1,
-    Bulk = 2,
+/// The stream types. The first byte of a stream, in each direction, is its type.
+const ORDERED: u8 = 1;
+const BULK: u8 = 2;
+
+type StreamResult<T> = Result<T, Box<dyn Error + Send + Sync>>;
+
+/// Returns the ordered and the bulk stream, or the reason why they could not be opened.
+///
+/// The connecting side opens both streams. The other side accepts the connection by echoing the
+/// type of each stream.
+pub(super) async fn open(connection: &Connection) -> Result<[BidiStream; 2], String> {
+    let streams = time::timeout(limits::PEER_HANDSHAKE_TIMEOUT, exchange_types(connection)).await;
+    let streams = streams.unwrap_or_else(|_| Err("timed out waiting for the streams".into()));
+    streams.map_err(|error| refusals::describe_stream_error(connection, &error))
 }
 
-/// A bidirectional stream.
-#[derive(Debug)]
-pub(crate) struct BidiStream {
-    pub(crate) send: SendStream,
-    pub(crate) receive: RecvStream,
-}
-
-/// The ordered stream, and the bulk stream, which has a lower priority.
-#[derive(Debug)]
-pub(crate) struct PeerStreams {
-    pub(crate) ordered: BidiStream,
-    pub(crate) bulk: BidiStream,
-}
-
-/// Why the streams could not be opened.
-#[derive(Debug)]
-pub(crate) struct OpenStreamsError(pub(crate) String);
-
-impl PeerStreams {
-    /// Opens both streams. The peer accepts the connection by sending the type of each stream back.
-    pub(crate) async fn open(connection: &Connection) -> Result<Self, OpenStreamsError> {
-        with_timeout(connection, async {
-            let mut ordered = open(connection, StreamType::Ordered).await?;
-            let mut bulk = open(connection, StreamType::Bulk).await?;
-            expect_type(&mut ordered.receive, StreamType::Ordered).await?;
-            expect_type(&mut bulk.receive, StreamType::Bulk).await?;
-            Self::prioritised(ordered, bulk)
-        })
-        .await
+async fn exchange_types(connection: &Connection) -> StreamResult<[BidiStream; 2]> {
+    let mut streams = [
+        begin(connection, ORDERED).await?,
+        begin(connection, BULK).await?,
+    ];
+    for ((send, receive), stream_type) in streams.iter_mut().zip([ORDERED, BULK]) {
+        match connection.side() {
+            Side::Client => expect_type(receive, stream_type).await?,
+            Side::Server => send.write_all(&[stream_type]).await?,
+        }
     }
-
-    /// Accepts both streams, and sends their types back.
-    pub(crate) async fn accept(connection: &Connection) -> Result<Self, OpenStreamsError> {
-        with_timeout(connection, async {
-            let mut ordered = accept(connection, StreamType::Ordered).await?;
-            let mut bulk = accept(connection, StreamType::Bulk).await?;
-            send_type(&mut ordered.send, StreamType::Ordered).await?;
-            send_type(&mut bulk.send, StreamType::Bulk).await?;
-            Self::prioritised(ordered, bulk)
-        })
-        .await
+    for ((send, _), priority) in streams.iter().zip([1, 0]) {
+        send.set_priority(priority)?;
     }
-
-    fn prioritised(ordered: BidiStream, bulk: BidiStream) -> Result<Self, OpenStreamsError> {
-        ordered.send.set_priority(1).map_err(stream_error)?;
-        bulk.send.set_priority(0).map_err(stream_error)?;
-        Ok(Self { ordered, bulk })
-    }
-}
-
-async fn with_timeout(
-    connection: &Connection,
-    streams: impl Future<Output = Result<PeerStreams, OpenStreamsError>>,
-) -> Result<PeerStreams, OpenStreamsError> {
-    let streams = time::timeout(limits::PEER_HANDSHAKE_TIMEOUT, streams)
-        .await
-        .unwrap_or_else(|_| Err(OpenStreamsError("it does not open its streams".to_owned())));
-    // If the connection has ended, its reason says more.
-    streams.map_err(|error| match connection.close_reason() {
-        Some(reason) => OpenStreamsError(refusals::describe(&reason)),
-        None => error,
-    })
-}
-
-async fn open(
-    connection: &Connection,
-    stream_type: StreamType,
-) -> Result<BidiStream, OpenStreamsError> {
-    let (send, receive) = connection.open_bi().await.map_err(stream_error)?;
-    let mut stream = BidiStream { send, receive };
-    send_type(&mut stream.send, stream_type).await?;
-    Ok(stream)
+    Ok(streams)
 }
 
 /// Streams are accepted in the order in which the peer opened them.
-async fn accept(
-    connection: &Connection,
-    stream_type: StreamType,
-) -> Result<BidiStream, OpenStreamsError> {
-    let (send, mut receive) = connection.accept_bi().await.map_err(stream_error)?;
-    expect_type(&mut receive, stream_type).await?;
-    Ok(BidiStream { send, receive })
-}
-
-async fn send_type(
-    stream: &mut SendStream,
-    stream_type: StreamType,
-) -> Result<(), OpenStreamsError> {
-    stream
-        .write_all(&[stream_type as u8])
-        .await
-        .map_err(stream_error)
-}
-
-async fn expect_type(
-    stream: &mut RecvStream,
-    stream_type: StreamType,
-) -> Result<(), OpenStreamsError> {
-    let mut byte = [0];
-    stream.read_exact(&mut byte).await.map_err(stream_error)?;
-    if byte == [stream_type as u8] {
-        Ok(())
+async fn begin(connection: &Connection, stream_type: u8) -> StreamResult<BidiStream> {
+    if connection.side() == Side::Client {
+        let (mut send, receive) = connection.open_bi().await?;
+        send.write_all(&[stream_type]).await?;
+        Ok((send, receive))
     } else {
-        Err(OpenStreamsError(format!(
-            "it began a stream with the byte {}",
-            byte[0]
-        )))
+        let (send, mut receive) = connection.accept_bi().await?;
+        expect_type(&mut receive, stream_type).await?;
+        Ok((send, receive))
     }
 }
 
-fn stream_error(error: impl fmt::Display) -> OpenStreamsError {
-    OpenStreamsError(error.to_string())
+async fn expect_type(stream: &mut RecvStream, expected: u8) -> StreamResult<()> {
+    let mut found = [0];
+    stream.read_exact(&mut found).await?;
+    if found != [expected] {
+        return Err(format!("expected stream type {expected}, found {}", found[0]).into());
+    }
+    Ok(())
 }

@@ -8,38 +8,37 @@ use std::{
         Arc,
         atomic::{AtomicUsize, Ordering::Relaxed},
     },
-    time::Duration,
 };
 
 use quinn::{ConnectionError, Endpoint};
 use synced_protocol::link::{CloseReason, Target};
-use tokio::{net::lookup_host, task::JoinSet, task::spawn_blocking, time};
+use tokio::{
+    task::{JoinSet, spawn_blocking},
+    time,
+};
 
+use super::{client_config::ClientEndpointConfig, quic_config};
 use crate::{
-    address::{host_port::HostPort, server_address::ServerAddress},
-    conditioner::control::NetworkConditioner,
+    address::host_port::HostPort,
     connection::{
-        quic_config,
-        task::{self, EstablishedConnection},
+        event::EstablishedConnection,
+        quic::{self, NO_APPLICATION_PROTOCOL},
+        quic_config::client_endpoint_config,
     },
+    error::TransportError,
     limits,
-    peers::refusals::NO_APPLICATION_PROTOCOL,
     sanitize::sanitize,
-    socket::{bound::BoundSocket, simulated::PacketNetwork},
+    socket::bound::BoundSocket,
     tls::trust::{TrustPolicy, TrustVerifier},
 };
 
 /// Connects to one of the configured servers, or to another server that they named.
 #[derive(Debug)]
 pub(crate) struct Connector {
-    pub(crate) servers: ServerAddress,
-    pub(crate) policy: TrustPolicy,
-    pub(crate) connect_timeout: Duration,
-    pub(crate) segmentation_offload: bool,
-    pub(crate) network: Option<Arc<dyn PacketNetwork>>,
-    pub(crate) conditioner: Option<NetworkConditioner>,
+    config: ClientEndpointConfig,
+    policy: TrustPolicy,
     /// How many connections to the configured servers have been attempted.
-    pub(crate) attempt_count: AtomicUsize,
+    attempt_count: AtomicUsize,
 }
 
 /// Why the connection to one address failed, the least informative reason first.
@@ -54,13 +53,21 @@ enum ConnectFailure {
 }
 
 impl Connector {
+    pub(crate) fn new(config: ClientEndpointConfig) -> Result<Self, TransportError> {
+        Ok(Self {
+            policy: TrustPolicy::new(&config.trust, config.server.fingerprint())?,
+            config,
+            attempt_count: AtomicUsize::new(0),
+        })
+    }
+
     /// Returns a connection, or why there is none, within the timeout.
     pub(crate) async fn connect(
         self: Arc<Self>,
         to: Target,
     ) -> Result<EstablishedConnection, CloseReason> {
         let targets = self.targets(to)?;
-        match time::timeout(self.connect_timeout, self.retry(&targets)).await {
+        match time::timeout(self.config.connect_timeout, self.retry(&targets)).await {
             Ok(result) => result,
             Err(_) => Err(self.timeout_reason(&targets)),
         }
@@ -78,7 +85,7 @@ impl Connector {
 
     /// Each connection starts with another server, so that one that misbehaves does not block the others forever.
     fn rotated_hosts(&self) -> Vec<HostPort> {
-        let mut targets = self.servers.hosts().to_vec();
+        let mut targets = self.config.server.hosts().to_vec();
         let first = self.attempt_count.fetch_add(1, Relaxed) % targets.len();
         targets.rotate_left(first);
         targets
@@ -107,7 +114,11 @@ impl Connector {
         self: Arc<Self>,
         target: HostPort,
     ) -> Result<EstablishedConnection, ConnectFailure> {
-        let addresses = resolve(&target).await?;
+        let mut addresses = target
+            .resolve()
+            .await
+            .map_err(ConnectFailure::Unreachable)?;
+        addresses.truncate(limits::ADDRESSES_MAX);
         let attempt = |address| {
             self.clone()
                 .connect_to_address(address, target.host().to_owned())
@@ -127,7 +138,7 @@ impl Connector {
             .await
             .map_err(|error| impossible(&error))?
             .map_err(|error| impossible(&error))?;
-        let config = quic_config::client_config(verifier.clone(), self.segmentation_offload)
+        let config = quic_config::client_config(verifier.clone(), self.config.segmentation_offload)
             .map_err(|error| impossible(&error))?;
         let endpoint = self
             .endpoint_for(address.ip())
@@ -138,10 +149,11 @@ impl Connector {
         let connection = connecting
             .await
             .map_err(|error| connect_failure(address, error, &verifier))?;
-        task::require_datagrams(&connection)
+        quic::require_datagrams(&connection)
             .map_err(|reason| ConnectFailure::Unreachable(format!("{address}: {reason}")))?;
         Ok(EstablishedConnection {
             connection,
+            streams: None,
             endpoint: Some(endpoint),
             slot: None,
         })
@@ -149,9 +161,9 @@ impl Connector {
 
     /// Each attempt has a new socket, so that no state is left of a network that has changed since.
     fn endpoint_for(&self, remote: IpAddr) -> std::io::Result<Endpoint> {
-        let socket = BoundSocket::to_reach(remote, self.network.as_ref())?;
-        let config = quic_config::client_endpoint_config();
-        match &self.conditioner {
+        let socket = BoundSocket::to_reach(remote, self.config.network.as_ref())?;
+        let config = client_endpoint_config();
+        match &self.config.conditioner {
             Some(conditioner) => socket.conditioned_client_endpoint(config, conditioner.clone()),
             None => socket.client_endpoint(config),
         }
@@ -162,7 +174,7 @@ impl Connector {
         CloseReason::Unreachable(format!(
             "no answer from {} within {:?}; is the server running there, and does its UDP port get through?",
             names.join(", "),
-            self.connect_timeout,
+            self.config.connect_timeout,
         ))
     }
 }
@@ -199,21 +211,6 @@ where
     }
 }
 
-async fn resolve(target: &HostPort) -> Result<Vec<SocketAddr>, ConnectFailure> {
-    let host = target.host();
-    let nowhere = |why: String| {
-        ConnectFailure::Unreachable(format!("the name \"{host}\" has no address{why}"))
-    };
-    let found = lookup_host((host, target.port()))
-        .await
-        .map_err(|error| nowhere(format!(": {error}")))?;
-    let addresses: Vec<_> = found.take(limits::ADDRESSES_MAX).collect();
-    if addresses.is_empty() {
-        return Err(nowhere(String::new()));
-    }
-    Ok(addresses)
-}
-
 fn connect_failure(
     address: SocketAddr,
     error: ConnectionError,
@@ -245,19 +242,12 @@ mod tests {
 
     use super::*;
     use crate::{
-        ServerEndpoint, ServerEndpointConfig, ServerIdentity, Trust, Waker, testing::EventRecorder,
+        ServerEndpoint, ServerEndpointConfig, ServerIdentity, Waker, testing::EventRecorder,
     };
 
     fn connector(servers: &str) -> Arc<Connector> {
-        Arc::new(Connector {
-            servers: servers.parse().unwrap(),
-            policy: TrustPolicy::new(&Trust::default(), None).unwrap(),
-            connect_timeout: limits::CONNECT_TIMEOUT,
-            segmentation_offload: true,
-            network: None,
-            conditioner: None,
-            attempt_count: AtomicUsize::new(0),
-        })
+        let config = ClientEndpointConfig::new(servers.parse().unwrap());
+        Arc::new(Connector::new(config).unwrap())
     }
 
     fn race(addresses: &[SocketAddr]) -> Result<EstablishedConnection, ConnectFailure> {
@@ -279,11 +269,8 @@ mod tests {
         let live = server.local_addr();
         let silent = UdpSocket::bind(listen).unwrap();
         let impossible = "127.0.0.1:0".parse().unwrap();
-        let onlooker = EventRecorder {
-            first: None,
-            events: mpsc::channel().0,
-        };
-        let _server = server.spawn(onlooker, Waker::new()).unwrap();
+        let recorder = EventRecorder::new(None, mpsc::channel().0);
+        let _server = server.spawn(recorder, Waker::new()).unwrap();
         let established = race(&[silent.local_addr().unwrap(), impossible, live]).unwrap();
         assert_eq!(established.connection.remote_address(), live);
     }

@@ -1,329 +1,196 @@
-//! The connections between players and their server, on either side.
+//! Connects a [`Logic`] to the player connections of a client or a server.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, mem, sync::Arc};
 
-use bytes::Bytes;
-use synced_protocol::{
-    limits::{MAX_DATAGRAM_BYTES, MAX_FRAME_BYTES},
-    link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Output, Target},
-};
-use tokio::{
-    sync::mpsc,
-    task::{AbortHandle, JoinError, JoinSet},
-    time,
-};
+use quinn::{ConnectionError, Endpoint};
+use synced_protocol::link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Output, Target};
+use tokio::task::AbortHandle;
 
-use super::role::EndpointRole;
+use super::{acceptor::PlayerAcceptor, connect::Connector};
 use crate::{
     clock,
     connection::{
+        event::{ConnectionEnd, ConnectionEvent, EstablishedConnection},
         group::ConnectionGroup,
-        handle::ConnectionHandle,
-        task::{self, ConnectionEvent, ConnectionTask, EstablishedConnection, EventSenders},
+        handle::Stream,
+        manager::ConnectionManager,
+        policy::{ConnectionPolicy, PLAYER_POLICY},
+        quic,
     },
-    limits,
+    sanitize::sanitize,
     stats::TransportStats,
 };
 
-/// The connections of one endpoint, on a client or a server.
+/// A client's connection attempt has failed.
+#[derive(Debug)]
+pub(crate) struct ConnectFailed(ConnectionId, CloseReason);
+
+/// The player connections of one endpoint.
 #[derive(Debug)]
 pub(crate) struct PlayerConnections {
-    role: EndpointRole,
-    handles: BTreeMap<ConnectionId, ConnectionHandle>,
-    /// Connections that the logic asked for and that are not established yet.
+    manager: ConnectionManager<ConnectionId, ConnectFailed>,
+    /// `None` on a server.
+    connector: Option<Arc<Connector>>,
+    /// Connections that the logic has requested and that are not established yet.
     attempts: BTreeMap<ConnectionId, AbortHandle>,
-    last_id: u64,
-    senders: EventSenders,
-    events: mpsc::Receiver<ConnectionEvent>,
-    datagrams: mpsc::Receiver<(ConnectionId, Bytes)>,
-    connection_tasks: JoinSet<()>,
-    /// Tasks that establish connections: the attempts of a client, or a server's accept loop.
-    setup_tasks: JoinSet<()>,
-    stats: Arc<TransportStats>,
-}
-
-/// An event that the driver handles.
-#[derive(Debug)]
-pub(crate) enum PlayerIoEvent {
-    Datagram(ConnectionId, Bytes),
-    Connection(ConnectionEvent),
-    TaskEnded(Result<(), JoinError>),
 }
 
 impl PlayerConnections {
-    /// Must be called within a runtime.
-    pub(crate) fn new(role: EndpointRole, stats: Arc<TransportStats>) -> Self {
-        let (event_sender, events) = mpsc::channel(limits::CONNECTION_EVENTS_MAX);
-        let (datagram_sender, datagrams) = mpsc::channel(limits::DATAGRAMS_MAX);
-        let mut setup_tasks = JoinSet::new();
-        role.start_accepting(&event_sender, &mut setup_tasks, &stats);
+    pub(crate) fn client(connector: Connector, stats: Arc<TransportStats>) -> Self {
         Self {
-            role,
-            handles: BTreeMap::new(),
+            manager: ConnectionManager::new(&PLAYER_POLICY, CloseCode::Done, stats),
+            connector: Some(Arc::new(connector)),
             attempts: BTreeMap::new(),
-            last_id: 0,
-            senders: EventSenders {
-                events: event_sender,
-                datagrams: datagram_sender,
-            },
-            events,
-            datagrams,
-            connection_tasks: JoinSet::new(),
-            setup_tasks,
-            stats,
         }
     }
 
-    /// The endpoint's counters.
+    /// Starts to accept connections. Must be called within a runtime.
+    pub(crate) fn server(
+        endpoint: Endpoint,
+        policy: &'static ConnectionPolicy,
+        connections_max: usize,
+        shutdown_code: CloseCode,
+        stats: Arc<TransportStats>,
+    ) -> Self {
+        let mut manager = ConnectionManager::new(policy, shutdown_code, stats.clone());
+        let acceptor = PlayerAcceptor::new(manager.sender(), stats);
+        let accept = move |incoming, slot| acceptor.clone().accept(incoming, slot);
+        manager.listen(endpoint, connections_max, accept);
+        Self {
+            manager,
+            connector: None,
+            attempts: BTreeMap::new(),
+        }
+    }
+
     pub(crate) fn stats(&self) -> Arc<TransportStats> {
-        self.stats.clone()
-    }
-
-    /// Whether the logic has not closed the connection yet.
-    fn is_open(&self, connection: ConnectionId) -> bool {
-        let handle = self.handles.get(&connection);
-        handle.is_some_and(ConnectionHandle::is_open)
-    }
-
-    fn on_datagram(&self, logic: &mut impl Logic, connection: ConnectionId, bytes: Bytes) {
-        if self.is_open(connection) {
-            logic.handle(clock::now(), Event::Datagram { connection, bytes });
-        }
-    }
-
-    fn on_connection_event(&mut self, logic: &mut impl Logic, event: ConnectionEvent) {
-        match event {
-            ConnectionEvent::Established(attempt, established) => {
-                self.on_established(logic, attempt, established)
-            }
-            ConnectionEvent::ConnectFailed(connection, reason) => {
-                self.on_connect_failed(logic, connection, reason)
-            }
-            ConnectionEvent::Frame(connection, bytes) => {
-                if self.is_open(connection) {
-                    logic.handle(clock::now(), Event::Frame { connection, bytes });
-                }
-            }
-            ConnectionEvent::Closed(connection, reason) => {
-                self.on_closed(logic, connection, reason)
-            }
-        }
+        self.manager.stats()
     }
 
     fn on_established(
         &mut self,
-        logic: &mut impl Logic,
-        attempt: Option<ConnectionId>,
-        established: EstablishedConnection,
-    ) {
-        if attempt.is_some_and(|attempt| self.attempts.remove(&attempt).is_none()) {
-            // It was established while the logic closed it.
-            return task::close(&established.connection, self.role.close_code());
-        }
-        let id = attempt.unwrap_or_else(|| self.next_id());
-        let remote = task::remote(&established.connection);
-        let handle = ConnectionHandle::new(established.connection.clone());
-        let task = ConnectionTask {
-            id,
-            connection: established.connection,
-            queue: handle.queue(),
-            senders: self.senders.clone(),
-            stats: self.stats.clone(),
-        };
-        self.connection_tasks
-            .spawn(task.run(established.endpoint, established.slot));
-        self.handles.insert(id, handle);
-        self.stats.set_connections(self.handles.len());
-        tracing::debug!(connection = id.0, %remote, "connected");
-        let connected = Event::Connected {
-            connection: id,
-            remote,
-        };
-        logic.handle(clock::now(), connected);
-    }
-
-    fn on_connect_failed(
-        &mut self,
-        logic: &mut impl Logic,
         connection: ConnectionId,
-        reason: CloseReason,
-    ) {
-        if self.attempts.remove(&connection).is_some() {
-            tracing::debug!(connection = connection.0, %reason, "not connected");
-            logic.handle(clock::now(), Event::Closed { connection, reason });
+        established: EstablishedConnection,
+    ) -> Option<Event> {
+        if self.connector.is_some() && self.attempts.remove(&connection).is_none() {
+            // The logic cancelled the attempt while it was completing.
+            quic::close(&established.connection, CloseCode::Done);
+            return None;
         }
-    }
-
-    fn on_closed(&mut self, logic: &mut impl Logic, connection: ConnectionId, reason: CloseReason) {
-        tracing::debug!(connection = connection.0, %reason, "closed");
-        if self.handles.remove(&connection).is_some() {
-            self.stats.set_connections(self.handles.len());
-            logic.handle(clock::now(), Event::Closed { connection, reason });
-        }
-    }
-
-    fn next_id(&mut self) -> ConnectionId {
-        self.last_id += 1;
-        ConnectionId(self.last_id)
-    }
-
-    fn perform(&mut self, logic: &mut impl Logic, output: Output) {
-        match output {
-            Output::Connect { connection, to } => self.connect(connection, to),
-            Output::Frame { connection, bytes } => self.send_frame(connection, bytes),
-            Output::Datagram { connection, bytes } => self.send_datagram(connection, bytes),
-            Output::Close { connection, code } => self.close(logic, connection, code),
-        }
+        let remote = quic::canonical(established.connection.remote_address());
+        tracing::debug!(connection = connection.0, %remote, "connected");
+        self.manager.insert(connection, established);
+        Some(Event::Connected { connection, remote })
     }
 
     fn connect(&mut self, connection: ConnectionId, to: Target) {
-        if self.handles.contains_key(&connection) || self.attempts.contains_key(&connection) {
-            return tracing::error!("the logic gave the name {connection} twice");
+        if self.manager.contains(connection) || self.attempts.contains_key(&connection) {
+            return tracing::error!("cannot connect: the id of {connection} is already in use");
         }
-        let (events, setup_tasks) = (&self.senders.events, &mut self.setup_tasks);
-        let attempt = self.role.connect(connection, to, events, setup_tasks);
-        self.attempts
-            .extend(attempt.map(|attempt| (connection, attempt)));
+        let Some(connector) = self.connector.clone() else {
+            return tracing::error!("cannot connect: only a client can open connections");
+        };
+        let events = self.manager.sender();
+        let attempt = self.manager.spawn(async move {
+            let event = match connector.connect(to).await {
+                Ok(established) => ConnectionEvent::Established(connection, Box::new(established)),
+                Err(reason) => ConnectionEvent::Custom(ConnectFailed(connection, reason)),
+            };
+            let _ = events.send(event).await;
+        });
+        self.attempts.insert(connection, attempt);
     }
 
     fn close(&mut self, logic: &mut impl Logic, connection: ConnectionId, code: CloseCode) {
-        if let Some(handle) = self.handles.get(&connection) {
-            handle.close(code);
-        } else if let Some(attempt) = self.attempts.get(&connection) {
+        self.manager.close(connection, code);
+        if let Some(attempt) = self.attempts.remove(&connection) {
             attempt.abort();
-            self.on_connect_failed(logic, connection, CloseReason::ByUs(code));
-        }
-    }
-
-    fn send_frame(&self, connection: ConnectionId, frame: Bytes) {
-        let Some(handle) = self.handles.get(&connection) else {
-            return;
-        };
-        let bytes = frame.len();
-        if !(1..=MAX_FRAME_BYTES).contains(&bytes) {
-            tracing::error!(
-                bytes,
-                "the logic sent {connection} a frame of a size that none may have"
-            );
-            handle.close_now(CloseCode::Malformed);
-        } else if handle.send_frame(frame).is_err() {
-            tracing::info!("{connection} is cut off: more is waiting for the peer than may");
-            handle.close_now(CloseCode::TooSlow);
-        }
-    }
-
-    fn send_datagram(&self, connection: ConnectionId, datagram: Bytes) {
-        let Some(handle) = self.handles.get(&connection) else {
-            return;
-        };
-        let bytes = datagram.len();
-        if bytes > MAX_DATAGRAM_BYTES {
-            tracing::error!(
-                bytes,
-                "the logic sent {connection} a datagram larger than any may be"
-            );
-            self.stats.count_dropped_datagram();
-        } else if handle.send_datagram(datagram).is_err() {
-            self.stats.count_dropped_datagram();
-        }
-    }
-
-    async fn wait_until_all_closed(&mut self, logic: &mut impl Logic) {
-        let close_code = self.role.close_code();
-        while !self.handles.is_empty() {
-            tokio::select! {
-                biased;
-                Some(_) = self.datagrams.recv() => {}
-                Some(event) = self.events.recv() => match event {
-                    ConnectionEvent::Closed(connection, reason) => self.on_closed(logic, connection, reason),
-                    ConnectionEvent::Established(_, established) => task::close(&established.connection, close_code),
-                    ConnectionEvent::Frame(..) | ConnectionEvent::ConnectFailed(..) => {}
-                },
-            }
+            logic.handle(clock::now(), closed(connection, CloseReason::ByUs(code)));
         }
     }
 }
 
 impl<L: Logic + Send> ConnectionGroup<L> for PlayerConnections {
-    type Event = PlayerIoEvent;
+    type Event = ConnectionEvent<ConnectionId, ConnectFailed>;
 
-    async fn next_event(&mut self) -> PlayerIoEvent {
-        tokio::select! {
-            biased;
-            Some((connection, bytes)) = self.datagrams.recv() => PlayerIoEvent::Datagram(connection, bytes),
-            Some(event) = self.events.recv() => PlayerIoEvent::Connection(event),
-            Some(ended) = self.connection_tasks.join_next() => PlayerIoEvent::TaskEnded(ended),
-            Some(ended) = self.setup_tasks.join_next() => PlayerIoEvent::TaskEnded(ended),
-            else => std::future::pending().await,
-        }
+    async fn next_event(&mut self) -> Option<Self::Event> {
+        self.manager.next().await
     }
 
-    fn handle_event(&mut self, logic: &mut L, event: PlayerIoEvent) {
-        match event {
-            PlayerIoEvent::Datagram(connection, bytes) => {
-                self.on_datagram(logic, connection, bytes)
+    fn handle_event(&mut self, logic: &mut L, event: Self::Event) {
+        let event = match event {
+            ConnectionEvent::Established(id, established) => self.on_established(id, *established),
+            ConnectionEvent::Datagram(key, bytes) => Some(Event::Datagram {
+                connection: key.id,
+                bytes,
+            }),
+            ConnectionEvent::Frame(key, bytes) | ConnectionEvent::Bulk(key, bytes) => {
+                Some(Event::Frame {
+                    connection: key.id,
+                    bytes,
+                })
             }
-            PlayerIoEvent::Connection(event) => self.on_connection_event(logic, event),
-            PlayerIoEvent::TaskEnded(ended) => log_panic(ended),
+            ConnectionEvent::Closed(key, end) => Some(closed(key.id, close_reason(end))),
+            ConnectionEvent::Custom(ConnectFailed(id, reason)) => {
+                self.attempts.remove(&id).map(|_| closed(id, reason))
+            }
+        };
+        if let Some(event) = event {
+            logic.handle(clock::now(), event);
         }
     }
 
     fn handle_pending(&mut self, logic: &mut L) {
-        for _ in 0..limits::DATAGRAMS_MAX {
-            let Ok((connection, bytes)) = self.datagrams.try_recv() else {
-                break;
-            };
-            self.on_datagram(logic, connection, bytes);
-        }
-        for _ in 0..limits::CONNECTION_EVENTS_MAX {
-            let Ok(event) = self.events.try_recv() else {
-                break;
-            };
-            self.on_connection_event(logic, event);
+        let mut budget = self.manager.budget();
+        while let Some(event) = self.manager.try_next(&mut budget) {
+            self.handle_event(logic, event);
         }
     }
 
-    fn perform_outputs(&mut self, logic: &mut L) -> usize {
-        for done in 0..limits::OUTPUTS_MAX {
-            let Some(output) = logic.poll_output() else {
-                return done;
-            };
-            self.perform(logic, output);
+    fn perform_output(&mut self, logic: &mut L) -> Option<()> {
+        match logic.poll_output()? {
+            Output::Connect { connection, to } => self.connect(connection, to),
+            Output::Frame { connection, bytes } => {
+                self.manager.send_frame(connection, Stream::Ordered, bytes);
+            }
+            Output::Datagram { connection, bytes } => self.manager.send_datagram(connection, bytes),
+            Output::Close { connection, code } => self.close(logic, connection, code),
         }
-        limits::OUTPUTS_MAX
+        Some(())
     }
 
     fn begin_shutdown(&mut self, logic: &mut L) {
-        let close_code = self.role.close_code();
-        self.role.stop_accepting(&mut self.setup_tasks);
-        for connection in self.attempts.keys().copied().collect::<Vec<_>>() {
-            self.close(logic, connection, close_code);
+        for (id, attempt) in mem::take(&mut self.attempts) {
+            attempt.abort();
+            logic.handle(clock::now(), closed(id, CloseReason::ByUs(CloseCode::Done)));
         }
-        for handle in self.handles.values() {
-            handle.close(close_code);
-        }
+        self.manager.begin_shutdown();
     }
 
     async fn finish_shutdown(&mut self, logic: &mut L) {
-        let timeout = limits::CLOSE_FLUSH_TIMEOUT + limits::DRAIN_TIMEOUT;
-        let _ = time::timeout(timeout, self.wait_until_all_closed(logic)).await;
-        let close_code = self.role.close_code();
-        for connection in self.handles.keys().copied().collect::<Vec<_>>() {
-            self.on_closed(logic, connection, CloseReason::ByUs(close_code));
-        }
-        self.role.close_endpoint().await;
-        let _ = time::timeout(limits::DRAIN_TIMEOUT, async {
-            while self.connection_tasks.join_next().await.is_some() {}
-        })
-        .await;
+        let on_closed = |id, end| logic.handle(clock::now(), closed(id, close_reason(end)));
+        self.manager.wait_until_closed(on_closed).await;
+        self.manager.close_endpoint().await;
     }
 }
 
-/// Aborted tasks end as intended.
-pub(crate) fn log_panic(ended: Result<(), JoinError>) {
-    if let Err(error) = ended
-        && !error.is_cancelled()
-    {
-        tracing::error!("a task of the transport ended in an unforeseen way: {error}");
+fn closed(connection: ConnectionId, reason: CloseReason) -> Event {
+    tracing::debug!(connection = connection.0, %reason, "closed");
+    Event::Closed { connection, reason }
+}
+
+fn close_reason(end: ConnectionEnd) -> CloseReason {
+    match end {
+        ConnectionEnd::Local(code) => CloseReason::ByUs(code),
+        ConnectionEnd::Violation(text) => CloseReason::Broken(text),
+        ConnectionEnd::Lost(ConnectionError::ApplicationClosed(close)) => {
+            let code = u32::try_from(close.error_code.into_inner()).unwrap_or(u32::MAX);
+            CloseReason::ByPeer(CloseCode::from_code(code))
+        }
+        ConnectionEnd::Lost(ConnectionError::TimedOut) => CloseReason::TimedOut,
+        ConnectionEnd::Lost(ConnectionError::Reset) => CloseReason::Unreachable(
+            "the connection was reset, probably after a restart".to_owned(),
+        ),
+        ConnectionEnd::Lost(error) => CloseReason::Broken(sanitize(error)),
     }
 }

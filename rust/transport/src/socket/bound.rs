@@ -95,7 +95,7 @@ impl BoundSocket {
             Self::System(socket) => wrap(socket)?,
             Self::Simulated(simulated, seed) => {
                 config.rng_seed(Some(seed));
-                Arc::new(QuicPacketSocket(simulated))
+                Arc::new(QuicPacketSocket::new(simulated))
             }
         };
         Endpoint::new_with_abstract_socket(config, server, socket, Arc::new(TokioRuntime))

@@ -122,7 +122,10 @@ mod tests {
 
     use super::*;
     use crate::{
-        ServedCertificate, ServerIdentity, connection::quic_config, socket::bound::bind,
+        ServedCertificate, ServerIdentity,
+        connection::quic_config::{client_endpoint_config, endpoint_config},
+        players::quic_config,
+        socket::bound::bind,
         tls::trust::TrustPolicy,
     };
 
@@ -152,14 +155,14 @@ mod tests {
         let client_socket = wrap(bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap(), &Wine).unwrap();
         let address = server_socket.local_addr().unwrap();
         let server = Endpoint::new_with_abstract_socket(
-            quic_config::endpoint_config(&identity, "players"),
+            endpoint_config(&identity, "players"),
             Some(quic_config::server_config(ServedCertificate::new(&identity), true).unwrap()),
             server_socket,
             Arc::new(Wine),
         );
         let server = server.unwrap();
         let client = Endpoint::new_with_abstract_socket(
-            quic_config::client_endpoint_config(),
+            client_endpoint_config(),
             None,
             client_socket,
             Arc::new(Wine),

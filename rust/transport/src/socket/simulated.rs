@@ -43,7 +43,13 @@ pub trait PacketSocket: fmt::Debug + Send + Sync {
 
 /// A [`PacketSocket`] with quinn's interface.
 #[derive(Debug)]
-pub(crate) struct QuicPacketSocket(pub(crate) Arc<dyn PacketSocket>);
+pub(crate) struct QuicPacketSocket(Arc<dyn PacketSocket>);
+
+impl QuicPacketSocket {
+    pub(crate) fn new(socket: Arc<dyn PacketSocket>) -> Self {
+        Self(socket)
+    }
+}
 
 /// A simulated socket never blocks.
 #[derive(Debug)]

@@ -29,7 +29,7 @@ pub(crate) trait CertificatePolicy: Debug + Send + Sync {
 /// Verifies the server of one connection attempt.
 #[derive(Debug)]
 pub(crate) struct ServerVerifier<P> {
-    pub(crate) policy: P,
+    policy: P,
     algorithms: WebPkiSupportedAlgorithms,
     rejection: OnceLock<String>,
 }
@@ -41,6 +41,11 @@ impl<P> ServerVerifier<P> {
             algorithms: crypto_provider().signature_verification_algorithms,
             rejection: OnceLock::new(),
         }
+    }
+
+    #[cfg(test)]
+    pub(crate) fn into_policy(self) -> P {
+        self.policy
     }
 
     /// Why the certificate was rejected, in words for the game's developer.

@@ -6,7 +6,7 @@ use crate::{ServerIdentity, testing::TempDir};
 fn accepts(policy: &TrustPolicy, ip: &str) -> AcceptedCertificates {
     Arc::into_inner(policy.verifier(ip.parse().unwrap()).unwrap())
         .unwrap()
-        .policy
+        .into_policy()
 }
 
 fn verify(policy: &TrustPolicy, identity: &ServerIdentity) -> Result<(), String> {

@@ -1,0 +1,53 @@
+//! The events that connection tasks send to the driver.
+
+use bytes::Bytes;
+use quinn::{Connection, ConnectionError, Endpoint, RecvStream, SendStream};
+use synced_protocol::link::CloseCode;
+
+use super::slots::ConnectionSlot;
+
+/// An event of a connection whose id has type `I`. `C` is an event that only one policy has.
+#[derive(Debug)]
+pub(crate) enum ConnectionEvent<I, C> {
+    /// Boxed to keep the frequent variants small.
+    Established(I, Box<EstablishedConnection>),
+    Datagram(ConnectionKey<I>, Bytes),
+    Frame(ConnectionKey<I>, Bytes),
+    Bulk(ConnectionKey<I>, Bytes),
+    /// Follows all frames of the connection.
+    Closed(ConnectionKey<I>, ConnectionEnd),
+    Custom(C),
+}
+
+/// Identifies one connection, even if a later connection has the same id.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ConnectionKey<I> {
+    pub(crate) id: I,
+    pub(crate) serial: u64,
+}
+
+/// A connection that has completed its handshake.
+#[derive(Debug)]
+pub(crate) struct EstablishedConnection {
+    pub(crate) connection: Connection,
+    /// The ordered and the bulk stream, if the handshake opened them. Otherwise the connection's
+    /// task opens a single stream.
+    pub(crate) streams: Option<[BidiStream; 2]>,
+    /// The endpoint, if no other connection uses it.
+    pub(crate) endpoint: Option<Endpoint>,
+    /// Counts an incoming connection against the server's connection limit.
+    pub(crate) slot: Option<ConnectionSlot>,
+}
+
+pub(crate) type BidiStream = (SendStream, RecvStream);
+
+/// The reason why an established connection ended.
+#[derive(Debug)]
+pub(crate) enum ConnectionEnd {
+    /// This side closed the connection.
+    Local(CloseCode),
+    /// The remote side violated the protocol. The text is a predicate, such as "sent a datagram".
+    Violation(String),
+    /// The remote side closed the connection, or QUIC failed.
+    Lost(ConnectionError),
+}

@@ -1,0 +1,44 @@
+//! A server port that is bound but does not accept connections yet.
+
+use std::{net::SocketAddr, sync::Arc};
+
+use quinn::{Endpoint, EndpointConfig, ServerConfig};
+
+use crate::{
+    error::TransportError,
+    socket::{bound::BoundSocket, simulated::PacketNetwork},
+};
+
+/// A bound socket with its QUIC configuration. Binding needs no runtime.
+#[derive(Debug)]
+pub(crate) struct Listener {
+    socket: BoundSocket,
+    local_addr: SocketAddr,
+    configs: (EndpointConfig, ServerConfig),
+}
+
+impl Listener {
+    pub(crate) fn bind(
+        listen: SocketAddr,
+        network: Option<&Arc<dyn PacketNetwork>>,
+        configs: (EndpointConfig, ServerConfig),
+    ) -> Result<Self, TransportError> {
+        let bind_error = |source| TransportError::Bind { listen, source };
+        let socket = BoundSocket::at(listen, network).map_err(bind_error)?;
+        Ok(Self {
+            local_addr: socket.local_addr().map_err(bind_error)?,
+            socket,
+            configs,
+        })
+    }
+
+    pub(crate) fn local_addr(&self) -> SocketAddr {
+        self.local_addr
+    }
+
+    /// Must be called within a runtime.
+    pub(crate) fn into_endpoint(self) -> Result<Endpoint, TransportError> {
+        let endpoint = self.socket.server_endpoint(self.configs.0, self.configs.1);
+        endpoint.map_err(|error| TransportError::system("a socket poller", error))
+    }
+}

@@ -1,0 +1,99 @@
+//! The differences between player connections and peer connections.
+
+use std::time::Duration;
+
+use synced_protocol::limits::{MAX_FRAME_BYTES, MAX_PEER_FRAME_BYTES};
+
+use crate::limits;
+
+/// The limits and behavior of one kind of connection. [`limits`] documents the values.
+#[derive(Debug)]
+pub(crate) struct ConnectionPolicy {
+    /// Whether a second, low-priority stream carries bulk frames.
+    pub(crate) has_bulk_stream: bool,
+    pub(crate) frame_bytes_max: usize,
+    /// The capacity of each stream's send queue.
+    pub(crate) queue_bytes_max: usize,
+    /// Whether the logic still receives data from a connection after closing it.
+    pub(crate) receives_while_closing: bool,
+    /// Whether sending an empty or oversized frame closes the connection. The frame is dropped in
+    /// either case.
+    pub(crate) closes_on_invalid_frame: bool,
+    /// Whether a full send queue is logged as a warning. Slow players are routine.
+    pub(crate) warns_on_full_queue: bool,
+    pub(crate) stall_timeout: Duration,
+    pub(crate) flush_timeout: Duration,
+    pub(crate) idle_timeout: Duration,
+    pub(crate) keep_alive_interval: Duration,
+    /// Whether the accepting side sends keep-alive packets too.
+    pub(crate) server_keeps_alive: bool,
+    /// Whether the connecting side may change its address.
+    pub(crate) allows_migration: bool,
+    pub(crate) handshakes_unvalidated_max: usize,
+    /// Whether [`limits::SITE_HANDSHAKES`] applies. Peers reconnect every few milliseconds.
+    pub(crate) limits_handshake_rate: bool,
+    pub(crate) streams_max: u32,
+    pub(crate) stream_window_bytes: u32,
+    pub(crate) send_window_bytes: u64,
+    pub(crate) congestion_window_bytes: u64,
+    pub(crate) datagram_send_buffer_bytes: usize,
+    /// The assumed round-trip time of a new connection. A lost first packet is retransmitted after
+    /// three times this value.
+    pub(crate) initial_rtt: Duration,
+    /// How many later packets must be acknowledged before a packet is declared lost. Live traffic
+    /// is paced, so a gap in packet numbers is far more often reordering than loss.
+    pub(crate) packet_threshold: u32,
+    pub(crate) max_ack_delay: Duration,
+}
+
+/// The policy for connections between a client and its server.
+pub(crate) const PLAYER_POLICY: ConnectionPolicy = ConnectionPolicy {
+    has_bulk_stream: false,
+    frame_bytes_max: MAX_FRAME_BYTES,
+    queue_bytes_max: limits::SEND_QUEUE_BYTES_MAX,
+    receives_while_closing: false,
+    closes_on_invalid_frame: true,
+    warns_on_full_queue: false,
+    stall_timeout: limits::SEND_STALL_TIMEOUT,
+    flush_timeout: limits::CLOSE_FLUSH_TIMEOUT,
+    idle_timeout: limits::IDLE_TIMEOUT,
+    keep_alive_interval: limits::KEEP_ALIVE_INTERVAL,
+    server_keeps_alive: false,
+    allows_migration: true,
+    handshakes_unvalidated_max: limits::HANDSHAKES_UNVALIDATED_MAX,
+    limits_handshake_rate: true,
+    streams_max: 1,
+    stream_window_bytes: limits::STREAM_WINDOW_BYTES,
+    send_window_bytes: limits::SEND_WINDOW_BYTES,
+    congestion_window_bytes: limits::CONGESTION_WINDOW_BYTES,
+    datagram_send_buffer_bytes: limits::DATAGRAM_SEND_BUFFER_BYTES,
+    initial_rtt: Duration::from_millis(100),
+    packet_threshold: 64,
+    max_ack_delay: Duration::from_millis(20),
+};
+
+/// The policy for connections between the servers of a cluster. Operators use it too.
+pub(crate) const PEER_POLICY: ConnectionPolicy = ConnectionPolicy {
+    has_bulk_stream: true,
+    frame_bytes_max: MAX_PEER_FRAME_BYTES,
+    queue_bytes_max: limits::PEER_QUEUE_BYTES_MAX,
+    receives_while_closing: true,
+    closes_on_invalid_frame: false,
+    warns_on_full_queue: true,
+    stall_timeout: limits::PEER_STALL_TIMEOUT,
+    flush_timeout: limits::PEER_FLUSH_TIMEOUT,
+    idle_timeout: limits::PEER_IDLE_TIMEOUT,
+    keep_alive_interval: limits::PEER_KEEP_ALIVE_INTERVAL,
+    server_keeps_alive: true,
+    allows_migration: false,
+    handshakes_unvalidated_max: limits::PEER_HANDSHAKES_UNVALIDATED_MAX,
+    limits_handshake_rate: false,
+    streams_max: limits::PEER_STREAMS_MAX,
+    stream_window_bytes: limits::PEER_STREAM_WINDOW_BYTES,
+    send_window_bytes: limits::PEER_SEND_WINDOW_BYTES,
+    congestion_window_bytes: limits::PEER_CONGESTION_WINDOW_BYTES,
+    datagram_send_buffer_bytes: limits::PEER_DATAGRAM_SEND_BUFFER_BYTES,
+    initial_rtt: Duration::from_millis(10),
+    packet_threshold: 16,
+    max_ack_delay: Duration::from_millis(5),
+};
