@@ -97,6 +97,9 @@ pub const PEER_VERSIONS: RangeInclusive<u16> = 1..=1;
 pub const PEER_CONNECTIONS_MAX: usize = 64;
 /// From this number of concurrent handshakes on, clients of this port must validate their address first.
 pub const PEER_HANDSHAKES_UNVALIDATED_MAX: usize = 16;
+/// The maximum number of unfinished handshakes from loopback addresses at the peer port. A new
+/// handshake aborts the oldest, so that another local user cannot lock the operator out.
+pub const PEER_LOOPBACK_HANDSHAKES_MAX: usize = 32;
 /// The maximum of concurrent streams: the two of a server, or the requests of an operator.
 pub const PEER_STREAMS_MAX: u32 = 2;
 /// The timeout of each part of the handshake at the accepting server, and of opening the streams.
@@ -156,6 +159,7 @@ const _: () = assert!(MAX_PEER_FRAME_BYTES < PEER_QUEUE_BYTES_MAX);
 const _: () = assert!(PEER_DATAGRAM_SEND_BUFFER_BYTES as u64 <= PEER_CONGESTION_WINDOW_BYTES);
 const _: () = assert!(MAX_SERVERS * 2 <= PEER_CONNECTIONS_MAX);
 const _: () = assert!(PEER_HANDSHAKES_UNVALIDATED_MAX < PEER_CONNECTIONS_MAX);
+const _: () = assert!(PEER_LOOPBACK_HANDSHAKES_MAX < PEER_CONNECTIONS_MAX);
 const _: () = assert!(3 * PEER_KEEP_ALIVE_INTERVAL.as_millis() < PEER_IDLE_TIMEOUT.as_millis());
 const _: () =
     assert!(PEER_FAST_RECONNECT_INTERVAL.as_millis() < PEER_RECONNECT_INTERVAL.as_millis());

@@ -1,9 +1,9 @@
 //! Accepts incoming connections, within the server's limits.
 
-use std::sync::Arc;
+use std::{collections::VecDeque, sync::Arc};
 
 use quinn::{Endpoint, Incoming};
-use tokio::task::JoinSet;
+use tokio::task::{AbortHandle, JoinSet};
 
 use super::{
     handshake_rate::HandshakeRate,
@@ -51,6 +51,7 @@ impl Acceptor {
         handshake: impl Fn(Incoming, ConnectionSlot) -> F,
     ) {
         let mut handshakes = JoinSet::new();
+        let mut from_loopback = VecDeque::<AbortHandle>::new();
         loop {
             let incoming = tokio::select! {
                 biased;
@@ -58,8 +59,19 @@ impl Acceptor {
                 incoming = endpoint.accept() => incoming,
             };
             let Some(incoming) = incoming else { return };
-            if let Some((incoming, slot)) = self.admit(incoming, handshakes.len()) {
-                handshakes.spawn(handshake(incoming, slot));
+            let Some((incoming, slot)) = self.admit(incoming, handshakes.len()) else {
+                continue;
+            };
+            let is_loopback = incoming.remote_address().ip().to_canonical().is_loopback();
+            let task = handshakes.spawn(handshake(incoming, slot));
+            if is_loopback && let Some(max) = self.policy.loopback_handshakes_max {
+                from_loopback.retain(|task| !task.is_finished());
+                from_loopback.push_back(task);
+                if from_loopback.len() > max
+                    && let Some(oldest) = from_loopback.pop_front()
+                {
+                    oldest.abort();
+                }
             }
         }
     }
@@ -118,7 +130,52 @@ fn decide(in_progress: usize, unvalidated_max: usize, validated: bool) -> Incomi
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
+    use tokio::sync::{mpsc, oneshot};
+
     use super::*;
+    use crate::{
+        ServedCertificate, ServerIdentity, Trust, connection::policy::PEER_POLICY,
+        players::quic_config, tls::trust::TrustPolicy,
+    };
+
+    #[tokio::test]
+    async fn a_new_loopback_handshake_aborts_the_oldest_unfinished_handshake() {
+        let listen = "127.0.0.1:0".parse().unwrap();
+        let certificate = ServedCertificate::new(&ServerIdentity::self_signed().unwrap());
+        let config = quic_config::server_config(certificate, true).unwrap();
+        let server = Endpoint::server(config, listen).unwrap();
+        let address = server.local_addr().unwrap();
+        let slots = ConnectionSlots::new(limits::PEER_CONNECTIONS_MAX);
+        let (started, mut starts) = mpsc::unbounded_channel();
+        let acceptor = Acceptor::new(&PEER_POLICY, slots, Arc::default());
+        tokio::spawn(acceptor.run(server, move |incoming, slot| {
+            let (running, aborted) = oneshot::channel::<()>();
+            started.send(aborted).unwrap();
+            async move {
+                let _held = (incoming, slot, running);
+                std::future::pending().await
+            }
+        }));
+        let trust = TrustPolicy::new(&Trust::default(), None).unwrap();
+        let config =
+            quic_config::client_config(trust.verifier(address.ip()).unwrap(), true).unwrap();
+        let client = Endpoint::client(listen).unwrap();
+        let mut attempts = VecDeque::new();
+        for _ in 0..2 * limits::PEER_CONNECTIONS_MAX {
+            let attempt = client.connect_with(config.clone(), address, "localhost");
+            attempts.push_back((attempt.unwrap(), starts.recv().await.unwrap()));
+            if attempts.len() > limits::PEER_LOOPBACK_HANDSHAKES_MAX {
+                let (_attempt, aborted) = attempts.pop_front().unwrap();
+                let aborted = tokio::time::timeout(Duration::from_secs(30), aborted);
+                aborted.await.unwrap().unwrap_err();
+            }
+        }
+        for (_, aborted) in &mut attempts {
+            assert_eq!(aborted.try_recv(), Err(oneshot::error::TryRecvError::Empty));
+        }
+    }
 
     #[test]
     fn many_concurrent_handshakes_require_address_validation() {

@@ -30,6 +30,7 @@ pub(crate) struct ConnectionPolicy {
     /// Whether the connecting side may change its address.
     pub(crate) allows_migration: bool,
     pub(crate) handshakes_unvalidated_max: usize,
+    pub(crate) loopback_handshakes_max: Option<usize>,
     /// Whether [`limits::SITE_HANDSHAKES`] applies. Peers reconnect every few milliseconds.
     pub(crate) limits_handshake_rate: bool,
     pub(crate) streams_max: u32,
@@ -61,6 +62,7 @@ pub(crate) const PLAYER_POLICY: ConnectionPolicy = ConnectionPolicy {
     server_keeps_alive: false,
     allows_migration: true,
     handshakes_unvalidated_max: limits::HANDSHAKES_UNVALIDATED_MAX,
+    loopback_handshakes_max: None,
     limits_handshake_rate: true,
     streams_max: 1,
     stream_window_bytes: limits::STREAM_WINDOW_BYTES,
@@ -87,6 +89,7 @@ pub(crate) const PEER_POLICY: ConnectionPolicy = ConnectionPolicy {
     server_keeps_alive: true,
     allows_migration: false,
     handshakes_unvalidated_max: limits::PEER_HANDSHAKES_UNVALIDATED_MAX,
+    loopback_handshakes_max: Some(limits::PEER_LOOPBACK_HANDSHAKES_MAX),
     limits_handshake_rate: false,
     streams_max: limits::PEER_STREAMS_MAX,
     stream_window_bytes: limits::PEER_STREAM_WINDOW_BYTES,
