@@ -17,7 +17,7 @@ use std::{
 
 use support::{
     cluster::TestCluster,
-    peer::{HandshakeParams, dial, unreachable_peer},
+    peer::{dial, unreachable_peer},
 };
 use synced_transport::cluster::SERVER_FILES;
 
@@ -66,11 +66,9 @@ async fn repeated_refusals_are_logged_once_for_each_reason() {
             (Some((&*foreigner, SERVER_FILES)), "synced-peer/9"),
             (Some((&*stranger, SERVER_FILES)), "synced-peer/1"),
         ] {
-            let params = HandshakeParams {
-                certificate,
-                protocol,
-            };
-            if let Ok((_endpoint, connection)) = dial(&cluster, server.peer_addr, params).await {
+            if let Ok((_endpoint, connection)) =
+                dial(&cluster, server.peer_addr, certificate, protocol).await
+            {
                 connection.closed().await;
             }
             refused += 1;

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use crate::support::{
-    ScriptedEndpoint, client_config,
-    cluster::{ScriptedServer, ServerEvent, TestCluster, connect_pair},
+    ScriptedEndpoint, ServerEvent, client_config,
+    cluster::{ScriptedServer, TestCluster, connect_pair},
     disk::{DiskBehavior, DiskContents, MemoryDisk},
 };
 use synced_protocol::{
@@ -88,21 +88,21 @@ fn players_and_peers_are_served_by_one_logic() {
     let player = ScriptedEndpoint::client(client_config(one.players_addr));
     let at_player = player.connected();
     player.sends(at_player, "hello");
-    let ServerEvent::Player(Event::Connected { connection, .. }) = one.next() else {
+    let ServerEvent::Player(Event::Connected { connection, .. }) = one.endpoint.next() else {
         panic!("no player")
     };
     assert!(matches!(
-        one.next(),
+        one.endpoint.next(),
         ServerEvent::Player(Event::Frame { .. })
     ));
     two.sends(ServerId(1), "of a peer");
     assert_eq!(one.frame(), "of a peer");
-    one.outputs_to_players(Output::Frame {
+    one.endpoint.outputs(Output::Frame {
         connection,
         bytes: "to a player".into(),
     });
     assert_eq!(player.frame().1, "to a player");
-    assert_eq!(one.handle.stats().counters().connections, 1);
+    assert_eq!(one.endpoint.handle.stats().counters().connections, 1);
     assert_eq!(one.stats.counters().connections, 1);
 }
 

@@ -1,8 +1,11 @@
 //! Clients that violate the protocol are disconnected, and others are not affected.
 
+use std::time::Duration;
+
 use crate::support::{
     ScriptedEndpoint, client_config,
-    raw::{RawClient, TempDir, dial, server_in},
+    raw::{RawClient, close_code, dial, keep_alive, send_garbage, server_in},
+    testing::TempDir,
 };
 use bytes::Bytes;
 use quinn::{ConnectionError, TransportConfig, VarInt};
@@ -25,8 +28,8 @@ fn assert_broken(reason: &CloseReason, expected: &str) {
     assert!(text.contains(expected), "{text}");
 }
 
-async fn assert_cut_off(raw: &RawClient, expected: &str) {
-    assert_eq!(raw.close_code().await, CloseCode::Malformed);
+async fn assert_disconnected(raw: &RawClient, expected: &str) {
+    assert_eq!(close_code(&raw.connection).await, CloseCode::Malformed);
     assert_broken(&raw.server.closed_reason(), expected);
 }
 
@@ -43,7 +46,7 @@ async fn a_too_long_frame_disconnects_before_its_bytes_arrive() {
     let mut raw = RawClient::connect().await;
     let length = u32::try_from(MAX_FRAME_BYTES + 1).unwrap();
     raw.write(&length.to_le_bytes()).await;
-    assert_cut_off(&raw, "65537 bytes").await;
+    assert_disconnected(&raw, "65537 bytes").await;
     assert_serving(&raw);
 }
 
@@ -51,14 +54,14 @@ async fn a_too_long_frame_disconnects_before_its_bytes_arrive() {
 async fn an_empty_frame_disconnects() {
     let mut raw = RawClient::connect().await;
     raw.write(&[0; 4]).await;
-    assert_cut_off(&raw, "frame of 0 bytes").await;
+    assert_disconnected(&raw, "frame of 0 bytes").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn garbage_disconnects() {
     let mut raw = RawClient::connect().await;
     raw.write(b"GET / HTTP/1.1\r\n\r\n").await;
-    assert_cut_off(&raw, "frame of").await;
+    assert_disconnected(&raw, "frame of").await;
     assert_serving(&raw);
 }
 
@@ -69,7 +72,7 @@ async fn a_stream_that_ends_within_a_frame_disconnects_after_the_frames_before()
         raw.write(&framed(b"whole")).await;
         raw.write(partial).await;
         raw.send.finish().unwrap();
-        assert_eq!(raw.close_code().await, CloseCode::Malformed);
+        assert_eq!(close_code(&raw.connection).await, CloseCode::Malformed);
         assert_eq!(raw.server.frame().1, "whole");
         assert_broken(&raw.server.closed_reason(), "within a frame");
     }
@@ -81,7 +84,7 @@ async fn a_reset_stream_disconnects() {
     raw.write(&framed(b"whole")).await;
     raw.server.frame();
     raw.send.reset(VarInt::from_u32(1)).unwrap();
-    assert_cut_off(&raw, "reset").await;
+    assert_disconnected(&raw, "reset").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
@@ -89,7 +92,7 @@ async fn a_peer_that_stops_the_stream_is_disconnected() {
     let mut raw = RawClient::connect().await;
     raw.receive.stop(VarInt::from_u32(1)).unwrap();
     raw.write(&framed(b"echo this")).await;
-    assert_eq!(raw.close_code().await, CloseCode::Malformed);
+    assert_eq!(close_code(&raw.connection).await, CloseCode::Malformed);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
@@ -99,8 +102,8 @@ async fn a_stream_that_ends_without_a_close_disconnects_after_a_timeout() {
     raw.send.finish().unwrap();
     raw.server.frame();
     // Keeps the connection from being idle.
-    let keep_alive = raw.keep_alive();
-    assert_eq!(raw.close_code().await, CloseCode::Malformed);
+    let keep_alive = keep_alive(&raw.connection, Duration::from_millis(500));
+    assert_eq!(close_code(&raw.connection).await, CloseCode::Malformed);
     keep_alive.await.unwrap();
     let last = raw.server.join();
     let Some(Event::Closed { reason, .. }) = last.last() else {
@@ -117,7 +120,7 @@ async fn a_too_large_datagram_disconnects() {
     raw.connection
         .send_datagram(vec![0; MAX_DATAGRAM_BYTES + 1].into())
         .unwrap();
-    assert_cut_off(&raw, "datagram of").await;
+    assert_disconnected(&raw, "datagram of").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
@@ -136,30 +139,22 @@ async fn neither_a_second_nor_a_unidirectional_stream_can_be_opened() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_peer_without_datagrams_is_refused() {
     let dir = TempDir::new();
-    let (server, address) = server_in(&dir.0);
+    let (server, address) = server_in(dir.path());
     let mut transport = TransportConfig::default();
     transport.datagram_receive_buffer_size(None);
-    let (_endpoint, connection) = dial(&dir.0, address, b"synced", transport).await;
-    let error = connection.unwrap().closed().await;
-    let ConnectionError::ApplicationClosed(close) = error else {
-        panic!("{error}")
-    };
-    assert_eq!(
-        close.error_code,
-        VarInt::from_u32(CloseCode::Malformed.code())
-    );
+    let (_endpoint, connection) = dial(dir.path(), address, "synced", transport)
+        .await
+        .unwrap();
+    assert_eq!(close_code(&connection).await, CloseCode::Malformed);
     assert!(server.join().is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn another_alpn_protocol_is_refused_at_the_handshake() {
     let dir = TempDir::new();
-    let (server, address) = server_in(&dir.0);
-    let (_endpoint, connection) = dial(&dir.0, address, b"h3", TransportConfig::default()).await;
-    assert!(matches!(
-        connection.unwrap_err(),
-        ConnectionError::ConnectionClosed(_)
-    ));
+    let (server, address) = server_in(dir.path());
+    let dialed = dial(dir.path(), address, "h3", TransportConfig::default()).await;
+    assert!(matches!(dialed, Err(ConnectionError::ConnectionClosed(_))));
     assert!(server.join().is_empty());
 }
 
@@ -194,7 +189,7 @@ async fn a_client_that_stops_reading_is_disconnected_and_others_are_not_affected
         }
     };
     assert_eq!(reason, CloseReason::ByUs(CloseCode::TooSlow));
-    assert_eq!(raw.close_code().await, CloseCode::TooSlow);
+    assert_eq!(close_code(&raw.connection).await, CloseCode::TooSlow);
     let sent_bytes = rounds as usize * BURST * MAX_FRAME_BYTES;
     assert!(
         sent_bytes >= SEND_QUEUE_BYTES_MAX,
@@ -211,8 +206,8 @@ async fn a_client_that_reads_nothing_until_the_timeout_is_disconnected() {
         raw.server.sends(slow, vec![1; MAX_FRAME_BYTES]);
     }
     // Keeps the connection from being idle.
-    let keep_alive = raw.keep_alive();
-    assert_eq!(raw.close_code().await, CloseCode::TooSlow);
+    let keep_alive = keep_alive(&raw.connection, Duration::from_millis(500));
+    assert_eq!(close_code(&raw.connection).await, CloseCode::TooSlow);
     keep_alive.await.unwrap();
     let last = raw.server.join().pop();
     let Some(Event::Closed { reason, .. }) = last else {
@@ -249,14 +244,8 @@ async fn a_client_that_does_not_read_delays_a_stop_until_the_flush_timeout() {
 #[test]
 fn packets_that_are_not_quic_are_ignored() {
     let dir = TempDir::new();
-    let (_server, address) = server_in(&dir.0);
-    let socket = std::net::UdpSocket::bind(crate::support::loopback()).unwrap();
-    for length in 0..1400_u16 {
-        let packet: Vec<u8> = (0..length)
-            .map(|n| (n.wrapping_mul(length) >> 3) as u8)
-            .collect();
-        socket.send_to(&packet, address).unwrap();
-    }
+    let (_server, address) = server_in(dir.path());
+    send_garbage(address);
     let client = ScriptedEndpoint::client(client_config(address));
     let connection = client.connected();
     client.sends(connection, "fine");

@@ -1,7 +1,8 @@
 //! Frames, bulk frames and datagrams between servers.
 
 use crate::support::{
-    cluster::{ScriptedServer, ServerEvent, TestCluster, connect_pair},
+    ServerEvent,
+    cluster::{ScriptedServer, TestCluster, connect_pair},
     disk::MemoryDisk,
     relay::UdpRelay,
 };
@@ -262,7 +263,7 @@ fn the_peer_endpoint_has_its_own_counters() {
     one.sends(TWO, vec![1; 50_000]);
     one.sends_datagram(TWO, vec![1; 1000]);
     for _ in 0..2 {
-        two.next();
+        two.endpoint.next();
     }
     let (at_one, at_two) = (one.stats.clone(), two.stats.clone());
     assert_eq!(at_one.counters().connections, 1);

@@ -7,9 +7,10 @@ use std::{
 
 use crate::support::{
     cluster::{ScriptedServer, TestCluster, connect_pair},
-    peer::{HandshakeParams, RawPeer, as_server_1, dial, open_streams, unreachable_peer},
+    peer::{RawPeer, as_server_1, dial, open_streams, unreachable_peer},
+    raw::{close_code, keep_alive, send_garbage},
 };
-use quinn::{Connection, ConnectionError, VarInt};
+use quinn::{ConnectionError, VarInt};
 use synced_protocol::{
     id::ServerId,
     limits::{MAX_DATAGRAM_BYTES, MAX_PEER_FRAME_BYTES},
@@ -25,7 +26,7 @@ const PEER: &str = "synced-peer/1";
 const OPERATOR: &str = "synced-operator/1";
 
 /// Server 2, which knows server 1, which does not run.
-fn server_2_alone(cluster: &TestCluster) -> ScriptedServer {
+fn start_server_2(cluster: &TestCluster) -> ScriptedServer {
     let server = cluster.start(2);
     server.connects_to_peers(&[unreachable_peer(1)]);
     server
@@ -43,11 +44,7 @@ async fn end_of(
     certificate: Option<(&Path, CertificateFiles)>,
     protocol: &str,
 ) -> ConnectionError {
-    let params = HandshakeParams {
-        certificate,
-        protocol,
-    };
-    match dial(cluster, server.peer_addr, params).await {
+    match dial(cluster, server.peer_addr, certificate, protocol).await {
         Err(error) => error,
         Ok((_endpoint, connection)) => connection.closed().await,
     }
@@ -73,7 +70,7 @@ fn close_reason(error: &ConnectionError) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_connection_without_a_certificate_is_refused() {
     let cluster = TestCluster::new();
-    let server = server_2_alone(&cluster);
+    let server = start_server_2(&cluster);
     for (refusals, protocol) in [(1, PEER), (2, OPERATOR)] {
         assert_eq!(
             tls_alert(&end_of(&cluster, &server, None, protocol).await),
@@ -90,7 +87,7 @@ async fn servers_and_operators_of_other_clusters_are_refused() {
     const BAD_SIGNATURE: u64 = 51;
     for (name, why) in [("dice", UNKNOWN_AUTHORITY), ("cups", BAD_SIGNATURE)] {
         let (cluster, other) = (TestCluster::new(), TestCluster::called(name));
-        let server = server_2_alone(&cluster);
+        let server = start_server_2(&cluster);
         let (peer, operator) = (other.server_files(1), other.operator_files());
         for (params, protocol) in [
             ((&*peer, SERVER_FILES), PEER),
@@ -108,7 +105,7 @@ async fn servers_and_operators_of_other_clusters_are_refused() {
 async fn an_expired_certificate_is_refused() {
     const EXPIRED: u64 = 45;
     let cluster = TestCluster::new();
-    let server = server_2_alone(&cluster);
+    let server = start_server_2(&cluster);
     let hour = Duration::from_secs(3600);
     let dir = cluster.server_files_until(1, SystemTime::now() - hour);
     let end = end_of(&cluster, &server, Some((&dir, SERVER_FILES)), PEER).await;
@@ -116,11 +113,8 @@ async fn an_expired_certificate_is_refused() {
     server.has_refused(1);
     // A valid certificate that was made in the same way is accepted.
     let dir = cluster.server_files_until(1, SystemTime::now() + hour);
-    let params = HandshakeParams {
-        certificate: Some((&dir, SERVER_FILES)),
-        protocol: PEER,
-    };
-    let (_endpoint, connection) = dial(&cluster, server.peer_addr, params).await.unwrap();
+    let dialed = dial(&cluster, server.peer_addr, Some((&dir, SERVER_FILES)), PEER);
+    let (_endpoint, connection) = dialed.await.unwrap();
     open_streams(&connection).await;
     assert_eq!(server.up(), ServerId(1));
 }
@@ -128,7 +122,7 @@ async fn an_expired_certificate_is_refused() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn other_protocols_and_versions_are_refused() {
     let cluster = TestCluster::new();
-    let server = server_2_alone(&cluster);
+    let server = start_server_2(&cluster);
     let dir = cluster.server_files(1);
     for protocol in ["synced-peer/2", "synced-peer/0", "synced", "h3"] {
         let end = end_of(&cluster, &server, Some((&dir, SERVER_FILES)), protocol).await;
@@ -141,7 +135,7 @@ async fn other_protocols_and_versions_are_refused() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn the_certificate_decides_who_may_connect_as_what() {
     let cluster = TestCluster::new();
-    let server = server_2_alone(&cluster);
+    let server = start_server_2(&cluster);
     let [one, two, three] = [1, 2, 3].map(|number| cluster.server_files(number));
     let operator = cluster.operator_files();
     for (params, protocol, expected) in [
@@ -165,7 +159,7 @@ async fn the_certificate_decides_who_may_connect_as_what() {
 async fn a_server_without_the_two_streams_is_never_connected() {
     for first in [None, Some(2), Some(0), Some(b'G')] {
         let cluster = TestCluster::new();
-        let server = server_2_alone(&cluster);
+        let server = start_server_2(&cluster);
         let (_endpoint, connection) = as_server_1(&cluster, &server).await;
         if let Some(byte) = first {
             let (mut send, _receive) = connection.open_bi().await.unwrap();
@@ -181,7 +175,7 @@ async fn a_server_without_the_two_streams_is_never_connected() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn aborted_attempts_are_not_counted_as_refused() {
     let cluster = TestCluster::new();
-    let server = server_2_alone(&cluster);
+    let server = start_server_2(&cluster);
     for _ in 0..3 {
         let (endpoint, connection) = as_server_1(&cluster, &server).await;
         connection.close(VarInt::from_u32(0), b"");
@@ -191,12 +185,8 @@ async fn aborted_attempts_are_not_counted_as_refused() {
     assert_eq!(server.stats.counters().refused, 0);
 }
 
-async fn assert_cut_off(raw: RawPeer, code: CloseCode) {
-    let end = raw.connection.closed().await;
-    let ConnectionError::ApplicationClosed(close) = end else {
-        panic!("not closed by the server: {end:?}")
-    };
-    assert_eq!(close.error_code, VarInt::from_u32(code.code()));
+async fn assert_disconnected(raw: RawPeer, code: CloseCode) {
+    assert_eq!(close_code(&raw.connection).await, code);
     assert_eq!(raw.server.down(), ServerId(1));
     assert_undisturbed(&raw.cluster, &raw.server);
 }
@@ -212,7 +202,7 @@ async fn a_too_long_frame_disconnects_before_its_bytes_arrive() {
         };
         let length = u32::try_from(MAX_PEER_FRAME_BYTES + 1).unwrap();
         stream.0.write_all(&length.to_le_bytes()).await.unwrap();
-        assert_cut_off(raw, CloseCode::Malformed).await;
+        assert_disconnected(raw, CloseCode::Malformed).await;
     }
 }
 
@@ -220,7 +210,7 @@ async fn a_too_long_frame_disconnects_before_its_bytes_arrive() {
 async fn an_empty_frame_disconnects() {
     let mut raw = RawPeer::connect().await;
     raw.ordered.0.write_all(&[0; 4]).await.unwrap();
-    assert_cut_off(raw, CloseCode::Malformed).await;
+    assert_disconnected(raw, CloseCode::Malformed).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
@@ -228,10 +218,10 @@ async fn an_incomplete_reset_or_stopped_stream_disconnects() {
     let mut raw = RawPeer::connect().await;
     raw.ordered.0.write_all(&[5, 0, 0, 0, 1]).await.unwrap();
     raw.ordered.0.finish().unwrap();
-    assert_cut_off(raw, CloseCode::Malformed).await;
+    assert_disconnected(raw, CloseCode::Malformed).await;
     let mut raw = RawPeer::connect().await;
     raw.bulk.0.reset(VarInt::from_u32(1)).unwrap();
-    assert_cut_off(raw, CloseCode::Malformed).await;
+    assert_disconnected(raw, CloseCode::Malformed).await;
     let mut raw = RawPeer::connect().await;
     raw.bulk.1.stop(VarInt::from_u32(1)).unwrap();
     // The server notices with its first frame after it has received STOP_SENDING.
@@ -239,14 +229,14 @@ async fn an_incomplete_reset_or_stopped_stream_disconnects() {
         raw.server.sends_bulk(ServerId(1), "who reads this?");
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
-    assert_cut_off(raw, CloseCode::Malformed).await;
+    assert_disconnected(raw, CloseCode::Malformed).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_stream_that_ends_without_a_close_disconnects_after_a_timeout() {
     let mut raw = RawPeer::connect().await;
     raw.ordered.0.finish().unwrap();
-    assert_cut_off(raw, CloseCode::Malformed).await;
+    assert_disconnected(raw, CloseCode::Malformed).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
@@ -254,7 +244,7 @@ async fn a_too_large_datagram_disconnects() {
     let raw = RawPeer::connect().await;
     let datagram = vec![0; MAX_DATAGRAM_BYTES + 1];
     raw.connection.send_datagram(datagram.into()).unwrap();
-    assert_cut_off(raw, CloseCode::Malformed).await;
+    assert_disconnected(raw, CloseCode::Malformed).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
@@ -280,22 +270,8 @@ fn queue_bytes(raw: &RawPeer, bytes: usize) {
     raw.server.outputs_all(frames);
 }
 
-/// Sends datagrams but reads nothing.
-fn keep_alive(connection: &Connection) {
-    let connection = connection.clone();
-    tokio::spawn(async move {
-        while connection
-            .send_datagram(bytes::Bytes::from_static(b"alive"))
-            .is_ok()
-        {
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
-    });
-}
-
 async fn assert_too_slow(raw: RawPeer) {
-    let end = raw.connection.closed().await;
-    assert!(close_reason(&end).contains("does not read"), "{end:?}");
+    assert_eq!(close_code(&raw.connection).await, CloseCode::TooSlow);
     let down = |server: &ScriptedServer| {
         while !matches!(
             server.next_peer_event(),
@@ -309,7 +285,7 @@ async fn assert_too_slow(raw: RawPeer) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_server_whose_queue_is_full_is_disconnected() {
     let raw = RawPeer::connect().await;
-    keep_alive(&raw.connection);
+    keep_alive(&raw.connection, Duration::from_millis(50));
     queue_bytes(&raw, PEER_QUEUE_BYTES_MAX + 4 * 1024 * 1024);
     assert_too_slow(raw).await;
 }
@@ -317,7 +293,7 @@ async fn a_server_whose_queue_is_full_is_disconnected() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_server_that_reads_nothing_until_the_timeout_is_disconnected() {
     let raw = RawPeer::connect().await;
-    keep_alive(&raw.connection);
+    keep_alive(&raw.connection, Duration::from_millis(50));
     queue_bytes(&raw, 8 * 1024 * 1024);
     assert_too_slow(raw).await;
 }
@@ -343,13 +319,7 @@ async fn a_server_that_disappears_times_out() {
 #[test]
 fn packets_that_are_not_quic_are_ignored() {
     let cluster = TestCluster::new();
-    let server = server_2_alone(&cluster);
-    let socket = std::net::UdpSocket::bind(crate::support::loopback()).unwrap();
-    for length in 0..1400_u16 {
-        let packet: Vec<u8> = (0..length)
-            .map(|n| (n.wrapping_mul(length) >> 3) as u8)
-            .collect();
-        socket.send_to(&packet, server.peer_addr).unwrap();
-    }
+    let server = start_server_2(&cluster);
+    send_garbage(server.peer_addr);
     assert_undisturbed(&cluster, &server);
 }

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use crate::support::{ScriptedEndpoint, client_config, raw::TempDir, server_config};
+use crate::support::{ScriptedEndpoint, client_config, server_config, testing::TempDir};
 use synced_protocol::link::CloseReason;
 use synced_transport::{
     CERTIFICATE_FILE, ClientEndpoint, ClientEndpointConfig, Fingerprint, ServerEndpointConfig,
@@ -62,14 +62,14 @@ fn a_server_on_loopback_is_trusted_unless_roots_are_required() {
 #[test]
 fn a_certificate_of_a_trusted_root_is_accepted_for_its_names_only() {
     let dir = TempDir::new();
-    let identity = ServerIdentity::load_or_create(&dir.0).unwrap();
+    let identity = ServerIdentity::load_or_create(dir.path()).unwrap();
     let fingerprint = identity.fingerprint();
     let listen = "[::]:0".parse().unwrap();
     let (_server, address) = ScriptedEndpoint::server(ServerEndpointConfig::new(listen, identity));
     let named = |host: &str| {
         let mut config = client_config(address);
         config.server = format!("{host}:{}", address.port()).parse().unwrap();
-        config.trust = Trust::Roots(dir.0.join(CERTIFICATE_FILE));
+        config.trust = Trust::Roots(dir.path().join(CERTIFICATE_FILE));
         ScriptedEndpoint::client(config)
     };
     named("localhost").connected();

@@ -1,13 +1,6 @@
 //! Servers of a cluster with a logic that the test scripts.
 
-use std::{
-    collections::VecDeque,
-    fmt, fs,
-    net::SocketAddr,
-    sync::{Arc, Mutex, mpsc},
-    thread,
-    time::SystemTime,
-};
+use std::{fs, net::SocketAddr, sync::Arc, thread, time::SystemTime};
 
 use bytes::Bytes;
 use rcgen::{
@@ -16,19 +9,20 @@ use rcgen::{
 };
 use synced_protocol::{
     id::ServerId,
-    link::{Event, Logic, Output},
-    peer::{PeerAddress, PeerEvent, PeerLogic, PeerOutput},
-    time::Micros,
+    peer::{PeerAddress, PeerEvent, PeerOutput},
 };
 use synced_transport::{
-    ClusterEndpoint, Disk, DriverHandle, PeerEndpointConfig, ServerEndpointConfig, Waker,
+    ClusterEndpoint, Disk, PeerEndpointConfig, ServerEndpointConfig,
     cluster::{
         AUTHORITY_FILE, AUTHORITY_KEY_FILE, CertificateAuthority, Credentials, OPERATOR_FILES,
         SERVER_FILES,
     },
 };
 
-use super::{TEST_TIMEOUT, disk::MemoryDisk, loopback, raw::TempDir};
+use super::{
+    Reply, Script, ScriptedEndpoint, ServerEvent, TEST_TIMEOUT, disk::MemoryDisk, loopback,
+    testing::TempDir,
+};
 
 /// The certificate authority of a cluster, and the files that it issues.
 pub(crate) struct TestCluster {
@@ -44,7 +38,7 @@ impl TestCluster {
     pub(crate) fn called(name: &str) -> Self {
         let dir = TempDir::new();
         Self {
-            authority: CertificateAuthority::create(&dir.0, &name.parse().unwrap()).unwrap(),
+            authority: CertificateAuthority::create(dir.path(), &name.parse().unwrap()).unwrap(),
             dir,
         }
     }
@@ -59,7 +53,7 @@ impl TestCluster {
 
     /// The folder with the certificate and key of a server.
     pub(crate) fn server_files(&self, server: u16) -> std::path::PathBuf {
-        let dir = self.dir.0.join(format!("server-{server}"));
+        let dir = self.dir.path().join(format!("server-{server}"));
         if !dir.exists() {
             let issued = self.authority.server(ServerId(server), &[]).unwrap();
             issued.write(&dir, SERVER_FILES).unwrap();
@@ -72,16 +66,19 @@ impl TestCluster {
         let cluster = self.authority.cluster();
         let mut of_authority = named(&format!("authority.{cluster}.synced"));
         of_authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        let key = fs::read_to_string(self.dir.0.join(AUTHORITY_KEY_FILE)).unwrap();
+        let key = fs::read_to_string(self.dir.path().join(AUTHORITY_KEY_FILE)).unwrap();
         let issuer = Issuer::new(of_authority, KeyPair::from_pem(&key).unwrap());
         let mut of_server = named(&format!("server-{server}.{cluster}.synced"));
         of_server.not_after = until.into();
         of_server.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
         let own_key = KeyPair::generate().unwrap();
         let certificate = of_server.signed_by(&own_key, &issuer).unwrap();
-        let authority = fs::read_to_string(self.dir.0.join(AUTHORITY_FILE)).unwrap();
+        let authority = fs::read_to_string(self.dir.path().join(AUTHORITY_FILE)).unwrap();
         let since_epoch = until.duration_since(SystemTime::UNIX_EPOCH).unwrap();
-        let dir = self.dir.0.join(format!("until-{}", since_epoch.as_secs()));
+        let dir = self
+            .dir
+            .path()
+            .join(format!("until-{}", since_epoch.as_secs()));
         fs::create_dir(&dir).unwrap();
         let chain = certificate.pem() + &authority;
         fs::write(dir.join(SERVER_FILES.certificate), chain).unwrap();
@@ -90,7 +87,7 @@ impl TestCluster {
     }
 
     pub(crate) fn operator_files(&self) -> std::path::PathBuf {
-        let dir = self.dir.0.join("operator");
+        let dir = self.dir.path().join("operator");
         let issued = self.authority.operator().unwrap();
         issued.write(&dir, OPERATOR_FILES).unwrap();
         dir
@@ -127,78 +124,13 @@ pub(crate) fn connect_pair(one: &ScriptedServer, two: &ScriptedServer) {
     two.up();
 }
 
-/// An event that a server's logic got.
-pub(crate) enum ServerEvent {
-    Player(Event),
-    Peer(PeerEvent),
-}
-
-impl fmt::Debug for ServerEvent {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Player(event) => event.fmt(f),
-            Self::Peer(event) => event.fmt(f),
-        }
-    }
-}
-
-#[derive(Default)]
-struct ServerScript {
-    peer: VecDeque<PeerOutput>,
-    player: VecDeque<Output>,
-}
-
-pub(crate) type Reply = fn(&PeerEvent) -> Option<PeerOutput>;
-
-/// A logic that passes its events to the test, and whose outputs the test provides.
-pub(crate) struct ScriptedServerLogic {
-    events: mpsc::Sender<ServerEvent>,
-    script: Arc<Mutex<ServerScript>>,
-    reply: Reply,
-}
-
-impl Logic for ScriptedServerLogic {
-    fn handle(&mut self, _: Micros, event: Event) {
-        if !matches!(event, Event::Woken) {
-            let _ = self.events.send(ServerEvent::Player(event));
-        }
-    }
-
-    fn poll_output(&mut self) -> Option<Output> {
-        self.script.lock().unwrap().player.pop_front()
-    }
-
-    fn poll_deadline(&self) -> Option<Micros> {
-        None
-    }
-
-    fn is_finished(&self) -> bool {
-        false
-    }
-}
-
-impl PeerLogic for ScriptedServerLogic {
-    fn handle_peer(&mut self, _: Micros, event: PeerEvent) {
-        let reply = (self.reply)(&event);
-        self.script.lock().unwrap().peer.extend(reply);
-        let _ = self.events.send(ServerEvent::Peer(event));
-    }
-
-    fn poll_peer_output(&mut self) -> Option<PeerOutput> {
-        self.script.lock().unwrap().peer.pop_front()
-    }
-}
-
 /// A running server, as the test controls it.
 pub(crate) struct ScriptedServer {
     pub(crate) id: ServerId,
-    pub(crate) handle: DriverHandle<ScriptedServerLogic>,
+    pub(crate) endpoint: ScriptedEndpoint<ServerEvent>,
     pub(crate) peer_addr: SocketAddr,
     pub(crate) players_addr: SocketAddr,
     pub(crate) stats: Arc<synced_transport::TransportStats>,
-    events: mpsc::Receiver<ServerEvent>,
-    script: Arc<Mutex<ServerScript>>,
-    waker: Waker,
 }
 
 impl ScriptedServer {
@@ -209,29 +141,25 @@ impl ScriptedServer {
     pub(crate) fn with_replies(
         config: PeerEndpointConfig,
         disk: impl Disk + Send + 'static,
-        reply: Reply,
+        reply: Reply<PeerEvent, PeerOutput>,
     ) -> Self {
         let synced_transport::cluster::Subject::Server(id) = config.credentials.subject() else {
             panic!("not a server");
         };
         let players = ServerEndpointConfig::new(loopback(), config.credentials.identity().clone());
         let endpoint = ClusterEndpoint::bind(players, config).unwrap();
-        let (sender, events) = mpsc::channel();
-        let (script, waker) = (Arc::<Mutex<ServerScript>>::default(), Waker::new());
-        let logic = ScriptedServerLogic {
-            events: sender,
-            script: script.clone(),
-            reply,
+        let script = Script {
+            peer_reply: Some(reply),
+            ..Script::default()
         };
         Self {
             id,
             peer_addr: endpoint.peer_addr(),
             players_addr: endpoint.players().local_addr(),
             stats: endpoint.peer_stats(),
-            handle: endpoint.spawn(logic, disk, waker.clone()).unwrap(),
-            events,
-            script,
-            waker,
+            endpoint: ScriptedEndpoint::new(script, |logic, waker| {
+                endpoint.spawn(logic, disk, waker)
+            }),
         }
     }
 
@@ -251,13 +179,9 @@ impl ScriptedServer {
     }
 
     pub(crate) fn outputs_all(&self, outputs: impl IntoIterator<Item = PeerOutput>) {
-        self.script.lock().unwrap().peer.extend(outputs);
-        self.waker.wake();
-    }
-
-    pub(crate) fn outputs_to_players(&self, output: Output) {
-        self.script.lock().unwrap().player.push_back(output);
-        self.waker.wake();
+        let ScriptedEndpoint { script, waker, .. } = &self.endpoint;
+        script.lock().unwrap().peer_outputs.extend(outputs);
+        waker.wake();
     }
 
     pub(crate) fn connects_to_peers(&self, peers: &[PeerAddress]) {
@@ -280,21 +204,15 @@ impl ScriptedServer {
         self.outputs(PeerOutput::Datagram { server, bytes });
     }
 
-    pub(crate) fn next(&self) -> ServerEvent {
-        self.events
-            .recv_timeout(TEST_TIMEOUT)
-            .expect("nothing happened")
-    }
-
     pub(crate) fn next_peer_event(&self) -> PeerEvent {
-        match self.next() {
+        match self.endpoint.next() {
             ServerEvent::Peer(event) => event,
             ServerEvent::Player(event) => panic!("expected something of a peer, saw {event:?}"),
         }
     }
 
     pub(crate) fn events_so_far(&self) -> Vec<ServerEvent> {
-        self.events.try_iter().collect()
+        self.endpoint.events_so_far()
     }
 
     pub(crate) fn up(&self) -> ServerId {
@@ -342,7 +260,6 @@ impl ScriptedServer {
     }
 
     pub(crate) fn join(self) -> Vec<ServerEvent> {
-        self.handle.join().unwrap();
-        self.events.iter().collect()
+        self.endpoint.join()
     }
 }

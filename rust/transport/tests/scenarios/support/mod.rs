@@ -6,6 +6,8 @@ pub(crate) mod disk;
 pub(crate) mod peer;
 pub(crate) mod raw;
 pub(crate) mod relay;
+#[path = "../../../src/testing.rs"]
+pub(crate) mod testing;
 
 use std::{
     collections::VecDeque,
@@ -21,37 +23,68 @@ use std::{
 use bytes::Bytes;
 use synced_protocol::{
     link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Output, Target},
+    peer::{PeerEvent, PeerLogic, PeerOutput},
     time::Micros,
 };
 use synced_transport::{
     ClientEndpoint, ClientEndpointConfig, ClientThread, DriverHandle, ServerAddress,
-    ServerEndpoint, ServerEndpointConfig, ServerIdentity, Waker,
+    ServerEndpoint, ServerEndpointConfig, ServerIdentity, TransportError, Waker,
 };
 
 /// A test that waits longer has failed.
 pub(crate) const TEST_TIMEOUT: Duration = Duration::from_secs(30);
 
-pub(crate) type Reaction = Box<dyn FnMut(&Event) -> Option<Output> + Send>;
+/// Returns a logic's immediate reply to an event.
+pub(crate) type Reply<E, O> = fn(&E) -> Option<O>;
 
-/// A logic that passes its events to the test. Its outputs come from the test or from a reaction to an event.
-pub(crate) struct ScriptedLogic {
-    events: mpsc::Sender<Event>,
-    script: Arc<Mutex<EndpointScript>>,
-    reaction: Reaction,
+/// An event that the logic of a cluster server has received.
+#[derive(Debug)]
+pub(crate) enum ServerEvent {
+    Player(Event),
+    Peer(PeerEvent),
+}
+
+impl From<Event> for ServerEvent {
+    fn from(event: Event) -> Self {
+        Self::Player(event)
+    }
+}
+
+/// A logic that forwards its events to the test, and takes its outputs from a [`Script`].
+pub(crate) struct ScriptedLogic<E> {
+    events: mpsc::Sender<E>,
+    script: Arc<Mutex<Script>>,
 }
 
 #[derive(Default)]
-struct EndpointScript {
+struct Script {
     outputs: VecDeque<Output>,
+    peer_outputs: VecDeque<PeerOutput>,
+    reply: Option<Reply<Event, Output>>,
+    peer_reply: Option<Reply<PeerEvent, PeerOutput>>,
     finished: bool,
 }
 
-impl Logic for ScriptedLogic {
-    fn handle(&mut self, _now: Micros, event: Event) {
-        let output = (self.reaction)(&event);
-        self.script.lock().unwrap().outputs.extend(output);
+impl PeerLogic for ScriptedLogic<ServerEvent> {
+    fn handle_peer(&mut self, _: Micros, event: PeerEvent) {
+        let mut script = self.script.lock().unwrap();
+        let output = script.peer_reply.and_then(|reply| reply(&event));
+        script.peer_outputs.extend(output);
+        let _ = self.events.send(ServerEvent::Peer(event));
+    }
+
+    fn poll_peer_output(&mut self) -> Option<PeerOutput> {
+        self.script.lock().unwrap().peer_outputs.pop_front()
+    }
+}
+
+impl<E: From<Event>> Logic for ScriptedLogic<E> {
+    fn handle(&mut self, _: Micros, event: Event) {
+        let mut script = self.script.lock().unwrap();
+        let output = script.reply.and_then(|reply| reply(&event));
+        script.outputs.extend(output);
         if !matches!(event, Event::Woken) {
-            let _ = self.events.send(event);
+            let _ = self.events.send(event.into());
         }
     }
 
@@ -69,31 +102,81 @@ impl Logic for ScriptedLogic {
 }
 
 /// A running endpoint, as the test controls it.
-pub(crate) struct ScriptedEndpoint {
-    pub(crate) handle: DriverHandle<ScriptedLogic>,
-    events: mpsc::Receiver<Event>,
-    script: Arc<Mutex<EndpointScript>>,
+pub(crate) struct ScriptedEndpoint<E = Event> {
+    pub(crate) handle: DriverHandle<ScriptedLogic<E>>,
+    events: mpsc::Receiver<E>,
+    script: Arc<Mutex<Script>>,
     waker: Waker,
     attempts: AtomicU64,
 }
 
+impl<E> ScriptedEndpoint<E> {
+    fn new(
+        script: Script,
+        spawn: impl FnOnce(
+            ScriptedLogic<E>,
+            Waker,
+        ) -> Result<DriverHandle<ScriptedLogic<E>>, TransportError>,
+    ) -> Self {
+        let (sender, events) = mpsc::channel();
+        let (script, waker) = (Arc::new(Mutex::new(script)), Waker::new());
+        let logic = ScriptedLogic {
+            events: sender,
+            script: script.clone(),
+        };
+        Self {
+            handle: spawn(logic, waker.clone()).unwrap(),
+            events,
+            script,
+            waker,
+            attempts: AtomicU64::new(0),
+        }
+    }
+
+    pub(crate) fn outputs(&self, output: Output) {
+        self.script.lock().unwrap().outputs.push_back(output);
+        self.waker.wake();
+    }
+
+    pub(crate) fn next(&self) -> E {
+        let event = self.events.recv_timeout(TEST_TIMEOUT);
+        event.expect("timed out waiting for an event")
+    }
+
+    pub(crate) fn events_so_far(&self) -> Vec<E> {
+        self.events.try_iter().collect()
+    }
+
+    pub(crate) fn join(self) -> Vec<E> {
+        self.handle.join().unwrap();
+        self.events.iter().collect()
+    }
+}
+
 impl ScriptedEndpoint {
     pub(crate) fn server(config: ServerEndpointConfig) -> (Self, SocketAddr) {
-        Self::reacting_server(config, Box::new(|_| None))
+        Self::replying_server(config, None)
     }
 
-    /// A server that sends every frame and datagram back.
+    /// Starts a server that echoes every frame and datagram.
     pub(crate) fn echo_server(config: ServerEndpointConfig) -> (Self, SocketAddr) {
-        Self::reacting_server(config, Box::new(echo))
+        Self::replying_server(config, Some(echo))
     }
 
-    fn reacting_server(config: ServerEndpointConfig, reaction: Reaction) -> (Self, SocketAddr) {
+    fn replying_server(
+        config: ServerEndpointConfig,
+        reply: Option<Reply<Event, Output>>,
+    ) -> (Self, SocketAddr) {
         let endpoint = ServerEndpoint::bind(config).unwrap();
         let address = endpoint.local_addr();
-        let server = Self::new(reaction, |logic, waker| {
-            endpoint.spawn(logic, waker).unwrap()
-        });
-        (server, address)
+        let script = Script {
+            reply,
+            ..Script::default()
+        };
+        (
+            Self::new(script, |logic, waker| endpoint.spawn(logic, waker)),
+            address,
+        )
     }
 
     /// A client that starts to connect.
@@ -105,44 +188,19 @@ impl ScriptedEndpoint {
 
     pub(crate) fn idle_client(config: ClientEndpointConfig) -> Self {
         let endpoint = ClientEndpoint::new(config).unwrap();
-        Self::new(Box::new(|_| None), |logic, waker| {
-            endpoint.spawn(logic, waker).unwrap()
+        Self::new(Script::default(), |logic, waker| {
+            endpoint.spawn(logic, waker)
         })
     }
 
     /// Like [`client`](Self::client), in a shared thread.
     pub(crate) fn client_in(thread: &ClientThread, config: ClientEndpointConfig) -> Self {
         let endpoint = ClientEndpoint::new(config).unwrap();
-        let client = Self::new(Box::new(|_| None), |logic, waker| {
-            endpoint.spawn_in(thread, logic, waker).unwrap()
+        let client = Self::new(Script::default(), |logic, waker| {
+            endpoint.spawn_in(thread, logic, waker)
         });
         client.connects();
         client
-    }
-
-    fn new(
-        reaction: Reaction,
-        spawn: impl FnOnce(ScriptedLogic, Waker) -> DriverHandle<ScriptedLogic>,
-    ) -> Self {
-        let (sender, events) = mpsc::channel();
-        let (script, waker) = (Arc::<Mutex<EndpointScript>>::default(), Waker::new());
-        let logic = ScriptedLogic {
-            events: sender,
-            script: script.clone(),
-            reaction,
-        };
-        Self {
-            handle: spawn(logic, waker.clone()),
-            events,
-            script,
-            waker,
-            attempts: AtomicU64::new(0),
-        }
-    }
-
-    pub(crate) fn outputs(&self, output: Output) {
-        self.script.lock().unwrap().outputs.push_back(output);
-        self.waker.wake();
     }
 
     /// Connects to one of the configured servers.
@@ -179,16 +237,6 @@ impl ScriptedEndpoint {
         self.waker.wake();
     }
 
-    pub(crate) fn next(&self) -> Event {
-        self.events
-            .recv_timeout(TEST_TIMEOUT)
-            .expect("nothing happened")
-    }
-
-    pub(crate) fn events_so_far(&self) -> Vec<Event> {
-        self.events.try_iter().collect()
-    }
-
     pub(crate) fn connected(&self) -> ConnectionId {
         match self.next() {
             Event::Connected { connection, .. } => connection,
@@ -219,11 +267,6 @@ impl ScriptedEndpoint {
 
     pub(crate) fn closed_reason(&self) -> CloseReason {
         self.closed().1
-    }
-
-    pub(crate) fn join(self) -> Vec<Event> {
-        self.handle.join().unwrap();
-        self.events.iter().collect()
     }
 }
 

@@ -1,69 +1,33 @@
 //! A QUIC and TLS client for the port for peers, which follows no other protocol.
 
-use std::{net::SocketAddr, path::Path, sync::Arc};
+use std::{net::SocketAddr, path::Path};
 
-use quinn::{
-    Connection, ConnectionError, Endpoint, RecvStream, SendStream, crypto::rustls::QuicClientConfig,
-};
-use rustls::{
-    ClientConfig, RootCertStore,
-    pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject},
-};
+use quinn::{Connection, ConnectionError, Endpoint, RecvStream, SendStream, TransportConfig};
 use synced_protocol::id::ServerId;
-use synced_transport::cluster::CertificateFiles;
+use synced_transport::cluster::{AUTHORITY_FILE, CertificateFiles, SERVER_FILES};
 
 use super::{
     cluster::{ScriptedServer, TestCluster},
-    loopback,
+    raw,
 };
 
-/// What the client presents in the handshake.
-pub(crate) struct HandshakeParams<'a> {
-    /// A folder with a certificate and key; `None` presents no certificate.
-    pub(crate) certificate: Option<(&'a Path, CertificateFiles)>,
-    pub(crate) protocol: &'a str,
-}
-
-/// Connects. `Ok` only means that the handshake is complete on this side; the server may still refuse.
+/// Connects to server 2 with the certificate in the given folder, if there is one. `Ok` only means
+/// that the handshake is complete on this side. The server may still refuse the connection.
 pub(crate) async fn dial(
     cluster: &TestCluster,
     address: SocketAddr,
-    params: HandshakeParams<'_>,
+    certificate: Option<(&Path, CertificateFiles)>,
+    protocol: &str,
 ) -> Result<(Endpoint, Connection), ConnectionError> {
-    let mut roots = RootCertStore::empty();
-    let known = cluster.server_files(999);
-    let chain = certificates(&known.join("certificate.pem"));
-    roots.add(chain[1].clone()).unwrap();
-    std::fs::remove_dir_all(known).unwrap();
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let builder = ClientConfig::builder_with_provider(provider)
-        .with_protocol_versions(&[&rustls::version::TLS13])
-        .unwrap()
-        .with_root_certificates(roots);
-    let mut tls = match params.certificate {
-        None => builder.with_no_client_auth(),
-        Some((dir, files)) => builder
-            .with_client_auth_cert(
-                certificates(&dir.join(files.certificate)),
-                PrivateKeyDer::from_pem_file(dir.join(files.key)).unwrap(),
-            )
-            .unwrap(),
-    };
-    tls.alpn_protocols = vec![params.protocol.into()];
-    let tls = QuicClientConfig::try_from(tls).unwrap();
-    let endpoint = Endpoint::client(loopback()).unwrap();
-    let config = quinn::ClientConfig::new(Arc::new(tls));
-    let connecting = endpoint
-        .connect_with(config, address, "server-2.cups.synced")
-        .unwrap();
-    Ok((endpoint, connecting.await?))
-}
-
-fn certificates(path: &Path) -> Vec<CertificateDer<'static>> {
-    CertificateDer::pem_file_iter(path)
-        .unwrap()
-        .map(Result::unwrap)
-        .collect()
+    let root = raw::certificates(&cluster.dir.path().join(AUTHORITY_FILE)).remove(0);
+    let tls = raw::tls(root, certificate, protocol);
+    raw::connect(
+        address,
+        "server-2.cups.synced",
+        tls,
+        TransportConfig::default(),
+    )
+    .await
 }
 
 /// Server 2, and a client with the certificate of server 1 that the test controls.
@@ -117,11 +81,13 @@ pub(crate) async fn as_server_1(
     server: &ScriptedServer,
 ) -> (Endpoint, Connection) {
     let dir = cluster.server_files(1);
-    let params = HandshakeParams {
-        certificate: Some((&dir, synced_transport::cluster::SERVER_FILES)),
-        protocol: "synced-peer/1",
-    };
-    dial(cluster, server.peer_addr, params).await.unwrap()
+    let dialed = dial(
+        cluster,
+        server.peer_addr,
+        Some((&dir, SERVER_FILES)),
+        "synced-peer/1",
+    );
+    dialed.await.unwrap()
 }
 
 /// The address of a server that does not run.

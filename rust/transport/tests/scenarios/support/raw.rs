@@ -4,18 +4,20 @@ use std::{net::SocketAddr, path::Path, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use quinn::{
-    Connection, Endpoint, RecvStream, SendStream, TransportConfig, VarInt,
+    Connection, ConnectionError, Endpoint, RecvStream, SendStream, TransportConfig, VarInt,
     crypto::rustls::QuicClientConfig,
 };
 use rustls::{
     RootCertStore,
-    pki_types::{CertificateDer, pem::PemObject},
+    pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject},
 };
 use synced_protocol::link::CloseCode;
-use synced_transport::{CERTIFICATE_FILE, ServerIdentity};
+use synced_transport::{
+    CERTIFICATE_FILE, ServerIdentity, cluster::CertificateFiles, crypto_provider,
+};
 use tokio::task::JoinHandle;
 
-use super::{ScriptedEndpoint, loopback};
+use super::{ScriptedEndpoint, loopback, testing::TempDir};
 
 /// A server, and a client that the test controls.
 pub(crate) struct RawClient {
@@ -30,10 +32,9 @@ pub(crate) struct RawClient {
 impl RawClient {
     pub(crate) async fn connect() -> Self {
         let dir = TempDir::new();
-        let (server, address) = server_in(&dir.0);
-        let (endpoint, connection) =
-            dial(&dir.0, address, b"synced", TransportConfig::default()).await;
-        let connection = connection.unwrap();
+        let (server, address) = server_in(dir.path());
+        let dialed = dial(dir.path(), address, "synced", TransportConfig::default()).await;
+        let (endpoint, connection) = dialed.unwrap();
         let (send, receive) = connection.open_bi().await.unwrap();
         server.connected();
         Self {
@@ -50,28 +51,39 @@ impl RawClient {
     pub(crate) async fn write(&mut self, bytes: &[u8]) {
         self.send.write_all(bytes).await.unwrap();
     }
+}
 
-    /// Sends datagrams periodically until the connection ends.
-    pub(crate) fn keep_alive(&self) -> JoinHandle<()> {
-        let connection = self.connection.clone();
-        tokio::spawn(async move {
-            while connection
-                .send_datagram(Bytes::from_static(b"alive"))
-                .is_ok()
-            {
-                tokio::time::sleep(Duration::from_millis(500)).await;
-            }
-        })
-    }
-
-    /// The code with which the server closes the connection.
-    pub(crate) async fn close_code(&self) -> CloseCode {
-        match self.connection.closed().await {
-            quinn::ConnectionError::ApplicationClosed(close) => {
-                CloseCode::from_code(u32::try_from(close.error_code.into_inner()).unwrap())
-            }
-            other => panic!("not closed by the application: {other}"),
+/// Sends datagrams periodically, without reading anything, until the connection ends.
+pub(crate) fn keep_alive(connection: &Connection, interval: Duration) -> JoinHandle<()> {
+    let connection = connection.clone();
+    tokio::spawn(async move {
+        while connection
+            .send_datagram(Bytes::from_static(b"alive"))
+            .is_ok()
+        {
+            tokio::time::sleep(interval).await;
         }
+    })
+}
+
+/// Waits until the server closes the connection, and returns the close code.
+pub(crate) async fn close_code(connection: &Connection) -> CloseCode {
+    match connection.closed().await {
+        ConnectionError::ApplicationClosed(close) => {
+            CloseCode::from_code(u32::try_from(close.error_code.into_inner()).unwrap())
+        }
+        other => panic!("not closed by the application: {other}"),
+    }
+}
+
+/// Sends UDP packets of every length that are not QUIC.
+pub(crate) fn send_garbage(to: SocketAddr) {
+    let socket = std::net::UdpSocket::bind(loopback()).unwrap();
+    for length in 0..1400_u16 {
+        let packet: Vec<u8> = (0..length)
+            .map(|n| (n.wrapping_mul(length) >> 3) as u8)
+            .collect();
+        socket.send_to(&packet, to).unwrap();
     }
 }
 
@@ -83,58 +95,59 @@ pub(crate) fn server_in(dir: &Path) -> (ScriptedEndpoint, SocketAddr) {
     ))
 }
 
+/// Connects to the player port of the server whose identity is in `identity_dir`.
 pub(crate) async fn dial(
     identity_dir: &Path,
     address: SocketAddr,
-    protocol: &[u8],
+    protocol: &str,
+    transport: TransportConfig,
+) -> Result<(Endpoint, Connection), ConnectionError> {
+    let root = certificates(&identity_dir.join(CERTIFICATE_FILE)).remove(0);
+    connect(address, "localhost", tls(root, None, protocol), transport).await
+}
+
+pub(super) async fn connect(
+    address: SocketAddr,
+    name: &str,
+    tls: QuicClientConfig,
     mut transport: TransportConfig,
-) -> (Endpoint, Result<Connection, quinn::ConnectionError>) {
+) -> Result<(Endpoint, Connection), ConnectionError> {
     transport.max_concurrent_bidi_streams(VarInt::from_u32(0));
-    let mut config = quinn::ClientConfig::new(Arc::new(tls(identity_dir, protocol)));
+    let mut config = quinn::ClientConfig::new(Arc::new(tls));
     config.transport_config(Arc::new(transport));
     let endpoint = Endpoint::client(loopback()).unwrap();
     let connection = endpoint
-        .connect_with(config, address, "localhost")
+        .connect_with(config, address, name)
         .unwrap()
-        .await;
-    (endpoint, connection)
+        .await?;
+    Ok((endpoint, connection))
 }
 
-fn tls(identity_dir: &Path, protocol: &[u8]) -> QuicClientConfig {
+/// Trusts `root`, and presents the certificate in the given folder, if there is one.
+pub(super) fn tls(
+    root: CertificateDer<'static>,
+    certificate: Option<(&Path, CertificateFiles)>,
+    protocol: &str,
+) -> QuicClientConfig {
     let mut roots = RootCertStore::empty();
-    roots
-        .add(CertificateDer::from_pem_file(identity_dir.join(CERTIFICATE_FILE)).unwrap())
-        .unwrap();
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let mut tls = rustls::ClientConfig::builder_with_provider(provider)
+    roots.add(root).unwrap();
+    let builder = rustls::ClientConfig::builder_with_provider(crypto_provider())
         .with_protocol_versions(&[&rustls::version::TLS13])
         .unwrap()
-        .with_root_certificates(roots)
-        .with_no_client_auth();
-    tls.alpn_protocols = vec![protocol.to_vec()];
+        .with_root_certificates(roots);
+    let mut tls = match certificate {
+        None => builder.with_no_client_auth(),
+        Some((dir, files)) => {
+            let chain = certificates(&dir.join(files.certificate));
+            let key = PrivateKeyDer::from_pem_file(dir.join(files.key)).unwrap();
+            builder.with_client_auth_cert(chain, key).unwrap()
+        }
+    };
+    tls.alpn_protocols = vec![protocol.into()];
     QuicClientConfig::try_from(tls).unwrap()
 }
 
-/// A temporary folder, removed when dropped.
-pub(crate) struct TempDir(pub(crate) std::path::PathBuf);
-
-impl TempDir {
-    pub(crate) fn new() -> Self {
-        use std::sync::atomic::{AtomicU32, Ordering};
-        static COUNT: AtomicU32 = AtomicU32::new(0);
-        let name = format!(
-            "synced-raw-{}-{}",
-            std::process::id(),
-            COUNT.fetch_add(1, Ordering::Relaxed)
-        );
-        let path = std::env::temp_dir().join(name);
-        std::fs::create_dir(&path).unwrap();
-        Self(path)
-    }
-}
-
-impl Drop for TempDir {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
-    }
+pub(super) fn certificates(path: &Path) -> Vec<CertificateDer<'static>> {
+    let certificates = CertificateDer::pem_file_iter(path).unwrap();
+    certificates.map(Result::unwrap).collect()
 }
