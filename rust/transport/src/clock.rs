@@ -11,21 +11,24 @@ use synced_protocol::time::Micros;
 static PROCESS_START: OnceLock<Instant> = OnceLock::new();
 
 thread_local! {
-    /// When the simulation in this thread began.
+    /// The start time of the simulation on this thread.
     static SIMULATION_START: Cell<Option<Instant>> = const { Cell::new(None) };
 }
 
-/// Local time: microseconds of the monotonic clock since an arbitrary moment, the same for the whole process.
+/// Returns the local time: microseconds on the monotonic clock since an arbitrary origin that all
+/// threads share.
 ///
-/// Every time that a [`Logic`](synced_protocol::link::Logic) of this process gets must be read here, or times cannot be compared.
+/// All timestamps passed to a [`Logic`](synced_protocol::link::Logic) must come from this function,
+/// so that they are comparable.
 #[must_use]
 pub fn now() -> Micros {
-    // Tokio's clock is the system's, unless a simulation has paused it.
+    // Tokio's clock follows the system clock unless a simulation has paused it.
     micros(tokio::time::Instant::now().duration_since(origin().into()))
 }
 
-/// Restarts the local time of this thread at zero, for a simulation in a `current_thread` runtime whose clock is paused. Drivers in this
-/// thread then use the runtime's timers, which follow that clock and are precise to a millisecond.
+/// Resets this thread's local time to zero, for a simulation in a `current_thread` runtime with a
+/// paused clock. Drivers on this thread then use the runtime's timers, which follow the paused
+/// clock and have a resolution of one millisecond.
 pub fn simulate() {
     SIMULATION_START.set(Some(tokio::time::Instant::now().into_std()));
 }
@@ -34,7 +37,8 @@ pub(crate) fn is_simulated() -> bool {
     SIMULATION_START.get().is_some()
 }
 
-/// Microseconds since the Unix epoch by the system's clock, which may jump; zero before the epoch.
+/// Returns the system time in microseconds since the Unix epoch, or zero before the epoch. The
+/// system time may jump.
 #[must_use]
 pub fn unix_now() -> Micros {
     SystemTime::now()
@@ -42,7 +46,7 @@ pub fn unix_now() -> Micros {
         .map_or(Micros::ZERO, micros)
 }
 
-/// Converts a local time to tokio's, at most a year from the origin.
+/// Converts a local time to a tokio instant, clamped to one year after the origin.
 pub(crate) fn instant(at: Micros) -> tokio::time::Instant {
     const YEAR: Duration = Duration::from_secs(365 * 24 * 60 * 60);
     let since_origin = Duration::from_micros(at.0).min(YEAR);
@@ -80,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn the_farthest_time_has_an_instant() {
+    fn the_maximum_time_converts_to_an_instant() {
         assert!(instant(Micros(u64::MAX)) > instant(now()));
     }
 

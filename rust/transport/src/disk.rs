@@ -8,33 +8,36 @@ use tokio::sync::mpsc;
 
 use crate::{clock, connection::group::ConnectionGroup};
 
-/// Storage for what a server of a cluster must not forget.
+/// Persistent storage for a server's Raft state.
 ///
-/// The driver calls it from its own thread, so slow writes belong in another one.
+/// The driver calls these methods on its own thread, so slow writes must be done on another thread.
 pub trait Disk {
     /// Called once, before any write. Writes that complete later are reported through `reports`.
     fn begin(&mut self, reports: DiskReports);
 
-    /// Performs a write after all writes before it.
+    /// Performs a write. Writes must complete in order.
     ///
     /// # Errors
-    /// The system's message, and which file it is about. The logic is notified, and no write follows.
+    /// Returns a message with the file and the system error if the write fails. The logic is then
+    /// notified, and no further writes are made.
     fn write(&mut self, write: StoreWrite) -> Result<WriteOutcome, String>;
 
-    /// Called once, after the last write, when nothing more can be sent. Waits for pending writes.
+    /// Called once at shutdown, after the last write and after the last message is sent. Waits for
+    /// pending writes.
     fn end(&mut self);
 }
 
-/// Whether a write is complete, with the durability that it asked for.
+/// Whether a write has completed with the requested durability.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WriteOutcome {
-    /// It is complete, and so are all writes before it.
+    /// The write and all earlier writes are complete.
     Already,
-    /// [`DiskReports`] will report it.
+    /// The write is pending, and its result will be reported through [`DiskReports`].
     Later,
 }
 
-/// Reports writes that completed later to the driver, from any thread. Clones lead to the same driver.
+/// Reports the results of pending writes to the driver, from any thread. Clones report to the same
+/// driver.
 #[derive(Debug, Clone)]
 pub struct DiskReports(mpsc::UnboundedSender<DiskReport>);
 
@@ -46,13 +49,14 @@ pub(crate) enum DiskReport {
 }
 
 impl DiskReports {
-    /// Every write up to this one is complete, with the durability that it asked for.
+    /// Reports that `write` and all earlier writes have completed with the requested durability.
     pub fn stored(&self, write: WriteId) {
         // Fails only when the driver has ended.
         let _ = self.0.send(DiskReport::Stored(write));
     }
 
-    /// A write failed, and no later one was tried. `reason` is the system's message, and which file it is about.
+    /// Reports that a write failed and that no later write was attempted. `reason` names the file
+    /// and the system error.
     pub fn failed(&self, reason: String) {
         let _ = self.0.send(DiskReport::Failed(reason));
     }
@@ -68,7 +72,7 @@ pub(crate) struct DiskWriter<D> {
 
 impl<D: Disk> DiskWriter<D> {
     pub(crate) fn new(mut disk: D) -> Self {
-        // There are no more reports than pending writes, whose number the logic limits.
+        // The logic limits its pending writes, which also bounds the number of reports.
         let (sender, reports) = mpsc::unbounded_channel();
         disk.begin(DiskReports(sender));
         Self {

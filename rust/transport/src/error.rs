@@ -1,37 +1,38 @@
-//! Why an endpoint could not be set up, by who must act.
+//! Errors from setting up an endpoint.
 //!
-//! Errors of a connection are not among these: they reach the logic as a [`CloseReason`](synced_protocol::link::CloseReason).
+//! Connection errors are reported to the logic as a
+//! [`CloseReason`](synced_protocol::link::CloseReason) instead.
 
 use std::{fmt, io, net::SocketAddr, path::PathBuf};
 
-/// Why an endpoint could not be set up.
+/// An error from setting up an endpoint.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum TransportError {
-    /// The operator must act: the address cannot be bound.
+    /// The address cannot be bound.
     Bind {
         /// The address.
         listen: SocketAddr,
         /// The system's error.
         source: io::Error,
     },
-    /// The operator must act: a certificate or key file cannot be used.
+    /// A certificate or key file cannot be used.
     File {
         /// The file or folder.
         path: PathBuf,
-        /// What is wrong, and what to do.
+        /// A description of the problem and its remedy.
         problem: String,
     },
-    /// The system refuses a thread, a socket poller or a key.
+    /// A system resource, such as a thread, a socket poller or a key, cannot be created.
     System {
-        /// What was requested.
+        /// The requested resource.
         what: &'static str,
         /// The system's message.
         problem: String,
     },
-    /// The operator must act: a server was given the credentials of an operator.
+    /// A server was given an operator's credentials.
     NotAServer,
-    /// A defect: the endpoint's thread panicked; the log says where.
+    /// The endpoint's thread panicked. This is a bug, and the log has the location.
     Panicked,
 }
 
@@ -64,13 +65,13 @@ impl fmt::Display for TransportError {
             Self::Bind { listen, source } => write!(f, "cannot listen on UDP {listen}: {source}"),
             Self::File { path, problem } => write!(f, "{}: {problem}", path.display()),
             Self::System { what, problem } => {
-                write!(f, "cannot get {what} from the system: {problem}")
+                write!(f, "cannot create {what}: {problem}")
             }
             Self::NotAServer => f.write_str(
-                "these are the credentials of an operator; a server needs those that were made for it",
+                "expected a server's credentials, but found the credentials of an operator",
             ),
             Self::Panicked => f.write_str(
-                "the network thread panicked; this is a defect, please report it with the log",
+                "the network thread panicked; this is a bug, please report it and attach the log",
             ),
         }
     }

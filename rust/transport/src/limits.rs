@@ -1,8 +1,10 @@
-//! Every limit and timeout of the transport. The relations between them are checked at compile time.
+//! Every limit and timeout of the transport. The relations between them are checked at compile
+//! time.
 //!
-//! A peer can make this process buffer at most the sum of [`STREAM_WINDOW_BYTES`], [`DATAGRAM_RECEIVE_BUFFER_BYTES`],
-//! [`SEND_QUEUE_BYTES_MAX`], [`SEND_WINDOW_BYTES`] and one frame. For another server the `PEER_` limits apply, with a queue and a
-//! frame for each of its two streams.
+//! A player connection buffers at most the sum of [`STREAM_WINDOW_BYTES`],
+//! [`DATAGRAM_RECEIVE_BUFFER_BYTES`], [`SEND_QUEUE_BYTES_MAX`], [`SEND_WINDOW_BYTES`] and one
+//! frame. A connection between servers uses the `PEER_` limits, and buffers a queue and a frame for
+//! each of its two streams.
 
 use std::{ops::RangeInclusive, time::Duration};
 
@@ -11,18 +13,20 @@ use synced_protocol::limits::{
 };
 use synced_protocol::{rate_limit::RateLimit, time::Micros};
 
-/// The default maximum of connections of one server, including those in their handshake.
+/// The default maximum number of connections per server, including handshakes in progress.
 pub const CONNECTIONS_MAX: usize = 1024;
-/// As many connections a network may always have; more only if it leaves as many to all others.
+/// The number of connections that one network may always have. Beyond this, a network must leave at
+/// least as many slots free as it uses.
 pub const NETWORK_CONNECTIONS_MIN: usize = 64;
-/// The rate of new connections of players from one IPv4 address or IPv6 /48; further ones are
-/// refused. A handshake and a join cost the server far more than they cost the client.
+/// The rate limit for new player connections from one IPv4 address or IPv6 /48. A handshake and a
+/// join cost the server far more than they cost the client.
 pub const SITE_HANDSHAKES: RateLimit = RateLimit::new(10, 128);
-/// The most addresses whose rate of connections is counted before they are validated.
+/// The maximum number of sites that the handshake rate limit tracks before it requires address
+/// validation.
 pub const SITES_UNVALIDATED_MAX: usize = 4_096;
-/// The maximum of concurrent handshakes of one server; others are refused.
+/// The maximum number of concurrent handshakes per server. Further connections are refused.
 pub const HANDSHAKES_MAX: usize = 256;
-/// From this number of concurrent handshakes on, clients must validate their address first.
+/// The number of concurrent handshakes at which new clients must pass address validation.
 pub const HANDSHAKES_UNVALIDATED_MAX: usize = 64;
 /// The timeout of a handshake at the server.
 pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -33,29 +37,33 @@ pub const INCOMING_BUFFERS_BYTES: u64 = 1024 * 1024;
 
 /// The flow control window of a player's stream, in bytes.
 pub const STREAM_WINDOW_BYTES: u32 = 256 * 1024;
-/// How many bytes of the stream QUIC keeps until they are acknowledged.
+/// The maximum number of unacknowledged stream bytes that QUIC buffers.
 pub const SEND_WINDOW_BYTES: u64 = 512 * 1024;
-/// How many bytes of frames may be queued for a slow peer before it is disconnected: a whole world for a player who joins, and what
-/// changes meanwhile.
+/// The capacity of a player connection's send queue. If the queue overflows, the connection is
+/// closed. The queue holds a whole world for a joining player, plus the changes during the
+/// transfer.
 pub const SEND_QUEUE_BYTES_MAX: usize = MAX_WORLD_BYTES + 4 * 1024 * 1024;
-/// How long a peer may accept nothing while frames are queued, before it is disconnected.
+/// How long a peer may accept no queued data before it is disconnected.
 pub const SEND_STALL_TIMEOUT: Duration = Duration::from_secs(5);
-/// How many bytes of datagrams may be queued for sending; beyond this the oldest are dropped.
+/// The size of a connection's datagram send buffer. On overflow, the oldest datagrams are dropped.
 pub const DATAGRAM_SEND_BUFFER_BYTES: usize = 16 * 1024;
-/// How many bytes of one peer's datagrams may be queued for reading; beyond this the oldest are dropped.
+/// The size of a connection's datagram receive buffer. On overflow, the oldest datagrams are
+/// dropped.
 pub const DATAGRAM_RECEIVE_BUFFER_BYTES: usize = 256 * 1024;
 /// The fixed congestion window of a connection, in bytes; see [`crate`].
 pub const CONGESTION_WINDOW_BYTES: u64 = 256 * 1024;
-/// The requested size of a socket's send buffer and of its receive buffer, in bytes; the system may grant less.
+/// The requested size of a socket's send buffer and of its receive buffer, in bytes; the system may
+/// grant less.
 pub const SOCKET_BUFFER_BYTES: usize = 4 * 1024 * 1024;
 
-/// How many frames and other events of all connections may be queued for the logic; beyond this readers wait, and flow control
-/// makes the peers wait.
+/// The maximum number of frames and connection events that are queued for the logic, over all
+/// connections. When the queue is full, flow control slows the senders down.
 pub const CONNECTION_EVENTS_MAX: usize = 64;
-/// How many datagrams of all connections may be queued for the logic; beyond this they wait in the buffer of their connection.
+/// The maximum number of datagrams that are queued for the logic, over all connections. Further
+/// datagrams wait in their connection's receive buffer.
 pub const DATAGRAMS_MAX: usize = 1024;
 
-/// How many outputs of the logic are performed before connections may send and receive again.
+/// How many outputs the driver performs before it yields to the connection tasks.
 pub const OUTPUTS_MAX: usize = 1024;
 
 /// The idle timeout: a connection is closed when nothing was received for this long.
@@ -64,86 +72,92 @@ pub const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
 pub const KEEP_ALIVE_INTERVAL: Duration = Duration::from_millis(500);
 /// How long a closing connection may take to deliver its queued data.
 pub const CLOSE_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long an endpoint waits for its peers to learn that their connections are closed.
+/// How long an endpoint waits for its close packets to be delivered.
 pub const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
-/// How long the end of an endpoint waits for its threads that may block, as a DNS lookup does.
+/// How long an endpoint waits at shutdown for blocking tasks, such as DNS lookups.
 pub const BLOCKING_TIMEOUT: Duration = Duration::from_secs(2);
-/// The default timeout of connecting, for clients.
+/// A client's default connect timeout.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a client waits before it also tries the next address: the Connection Attempt Delay of RFC 8305.
+/// How long a client waits before it also tries the next address: the Connection Attempt Delay of
+/// RFC 8305.
 pub const CONNECTION_ATTEMPT_DELAY: Duration = Duration::from_millis(100);
-/// The maximum of servers in one address.
+/// The maximum number of servers in one address.
 pub const SERVERS_MAX: usize = MAX_SERVERS;
-/// The maximum of addresses that a client tries for one DNS name.
+/// The maximum number of addresses that a client tries for one DNS name.
 pub const ADDRESSES_MAX: usize = 8;
-/// The minimum interval of wake-ups of a logic whose deadline stays in the past.
+/// The minimum interval between wake-ups of a logic whose deadline stays in the past.
 pub const WAKE_INTERVAL_MIN: Micros = Micros(200);
-/// How often the statistics of a connection are added to those of its endpoint.
+/// How often a connection's statistics are added to its endpoint's counters.
 pub const STATS_INTERVAL: Duration = Duration::from_millis(250);
 
 /// How many bytes the network conditioner holds in each direction of a socket; further packets are
 /// dropped.
 pub const CONDITIONER_QUEUE_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// How long a packet may wait for the conditioner's bandwidth limit; further packets are dropped,
-/// as by a router.
+/// The maximum queueing delay at the conditioner's bandwidth limit. Further packets are dropped, as
+/// in a router.
 pub const CONDITIONER_BACKLOG_MAX: Micros = Micros::from_millis(250);
-/// How often the conditioner reads from a socket before other tasks may run.
+/// How many times the conditioner reads from a socket before it yields to other tasks.
 pub const CONDITIONER_READS_MAX: usize = 64;
 
-/// The supported versions of the protocol between servers: the current one and, from the second on, the one before, so that a
-/// cluster can be upgraded server by server.
+/// The supported versions of the peer protocol: the current version and its predecessor, if any.
+/// This allows a rolling upgrade of a cluster.
 pub const PEER_VERSIONS: RangeInclusive<u16> = 1..=1;
-/// The maximum of incoming connections at a server's port for peers and operators, including those in their handshake.
+/// The maximum number of incoming connections from peers and operators, including handshakes in
+/// progress.
 pub const PEER_CONNECTIONS_MAX: usize = 64;
-/// From this number of concurrent handshakes on, clients of this port must validate their address first.
+/// The number of concurrent handshakes at which new peers and operators must pass address
+/// validation.
 pub const PEER_HANDSHAKES_UNVALIDATED_MAX: usize = 16;
 /// The maximum number of unfinished handshakes from loopback addresses at the peer port. A new
 /// handshake aborts the oldest, so that another local user cannot lock the operator out.
 pub const PEER_LOOPBACK_HANDSHAKES_MAX: usize = 32;
-/// The maximum of concurrent streams: the two of a server, or the requests of an operator.
+/// The maximum number of concurrent streams: a peer's two streams, or an operator's requests.
 pub const PEER_STREAMS_MAX: u32 = 2;
-/// The timeout of each part of the handshake at the accepting server, and of opening the streams.
+/// The timeout for accepting a peer's TLS handshake, and separately for opening the streams.
 pub const PEER_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long another server may take to respond to a connection attempt, and then to complete the handshake. Without any response
-/// both end after [`PEER_IDLE_TIMEOUT`].
+/// The timeout for a peer's first response to a connection attempt, and separately for completing
+/// the handshake. If no packets arrive at all, [`PEER_IDLE_TIMEOUT`] expires first.
 pub const PEER_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
-/// The idle timeout between servers. Longer than the stalls that were measured on virtual machines (160 ms), which would otherwise
-/// cost every server all of its connections.
+/// The idle timeout between servers. It exceeds the stalls measured on virtual machines (160 ms),
+/// which would otherwise close all peer connections.
 pub const PEER_IDLE_TIMEOUT: Duration = Duration::from_millis(200);
 /// The keep-alive interval between servers.
 pub const PEER_KEEP_ALIVE_INTERVAL: Duration = Duration::from_millis(50);
-/// After a connection that lasted this long a server reconnects without delay, however it ended; after a shorter one only if it
-/// timed out.
+/// After losing a connection that lasted at least this long, a server reconnects without delay.
+/// After a shorter connection, it skips the delay only if the connection timed out.
 pub const PEER_STABLE_TIME_MIN: Duration = Duration::from_secs(1);
-/// The interval of connection attempts while another server does not respond.
+/// The interval between connection attempts while a peer does not respond.
 pub const PEER_RECONNECT_INTERVAL: Duration = Duration::from_millis(50);
-/// The interval of additional attempts at the last known address of a server that was connected a moment ago, so that a path that
-/// works again is noticed soon.
+/// The interval between fast reconnect attempts. These extra attempts go to the last address of a
+/// recently connected peer, to detect quickly that the network has recovered.
 pub const PEER_FAST_RECONNECT_INTERVAL: Duration = Duration::from_millis(5);
-/// How long these additional attempts go on.
+/// How long fast reconnect attempts continue.
 pub const PEER_FAST_RECONNECT_PERIOD: Duration = Duration::from_secs(5);
-/// The timeout of each additional attempt. Servers that take longer respond to the others.
+/// The timeout of a fast reconnect attempt. Peers with a higher latency are reached by the regular
+/// attempts.
 pub const PEER_FAST_RECONNECT_TIMEOUT: Duration = Duration::from_millis(20);
-/// The first reconnect delay after another server has refused; it doubles each time.
+/// The initial reconnect delay after a peer refuses a connection. The delay doubles with each
+/// refusal.
 pub const PEER_BACKOFF_MIN: Duration = Duration::from_millis(10);
-/// The maximum reconnect delay after another server has refused.
+/// The maximum reconnect delay after a peer refuses a connection.
 pub const PEER_BACKOFF_MAX: Duration = Duration::from_millis(500);
 /// The flow control window of each stream between servers, in bytes.
 pub const PEER_STREAM_WINDOW_BYTES: u32 = 1024 * 1024;
-/// How many bytes of frames for another server QUIC keeps until they are acknowledged.
+/// The maximum number of unacknowledged stream bytes that QUIC buffers for a peer.
 pub const PEER_SEND_WINDOW_BYTES: u64 = 2 * 1024 * 1024;
 /// The fixed congestion window between servers, in bytes.
 pub const PEER_CONGESTION_WINDOW_BYTES: u64 = 512 * 1024;
-/// How many bytes of datagrams may be queued for another server; beyond this the oldest are dropped. A new follower is sent many
-/// live values at once.
+/// The size of the datagram send buffer for a peer. On overflow, the oldest datagrams are dropped.
+/// The buffer is large because a new follower receives many live values at once.
 pub const PEER_DATAGRAM_SEND_BUFFER_BYTES: usize = 128 * 1024;
-/// How many bytes of frames may be queued on one stream for a slow server, before it is disconnected.
+/// The capacity of each send queue for a peer. If a queue overflows, the connection is closed.
 pub const PEER_QUEUE_BYTES_MAX: usize = 32 * 1024 * 1024;
-/// How long a server may accept nothing while frames are queued, before it is disconnected.
+/// How long another server may accept no queued data before it is disconnected.
 pub const PEER_STALL_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a closing connection between servers may take to deliver its queued data.
 pub const PEER_FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
-/// How many bulk frames of all servers may be queued for the logic; beyond this they wait in the buffer of their connection.
+/// The maximum number of bulk frames that are queued for the logic, over all peers. Further frames
+/// wait in their connection's receive buffer.
 pub const PEER_BULK_FRAMES_MAX: usize = 8;
 /// The maximum size of an operator's request, in bytes.
 pub const OPERATOR_REQUEST_BYTES_MAX: usize = 64 * 1024;
@@ -163,7 +177,8 @@ const _: () = assert!(PEER_LOOPBACK_HANDSHAKES_MAX < PEER_CONNECTIONS_MAX);
 const _: () = assert!(3 * PEER_KEEP_ALIVE_INTERVAL.as_millis() < PEER_IDLE_TIMEOUT.as_millis());
 const _: () =
     assert!(PEER_FAST_RECONNECT_INTERVAL.as_millis() < PEER_RECONNECT_INTERVAL.as_millis());
-// One server causes at most this many concurrent handshakes if all responses to it are lost, so others need no address validation.
+// If all responses to a server are lost, that server causes at most this many concurrent
+// handshakes. This must not force address validation on the other servers.
 const _: () = assert!(
     PEER_FAST_RECONNECT_TIMEOUT.as_millis() / PEER_FAST_RECONNECT_INTERVAL.as_millis()
         + PEER_IDLE_TIMEOUT.as_millis() / PEER_RECONNECT_INTERVAL.as_millis()

@@ -15,13 +15,15 @@ use crate::{
     socket::bound::BoundSocket,
 };
 
-/// Sends a request to the server of a cluster at `address`, its `host:port` for other servers, and returns the response. Both are
-/// JSON.
+/// Sends a JSON request to a server and returns its JSON response. `address` is the `host:port` of
+/// the server's peer port.
 ///
-/// Must be called within a tokio runtime with its timers and I/O.
+/// Must be called within a tokio runtime with timers and I/O enabled.
 ///
 /// # Errors
-/// Why there is no response. Errors within the response are not looked at.
+/// Returns [`OperatorError::Address`] if the address is invalid, [`OperatorError::NotAnOperator`]
+/// if the credentials belong to a server, or [`OperatorError::NoAnswer`] if the request fails or
+/// times out. The response itself is not inspected.
 pub async fn ask(
     address: &str,
     credentials: &Credentials,
@@ -37,7 +39,7 @@ pub async fn ask(
     };
     let response = time::timeout(timeout, exchange).await;
     response
-        .unwrap_or_else(|_| Err(format!("nothing was heard within {timeout:?}")))
+        .unwrap_or_else(|_| Err(format!("timed out after {timeout:?}")))
         .map_err(|why| OperatorError::NoAnswer { server, why })
 }
 
@@ -53,7 +55,7 @@ impl OperatorConnection {
     /// Connects like [`ask`], without a timeout.
     ///
     /// # Errors
-    /// Why there is no connection.
+    /// Returns the same errors as [`ask`].
     pub async fn connect(address: &str, credentials: &Credentials) -> Result<Self, OperatorError> {
         let server = server_at(address, credentials)?;
         let connection = Self::open(&server, credentials).await;
@@ -63,7 +65,7 @@ impl OperatorConnection {
     /// Sends a request and returns the response like [`ask`], without a timeout.
     ///
     /// # Errors
-    /// Why there is no response.
+    /// Returns [`OperatorError::NoAnswer`] if the connection or the request fails.
     pub async fn ask(&self, request: &[u8]) -> Result<Vec<u8>, OperatorError> {
         let response = self.exchange(request).await;
         response.map_err(|why| OperatorError::NoAnswer {
@@ -143,19 +145,19 @@ fn describe(error: impl fmt::Display) -> String {
     error.to_string()
 }
 
-/// Why there is no response.
+/// An error from sending an operator request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum OperatorError {
     /// The address cannot be parsed.
     Address(AddressError),
-    /// The credentials are those of a server.
+    /// The credentials belong to a server.
     NotAnOperator,
-    /// The server could not be reached, refused, or did not respond in time.
+    /// The server was unreachable, refused the connection, or did not respond in time.
     NoAnswer {
         /// The server's address.
         server: HostPort,
-        /// What failed.
+        /// A description of the failure.
         why: String,
     },
 }
@@ -165,7 +167,7 @@ impl fmt::Display for OperatorError {
         match self {
             Self::Address(error) => error.fmt(f),
             Self::NotAnOperator => f.write_str(
-                "these are the credentials of a server; a cluster is run with those of its operator",
+                "expected the operator's credentials, but found the credentials of a server",
             ),
             Self::NoAnswer { server, why } => write!(f, "no answer from {server}: {why}"),
         }

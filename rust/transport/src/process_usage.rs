@@ -2,7 +2,7 @@
 
 use std::fs;
 
-/// CPU time of this process on all cores, in seconds; `None` where it is not available.
+/// Returns the CPU time of this process on all cores in seconds, or `None` if it is unavailable.
 #[must_use]
 pub fn cpu_s() -> Option<f64> {
     #[cfg(unix)]
@@ -14,13 +14,15 @@ pub fn cpu_s() -> Option<f64> {
     None
 }
 
-/// Resident memory of this process in bytes, including what its allocator keeps for later; `None` where it is not available.
+/// Returns the resident memory of this process in bytes, or `None` if it is unavailable. The value
+/// includes memory that the allocator has not returned to the system.
 #[must_use]
 pub fn resident_bytes() -> Option<u64> {
     resident_of("self")
 }
 
-/// Resident memory of another process; `None` also if there is no such process.
+/// Returns the resident memory of another process in bytes, or `None` if it is unavailable or the
+/// process does not exist.
 #[must_use]
 pub fn resident_bytes_of(process: u32) -> Option<u64> {
     resident_of(&process.to_string())

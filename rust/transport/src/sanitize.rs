@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-/// The maximum length of a quotation, in characters.
-const QUOTE_MAX: usize = 200;
+/// The maximum length of sanitized text, in characters.
+const CHARS_MAX: usize = 200;
 
-/// Returns the text on one line, without control characters and of limited length.
+/// Replaces control characters with spaces, and truncates the text.
 pub(crate) fn sanitize(shown: impl fmt::Display) -> String {
     let one_line = |letter: char| match letter {
         letter if letter.is_control() => ' ',
@@ -15,7 +15,7 @@ pub(crate) fn sanitize(shown: impl fmt::Display) -> String {
         .to_string()
         .chars()
         .map(one_line)
-        .take(QUOTE_MAX)
+        .take(CHARS_MAX)
         .collect()
 }
 
@@ -26,6 +26,6 @@ mod tests {
     #[test]
     fn text_is_reduced_to_one_line_of_limited_length() {
         assert_eq!(sanitize("no\r\n\x1b[31mERROR"), "no   [31mERROR");
-        assert_eq!(sanitize("ä".repeat(QUOTE_MAX + 1)), "ä".repeat(QUOTE_MAX));
+        assert_eq!(sanitize("ä".repeat(CHARS_MAX + 1)), "ä".repeat(CHARS_MAX));
     }
 }

@@ -10,9 +10,11 @@ use tokio::time;
 
 use crate::limits::STATS_INTERVAL;
 
-/// Counters of one endpoint over all of its connections. Any thread can read them at any time without a lock.
+/// The counters of an endpoint, summed over its connections. Any thread can read them without
+/// locking.
 ///
-/// QUIC's counters are added every [`STATS_INTERVAL`](crate::limits::STATS_INTERVAL) and when a connection ends.
+/// QUIC's counters are added every [`STATS_INTERVAL`](crate::limits::STATS_INTERVAL) and when a
+/// connection ends.
 #[derive(Debug, Default)]
 pub struct TransportStats {
     connections: AtomicU64,
@@ -51,16 +53,17 @@ pub struct TransportCounters {
     pub datagrams_sent: u64,
     /// QUIC datagrams received.
     pub datagrams_received: u64,
-    /// Datagrams that were dropped for newer ones, or since they were too large.
+    /// Outgoing datagrams that were dropped because they were too large or the send buffer was
+    /// full.
     pub datagrams_dropped: u64,
     /// Incoming connections that were refused or failed.
     pub refused: u64,
-    /// The round-trip time in microseconds of the connection that was sampled last; a client has only one.
+    /// The round-trip time of the most recently sampled connection, in microseconds.
     pub round_trip_us: u64,
 }
 
 impl TransportStats {
-    /// The current values. Each is exact, but they may differ by a moment.
+    /// Returns the current values. The counters are not read atomically as a group.
     #[must_use]
     pub fn counters(&self) -> TransportCounters {
         TransportCounters {
@@ -92,7 +95,7 @@ impl TransportStats {
     }
 }
 
-/// Adds a connection's counters to those of its endpoint, periodically while `task` runs and once after it.
+/// Runs `task`, and adds the connection's counters to `totals` periodically and when the task ends.
 pub(crate) async fn sample_while<R>(
     connection: &quinn::Connection,
     totals: &TransportStats,
@@ -112,7 +115,7 @@ pub(crate) async fn sample_while<R>(
     result
 }
 
-/// Adds what a connection has counted since the previous sample.
+/// Accumulates the changes in a connection's counters since the previous sample.
 #[derive(Debug, Default)]
 struct StatsSampler {
     before: quinn::ConnectionStats,

@@ -1,4 +1,4 @@
-//! Helpers for this crate's unit tests.
+//! Helpers for this crate's tests.
 
 use std::{
     env, fs,
@@ -15,7 +15,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-/// A logic with one output, which records its events.
+/// A logic that emits at most one output and records its events.
 pub(crate) struct EventRecorder {
     first: Option<Output>,
     events: mpsc::Sender<Event>,

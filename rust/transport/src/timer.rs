@@ -1,4 +1,5 @@
-//! A timer with a precision of some ten microseconds, if the system has one; the runtime's own timers have a millisecond.
+//! A timer with a resolution of tens of microseconds on systems that support it. Tokio's timers
+//! have a resolution of one millisecond.
 
 use synced_protocol::time::Micros;
 
@@ -61,7 +62,7 @@ mod imp {
     impl SystemTimer {
         #[expect(
             deprecated,
-            reason = "what took its place is unsafe since not every type keeps its descriptor open; an OwnedFd does"
+            reason = "the replacement is unsafe only for types that may close their descriptor, which OwnedFd does not"
         )]
         pub(super) fn new() -> io::Result<Self> {
             let flags = TimerfdFlags::NONBLOCK | TimerfdFlags::CLOEXEC;
@@ -75,7 +76,7 @@ mod imp {
         /// Waits until `at`; may return earlier.
         pub(super) async fn sleep(&mut self, at: Micros) {
             if self.armed != Some(at) && self.arm(at).is_err() {
-                // This needs a defect of the system; late is better than never.
+                // The system timer failed, so fall back to tokio's less precise timer.
                 return tokio::time::sleep_until(clock::instant(at)).await;
             }
             if let Ok(mut ready) = self.expiry.readable().await {
@@ -131,7 +132,7 @@ mod tests {
     use crate::driver::thread;
 
     #[test]
-    fn a_timer_is_never_early_even_after_a_cancelled_one() {
+    fn a_timer_never_fires_early_even_after_a_cancelled_wait() {
         let runtime = thread::runtime().unwrap();
         runtime.block_on(async {
             let mut timer = PreciseTimer::new().unwrap();
@@ -150,14 +151,14 @@ mod tests {
     }
 
     #[test]
-    fn a_past_deadline_returns_immediately_and_the_last_one_never() {
+    fn a_past_deadline_fires_immediately_and_the_maximum_never_fires() {
         let runtime = thread::runtime().unwrap();
         runtime.block_on(async {
             let mut timer = PreciseTimer::new().unwrap();
             timer.until(Micros::ZERO).await;
             tokio::select! {
                 biased;
-                () = timer.until(Micros(u64::MAX)) => panic!("the end of time"),
+                () = timer.until(Micros(u64::MAX)) => panic!("the maximum deadline fired"),
                 () = tokio::time::sleep(std::time::Duration::from_millis(2)) => {}
             }
         });

@@ -4,7 +4,7 @@
     clippy::unwrap_used,
     clippy::expect_used,
     clippy::panic,
-    reason = "so a test fails"
+    reason = "tests fail by panicking"
 )]
 
 #[path = "scenarios/support/mod.rs"]
@@ -44,7 +44,7 @@ impl Log {
     }
 }
 
-/// In a file of its own, since a process has only one log.
+/// This test has its own binary, because the log subscriber is global.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn repeated_refusals_are_logged_once_for_each_reason() {
     let log = Log::default();
@@ -76,9 +76,9 @@ async fn repeated_refusals_are_logged_once_for_each_reason() {
         }
     }
     for message in [
-        "refused somebody: it showed no certificate",
-        "refused somebody: its certificate is none of this cluster",
-        "refused somebody: it speaks no version",
+        "refused a connection: no certificate was presented",
+        "refused a connection: the certificate is from another cluster",
+        "refused a connection: no common peer protocol version",
         "refused server 5: ",
     ] {
         let lines = log.lines_with(message);
@@ -90,10 +90,10 @@ async fn repeated_refusals_are_logged_once_for_each_reason() {
             "{line}"
         );
     }
-    assert_complains_of_a_dead_peer_once(&cluster, &log);
+    assert_each_unreachable_peer_is_logged_once(&cluster, &log);
 }
 
-fn assert_complains_of_a_dead_peer_once(cluster: &TestCluster, log: &Log) {
+fn assert_each_unreachable_peer_is_logged_once(cluster: &TestCluster, log: &Log) {
     let one = cluster.start(1);
     let away: Vec<_> = (3..=4).map(unreachable_peer).collect();
     one.connects_to_peers(&away);

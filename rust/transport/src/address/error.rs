@@ -1,19 +1,19 @@
-//! Errors of server addresses that cannot be parsed.
+//! Errors from parsing a server address.
 
 use std::fmt;
 
 use crate::limits::SERVERS_MAX;
 
-/// The UDP port of a server whose address has none.
+/// The UDP port that is used if a server address has no port.
 pub const DEFAULT_PORT: u16 = 4870;
 
 pub(crate) const SCHEME: &str = "synced";
 pub(crate) const FINGERPRINT_KEY: &str = "sha256=";
 
-/// Why the text of a server address cannot be parsed.
+/// An error from parsing a server address.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum AddressError {
-    /// There is no host.
+    /// The address has no host.
     Empty,
     /// The part before `://` is not `synced`.
     Scheme(String),
@@ -21,7 +21,7 @@ pub enum AddressError {
     Host(String),
     /// The port is not a number from 1 to 65535.
     Port(String),
-    /// More hosts than [`SERVERS_MAX`].
+    /// The address lists more than [`SERVERS_MAX`] hosts.
     TooMany(usize),
     /// The part after `#` is not a fingerprint.
     Fingerprint(String),
@@ -31,11 +31,11 @@ impl fmt::Display for AddressError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Empty => f.write_str(
-                "the server address is empty; write for example \"game.example.org:4870\"",
+                "the server address is empty; expected an address such as \"game.example.org:4870\"",
             ),
             Self::Scheme(scheme) => write!(
                 f,
-                "\"{scheme}://\" is not understood; write \"{SCHEME}://\" or just host and port"
+                "unsupported scheme \"{scheme}://\"; use \"{SCHEME}://\" or omit the scheme"
             ),
             Self::Host(host) => write!(
                 f,
@@ -43,15 +43,15 @@ impl fmt::Display for AddressError {
             ),
             Self::Port(port) => write!(
                 f,
-                "\"{port}\" is not a port; a port is a number from 1 to 65535"
+                "\"{port}\" is not a port; expected a number from 1 to 65535"
             ),
             Self::TooMany(count) => write!(
                 f,
-                "{count} servers are too many for one address; at most {SERVERS_MAX} can be given"
+                "the address lists {count} servers, but at most {SERVERS_MAX} are allowed"
             ),
             Self::Fingerprint(fragment) => write!(
                 f,
-                "\"#{fragment}\" is not a certificate fingerprint; write \"#{FINGERPRINT_KEY}\" and the 64 hexadecimal digits that the server shows"
+                "\"#{fragment}\" is not a certificate fingerprint; expected \"#{FINGERPRINT_KEY}\" followed by the 64 hexadecimal digits that the server prints"
             ),
         }
     }

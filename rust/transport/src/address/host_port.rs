@@ -13,8 +13,8 @@ use super::error::{AddressError, DEFAULT_PORT};
 
 /// A host and a UDP port: `host:port`.
 ///
-/// The host is a DNS name, an IPv4 address or an IPv6 address, which needs brackets if a port follows. The default port is
-/// [`DEFAULT_PORT`].
+/// The host is a DNS name, an IPv4 address or an IPv6 address, which needs brackets if a port
+/// follows. The default port is [`DEFAULT_PORT`].
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct HostPort {
     host: String,
@@ -22,7 +22,7 @@ pub struct HostPort {
 }
 
 impl HostPort {
-    /// The DNS name or IP address, an IPv6 address without brackets.
+    /// Returns the DNS name or IP address. An IPv6 address has no brackets.
     #[must_use]
     pub fn host(&self) -> &str {
         &self.host

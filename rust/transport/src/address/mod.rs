@@ -1,4 +1,4 @@
-//! Server addresses, and how they are parsed and printed.
+//! Parses and formats server addresses.
 
 pub(crate) mod error;
 pub(crate) mod host_port;

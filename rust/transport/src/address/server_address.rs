@@ -8,19 +8,20 @@ use super::{
 };
 use crate::{limits::SERVERS_MAX, tls::fingerprint::Fingerprint};
 
-/// The address of a server, or of several servers of a cluster: `synced://host:port,host:port#sha256=fingerprint`.
+/// The address of a server, or of several servers of a cluster:
+/// `synced://host:port,host:port#sha256=fingerprint`.
 ///
-/// One host is enough; see [`HostPort`] for its forms. If a fingerprint is given, it is the only certificate that is trusted, for
-/// all hosts: the server's own certificate, or that of the authority that signed it.
+/// One host is enough; see [`HostPort`] for the syntax. If the address has a fingerprint, only that
+/// certificate is trusted, for all hosts. The fingerprint identifies either the server's
+/// certificate or the certificate authority that signed it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ServerAddress {
-    /// From 1 to [`SERVERS_MAX`].
     hosts: Vec<HostPort>,
     fingerprint: Option<Fingerprint>,
 }
 
 impl ServerAddress {
-    /// The hosts, from 1 to [`SERVERS_MAX`].
+    /// Returns between 1 and [`SERVERS_MAX`] hosts.
     #[must_use]
     pub fn hosts(&self) -> &[HostPort] {
         &self.hosts
@@ -32,7 +33,7 @@ impl ServerAddress {
         self.fingerprint
     }
 
-    /// The same hosts with a pinned certificate.
+    /// Returns this address with a pinned certificate.
     #[must_use]
     pub fn pinned(self, fingerprint: Fingerprint) -> Self {
         Self {

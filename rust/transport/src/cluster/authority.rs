@@ -27,11 +27,12 @@ use crate::{
 };
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
-/// The validity of an authority's certificate.
-const AUTHORITY_TIME: Duration = DAY.saturating_mul(20 * 365);
-/// The validity of issued certificates. Nobody renews those of a game's servers, and an expired one would only stop the cluster.
-const CERTIFICATE_TIME: Duration = DAY.saturating_mul(10 * 365);
-/// How far the clocks of servers may be behind the clock of the machine that issues their certificates.
+/// The validity period of a certificate authority.
+const AUTHORITY_VALIDITY: Duration = DAY.saturating_mul(20 * 365);
+/// The validity period of issued certificates. It is long because these certificates are rarely
+/// renewed, and an expired certificate would stop the cluster.
+const CERTIFICATE_VALIDITY: Duration = DAY.saturating_mul(10 * 365);
+/// How far a server's clock may lag behind the clock of the machine that issues its certificate.
 const CLOCK_SLACK: Duration = DAY;
 
 /// The certificate and private key that sign the certificates of one cluster.
@@ -41,7 +42,7 @@ pub struct CertificateAuthority {
     certificate: CertificateDer<'static>,
     certificate_pem: String,
     key: KeyPair,
-    /// The source of its key, and of the keys of issued certificates.
+    /// Generates the authority's key and the keys of issued certificates.
     keys: KeySource,
 }
 
@@ -49,12 +50,14 @@ impl CertificateAuthority {
     /// Creates an authority in the folder `dir`, which is created if necessary.
     ///
     /// # Errors
-    /// If the folder has one already, or the files cannot be written; the error names the file.
+    /// Returns [`TransportError::File`] if the folder already contains an authority or a file
+    /// cannot be written.
     pub fn create(dir: &Path, cluster: &ClusterId) -> Result<Self, TransportError> {
         let (certificate, key) = (dir.join(AUTHORITY_FILE), dir.join(AUTHORITY_KEY_FILE));
         for path in [&certificate, &key] {
             if path.exists() {
-                let problem = "is there already: this folder has a cluster; take another folder";
+                let problem =
+                    "already exists; this folder contains a cluster, so choose another folder";
                 return Err(TransportError::file(path, problem));
             }
         }
@@ -65,20 +68,21 @@ impl CertificateAuthority {
         Ok(authority)
     }
 
-    /// The authority in the folder `dir`.
+    /// Loads the authority from the folder `dir`.
     ///
     /// # Errors
-    /// If a file cannot be read or parsed; the error names it.
+    /// Returns [`TransportError::File`] if a file cannot be read or parsed.
     pub fn load(dir: &Path) -> Result<Self, TransportError> {
         let (path, key_path) = (dir.join(AUTHORITY_FILE), dir.join(AUTHORITY_KEY_FILE));
         let key = KeyPair::from_pem(&files::read(&key_path)?)
             .map_err(|error| TransportError::file(&key_path, error))?;
         let mut found = identity::read_certificates(&path)?;
         let certificate = found.swap_remove(0);
-        let cluster = cluster_of(&certificate)
-            .ok_or_else(|| TransportError::file(&path, "is not the authority of a cluster"))?;
+        let cluster = cluster_of(&certificate).ok_or_else(|| {
+            TransportError::file(&path, "is not a cluster's certificate authority")
+        })?;
         if !holds_key(&certificate, &key) {
-            let problem = format!("does not fit the key in {}", key_path.display());
+            let problem = format!("does not match the key in {}", key_path.display());
             return Err(TransportError::file(&path, problem));
         }
         Ok(Self {
@@ -90,19 +94,20 @@ impl CertificateAuthority {
         })
     }
 
-    /// An authority that is not saved.
+    /// Creates an authority in memory.
     ///
     /// # Errors
-    /// If the system has no randomness.
+    /// Returns [`TransportError::System`] if key generation fails.
     pub fn new(cluster: &ClusterId) -> Result<Self, TransportError> {
         Self::with(cluster, KeySource::Random)
     }
 
-    /// An authority for simulations, whose key and the keys of all certificates that it issues are derived from `seed`: whoever
-    /// knows the seed has them.
+    /// Creates an authority for simulations. All keys are derived from `seed`, so they are not
+    /// secret.
     ///
     /// # Errors
-    /// Only by a defect.
+    /// Returns [`TransportError::System`] if the certificate cannot be created, which indicates a
+    /// bug.
     pub fn seeded(cluster: &ClusterId, seed: u64) -> Result<Self, TransportError> {
         Self::with(cluster, KeySource::Seeded(seed))
     }
@@ -137,7 +142,8 @@ impl CertificateAuthority {
     /// Issues a certificate for a server, with the host names and IP addresses that players use.
     ///
     /// # Errors
-    /// If a host is neither a name nor an address, or the system has no randomness.
+    /// Returns [`TransportError::System`] if a host is neither a DNS name nor an IP address, or if
+    /// key generation fails.
     pub fn server(
         &self,
         server: ServerId,
@@ -146,16 +152,20 @@ impl CertificateAuthority {
         self.issue(
             Subject::Server(server),
             hosts,
-            SystemTime::now() + CERTIFICATE_TIME,
+            SystemTime::now() + CERTIFICATE_VALIDITY,
         )
     }
 
     /// Issues a certificate for the operator of the cluster.
     ///
     /// # Errors
-    /// If the system has no randomness.
+    /// Returns [`TransportError::System`] if key generation fails.
     pub fn operator(&self) -> Result<IssuedCertificate, TransportError> {
-        self.issue(Subject::Operator, &[], SystemTime::now() + CERTIFICATE_TIME)
+        self.issue(
+            Subject::Operator,
+            &[],
+            SystemTime::now() + CERTIFICATE_VALIDITY,
+        )
     }
 
     /// Issues a certificate that expires at `until`.
@@ -195,7 +205,7 @@ impl CertificateAuthority {
 /// A new certificate with its private key.
 #[derive(Debug)]
 pub struct IssuedCertificate {
-    /// The subject's certificate, then the authority's.
+    /// The subject's certificate, followed by the authority's certificate.
     pub(crate) certificates_pem: String,
     pub(crate) key_pem: String,
 }
@@ -207,15 +217,16 @@ impl IssuedCertificate {
         format!("{}{}", self.certificates_pem, self.key_pem)
     }
 
-    /// Writes both into the folder `dir`, which is created if necessary, readable by the owner only.
+    /// Writes the certificate and the key into the folder `dir`, which is created if necessary.
+    /// Only the owner can read the files.
     ///
     /// # Errors
-    /// If a file exists already or cannot be written; the error names it.
+    /// Returns [`TransportError::File`] if a file already exists or cannot be written.
     pub fn write(&self, dir: &Path, names: CertificateFiles) -> Result<(), TransportError> {
         let (certificate, key) = (dir.join(names.certificate), dir.join(names.key));
         for path in [&certificate, &key] {
             if path.exists() {
-                let problem = "is there already; remove it to have another";
+                let problem = "already exists; remove it to issue a new certificate";
                 return Err(TransportError::file(path, problem));
             }
         }
@@ -230,7 +241,7 @@ fn authority_params(cluster: &ClusterId) -> Result<CertificateParams, TransportE
     let mut params = params(
         vec![name.clone()],
         &name,
-        SystemTime::now() + AUTHORITY_TIME,
+        SystemTime::now() + AUTHORITY_VALIDITY,
     )?;
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign];

@@ -1,4 +1,4 @@
-//! The credentials of a server or an operator of a cluster.
+//! The credentials of a cluster's server or operator.
 
 use std::path::Path;
 
@@ -18,7 +18,7 @@ use crate::{
     },
 };
 
-/// A certificate with its private key and the authority that signed it. They have been verified to belong together.
+/// A verified certificate, with its private key and the authority that signed it.
 #[derive(Debug, Clone)]
 pub struct Credentials {
     identity: ServerIdentity,
@@ -28,20 +28,22 @@ pub struct Credentials {
 }
 
 impl Credentials {
-    /// The credentials in the folder `dir`.
+    /// Loads the credentials from the folder `dir`.
     ///
     /// # Errors
-    /// If a file cannot be read or parsed, or the certificate has expired; the error names the file.
+    /// Returns [`TransportError::File`] if a file cannot be read or parsed, or if the certificate
+    /// has expired.
     pub fn load(dir: &Path, names: CertificateFiles) -> Result<Self, TransportError> {
         let (certificate, key) = (dir.join(names.certificate), dir.join(names.key));
         Self::of(ServerIdentity::load(&certificate, &key)?)
             .map_err(|problem| TransportError::file(certificate, problem))
     }
 
-    /// The credentials of a new certificate.
+    /// Returns the credentials for a newly issued certificate.
     ///
     /// # Errors
-    /// Only if the system's clock is wrong by years.
+    /// Returns [`TransportError::System`] if the certificate is not valid at the current system
+    /// time.
     pub fn issued(issued: &IssuedCertificate) -> Result<Self, TransportError> {
         Self::of(ServerIdentity::from_pem(
             &issued.certificates_pem,
@@ -54,11 +56,11 @@ impl Credentials {
         let chain = identity.certified_key();
         let [leaf, intermediates @ .., authority] = &chain.cert[..] else {
             return Err(
-                "does not hold two certificates, the holder's and the authority's".to_owned(),
+                "must contain two certificates: the holder's and the authority's".to_owned(),
             );
         };
         let (subject, cluster) = Subject::from_certificate(leaf)
-            .ok_or("holds the certificate of neither a server nor an operator of a cluster")?;
+            .ok_or("identifies neither a server nor an operator of a cluster")?;
         check_chain(
             leaf,
             intermediates,
@@ -67,7 +69,7 @@ impl Credentials {
             UnixTime::now(),
         )
         .map_err(|error| {
-            format!("cannot be used: {error}; have the cluster's authority make another")
+            format!("cannot be used: {error}; issue a new certificate with the cluster's authority")
         })?;
         Ok(Self {
             subject,
@@ -77,13 +79,13 @@ impl Credentials {
         })
     }
 
-    /// The certificate with its key, which a server presents to players too.
+    /// Returns the certificate and its key. A server also presents this certificate to players.
     #[must_use]
     pub fn identity(&self) -> &ServerIdentity {
         &self.identity
     }
 
-    /// Whose credentials they are.
+    /// Returns the server or operator that the certificate identifies.
     #[must_use]
     pub fn subject(&self) -> Subject {
         self.subject

@@ -8,18 +8,17 @@ const ED25519_HEAD: [u8; 16] = [
     0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20,
 ];
 
-/// A source of key pairs.
 #[derive(Debug)]
 pub(crate) enum KeySource {
-    /// The system's randomness.
+    /// Keys come from the system's random number generator.
     Random,
-    /// Keys are derived from this number. Their signatures all have the same size, so that handshakes have the same number of
-    /// bytes.
+    /// Keys are derived from this seed. All signatures have the same length, so handshake sizes are
+    /// reproducible.
     Seeded(u64),
 }
 
 impl KeySource {
-    /// The key pair for this name.
+    /// Returns a key pair for the given name.
     pub(crate) fn pair(&self, name: &str) -> Result<KeyPair, Error> {
         match self {
             Self::Random => KeyPair::generate(),

@@ -1,12 +1,15 @@
-//! The certificates of a cluster: those of its authority, its servers and its operator.
+//! The certificates of a cluster's certificate authority, servers and operator.
 //!
-//! The authority signs one certificate for each server and one for the operator. A server presents the same certificate on both of its
-//! ports. Players who pin the authority's fingerprint trust every server of the cluster, including later ones.
+//! The authority signs one certificate for each server and one for the operator. A server presents
+//! the same certificate on both of its ports. Players who pin the authority's fingerprint trust
+//! every server of the cluster, including servers that are added later.
 //!
 //! ```no_run
 //! # use std::path::Path;
 //! # use synced_protocol::id::ServerId;
-//! use synced_transport::cluster::{CertificateAuthority, ClusterId, Credentials, OPERATOR_FILES, SERVER_FILES};
+//! use synced_transport::cluster::{
+//!     CertificateAuthority, ClusterId, Credentials, OPERATOR_FILES, SERVER_FILES,
+//! };
 //! # fn example(folder: &Path) -> Result<(), synced_transport::TransportError> {
 //! let authority = CertificateAuthority::create(folder, &ClusterId::random()?)?;
 //! authority.operator()?.write(folder, OPERATOR_FILES)?;

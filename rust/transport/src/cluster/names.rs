@@ -1,4 +1,4 @@
-//! The DNS names in certificates, which say which server of which cluster, or that it is the operator.
+//! The DNS names in certificates, which identify a cluster and one of its servers or its operator.
 
 use std::{fmt, str::FromStr};
 
@@ -7,7 +7,7 @@ use synced_protocol::id::ServerId;
 
 use crate::error::TransportError;
 
-/// The domain of all these names. It does not exist in the public DNS and is never looked up.
+/// The top-level domain of these names. It is not in the public DNS and is never resolved.
 const DOMAIN: &str = "synced";
 const LENGTH_MAX: usize = 32;
 
@@ -16,21 +16,21 @@ const LENGTH_MAX: usize = 32;
 pub struct ClusterId(String);
 
 impl ClusterId {
-    /// A unique id of 32 hexadecimal digits.
+    /// Generates a random id of 32 hexadecimal digits.
     ///
     /// # Errors
-    /// If the system has no randomness.
+    /// Returns [`TransportError::System`] if the system's random number generator fails.
     pub fn random() -> Result<Self, TransportError> {
         let mut bytes = [0; LENGTH_MAX / 2];
         SystemRandom::new()
             .fill(&mut bytes)
-            .map_err(|error| TransportError::system("randomness", error))?;
+            .map_err(|error| TransportError::system("random bytes", error))?;
         Ok(Self(
             bytes.iter().map(|byte| format!("{byte:02x}")).collect(),
         ))
     }
 
-    /// The id's text.
+    /// Returns the id as a string.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
@@ -56,7 +56,7 @@ impl FromStr for ClusterId {
     }
 }
 
-/// The text is not the id of a cluster.
+/// The text is not a valid cluster id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct InvalidClusterId;
 
@@ -64,7 +64,7 @@ impl fmt::Display for InvalidClusterId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "the id of a cluster is 1 to {LENGTH_MAX} of the letters a to z and the digits"
+            "a cluster id must consist of 1 to {LENGTH_MAX} lowercase letters (a to z) and digits"
         )
     }
 }
@@ -74,7 +74,7 @@ impl std::error::Error for InvalidClusterId {}
 /// The subject of a certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Subject {
-    /// A server, on both of its ports.
+    /// A server of the cluster.
     Server(ServerId),
     /// The operator of the cluster.
     Operator,
@@ -89,7 +89,8 @@ impl Subject {
         }
     }
 
-    /// The subject and the cluster that a certificate names; `None` unless there is exactly one.
+    /// Returns the subject and the cluster of a certificate, or `None` unless the certificate names
+    /// exactly one subject.
     pub(crate) fn from_certificate(certificate_der: &[u8]) -> Option<(Self, ClusterId)> {
         let der = certificate_der.into();
         let certificate = webpki::EndEntityCert::try_from(&der).ok()?;
@@ -122,7 +123,7 @@ fn parse_holder(label: &str) -> Option<Subject> {
         return Some(Subject::Operator);
     }
     let server = ServerId(label.strip_prefix("server-")?.parse().ok()?);
-    // Each server has only one name, and 0 is no server's id.
+    // Each server has exactly one name, and server ids start at 1.
     let canonical = server.0 > 0 && label == format!("server-{}", server.0);
     canonical.then_some(Subject::Server(server))
 }
@@ -145,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn other_names_are_no_subject() {
+    fn invalid_names_are_not_parsed_as_subjects() {
         for name in [
             "",
             "operator",

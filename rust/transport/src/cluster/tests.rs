@@ -45,7 +45,7 @@ fn authority_pem(authority: &CertificateAuthority) -> String {
     certificates(&chain).last().unwrap().to_owned()
 }
 
-/// The same certificate followed by another authority.
+/// Replaces the authority at the end of the chain.
 fn with_authority(
     issued: &IssuedCertificate,
     authority: &CertificateAuthority,
@@ -68,7 +68,7 @@ fn self_signed() -> IssuedCertificate {
 }
 
 #[test]
-fn a_pinned_authority_is_trusted_for_all_its_servers_whatever_their_names() {
+fn pinning_an_authority_trusts_all_its_servers_regardless_of_name() {
     let authority = authority("cups");
     assert_eq!(
         verify_pinned(authority.fingerprint(), &server(&authority)),
@@ -77,7 +77,7 @@ fn a_pinned_authority_is_trusted_for_all_its_servers_whatever_their_names() {
 }
 
 #[test]
-fn a_pinned_certificate_of_one_server_is_trusted_for_it_only() {
+fn pinning_a_server_certificate_trusts_only_that_server() {
     let authority = authority("cups");
     let (one, other) = (server(&authority), server(&authority));
     let pin = Credentials::issued(&one).unwrap().identity().fingerprint();
@@ -90,14 +90,14 @@ fn a_pinned_certificate_of_one_server_is_trusted_for_it_only() {
 }
 
 #[test]
-fn appending_the_pinned_authority_to_another_chain_earns_no_trust() {
+fn a_foreign_chain_with_the_pinned_authority_appended_is_untrusted() {
     let (mine, other) = (authority("cups"), authority("cups"));
     let foreign = server(&other);
     assert!(verify_pinned(mine.fingerprint(), &foreign).is_err());
     let disguised = with_authority(&foreign, &mine);
     let rejection = verify_pinned(mine.fingerprint(), &disguised).unwrap_err();
     assert!(
-        rejection.contains("not one that the authority"),
+        rejection.contains("from the pinned authority"),
         "{rejection}"
     );
 }
@@ -186,7 +186,7 @@ fn the_keys_can_be_read_by_their_owner_only() {
 }
 
 #[test]
-fn errors_of_loading_an_authority_name_the_file() {
+fn authority_load_errors_name_the_file() {
     for (file, content) in [
         (AUTHORITY_FILE, "nonsense"),
         (AUTHORITY_FILE, &self_signed().certificates_pem),
@@ -204,7 +204,7 @@ fn errors_of_loading_an_authority_name_the_file() {
 }
 
 #[test]
-fn errors_of_loading_credentials_name_the_file() {
+fn credential_load_errors_name_the_file() {
     let authority = authority("cups");
     let (alone, mut unnamed) = (self_signed(), self_signed());
     unnamed.certificates_pem += &authority_pem(&authority);
@@ -264,7 +264,7 @@ fn a_servers_certificate_is_valid_for_its_own_id_only() {
     assert_eq!(verify_server(None, &authority, &shown), Ok(()));
     let another = verify_server(Some(ServerId(2)), &authority, &shown).unwrap_err();
     assert!(
-        another.contains("it is server 3, not server 2"),
+        another.contains("belongs to server 3, not server 2"),
         "{another}"
     );
     assert!(verify_server(None, &authority, &authority.operator().unwrap()).is_err());

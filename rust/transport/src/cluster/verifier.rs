@@ -17,7 +17,7 @@ use crate::tls::{
 /// Verifies the certificate of a cluster's server.
 pub(crate) type ClusterVerifier = ServerVerifier<ClusterServers>;
 
-/// Accepts the certificates of one cluster's servers, or of one server.
+/// Accepts the certificate of any server of a cluster, or only that of the expected server.
 #[derive(Debug)]
 pub(crate) struct ClusterServers {
     authority: CertificateDer<'static>,
@@ -25,7 +25,8 @@ pub(crate) struct ClusterServers {
     expected: Option<ServerId>,
 }
 
-/// The verifier for one connection attempt, to the server `expected` or to any.
+/// Returns a verifier for one connection attempt. If `expected` is `None`, any server of the
+/// cluster is accepted.
 pub(crate) fn cluster_verifier(
     credentials: &Credentials,
     expected: Option<ServerId>,
@@ -47,19 +48,19 @@ impl CertificatePolicy for ClusterServers {
     ) -> Result<(), String> {
         let (cluster, usage) = (&self.cluster, CertificateUsage::Server);
         check_chain(leaf, intermediates, &self.authority, usage, now).map_err(|error| {
-            format!("its certificate is none of a server of the cluster {cluster}: {error}")
+            format!("the server's certificate is not valid for cluster {cluster}: {error}")
         })?;
         match (Subject::from_certificate(leaf), self.expected) {
             (Some((Subject::Server(found), named)), expected) if named == *cluster => {
                 match expected {
-                    Some(expected) if expected != found => {
-                        Err(format!("it is {found}, not {expected}"))
-                    }
+                    Some(expected) if expected != found => Err(format!(
+                        "the certificate belongs to {found}, not {expected}"
+                    )),
                     _ => Ok(()),
                 }
             }
             _ => Err(format!(
-                "its certificate names no server of the cluster {cluster}"
+                "the certificate does not identify a server of cluster {cluster}"
             )),
         }
     }

@@ -1,4 +1,4 @@
-//! The properties of an emulated network, and when it has an outage.
+//! The properties of an emulated network, and the schedule of its outages.
 
 use synced_protocol::time::Micros;
 
@@ -7,14 +7,16 @@ use synced_protocol::time::Micros;
 pub struct NetworkConditions {
     /// The added round-trip time. Each direction gets half of it.
     pub round_trip: Micros,
-    /// The largest extra delay of a packet in each direction. It is uniformly distributed, so
-    /// packets can be reordered.
+    /// The maximum extra delay of a packet in each direction. The delay is uniformly distributed,
+    /// so packets can be reordered.
     pub jitter: Micros,
     /// The probability that a packet is lost, from 0 to 1, in each direction.
     pub loss: f64,
-    /// The bandwidth of each direction in bits per second, with IP and UDP headers; 0 is unlimited.
+    /// The bandwidth of each direction in bits per second, including IP and UDP headers. Zero means
+    /// unlimited.
     pub bits_per_second: u64,
-    /// The length of a repeating outage, during which all packets are lost; zero for none.
+    /// The duration of a repeating outage, during which all packets are lost. Zero disables
+    /// outages.
     pub outage: Micros,
     /// How long the network works before each repeating outage.
     pub outage_interval: Micros,
@@ -36,7 +38,7 @@ impl NetworkConditions {
 #[derive(Debug, Default)]
 pub(super) struct Schedule {
     conditions: NetworkConditions,
-    /// When the first interval before a repeating outage began.
+    /// The start of the first outage interval.
     started_at: Micros,
     /// The end of a single outage.
     outage_ends_at: Micros,

@@ -1,4 +1,4 @@
-//! The handle by which any thread changes the emulated network of a client.
+//! A thread-safe handle for changing a client's emulated network.
 
 use std::sync::{
     Arc, Mutex, MutexGuard, PoisonError,
@@ -25,7 +25,7 @@ struct Shared {
 }
 
 impl NetworkConditioner {
-    /// A conditioner with perfect conditions. The seed decides loss and jitter.
+    /// Creates a conditioner with perfect conditions. `seed` determines the random loss and jitter.
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self(Arc::new(Shared {
@@ -35,13 +35,13 @@ impl NetworkConditioner {
         }))
     }
 
-    /// Applies to later packets; packets in flight keep their arrival time. The interval before a
-    /// repeating outage starts again.
+    /// Sets the conditions for future packets, and restarts the outage interval. Packets in flight
+    /// keep their arrival time.
     pub fn set(&self, conditions: NetworkConditions) {
         self.change(|schedule, now| schedule.set(now, conditions));
     }
 
-    /// Drops all packets for this long from now on. Replaces an earlier single outage.
+    /// Drops all packets for `length`, starting now. Replaces any earlier single outage.
     pub fn begin_outage(&self, length: Micros) {
         self.change(|schedule, now| schedule.begin_outage(now, length));
     }

@@ -12,15 +12,15 @@ const HEADER_BYTES: usize = 28;
 /// The increment of SplitMix64 (Steele, Lea and Flood, 2014).
 const GOLDEN_GAMMA: u64 = 0x9e37_79b9_7f4a_7c15;
 
-/// The packets in flight in one direction. `H` is what the socket needs besides the payload.
+/// The packets in flight in one direction. `H` is the socket's metadata for a packet.
 #[derive(Debug)]
 pub(super) struct Link<H> {
     random_state: u64,
-    /// By arrival time, then in the order of sending.
+    /// Ordered by arrival time, then by send order.
     packets: BTreeMap<(Micros, u64), (H, Vec<u8>)>,
     packet_count: u64,
     queued_bytes: usize,
-    /// When the last accepted packet has passed the bandwidth limit.
+    /// The time at which the last accepted packet finishes transmitting at the limited bandwidth.
     busy_until: Micros,
 }
 
@@ -35,7 +35,7 @@ impl<H> Link<H> {
         }
     }
 
-    /// Accepts a packet, or drops it by chance or because a queue is full.
+    /// Queues a packet, unless it is randomly lost or a queue is full.
     pub(super) fn push(
         &mut self,
         now: Micros,
@@ -59,7 +59,7 @@ impl<H> Link<H> {
             .insert((arrives_at, self.packet_count), (header, payload.to_vec()));
     }
 
-    /// When the next packet arrives; `None` if no packet is in flight.
+    /// Returns the arrival time of the next packet, or `None` if no packet is in flight.
     pub(super) fn next_arrival(&self) -> Option<Micros> {
         self.packets.first_key_value().map(|((at, _), _)| *at)
     }
@@ -72,7 +72,8 @@ impl<H> Link<H> {
         Some(packet)
     }
 
-    /// When a packet has passed the bandwidth limit; `None` if the backlog before it is too long.
+    /// Returns the time at which a packet finishes transmitting, or `None` if the backlog is too
+    /// long.
     fn transmit(&mut self, now: Micros, bytes: usize, bits_per_second: u64) -> Option<Micros> {
         let Some(duration) = (bytes as u64 * 8_000_000).checked_div(bits_per_second) else {
             return Some(now);
@@ -97,8 +98,8 @@ mod tests {
 
     const PAYLOAD: [u8; 1_000 - HEADER_BYTES] = [0; 1_000 - HEADER_BYTES];
 
-    /// Sends a packet of 1,000 bytes each millisecond. Returns when each packet that arrives was
-    /// sent and how long it took, in the order of arrival.
+    /// Sends a 1,000-byte packet every millisecond. Returns the send time and the delay of each
+    /// delivered packet, in arrival order.
     fn play(seed: u64, conditions: NetworkConditions, count: u64) -> Vec<(Micros, Micros)> {
         let mut link = Link::new(seed);
         for now in (0..count).map(Micros::from_millis) {
@@ -156,7 +157,7 @@ mod tests {
 
     #[test]
     fn traffic_above_the_bandwidth_is_delayed_and_then_dropped() {
-        // A quarter of the 8 Mbit/s that are sent.
+        // A quarter of the offered load of 8 Mbit/s.
         let conditions = NetworkConditions {
             bits_per_second: 2_000_000,
             ..NetworkConditions::default()

@@ -25,12 +25,12 @@ use crate::{clock, limits::CONDITIONER_READS_MAX, timer::PreciseTimer};
 #[derive(Debug)]
 pub(crate) struct ConditionedSocket {
     conditioner: NetworkConditioner,
-    /// Whether received packets are still held back, which can outlast the conditions.
+    /// Whether received packets are still being delayed. This can outlast the conditions.
     has_incoming: AtomicBool,
     shared: Arc<Shared>,
 }
 
-/// What the socket shares with its delivery task.
+/// The state that the socket shares with its delivery task.
 #[derive(Debug)]
 struct Shared {
     socket: Arc<dyn AsyncUdpSocket>,
@@ -42,7 +42,7 @@ struct Shared {
 struct Queues {
     outgoing: Link<SocketAddr>,
     incoming: Link<RecvMeta>,
-    /// QUIC's task, while it waits for an incoming packet.
+    /// The waker of quinn's task while that task waits for an incoming packet.
     receiver: Option<Waker>,
     has_delivery_task: bool,
     is_closed: bool,
@@ -68,8 +68,8 @@ impl ConditionedSocket {
         }
     }
 
-    /// Lets the delivery task see new arrival times. The task and its timer exist only for a
-    /// socket that was ever conditioned.
+    /// Notifies the delivery task of new arrival times. The task and its timer are created on first
+    /// use.
     fn notify_delivery(&self, queues: &mut Queues) -> io::Result<()> {
         if !queues.has_delivery_task {
             let timer = PreciseTimer::new().map_err(io::Error::other)?;
@@ -80,7 +80,8 @@ impl ConditionedSocket {
         Ok(())
     }
 
-    /// Moves the packets that the system has received into `incoming`, by way of QUIC's buffers.
+    /// Moves received packets from the system's socket into `incoming`, using quinn's buffers as
+    /// scratch space.
     fn read_into(
         &self,
         incoming: &mut Link<RecvMeta>,
@@ -107,7 +108,8 @@ impl ConditionedSocket {
 }
 
 impl Shared {
-    /// Delivers packets at their arrival times, until the socket is dropped and has sent the rest.
+    /// Delivers packets at their arrival times, until the socket is dropped and its remaining
+    /// packets are sent.
     async fn deliver(self: Arc<Self>, mut timer: PreciseTimer) {
         while let Some(next) = self.deliver_arrived() {
             tokio::select! {
@@ -117,12 +119,12 @@ impl Shared {
         }
     }
 
-    /// Returns when to deliver again; `None` if the task is done.
+    /// Returns the time of the next delivery, or `None` if the task is done.
     fn deliver_arrived(&self) -> Option<Micros> {
         const NEVER: Micros = Micros(u64::MAX);
         let (mut queues, now) = (self.queues(), clock::now());
         while let Some((destination, packet)) = queues.outgoing.pop(now) {
-            // A packet that the system refuses is lost, as on any network.
+            // A packet that cannot be sent is lost, as on any network.
             let _ = self.socket.try_send(&Transmit {
                 destination,
                 ecn: None,
@@ -271,7 +273,7 @@ mod tests {
             }
         }
 
-        /// Sends each byte as a packet of its own.
+        /// Sends each byte as a separate packet.
         fn send(&self, packets: &[u8]) {
             let transmit = Transmit {
                 destination: self.peer.local_addr().unwrap(),

@@ -162,17 +162,21 @@ mod tests {
         let config =
             quic_config::client_config(trust.verifier(address.ip()).unwrap(), true).unwrap();
         let client = Endpoint::client(listen).unwrap();
-        let mut attempts = VecDeque::new();
+        let (mut attempts, mut handshakes) = (Vec::new(), VecDeque::new());
         for _ in 0..2 * limits::PEER_CONNECTIONS_MAX {
             let attempt = client.connect_with(config.clone(), address, "localhost");
-            attempts.push_back((attempt.unwrap(), starts.recv().await.unwrap()));
-            if attempts.len() > limits::PEER_LOOPBACK_HANDSHAKES_MAX {
-                let (_attempt, aborted) = attempts.pop_front().unwrap();
-                let aborted = tokio::time::timeout(Duration::from_secs(30), aborted);
+            attempts.push(attempt.unwrap());
+            handshakes.push_back(starts.recv().await.unwrap());
+            if handshakes.len() > limits::PEER_LOOPBACK_HANDSHAKES_MAX {
+                let oldest = handshakes.pop_front().unwrap();
+                let aborted = tokio::time::timeout(Duration::from_secs(30), oldest);
                 aborted.await.unwrap().unwrap_err();
             }
         }
-        for (_, aborted) in &mut attempts {
+        // A retransmitted first packet can start an extra handshake.
+        handshakes.extend(std::iter::from_fn(|| starts.try_recv().ok()));
+        let newest = handshakes.iter_mut().rev();
+        for aborted in newest.take(limits::PEER_LOOPBACK_HANDSHAKES_MAX) {
             assert_eq!(aborted.try_recv(), Err(oneshot::error::TryRecvError::Empty));
         }
     }

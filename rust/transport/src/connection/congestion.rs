@@ -1,11 +1,12 @@
 //! A congestion controller with a fixed window.
 //!
-//! A controller that shrinks its window on loss holds datagrams back behind what is already in flight: at a round trip of 100 ms
-//! and 1 % random loss this delays live samples by hundreds of milliseconds at the tail. A fixed window delays nothing and loses
-//! only what the link loses.
+//! A controller that shrinks its window on loss queues datagrams behind the data in flight. With a
+//! round-trip time of 100 ms and 1 % random loss, this adds hundreds of milliseconds to the tail
+//! latency of live samples. A fixed window adds neither latency nor loss.
 //!
-//! This is *not* congestion control, which RFC 9221 section 5.4 requires for datagrams: the logic must limit the rate at which it
-//! sends, and lower it when [`TransportStats`](crate::TransportStats) shows loss.
+//! This is *not* congestion control, which RFC 9221 section 5.4 requires for datagrams. The logic
+//! must limit its send rate, and lower the rate when [`TransportStats`](crate::TransportStats)
+//! reports loss.
 
 use std::{any::Any, sync::Arc, time::Instant};
 

@@ -8,7 +8,7 @@ use synced_protocol::limits::MAX_PEER_FRAME_BYTES;
 /// The size of the length prefix.
 pub(crate) const PREFIX_BYTES: usize = 4;
 
-/// The length prefix of a frame, which has at most [`MAX_PEER_FRAME_BYTES`].
+/// Returns the length prefix of a frame of at most [`MAX_PEER_FRAME_BYTES`].
 pub(crate) fn prefix(frame: &Bytes) -> [u8; PREFIX_BYTES] {
     const { assert!(MAX_PEER_FRAME_BYTES <= u32::MAX as usize) };
     #[expect(
@@ -18,7 +18,8 @@ pub(crate) fn prefix(frame: &Bytes) -> [u8; PREFIX_BYTES] {
     (frame.len() as u32).to_le_bytes()
 }
 
-/// Splits a stream into frames. Buffers at most one frame, and never allocates more than twice the bytes that have arrived.
+/// Splits a stream into frames. Buffers at most one frame, and never allocates more than twice the
+/// bytes that have arrived.
 #[derive(Debug)]
 pub(crate) struct FrameDecoder {
     bytes_max: usize,
@@ -28,7 +29,6 @@ pub(crate) struct FrameDecoder {
 }
 
 impl FrameDecoder {
-    /// A decoder of frames of at most `bytes_max`.
     pub(crate) fn new(bytes_max: usize) -> Self {
         Self {
             bytes_max,
@@ -38,11 +38,13 @@ impl FrameDecoder {
         }
     }
 
-    /// Consumes `chunk` up to the end of the next frame, and returns this frame if it is complete. `None` means that all of the
-    /// chunk was consumed. A frame that lies entirely within the chunk is not copied.
+    /// Consumes `chunk` up to the end of the next frame, and returns that frame if it is complete.
+    /// `None` means that the whole chunk was consumed. A frame that lies entirely within the chunk
+    /// is not copied.
     ///
     /// # Errors
-    /// If the next length is invalid. The stream is unusable then.
+    /// Returns [`InvalidFrameLength`] if the next frame is empty or too long. The stream is then
+    /// unusable.
     pub(crate) fn next(&mut self, chunk: &mut Bytes) -> Result<Option<Bytes>, InvalidFrameLength> {
         if !self.take_prefix(chunk) {
             return Ok(None);
@@ -58,12 +60,12 @@ impl FrameDecoder {
         Ok((taken.len() == missing).then(|| self.finish()))
     }
 
-    /// Whether the stream may end here, since no frame has begun.
+    /// Returns whether the stream may end here, because no frame is partially received.
     pub(crate) fn is_between_frames(&self) -> bool {
         self.prefix_bytes == 0
     }
 
-    /// Whether the prefix is complete.
+    /// Reads the length prefix from `chunk`, and returns whether the prefix is complete.
     fn take_prefix(&mut self, chunk: &mut Bytes) -> bool {
         let rest = &mut self.prefix[self.prefix_bytes..];
         let taken = rest.len().min(chunk.len());
@@ -101,7 +103,7 @@ impl fmt::Display for InvalidFrameLength {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "announced a frame of {} bytes; a frame has 1 to {}",
+            "announced a frame of {} bytes, but the valid range is 1 to {}",
             self.announced, self.bytes_max
         )
     }
@@ -170,7 +172,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn frames_are_decoded_whatever_the_chunk_sizes(
+        fn frames_are_decoded_regardless_of_chunk_sizes(
             lengths in proptest::collection::vec(1_usize..3000, 0..8),
             cuts in proptest::collection::vec(1_usize..2000, 0..40),
             cut_off in 0_usize..4,
@@ -180,8 +182,8 @@ mod tests {
             stream.truncate(stream.len().saturating_sub(cut_off));
             let whole = cut_off == 0 || frames.is_empty();
             let mut chunks = Vec::new();
-            for close_now in cuts {
-                chunks.push(stream.split_to(close_now.min(stream.len())));
+            for cut in cuts {
+                chunks.push(stream.split_to(cut.min(stream.len())));
             }
             chunks.push(stream);
             let (read, reader) = read_all(chunks).unwrap();

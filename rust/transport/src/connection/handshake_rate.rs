@@ -10,7 +10,7 @@ const BURST: usize = SITE_HANDSHAKES.burst as usize;
 /// The part of a site's burst that only validated addresses can use, so that packets with a forged
 /// source address cannot lock the site out.
 const VALIDATED_RESERVE: usize = 3 * BURST / 4;
-/// How often idle sites are forgotten.
+/// How often idle sites are removed.
 const PRUNE_INTERVAL: Micros = Micros::from_secs(1);
 
 /// The recent connections of each [site](Network::site).
@@ -21,8 +21,8 @@ pub(crate) struct HandshakeRate {
 }
 
 impl HandshakeRate {
-    /// Counts a handshake if it is within the rate. A client that is not `validated` may still be
-    /// admitted once it has proved its address.
+    /// Counts a handshake, and returns whether it is within the rate limit. A client that is
+    /// rejected while not `validated` may still be admitted after address validation.
     pub(crate) fn admits(&mut self, now: Micros, client: IpAddr, validated: bool) -> bool {
         let Some(site) = Network::of(client).map(Network::site) else {
             return true;

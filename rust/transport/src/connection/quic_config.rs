@@ -30,17 +30,19 @@ const _: () = assert!(UDP_PAYLOAD_BYTES as usize == MAX_UDP_PAYLOAD_BYTES);
 const TIME_THRESHOLD: f32 = 2.0;
 const ACK_ELICITING_THRESHOLD: u32 = 10;
 
-/// The configuration of a client's endpoint. Since it has a socket for each connection, packets to it need no connection ID, which
-/// saves 8 bytes in each.
+/// Returns the configuration of a client's endpoint. A client has one socket per connection, so it
+/// uses empty connection IDs. This saves 8 bytes in each packet to the client.
 pub(crate) fn client_endpoint_config() -> EndpointConfig {
     let mut config = EndpointConfig::default();
     config.cid_generator(|| Box::new(RandomConnectionIdGenerator::new(0)));
     with_payload_limit(config)
 }
 
-/// The configuration of a server's endpoint at the port for `purpose`. After a restart it tells clients of the previous process by
-/// a stateless reset (RFC 9000 section 10.3) that their connections are gone. For this the keys of connection IDs and of resets are
-/// derived from the certificate's.
+/// Returns the configuration of a server's endpoint. `purpose` distinguishes the ports of one
+/// server.
+///
+/// The keys for connection IDs and stateless resets (RFC 9000 section 10.3) are derived from the
+/// private key, so that a restarted server can reset the connections of its previous process.
 pub(crate) fn endpoint_config(identity: &ServerIdentity, purpose: &str) -> EndpointConfig {
     let secret = |what| {
         identity
@@ -118,7 +120,7 @@ pub(crate) fn client_config(
 }
 
 pub(crate) fn tls_error(error: impl std::fmt::Display) -> TransportError {
-    TransportError::system("TLS 1.3", error)
+    TransportError::system("the TLS configuration", error)
 }
 
 fn transport_config(
@@ -170,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn the_maximum_udp_payload_is_that_of_the_protocol() {
+    fn the_maximum_udp_payload_matches_the_protocol_limit() {
         assert_eq!(
             client_endpoint_config().get_max_udp_payload_size(),
             MAX_UDP_PAYLOAD_BYTES as u64

@@ -7,19 +7,18 @@ use bytes::Bytes;
 
 use super::framing::FrameDecoder;
 
-/// Why a stream has no more frames.
+/// The reason why a stream has no more frames.
 #[derive(Debug)]
 pub(crate) enum StreamEnd {
     /// The peer finished the stream between two frames.
     Finished,
-    /// The peer violated the framing; the text says how.
+    /// The peer violated the framing, as described by the text.
     Malformed(String),
-    /// The connection was lost.
     ConnectionLost(ConnectionError),
 }
 
-/// Sends the frames of a stream, each of at most `bytes_max`, to the channel until there are no more. Waits while the channel is
-/// full.
+/// Forwards the frames of a stream to the channel until the stream ends. A frame may have at most
+/// `bytes_max` bytes. Waits while the channel is full.
 pub(crate) async fn read_frames<T>(
     stream: &mut RecvStream,
     bytes_max: usize,
@@ -31,9 +30,9 @@ pub(crate) async fn read_frames<T>(
         let mut chunk = match stream.read_chunk(usize::MAX, true).await {
             Ok(Some(chunk)) => chunk.bytes,
             Ok(None) if reader.is_between_frames() => return StreamEnd::Finished,
-            Ok(None) => return StreamEnd::Malformed("ended its stream within a frame".to_owned()),
+            Ok(None) => return StreamEnd::Malformed("closed a stream mid-frame".to_owned()),
             Err(ReadError::ConnectionLost(error)) => return StreamEnd::ConnectionLost(error),
-            Err(error) => return StreamEnd::Malformed(format!("broke its stream: {error}")),
+            Err(error) => return StreamEnd::Malformed(format!("aborted a stream: {error}")),
         };
         while !chunk.is_empty() {
             match reader.next(&mut chunk) {

@@ -10,24 +10,25 @@ use bytes::Bytes;
 use synced_protocol::link::CloseCode;
 use tokio::sync::Notify;
 
-/// The overhead of a queued frame: its place in the queue, and that of its length prefix when it is written.
+/// The memory overhead of a queued frame: one `Bytes` for the frame and one for its length prefix.
 pub(crate) const FRAME_OVERHEAD_BYTES: usize = 2 * size_of::<Bytes>();
 
 /// The driver pushes frames; the connection's task takes and writes them.
 ///
-/// A close takes effect in order: frames that were pushed before are sent first.
+/// Frames that were pushed before a close are sent before the connection closes.
 #[derive(Debug)]
 pub(crate) struct SendQueue {
     bytes_max: usize,
     state: Mutex<SendQueueState>,
     changed: Notify,
-    close_asked: Notify,
+    close_requested: Notify,
 }
 
 #[derive(Debug, Default)]
 struct SendQueueState {
     frames: VecDeque<Bytes>,
-    /// The size of `frames`, and of frames that were taken but not released yet, with their overhead.
+    /// The total size, including overhead, of `frames` and of frames that were taken but not yet
+    /// released.
     bytes: usize,
     close: Option<CloseCode>,
 }
@@ -37,20 +38,21 @@ struct SendQueueState {
 pub(crate) struct SendQueueFull;
 
 impl SendQueue {
-    /// A queue of at most `bytes_max`, which include [`FRAME_OVERHEAD_BYTES`] for each frame.
+    /// Creates a queue that holds at most `bytes_max` bytes, including [`FRAME_OVERHEAD_BYTES`] per
+    /// frame.
     pub(crate) fn new(bytes_max: usize) -> Self {
         Self {
             bytes_max,
             state: Mutex::default(),
             changed: Notify::new(),
-            close_asked: Notify::new(),
+            close_requested: Notify::new(),
         }
     }
 
-    /// Appends a frame. After [`close`](Self::close) frames are dropped.
+    /// Appends a frame. Frames that are pushed after [`close`](Self::close) are dropped.
     ///
     /// # Errors
-    /// If the queue is full; the frame is not queued.
+    /// Returns [`SendQueueFull`] and drops the frame if the queue is full.
     pub(crate) fn push(&self, frame: Bytes) -> Result<(), SendQueueFull> {
         let mut state = self.state();
         let bytes = state.bytes + cost(&frame);
@@ -67,11 +69,11 @@ impl SendQueue {
         Ok(())
     }
 
-    /// Closes the connection once the queue is empty. The first code counts.
+    /// Closes the connection once the queue is empty. Only the first close code is used.
     pub(crate) fn close(&self, code: CloseCode) {
         self.state().close.get_or_insert(code);
         self.changed.notify_one();
-        self.close_asked.notify_one();
+        self.close_requested.notify_one();
     }
 
     /// The code of the first [`close`](Self::close).
@@ -85,12 +87,12 @@ impl SendQueue {
             if let Some(code) = self.close_code() {
                 return code;
             }
-            self.close_asked.notified().await;
+            self.close_requested.notified().await;
         }
     }
 
-    /// Waits for frames and moves all of them into `batch`, which must be empty. Returns false if the queue is closed and empty.
-    /// Only one task may wait.
+    /// Waits for frames and moves all of them into `batch`, which must be empty. Returns false if
+    /// the queue is closed and empty. Only one task may wait.
     pub(crate) async fn take(&self, batch: &mut VecDeque<Bytes>) -> bool {
         loop {
             {
@@ -107,7 +109,7 @@ impl SendQueue {
         }
     }
 
-    /// Frees the space of a taken frame of `length` bytes, once QUIC has it.
+    /// Frees the queue space of a frame of `length` bytes after QUIC has accepted the frame.
     pub(crate) fn release(&self, length: usize) {
         let mut state = self.state();
         state.bytes = state.bytes.saturating_sub(length + FRAME_OVERHEAD_BYTES);
@@ -149,7 +151,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_first_close_code_counts() {
+    async fn the_first_close_code_is_used() {
         let queue = SendQueue::new(SEND_QUEUE_BYTES_MAX);
         assert_eq!(queue.close_code(), None);
         queue.close(CloseCode::TooSlow);

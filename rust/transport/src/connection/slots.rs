@@ -1,4 +1,4 @@
-//! The connections that a server can have at once, shared among the networks of its clients.
+//! Limits a server's concurrent connections, and shares them fairly between client networks.
 
 use std::{
     collections::HashMap,
@@ -10,7 +10,7 @@ use synced_protocol::network::{Network, is_fair_share, is_fair_site_share};
 
 use crate::limits::NETWORK_CONNECTIONS_MIN;
 
-/// All connections of an endpoint, free or taken.
+/// The connection slots of an endpoint.
 #[derive(Debug)]
 pub(crate) struct ConnectionSlots {
     max: usize,
@@ -25,7 +25,7 @@ struct TakenSlots {
     is_closed: bool,
 }
 
-/// The right to one connection, until it is dropped.
+/// A permit for one connection. The slot is released on drop.
 #[derive(Debug)]
 pub(crate) struct ConnectionSlot {
     slots: Arc<ConnectionSlots>,
@@ -38,8 +38,8 @@ impl ConnectionSlots {
         Arc::new(Self { max, taken })
     }
 
-    /// A slot for a client at this address, unless all are taken or its network or site has more
-    /// than its share.
+    /// Returns a slot for a client, or `None` if all slots are taken or the client's network or
+    /// site would exceed its share.
     pub(crate) fn take(self: &Arc<Self>, client: IpAddr) -> Option<ConnectionSlot> {
         let network = Network::of(client);
         let mut taken = self.taken();
@@ -63,7 +63,7 @@ impl ConnectionSlots {
         Some(ConnectionSlot { slots, network })
     }
 
-    /// Gives no more slots.
+    /// Makes all later calls to [`take`](Self::take) return `None`.
     pub(crate) fn close(&self) {
         self.taken().is_closed = true;
     }
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn a_network_takes_half_of_what_is_free_and_its_end_gives_that_back() {
+    fn a_network_gets_half_of_the_free_slots_and_releases_them_on_drop() {
         let slots = ConnectionSlots::new(MAX);
         let greedy = take_all(&slots, [192, 0, 2, 1]);
         assert_eq!(greedy.len(), 500);
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn the_servers_own_machine_and_a_small_party_may_take_everything() {
+    fn loopback_clients_and_small_servers_have_no_network_quota() {
         let slots = ConnectionSlots::new(MAX);
         assert_eq!(take_all(&slots, [127, 0, 0, 1]).len(), MAX);
         let few = ConnectionSlots::new(8);
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn closed_slots_are_given_to_nobody() {
+    fn no_slots_are_available_after_close() {
         let slots = ConnectionSlots::new(MAX);
         slots.close();
         assert!(slots.take([127, 0, 0, 1].into()).is_none());

@@ -8,14 +8,14 @@ use tokio::time;
 
 use super::{framing, send_queue::SendQueue};
 
-/// Why no more frames can be written.
+/// The reason why no more frames can be written.
 #[derive(Debug)]
 pub(crate) enum FrameWriteError {
     /// The peer stopped the stream (STOP_SENDING).
     Stopped,
-    /// The peer accepted nothing until the timeout.
+    /// The peer accepted no data within the stall timeout.
     Stalled,
-    /// The connection was lost; the reader knows why.
+    /// The connection was lost. The reader reports the reason.
     ConnectionLost,
 }
 
@@ -33,7 +33,7 @@ pub(crate) struct FrameWriter<'a> {
 }
 
 impl<'a> FrameWriter<'a> {
-    /// The peer is given up when it accepts nothing for `stall_timeout`.
+    /// Writing fails if the peer accepts no data for `stall_timeout`.
     pub(crate) fn new(queue: &'a SendQueue, stream: SendStream, stall_timeout: Duration) -> Self {
         Self {
             queue,
@@ -52,7 +52,7 @@ impl<'a> FrameWriter<'a> {
             self.frame_batch();
             self.write_batch().await?;
         }
-        // Fails only if the stream has ended; `stopped` says how.
+        // Fails only if the stream has already ended, which `stopped` reports below.
         let _ = self.stream.finish();
         match self.stream.stopped().await {
             Ok(None) => Ok(()),
@@ -86,7 +86,8 @@ impl<'a> FrameWriter<'a> {
         Ok(())
     }
 
-    /// Writes as many chunks as QUIC accepts, starting with `from`, and returns the number of complete ones.
+    /// Writes as many chunks as QUIC accepts, starting at index `from`. Returns the number of fully
+    /// written chunks.
     async fn write_some(&mut self, from: usize) -> Result<usize, FrameWriteError> {
         let writing = self.stream.write_chunks(&mut self.chunks[from..]);
         match time::timeout(self.stall_timeout, writing).await {

@@ -41,12 +41,13 @@ impl<L: Logic + Send, P: ConnectionGroup<L>> Driver<L, P> {
         })
     }
 
-    /// The counters of the players' endpoint.
+    /// Returns the counters of the player endpoint.
     pub(crate) fn stats(&self) -> Arc<TransportStats> {
         self.players.stats()
     }
 
-    /// Runs until the logic is finished or a stop is signalled, then closes every connection gracefully.
+    /// Runs until the logic is finished or a stop is signalled, then closes every connection
+    /// gracefully.
     pub(crate) async fn run(mut self, waker: Waker, stop: StopSignal) -> L {
         self.perform_outputs().await;
         while !self.logic.is_finished() && self.run_once(&waker, &stop).await {
@@ -69,7 +70,8 @@ impl<L: Logic + Send, P: ConnectionGroup<L>> Driver<L, P> {
             event = ConnectionGroup::<L>::next_event(&mut self.players) => if let Some(event) = event {
                 self.players.handle_event(&mut self.logic, event);
             },
-            // Events that are there already go before the deadline: after a stall the logic must not judge by the clock alone.
+            // Handle queued events before the deadline. Otherwise, after a stall, the logic would
+            // time out peers whose messages have already arrived.
             () = self.timer.until(deadline) => task::yield_now().await,
         }
         self.peers.handle_pending(&mut self.logic);
@@ -92,7 +94,8 @@ impl<L: Logic + Send, P: ConnectionGroup<L>> Driver<L, P> {
         self.logic.handle(now, Event::Woken);
     }
 
-    /// Peers go first, since players wait for them. Outputs of one group may make the logic produce more for the other.
+    /// Peers are served first, because replies to players depend on them. Performing the outputs of
+    /// one group can produce new outputs for the other group.
     async fn perform_outputs(&mut self) {
         loop {
             let for_peers = self.peers.perform_outputs(&mut self.logic);

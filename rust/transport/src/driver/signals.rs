@@ -1,18 +1,20 @@
-//! Signals from other threads to a driver: wake up, and stop.
+//! Signals that wake or stop a driver from another thread.
 
 use std::sync::Arc;
 
 use tokio::sync::{Notify, watch};
 
-/// Wakes a driver whose logic has work to do: the logic gets [`Event::Woken`](synced_protocol::link::Event::Woken) soon.
+/// Wakes a driver, so that its logic receives
+/// [`Event::Woken`](synced_protocol::link::Event::Woken).
 ///
-/// It is created before the logic, so that producers for the logic's queues can have a clone. [`wake`](Self::wake) may be called
-/// from any thread, even the game's main thread: it neither allocates nor blocks. Several calls in a row cause one event.
+/// Create the waker before the logic, and give a clone to each producer of the logic's queues.
+/// [`wake`](Self::wake) neither allocates nor blocks, so any thread may call it, including the
+/// game's main thread. Consecutive calls may be merged into one event.
 #[derive(Debug, Clone, Default)]
 pub struct Waker(Arc<Notify>);
 
 impl Waker {
-    /// A waker without a driver; a call before the driver starts is not lost.
+    /// Creates a waker. A wake-up before the driver starts is not lost.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
@@ -28,18 +30,19 @@ impl Waker {
     }
 }
 
-/// Signals any number of drivers to stop gracefully. Clones share one signal, which cannot be reset.
+/// Signals any number of drivers to stop gracefully. Clones share one signal, which cannot be
+/// reset.
 #[derive(Debug, Clone)]
 pub struct StopSignal(Arc<watch::Sender<bool>>);
 
 impl StopSignal {
-    /// A signal that has not been given.
+    /// Creates a signal that is not set.
     #[must_use]
     pub fn new() -> Self {
         Self(Arc::new(watch::Sender::new(false)))
     }
 
-    /// Gives the signal and returns immediately.
+    /// Sets the signal and returns immediately.
     pub fn stop(&self) {
         self.0.send_replace(true);
     }

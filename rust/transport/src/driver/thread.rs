@@ -27,10 +27,9 @@ pub struct DriverHandle<L> {
     runner: Option<Runner<L>>,
 }
 
-/// What runs the driver.
 #[derive(Debug)]
 enum Runner<L> {
-    /// A thread of its own.
+    /// A dedicated thread.
     Thread(JoinHandle<L>),
     /// A task in a shared thread.
     Task(task::JoinHandle<L>, ClientThread),
@@ -66,12 +65,15 @@ impl<L> DriverHandle<L> {
         self.stats.clone()
     }
 
-    /// Stops the driver gracefully, waits for it and the threads of its runtime, and returns the logic. Takes at most
-    /// [`CLOSE_FLUSH_TIMEOUT`](limits::CLOSE_FLUSH_TIMEOUT), a few times [`DRAIN_TIMEOUT`](limits::DRAIN_TIMEOUT), and
-    /// [`BLOCKING_TIMEOUT`](limits::BLOCKING_TIMEOUT) if a DNS lookup gets no answer.
+    /// Stops the driver gracefully, waits for the driver and its runtime's threads, and returns the
+    /// logic.
+    ///
+    /// Blocks for at most [`CLOSE_FLUSH_TIMEOUT`](limits::CLOSE_FLUSH_TIMEOUT) plus a few times
+    /// [`DRAIN_TIMEOUT`](limits::DRAIN_TIMEOUT), plus
+    /// [`BLOCKING_TIMEOUT`](limits::BLOCKING_TIMEOUT) if a DNS lookup hangs.
     ///
     /// # Errors
-    /// [`TransportError::Panicked`] if the driver did.
+    /// Returns [`TransportError::Panicked`] if the driver panicked.
     pub fn join(mut self) -> Result<L, TransportError> {
         self.stop.stop();
         let logic = match self.runner.take() {
@@ -89,7 +91,8 @@ impl<L> Drop for DriverHandle<L> {
     }
 }
 
-/// A runtime for one endpoint. It has one thread, so that a packet never waits for another core to wake up.
+/// Creates the runtime of one endpoint. The runtime is single-threaded, so that a packet never
+/// waits for another core to wake up.
 pub(crate) fn runtime() -> Result<Runtime, TransportError> {
     Builder::new_current_thread()
         .enable_all()
@@ -118,7 +121,8 @@ where
         let stop = stop.clone();
         move || {
             let logic = runtime.block_on(driver.run(waker, stop));
-            // Once this thread is joined, a game may unload the library whose code the runtime's other threads run.
+            // A game may unload this library after joining this thread, so the runtime's other
+            // threads must end first.
             runtime.shutdown_timeout(limits::BLOCKING_TIMEOUT);
             logic
         }
@@ -130,8 +134,8 @@ where
     Ok(DriverHandle::new(stop, stats, Runner::Thread(thread)))
 }
 
-/// A thread that any number of clients share, for crowds of players in one process: events for many clients wake one thread once
-/// instead of each client's own. It ends when its last client has ended and its last clone is dropped.
+/// A thread that runs any number of clients, to simulate many players in one process with few
+/// wake-ups. The thread ends when its last client has ended and the last clone is dropped.
 #[derive(Debug, Clone)]
 pub struct ClientThread(Arc<ClientThreadState>);
 
@@ -145,7 +149,7 @@ impl ClientThread {
     /// Starts a thread without clients.
     ///
     /// # Errors
-    /// If the system refuses a thread or a runtime.
+    /// Returns [`TransportError::System`] if the thread or its runtime cannot be created.
     pub fn start() -> Result<Self, TransportError> {
         let runtime = runtime()?;
         let stop = StopSignal::new();
@@ -168,7 +172,8 @@ impl ClientThread {
         &self.0.runtime
     }
 
-    /// Runs `driver`, which was created within the runtime. The thread lives at least as long.
+    /// Runs `driver`, which must have been created within this thread's runtime. The driver keeps
+    /// the thread alive.
     pub(crate) fn spawn<L, S>(&self, driver: Driver<L, S>, waker: Waker) -> DriverHandle<L>
     where
         L: Logic + Send + 'static,

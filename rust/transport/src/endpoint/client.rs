@@ -18,7 +18,7 @@ use crate::{
     stats::TransportStats,
 };
 
-/// A client that does not run yet. It sends nothing before its logic asks to connect.
+/// A client that has not been started. No packets are sent until its logic requests a connection.
 #[derive(Debug)]
 pub struct ClientEndpoint {
     connector: Connector,
@@ -26,10 +26,10 @@ pub struct ClientEndpoint {
 }
 
 impl ClientEndpoint {
-    /// Reads the files that `config` names.
+    /// Creates a client, and reads the root certificates if `config` names a file.
     ///
     /// # Errors
-    /// If a file with root certificates cannot be used.
+    /// Returns [`TransportError::File`] if the root certificates cannot be read or parsed.
     pub fn new(config: ClientEndpointConfig) -> Result<Self, TransportError> {
         Ok(Self {
             connector: Connector::new(config)?,
@@ -43,10 +43,11 @@ impl ClientEndpoint {
         self.stats.clone()
     }
 
-    /// Drives `logic` until it is finished or `stop` is signalled, then returns it. Must be called within a tokio runtime.
+    /// Drives `logic` until it finishes or `stop` is signalled, then returns the logic. Must be
+    /// called within a tokio runtime.
     ///
     /// # Errors
-    /// If the system refuses a resource that the endpoint needs.
+    /// Returns [`TransportError::System`] if a timer or socket poller cannot be created.
     pub async fn run<L: Logic + Send>(
         self,
         logic: L,
@@ -56,10 +57,11 @@ impl ClientEndpoint {
         Ok(self.into_driver(logic)?.run(waker, stop).await)
     }
 
-    /// Like [`run`](Self::run), in a thread and runtime of its own.
+    /// Like [`run`](Self::run), but on a new thread with its own runtime.
     ///
     /// # Errors
-    /// If the system refuses a thread or a runtime.
+    /// Returns [`TransportError::System`] if a thread, runtime, timer or socket poller cannot be
+    /// created.
     pub fn spawn<L: Logic + Send + 'static>(
         self,
         logic: L,
@@ -68,10 +70,10 @@ impl ClientEndpoint {
         thread::spawn("synced-client", waker, || self.into_driver(logic))
     }
 
-    /// Like [`run`](Self::run), in a thread that many clients may share.
+    /// Like [`run`](Self::run), but on a thread that many clients can share.
     ///
     /// # Errors
-    /// If the system refuses a resource that the endpoint needs.
+    /// Returns [`TransportError::System`] if a timer cannot be created.
     pub fn spawn_in<L: Logic + Send + 'static>(
         self,
         thread: &ClientThread,

@@ -1,4 +1,4 @@
-//! The QUIC endpoints of a server of a cluster: one for players, one for other servers and operators.
+//! The two QUIC endpoints of a cluster server: one for players, and one for peers and operators.
 
 use std::{net::SocketAddr, sync::Arc};
 
@@ -19,7 +19,7 @@ use crate::{
     stats::TransportStats,
 };
 
-/// A server of a cluster that is bound to both of its addresses and does not run yet.
+/// A cluster server that has bound both of its ports but has not been started.
 #[derive(Debug)]
 pub struct ClusterEndpoint {
     players: ServerEndpoint,
@@ -30,10 +30,12 @@ pub struct ClusterEndpoint {
 }
 
 impl ClusterEndpoint {
-    /// Binds both addresses, on the network of `players`. Packets are queued by the system until the server runs.
+    /// Binds both addresses on the network that `players` selects. The system queues packets until
+    /// the server starts.
     ///
     /// # Errors
-    /// If an address cannot be bound, or the credentials are not those of a server.
+    /// Returns [`TransportError::Bind`] if an address cannot be bound, or
+    /// [`TransportError::NotAServer`] if the credentials belong to an operator.
     pub fn bind(
         players: ServerEndpointConfig,
         peers: PeerEndpointConfig,
@@ -62,25 +64,25 @@ impl ClusterEndpoint {
         &self.players
     }
 
-    /// The bound address for other servers, with the port that the system chose.
+    /// Returns the bound address for peers and operators, including the port that the system chose.
     #[must_use]
     pub fn peer_addr(&self) -> SocketAddr {
         self.listener.local_addr()
     }
 
-    /// The counters of the endpoint for other servers. [`players`](Self::players) has its own.
+    /// Returns the counters of the peer endpoint. [`players`](Self::players) has separate counters.
     #[must_use]
     pub fn peer_stats(&self) -> Arc<TransportStats> {
         self.stats.clone()
     }
 
-    /// Drives `logic` with `disk` until it is finished or `stop` is signalled, then returns it. Must be called within a tokio
-    /// runtime, ideally a `current_thread` one that does nothing else.
+    /// Drives `logic` with `disk` until the logic finishes or `stop` is signalled, then returns the
+    /// logic. Must be called within a tokio runtime, ideally a dedicated `current_thread` runtime.
     ///
-    /// In the end every connection delivers its queued data, then the disk is closed.
+    /// At shutdown, every connection delivers its queued data, and then the disk is closed.
     ///
     /// # Errors
-    /// If the system refuses a resource that the endpoint needs.
+    /// Returns [`TransportError::System`] if a timer or socket poller cannot be created.
     pub async fn run<L: PeerLogic + Send, D: Disk + Send>(
         self,
         logic: L,
@@ -91,10 +93,11 @@ impl ClusterEndpoint {
         Ok(self.into_driver(logic, disk)?.run(waker, stop).await)
     }
 
-    /// Like [`run`](Self::run), in a thread and runtime of its own.
+    /// Like [`run`](Self::run), but on a new thread with its own runtime.
     ///
     /// # Errors
-    /// If the system refuses a thread or a runtime.
+    /// Returns [`TransportError::System`] if a thread, runtime, timer or socket poller cannot be
+    /// created.
     pub fn spawn<L, D>(
         self,
         logic: L,

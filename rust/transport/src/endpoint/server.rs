@@ -30,26 +30,29 @@ use crate::{
     },
 };
 
-/// How a server listens.
+/// The configuration of a server's port for players.
 #[derive(Debug, Clone)]
 pub struct ServerEndpointConfig {
-    /// The UDP address to bind. The unspecified IPv6 address accepts IPv4 too; port 0 takes any free port.
+    /// The UDP address to bind. The unspecified IPv6 address also accepts IPv4. Port 0 selects a
+    /// free port.
     pub listen: SocketAddr,
     /// The certificate and its key.
     pub identity: ServerIdentity,
-    /// The maximum of connections, including those in their handshake; others are refused.
+    /// The maximum number of connections, including handshakes in progress. Further connections are
+    /// refused.
     pub connections_max: usize,
-    /// Whether the system may be given several packets at once (GSO). Without it, a capture on loopback shows each packet by
-    /// itself.
+    /// Whether to use generic segmentation offload (GSO). Disable it to see individual packets in a
+    /// capture on the loopback interface.
     pub segmentation_offload: bool,
     /// The code with which connections are closed when the server stops.
     pub close_code: CloseCode,
-    /// A network to use instead of the system's.
+    /// A simulated network to use instead of the system's sockets.
     pub network: Option<Arc<dyn PacketNetwork>>,
 }
 
 impl ServerEndpointConfig {
-    /// A server at `listen` with this identity and at most [`CONNECTIONS_MAX`](limits::CONNECTIONS_MAX) connections.
+    /// Creates a configuration that allows [`CONNECTIONS_MAX`](limits::CONNECTIONS_MAX)
+    /// connections.
     #[must_use]
     pub fn new(listen: SocketAddr, identity: ServerIdentity) -> Self {
         Self {
@@ -63,7 +66,7 @@ impl ServerEndpointConfig {
     }
 }
 
-/// A server that is bound to its address and does not run yet.
+/// A server that has bound its port but has not been started.
 #[derive(Debug)]
 pub struct ServerEndpoint {
     listener: Listener,
@@ -76,10 +79,10 @@ pub struct ServerEndpoint {
 }
 
 impl ServerEndpoint {
-    /// Binds the address. Packets are queued by the system until the server runs.
+    /// Binds the address. The system queues packets until the server starts.
     ///
     /// # Errors
-    /// If the address cannot be bound.
+    /// Returns [`TransportError::Bind`] if the address cannot be bound.
     pub fn bind(config: ServerEndpointConfig) -> Result<Self, TransportError> {
         let certificate = ServedCertificate::new(&config.identity);
         let configs = (
@@ -97,7 +100,7 @@ impl ServerEndpoint {
         })
     }
 
-    /// The bound address, with the port that the system chose.
+    /// Returns the bound address, including the port that the system chose.
     #[must_use]
     pub fn local_addr(&self) -> SocketAddr {
         self.listener.local_addr()
@@ -109,7 +112,7 @@ impl ServerEndpoint {
         self.fingerprint
     }
 
-    /// The certificate, to replace it while the endpoint runs.
+    /// Returns a handle for replacing the certificate while the endpoint runs.
     #[must_use]
     pub fn certificate(&self) -> ServedCertificate {
         self.certificate.clone()
@@ -121,13 +124,14 @@ impl ServerEndpoint {
         self.stats.clone()
     }
 
-    /// Drives `logic` until it is finished or `stop` is signalled, then returns it. Must be called within a tokio runtime, ideally
-    /// a `current_thread` one that does nothing else.
+    /// Drives `logic` until it finishes or `stop` is signalled, then returns the logic. Must be
+    /// called within a tokio runtime, ideally a dedicated `current_thread` runtime.
     ///
-    /// In the end every connection delivers its queued data and is closed with the configured code.
+    /// At shutdown, every connection delivers its queued data and is closed with the configured
+    /// code.
     ///
     /// # Errors
-    /// If the system refuses a resource that the endpoint needs.
+    /// Returns [`TransportError::System`] if a timer or socket poller cannot be created.
     pub async fn run<L: Logic + Send>(
         self,
         logic: L,
@@ -137,10 +141,11 @@ impl ServerEndpoint {
         Ok(self.into_driver(logic, NoPeers)?.run(waker, stop).await)
     }
 
-    /// Like [`run`](Self::run), in a thread and runtime of its own.
+    /// Like [`run`](Self::run), but on a new thread with its own runtime.
     ///
     /// # Errors
-    /// If the system refuses a thread or a runtime.
+    /// Returns [`TransportError::System`] if a thread, runtime, timer or socket poller cannot be
+    /// created.
     pub fn spawn<L: Logic + Send + 'static>(
         self,
         logic: L,
@@ -149,10 +154,11 @@ impl ServerEndpoint {
         thread::spawn("synced-server", waker, || self.into_driver(logic, NoPeers))
     }
 
-    /// Like [`spawn`](Self::spawn), for a server alone that stores its log.
+    /// Like [`spawn`](Self::spawn), for a standalone server that stores its log.
     ///
     /// # Errors
-    /// If the system refuses a thread or a runtime.
+    /// Returns [`TransportError::System`] if a thread, runtime, timer or socket poller cannot be
+    /// created.
     pub fn spawn_with_disk<L, D>(
         self,
         logic: L,

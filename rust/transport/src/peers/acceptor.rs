@@ -1,4 +1,4 @@
-//! Accepts connections from other servers and from operators, and refuses everyone else.
+//! Accepts connections from peers and operators, and refuses all others.
 
 use std::{collections::BTreeSet, fmt, sync::Arc};
 
@@ -28,12 +28,12 @@ use crate::{
     stats::TransportStats,
 };
 
-/// Completes handshakes at the port for peers, and decides by the certificate who may connect.
+/// Completes handshakes at the peer port, and authorizes each connection by its certificate.
 #[derive(Debug)]
 pub(super) struct PeerAcceptor {
     me: ServerId,
     cluster: ClusterId,
-    /// The servers that the logic wants to be connected with.
+    /// The servers in the logic's peer list.
     known: watch::Receiver<BTreeSet<ServerId>>,
     events: mpsc::Sender<PeerConnectionEvent>,
     refusal_log: RefusalLog,
@@ -70,7 +70,7 @@ impl PeerAcceptor {
             }
             Err(_) => Some(unidentified_refusal(
                 RefusalReason::ProtocolViolation,
-                &"the handshake took too long",
+                &"handshake timed out",
             )),
         };
         if let Some(refusal) = refused {
@@ -80,10 +80,14 @@ impl PeerAcceptor {
 
     fn authorize(&self, connection: &Connection) -> Result<Subject, PeerRefusal> {
         let unidentified = |reason, detail: &str| unidentified_refusal(reason, &detail);
-        let certificate = leaf(connection)
-            .ok_or_else(|| unidentified(RefusalReason::NoCertificate, "none was asked for"))?;
+        let certificate = leaf(connection).ok_or_else(|| {
+            unidentified(
+                RefusalReason::NoCertificate,
+                "the handshake did not include one",
+            )
+        })?;
         let (subject, cluster) = Subject::from_certificate(&certificate).ok_or_else(|| {
-            unidentified(RefusalReason::OtherCluster, "it names nobody of a cluster")
+            unidentified(RefusalReason::OtherCluster, "not a cluster certificate")
         })?;
         let refused = |reason, detail: &str| PeerRefusal {
             who: subject.to_string(),
@@ -91,21 +95,22 @@ impl PeerAcceptor {
             detail: detail.to_owned(),
         };
         if cluster != self.cluster {
-            let detail = format!("it is of the cluster {cluster}");
+            let detail = format!("issued for cluster {cluster}");
             return Err(refused(RefusalReason::OtherCluster, &detail));
         }
         let violation = |detail| Err(refused(RefusalReason::ProtocolViolation, detail));
         let as_operator = protocol(connection).is_some_and(|name| name == OPERATOR_PROTOCOL);
         match subject {
             Subject::Operator if as_operator => Ok(subject),
-            Subject::Server(_) if as_operator => violation("it asks as an operator"),
-            Subject::Operator => violation("it talks like a server"),
+            Subject::Server(_) if as_operator => violation("a server used the operator protocol"),
+            Subject::Operator => violation("an operator used the peer protocol"),
             Subject::Server(server) if server >= self.me => {
-                violation("the server with the lower number connects to the other")
+                violation("only the server with the lower id may connect")
             }
-            Subject::Server(server) if !self.known.borrow().contains(&server) => {
-                Err(refused(RefusalReason::UnknownServer, "nobody has added it"))
-            }
+            Subject::Server(server) if !self.known.borrow().contains(&server) => Err(refused(
+                RefusalReason::UnknownServer,
+                "not in the peer list",
+            )),
             Subject::Server(_) => Ok(subject),
         }
     }
@@ -132,7 +137,8 @@ impl PeerAcceptor {
         quic::require_datagrams(connection).map_err(|error| broken(error.to_string()))?;
         let streams = match (streams::open(connection).await, connection.close_reason()) {
             (Ok(streams), _) => streams,
-            // The peer has another connection, or is no longer wanted.
+            // The peer closed this connection, because it has a newer one or has removed this
+            // server.
             (Err(_), Some(end)) if RefusalReason::of(&end).is_none() => return Ok(()),
             (Err(error), _) => return Err(broken(error)),
         };

@@ -4,23 +4,23 @@ use std::{net::SocketAddr, ops::RangeInclusive};
 
 use crate::{cluster::Credentials, limits};
 
-/// How a server accepts connections from other servers and from operators.
+/// The configuration of a server's port for peers and operators.
 #[derive(Debug, Clone)]
 pub struct PeerEndpointConfig {
-    /// The UDP address to bind, another one than for players. This server also connects from it, so the others must be reachable
-    /// from it.
+    /// The UDP address to bind, which must differ from the address for players. Outgoing peer
+    /// connections also use this address, so all peers must be reachable from it.
     pub listen: SocketAddr,
-    /// The certificate, which says which server of which cluster this is.
+    /// The credentials that identify this server and its cluster.
     pub credentials: Credentials,
-    /// The supported versions of the protocol between servers.
+    /// The supported versions of the peer protocol.
     pub versions: RangeInclusive<u16>,
-    /// Whether the system may be given several packets at once (GSO). Without it, a capture on loopback shows each packet by
-    /// itself.
+    /// Whether to use generic segmentation offload (GSO). Disable it to see individual packets in a
+    /// capture on the loopback interface.
     pub segmentation_offload: bool,
 }
 
 impl PeerEndpointConfig {
-    /// A server at `listen` that supports [`PEER_VERSIONS`](limits::PEER_VERSIONS).
+    /// Creates a configuration that supports [`PEER_VERSIONS`](limits::PEER_VERSIONS).
     #[must_use]
     pub fn new(listen: SocketAddr, credentials: Credentials) -> Self {
         Self {

@@ -1,4 +1,4 @@
-//! Establishes the connection to a peer: starts attempt after attempt until one gets a response.
+//! Connects to a peer by starting overlapping attempts until the peer responds.
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
@@ -20,7 +20,7 @@ use crate::{
     },
 };
 
-/// What a server needs to connect to others.
+/// The state that all outgoing peer connections share.
 #[derive(Debug, Clone)]
 pub(super) struct ConnectContext {
     pub(super) endpoint: Endpoint,
@@ -28,21 +28,22 @@ pub(super) struct ConnectContext {
     pub(super) events: mpsc::Sender<PeerConnectionEvent>,
 }
 
-/// Why an attempt brought no connection.
+/// The reason why a connection attempt failed.
 #[derive(Debug)]
 enum AttemptFailure {
-    /// There was no response within the short timeout of additional attempts.
+    /// A fast reconnect attempt timed out.
     FastTimedOut,
-    /// There was no response.
+    /// A regular attempt timed out.
     TimedOut,
-    /// The peer refused, or this side could not send.
+    /// The peer refused the connection, or this side could not send.
     Refused(String),
 }
 
 /// Attempts to connect to one peer until it responds.
 ///
-/// A peer that comes back, or whose path works again, must not wait for a retransmission: so the next attempt starts while earlier
-/// ones are pending. The first response aborts all others, so that few of them begin a handshake.
+/// Each attempt starts while earlier attempts are still pending, so that reconnecting to a
+/// recovered peer does not wait for a retransmission timeout. The first response aborts all other
+/// attempts, to avoid redundant handshakes.
 pub(super) struct PeerConnector<'a> {
     context: &'a ConnectContext,
     peer: &'a PeerAddress,
@@ -53,10 +54,11 @@ pub(super) struct PeerConnector<'a> {
 }
 
 impl<'a> PeerConnector<'a> {
-    /// `first` is the number of the first attempt. Each attempt's number selects one of the peer's addresses.
+    /// `first` is the number of the first attempt. Each attempt's number selects one of the peer's
+    /// addresses.
     ///
     /// # Errors
-    /// If this side cannot connect to anyone.
+    /// Returns a message if the TLS configuration cannot be built.
     pub(super) fn new(
         context: &'a ConnectContext,
         peer: &'a PeerAddress,
@@ -79,11 +81,12 @@ impl<'a> PeerConnector<'a> {
         })
     }
 
-    /// Returns the connection as soon as the peer responds. A peer that was connected a moment ago is also tried at its
-    /// `last_address`, more frequently and for a limited time. `on_timeout` is called for each attempt without a response.
+    /// Returns the connection as soon as the peer responds. If `last_address` is given, fast
+    /// reconnect attempts are also sent there for a limited time. `on_timeout` is called for each
+    /// regular attempt that times out.
     ///
     /// # Errors
-    /// Why a peer that responds does not connect.
+    /// Returns the reason if the address cannot be used or either side refuses the connection.
     pub(super) async fn until_connected(
         &mut self,
         last_address: Option<SocketAddr>,
@@ -107,7 +110,7 @@ impl<'a> PeerConnector<'a> {
                     Ok(Err(AttemptFailure::Refused(why))) => return Err(why),
                     Ok(Err(AttemptFailure::TimedOut)) => on_timeout(),
                     Ok(Err(AttemptFailure::FastTimedOut)) => {}
-                    Err(error) => return Err(format!("an attempt ended in an unforeseen way: {error}")),
+                    Err(error) => return Err(format!("a connection attempt failed with an internal error: {error}")),
                 },
                 _ = normal.tick() => self.start_attempt(),
                 _ = fast.tick(), if last_address.is_some() => {
@@ -130,7 +133,8 @@ impl<'a> PeerConnector<'a> {
         connected.map_err(|error| failure(&self.verifier, &error))
     }
 
-    /// Tries the next of the peer's addresses, with a timeout that is long enough for a distant peer.
+    /// Tries the next of the peer's addresses, with a timeout that is long enough for a distant
+    /// peer.
     fn start_attempt(&mut self) {
         self.attempts += 1;
         let (attempt, host_port) = (self.attempts, self.peer.address.clone());
@@ -144,7 +148,7 @@ impl<'a> PeerConnector<'a> {
         });
     }
 
-    /// Has a short timeout, so that few attempts are pending at a time.
+    /// Starts an attempt with a short timeout, so that few attempts are pending at a time.
     fn start_fast_attempt(&mut self, address: SocketAddr) {
         let (context, config) = (self.context.clone(), self.config.clone());
         let verifier = self.verifier.clone();
@@ -203,7 +207,7 @@ async fn resolve(address: &str, attempt: usize) -> Result<SocketAddr, String> {
     Ok(addresses[attempt % addresses.len()])
 }
 
-/// After a stall, missed ticks are not made up for.
+/// Returns an interval that does not catch up on missed ticks after a stall.
 fn every(period: Duration) -> Interval {
     let mut interval = time::interval(period);
     interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -224,7 +228,7 @@ mod tests {
         socket::bound::BoundSocket,
     };
 
-    /// For server 1.
+    /// Returns a context for server 1.
     fn context() -> ConnectContext {
         let authority = CertificateAuthority::new(&"cluster".parse().unwrap()).unwrap();
         let issued = authority.server(ServerId(1), &["localhost".to_owned()]);

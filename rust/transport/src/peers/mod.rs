@@ -1,12 +1,13 @@
-//! Connections between the servers of a cluster, and with its operators.
+//! Connections between the servers of a cluster, and connections from operators.
 //!
-//! Each pair of servers has one connection. The server with the lower id opens it, from the port that it listens on. Both prove by their
-//! certificates which servers they are. The connection has datagrams and two streams with length-prefixed frames:
+//! Each pair of servers has one connection. The server with the lower id opens the connection from
+//! its listening port. Both servers authenticate with their certificates. The connection carries
+//! datagrams and two streams of length-prefixed frames:
 //!
 //! ```text
 //! server 1                                        server 2
 //!    | -- TLS, both with certificates of the cluster -> |
-//!    | -- stream 0: type byte 1, then frames ---------> |  known, of this cluster, with a common version?
+//!    | -- stream 0: type byte 1, then frames ---------> |  checks certificate and version
 //!    | -- stream 4: type byte 2, then bulk frames ----> |
 //!    | <------------------ type byte 1, then frames --- |  up
 //!    | <------------- type byte 2, then bulk frames --- |

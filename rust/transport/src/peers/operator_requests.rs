@@ -17,7 +17,8 @@ use crate::{
     limits,
 };
 
-/// Serves the requests of one connection until it ends. Each has its own stream, with the whole request, then the response.
+/// Serves an operator's requests until the connection ends. Each stream carries one request and its
+/// response.
 pub(super) async fn serve(
     connection: Connection,
     _slot: ConnectionSlot,
@@ -36,7 +37,7 @@ pub(super) async fn serve(
     }
 }
 
-/// Without a response the stream is reset.
+/// Serves one request. Resets the stream if the logic does not respond in time.
 async fn answer(
     mut send: SendStream,
     mut receive: RecvStream,
@@ -62,8 +63,8 @@ async fn forward(
         .read_to_end(limits::OPERATOR_REQUEST_BYTES_MAX)
         .await
         .ok()?;
-    let (answer_to, answer) = oneshot::channel();
-    let asked = ConnectionEvent::Custom(OperatorEvent::Request(request.into(), answer_to));
+    let (response_sender, answer) = oneshot::channel();
+    let asked = ConnectionEvent::Custom(OperatorEvent::Request(request.into(), response_sender));
     events.send(asked).await.ok()?;
     answer.await.ok()
 }
@@ -76,11 +77,11 @@ pub(super) struct PendingRequests {
 }
 
 impl PendingRequests {
-    pub(super) fn insert(&mut self, answer_to: oneshot::Sender<Bytes>) -> RequestId {
+    pub(super) fn insert(&mut self, response_sender: oneshot::Sender<Bytes>) -> RequestId {
         self.waiting.retain(|_, waiting| !waiting.is_closed());
         self.last += 1;
         let request = RequestId(self.last);
-        self.waiting.insert(request, answer_to);
+        self.waiting.insert(request, response_sender);
         request
     }
 

@@ -1,4 +1,4 @@
-//! The servers that a server is to be connected with.
+//! The peers that this server should be connected to.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,20 +10,20 @@ use crate::connection::manager::ConnectionManager;
 
 type PeerManager = ConnectionManager<ServerId, OperatorEvent>;
 
-/// The peers that the logic wants, and the tasks that connect to them.
+/// The logic's peer list, and the tasks that connect to these peers.
 #[derive(Debug)]
 pub(super) struct PeerSet {
     me: ServerId,
     context: ConnectContext,
     wanted: BTreeMap<ServerId, WantedPeer>,
-    /// Their ids, for the acceptor.
+    /// Publishes the peers' ids to the acceptor.
     known: watch::Sender<BTreeSet<ServerId>>,
 }
 
 #[derive(Debug)]
 struct WantedPeer {
     address: String,
-    /// The task that connects to this peer, if this side is the one to connect.
+    /// The task that connects to the peer. `None` if the peer opens the connection.
     reconnector: Option<AbortHandle>,
 }
 
@@ -37,7 +37,7 @@ impl PeerSet {
         }
     }
 
-    /// The ids of the current peers, and of later ones.
+    /// Subscribes to the ids of the peers.
     pub(super) fn known(&self) -> watch::Receiver<BTreeSet<ServerId>> {
         self.known.subscribe()
     }

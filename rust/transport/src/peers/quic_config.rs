@@ -17,13 +17,13 @@ use crate::{
 /// The ALPN protocol of operators.
 pub(crate) const OPERATOR_PROTOCOL: &[u8] = b"synced-operator/1";
 
-/// The ALPN protocols of these versions, the newest first.
+/// Returns the ALPN protocols for these versions, newest first.
 pub(crate) fn peer_protocols(versions: &RangeInclusive<u16>) -> Vec<Vec<u8>> {
     let name = |version| format!("synced-peer/{version}").into_bytes();
     versions.clone().rev().map(name).collect()
 }
 
-/// The configuration of incoming connections, from servers and operators.
+/// Returns the configuration for incoming connections from peers and operators.
 pub(crate) fn server_config(
     credentials: &Credentials,
     versions: &RangeInclusive<u16>,
@@ -48,7 +48,7 @@ pub(crate) fn server_config(
     )
 }
 
-/// The configuration of connections to other servers, or of an operator.
+/// Returns the configuration for outgoing connections of a server or an operator.
 pub(crate) fn client_config(
     credentials: &Credentials,
     verifier: Arc<ClusterVerifier>,
@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_newest_version_in_common_comes_first() {
+    fn protocol_versions_are_listed_newest_first() {
         assert_eq!(
             peer_protocols(&(2..=3)),
             [b"synced-peer/3", b"synced-peer/2"]

@@ -1,4 +1,4 @@
-//! Keeps a server connected to a peer: reconnects with backoff.
+//! Keeps a server connected to a peer by reconnecting with backoff.
 
 use std::{net::SocketAddr, time::Duration};
 
@@ -19,7 +19,8 @@ use crate::{
     limits,
 };
 
-/// Connects to one peer, again after each lost connection. Of two servers, the one with the lower id connects.
+/// Connects to one peer, and reconnects whenever the connection is lost. Runs on the server with
+/// the lower id.
 #[derive(Debug)]
 pub(super) struct Reconnector {
     context: ConnectContext,
@@ -62,7 +63,7 @@ impl Reconnector {
         }
     }
 
-    /// A peer that was connected a moment ago is also tried at its `last_address`.
+    /// `last_address` is the address of the previous connection, for fast reconnect attempts.
     async fn connect(
         &mut self,
         last_address: Option<SocketAddr>,
@@ -103,7 +104,8 @@ fn log_unreachable(throttle: &mut LogThrottle<String>, peer: &PeerAddress, why: 
 struct ReconnectBackoff(Duration);
 
 impl ReconnectBackoff {
-    /// After a connection that was stable or timed out there is no delay. Others may be refused again and again.
+    /// Resets the delay if the connection was stable or timed out. Any other short-lived connection
+    /// may have been refused, so the backoff continues.
     fn after_connection(&mut self, time: Duration, end: &ConnectionError) {
         if time >= limits::PEER_STABLE_TIME_MIN || *end == ConnectionError::TimedOut {
             self.0 = Duration::ZERO;

@@ -1,4 +1,4 @@
-//! Why connections between servers are refused, and how this is logged.
+//! Classifies and logs refused peer connections.
 
 use std::{
     fmt,
@@ -22,13 +22,14 @@ const CERTIFICATE_EXPIRED: u64 = 0x100 + 45;
 const UNKNOWN_CA: u64 = 0x100 + 48;
 /// `CONNECTION_REFUSED` of RFC 9000 section 20.1.
 const CONNECTION_REFUSED: u64 = 0x02;
-/// `APPLICATION_ERROR` of the same section: the application closed the connection before the handshake was complete.
+/// `APPLICATION_ERROR` of RFC 9000 section 20.1: the application closed the connection during the
+/// handshake.
 const APPLICATION_ERROR: u64 = 0x0c;
-/// The certificate names an authority of the right name, but another one signed it.
+/// Sent if the certificate's issuer has the expected name but a different key.
 const DECRYPT_ERROR: u64 = 0x100 + 51;
 const CERTIFICATE_REQUIRED: u64 = 0x100 + 116;
 
-/// Why an incoming connection is refused.
+/// The reason why an incoming connection is refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RefusalReason {
     NoCertificate,
@@ -43,19 +44,18 @@ const REFUSAL_REASONS: usize = RefusalReason::ProtocolViolation as usize + 1;
 impl fmt::Display for RefusalReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::NoCertificate => "it showed no certificate",
-            Self::OtherCluster => "its certificate is none of this cluster, or out of date",
-            Self::OtherVersion => {
-                "it speaks no version of the protocol between servers that this one speaks; upgrade by one version at a time"
-            }
-            Self::UnknownServer => "it is not a member of the cluster",
-            Self::ProtocolViolation => "it did not keep to the protocol between servers",
+            Self::NoCertificate => "no certificate was presented",
+            Self::OtherCluster => "the certificate is from another cluster or has expired",
+            Self::OtherVersion => "no common peer protocol version; upgrade one version at a time",
+            Self::UnknownServer => "not a member of the cluster",
+            Self::ProtocolViolation => "peer protocol violation",
         })
     }
 }
 
 impl RefusalReason {
-    /// Why a handshake failed; `None` if a side aborted it or timed out, which is no violation.
+    /// Classifies a failed handshake. Returns `None` if the handshake was aborted or timed out,
+    /// which is not a violation.
     pub(crate) fn of(error: &ConnectionError) -> Option<Self> {
         match code(error).map(u64::from) {
             None | Some(APPLICATION_ERROR) => None,
@@ -84,13 +84,14 @@ pub(crate) fn describe(error: &ConnectionError) -> String {
     }
     match code(error).map(u64::from) {
         Some(CERTIFICATE_REQUIRED | UNKNOWN_CA | BAD_CERTIFICATE | DECRYPT_ERROR) => {
-            "it does not take the certificate of this side; are both of one cluster?".to_owned()
+            "the server rejected the local certificate; check that both belong to the same cluster"
+                .to_owned()
         }
-        Some(CERTIFICATE_EXPIRED) => "the certificate of this side has expired".to_owned(),
-        Some(CONNECTION_REFUSED) => "it lets nobody in, as when it is stopping or full".to_owned(),
-        Some(NO_APPLICATION_PROTOCOL) => {
-            "it speaks no version of the protocol that this side speaks".to_owned()
+        Some(CERTIFICATE_EXPIRED) => "the local certificate has expired".to_owned(),
+        Some(CONNECTION_REFUSED) => {
+            "connection refused; the server may be full or stopping".to_owned()
         }
+        Some(NO_APPLICATION_PROTOCOL) => "no common protocol version".to_owned(),
         _ => sanitize(error),
     }
 }

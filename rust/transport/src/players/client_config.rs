@@ -7,26 +7,28 @@ use crate::{
     socket::simulated::PacketNetwork, tls::trust::Trust,
 };
 
-/// How a client connects to its server.
+/// The configuration of a client endpoint.
 #[derive(Debug, Clone)]
 pub struct ClientEndpointConfig {
-    /// The server, or the servers of a cluster. A fingerprint in it takes precedence over `trust`.
+    /// The server, or the servers of a cluster. A fingerprint in the address takes precedence over
+    /// `trust`.
     pub server: ServerAddress,
-    /// Which certificates are accepted.
+    /// The server certificates to accept.
     pub trust: Trust,
     /// How long one [`Output::Connect`](synced_protocol::link::Output::Connect) may take.
     pub connect_timeout: Duration,
-    /// Whether the system may be given several packets at once (GSO). Without it, a capture on loopback shows each packet by
-    /// itself.
+    /// Whether to use generic segmentation offload (GSO). Disable it to see individual packets in a
+    /// capture on the loopback interface.
     pub segmentation_offload: bool,
-    /// A network to use instead of the system's.
+    /// A simulated network to use instead of the system's sockets.
     pub network: Option<Arc<dyn PacketNetwork>>,
     /// Emulates a bad network on the system's sockets.
     pub conditioner: Option<NetworkConditioner>,
 }
 
 impl ClientEndpointConfig {
-    /// A client of `server` with the default [`Trust`] and [`CONNECT_TIMEOUT`](limits::CONNECT_TIMEOUT).
+    /// Creates a configuration with the default [`Trust`] and
+    /// [`CONNECT_TIMEOUT`](limits::CONNECT_TIMEOUT).
     #[must_use]
     pub fn new(server: ServerAddress) -> Self {
         Self {

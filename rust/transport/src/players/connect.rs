@@ -1,4 +1,5 @@
-//! Connects a client to a server: resolves names, tries addresses in parallel, retries until the timeout.
+//! Connects a client to a server: resolves names, tries addresses in parallel, retries until the
+//! timeout.
 
 use std::{
     fmt,
@@ -32,7 +33,7 @@ use crate::{
     tls::trust::{TrustPolicy, TrustVerifier},
 };
 
-/// Connects to one of the configured servers, or to another server that they named.
+/// Connects to one of the configured servers, or to the target of a redirect.
 #[derive(Debug)]
 pub(crate) struct Connector {
     config: ClientEndpointConfig,
@@ -41,12 +42,13 @@ pub(crate) struct Connector {
     attempt_count: AtomicUsize,
 }
 
-/// Why the connection to one address failed, the least informative reason first.
+/// The reason why connecting to one address failed. Variants are ordered from least to most
+/// informative.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum ConnectFailure {
-    /// This machine cannot send to the address, for example since it has no IPv6.
+    /// This machine cannot send to the address, for example because it has no IPv6 support.
     Impossible(String),
-    /// There was no response. This is worth a retry.
+    /// The server did not respond. The attempt is retried.
     TimedOut,
     Unreachable(String),
     Untrusted(String),
@@ -61,7 +63,7 @@ impl Connector {
         })
     }
 
-    /// Returns a connection, or why there is none, within the timeout.
+    /// Connects within the configured timeout, or returns the reason for the failure.
     pub(crate) async fn connect(
         self: Arc<Self>,
         to: Target,
@@ -83,7 +85,8 @@ impl Connector {
         }
     }
 
-    /// Each connection starts with another server, so that one that misbehaves does not block the others forever.
+    /// Each connection starts with a different server, so that a faulty server cannot block the
+    /// others forever.
     fn rotated_hosts(&self) -> Vec<HostPort> {
         let mut targets = self.config.server.hosts().to_vec();
         let first = self.attempt_count.fetch_add(1, Relaxed) % targets.len();
@@ -159,7 +162,7 @@ impl Connector {
         })
     }
 
-    /// Each attempt has a new socket, so that no state is left of a network that has changed since.
+    /// Each attempt uses a new socket, because the machine's network may have changed.
     fn endpoint_for(&self, remote: IpAddr) -> std::io::Result<Endpoint> {
         let socket = BoundSocket::to_reach(remote, self.config.network.as_ref())?;
         let config = client_endpoint_config();
@@ -172,15 +175,15 @@ impl Connector {
     fn timeout_reason(&self, targets: &[HostPort]) -> CloseReason {
         let names: Vec<_> = targets.iter().map(HostPort::to_string).collect();
         CloseReason::Unreachable(format!(
-            "no answer from {} within {:?}; is the server running there, and does its UDP port get through?",
+            "no answer from {} within {:?}; check that the server is running and that its UDP port is reachable",
             names.join(", "),
             self.config.connect_timeout,
         ))
     }
 }
 
-/// Happy Eyeballs (RFC 8305): starts the next attempt without waiting for the previous one to fail, and returns the first
-/// connection that is established.
+/// Happy Eyeballs (RFC 8305): starts each attempt without waiting for the previous attempt to fail,
+/// and returns the first established connection.
 async fn happy_eyeballs<A>(
     mut attempts: impl ExactSizeIterator<Item = A>,
 ) -> Result<EstablishedConnection, ConnectFailure>
@@ -203,7 +206,7 @@ where
             ended = running.join_next() => match ended {
                 Some(Ok(Ok(established))) => return Ok(established),
                 Some(Ok(Err(failure))) => outcome = outcome.max(failure),
-                Some(Err(error)) => tracing::error!("an attempt to connect ended in an unforeseen way: {error}"),
+                Some(Err(error)) => tracing::error!("a connection attempt failed with an internal error: {error}"),
                 None => return Err(outcome),
             },
             () = next_attempt => {}
@@ -224,12 +227,12 @@ fn connect_failure(
         ConnectionError::ConnectionClosed(close)
             if close.error_code == quinn::TransportErrorCode::CONNECTION_REFUSED =>
         {
-            "the server refused, as it does when it is full or stopping".to_owned()
+            "the server refused the connection; it may be full or stopping".to_owned()
         }
         ConnectionError::ConnectionClosed(close)
             if u64::from(close.error_code) == NO_APPLICATION_PROTOCOL =>
         {
-            "something else than a synced server answers there".to_owned()
+            "the remote endpoint is not a synced server".to_owned()
         }
         error => sanitize(error),
     };

@@ -22,7 +22,7 @@ use crate::{
 #[derive(Debug)]
 pub(crate) enum BoundSocket {
     System(UdpSocket),
-    /// With the seed of the endpoint's random numbers.
+    /// Includes the seed for the endpoint's random number generator.
     Simulated(Arc<dyn PacketSocket>, [u8; 32]),
 }
 
@@ -102,7 +102,8 @@ impl BoundSocket {
     }
 }
 
-/// Binds a socket to `address`. The unspecified IPv6 address receives IPv4 as well, if the system supports it.
+/// Binds a socket to `address`. The unspecified IPv6 address receives IPv4 as well, if the system
+/// supports it.
 pub(crate) fn bind(address: SocketAddr) -> io::Result<UdpSocket> {
     let socket = Socket::new(
         Domain::for_address(address),
@@ -110,7 +111,7 @@ pub(crate) fn bind(address: SocketAddr) -> io::Result<UdpSocket> {
         Some(Protocol::UDP),
     )?;
     if address.is_ipv6() && address.ip().is_unspecified() && socket.set_only_v6(false).is_err() {
-        tracing::debug!("this system keeps IPv4 and IPv6 apart: {address} hears IPv6 alone");
+        tracing::debug!("dual-stack sockets are unavailable: {address} accepts only IPv6");
     }
     enlarge_buffers(&socket);
     socket.set_nonblocking(true)?;
@@ -118,9 +119,10 @@ pub(crate) fn bind(address: SocketAddr) -> io::Result<UdpSocket> {
     Ok(socket.into())
 }
 
-/// Packets of many clients can arrive before the thread wakes up once; what exceeds the buffer is lost.
+/// Packets from many clients can arrive before the thread wakes up, and packets that overflow the
+/// buffer are lost.
 fn enlarge_buffers(socket: &Socket) {
-    // If less is granted, the log says so.
+    // A failure is logged below.
     let _ = socket.set_recv_buffer_size(SOCKET_BUFFER_BYTES);
     let _ = socket.set_send_buffer_size(SOCKET_BUFFER_BYTES);
     let granted = socket.recv_buffer_size().unwrap_or(0);
@@ -128,7 +130,7 @@ fn enlarge_buffers(socket: &Socket) {
         tracing::debug!(
             granted,
             wanted = SOCKET_BUFFER_BYTES,
-            "small socket buffer; on Linux net.core.rmem_max and wmem_max raise it"
+            "the socket buffer is smaller than requested; on Linux, raise net.core.rmem_max and wmem_max"
         );
     }
 }

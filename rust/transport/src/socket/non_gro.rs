@@ -1,8 +1,8 @@
 //! A UDP socket without generic receive offload (GRO).
 //!
-//! With GRO the system delivers up to 64 packets of one sender as one, and QUIC allocates room for 32 of those: 2.4 MB for each
-//! socket. This is worth it for a server's only socket, but not for a player, who receives few packets and has a socket for each
-//! server that might lead.
+//! With GRO, the system coalesces up to 64 packets from one sender, and quinn allocates buffers for
+//! 32 such batches: 2.4 MB per socket. This pays off for a server's single socket. A client
+//! receives few packets and has one socket per server, so it disables GRO.
 
 use std::{
     io::{self, IoSliceMut},
@@ -131,7 +131,7 @@ mod tests {
     async fn packets_that_were_sent_together_are_received_separately() {
         let whole = plain::wrap(socket(), &TokioRuntime).unwrap();
         if whole.max_receive_segments() == 1 {
-            eprintln!("this system keeps packets apart by itself");
+            eprintln!("this system does not coalesce packets");
             return;
         }
         assert_eq!(received(whole).await, [3 * PACKET_BYTES]);

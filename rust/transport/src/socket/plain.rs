@@ -1,7 +1,8 @@
-//! A UDP socket without the options that QUIC likes to have.
+//! A fallback UDP socket for systems that lack the socket options that quinn requires.
 //!
-//! quinn insists on marks of congestion and on the address that a packet was sent to. Wine has no such socket options, and neither
-//! have what is built on it: Proton on a Steam Deck or a Steam Frame. QUIC works without; it only hears of congestion by loss.
+//! quinn requires explicit congestion notification (ECN) and the destination address of each
+//! packet. Wine does not support these options, and neither does Proton on a Steam Deck or Steam
+//! Frame. QUIC works without them, but then detects congestion only through loss.
 
 use std::{
     fmt,
@@ -18,17 +19,19 @@ use quinn::{
 };
 use tokio::{io::ReadBuf, net::UdpSocket};
 
-/// Windows says so of a packet that is larger than the buffer, which none of ours is.
+/// `WSAEMSGSIZE`: Windows received a packet that is larger than the buffer. Valid packets always
+/// fit.
 const PACKET_TOO_LARGE: i32 = 10040;
 
-/// Registers a socket with the runtime, with as many of quinn's options as the system has: all or none.
+/// Registers a socket with the runtime. Falls back to a plain socket if the system lacks quinn's
+/// socket options.
 pub(crate) fn wrap(
     socket: std::net::UdpSocket,
     runtime: &impl Runtime,
 ) -> io::Result<Arc<dyn AsyncUdpSocket>> {
     let same = socket.try_clone()?;
     runtime.wrap_udp_socket(socket).or_else(|error| {
-        tracing::debug!("this system has plain UDP sockets alone: {error}");
+        tracing::debug!("falling back to a plain UDP socket: {error}");
         wrap_plain(same)
     })
 }
@@ -51,7 +54,7 @@ impl AsyncUdpSocket for PlainSocket {
     fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
         match self.0.try_send_to(transmit.contents, transmit.destination) {
             Err(error) if error.kind() != io::ErrorKind::WouldBlock => {
-                // Lost like any other packet: QUIC sends it again, or gives up in time.
+                // Treat the packet as lost. QUIC retransmits its data or eventually times out.
                 tracing::debug!("could not send to {}: {error}", transmit.destination);
                 Ok(())
             }
@@ -90,7 +93,8 @@ impl AsyncUdpSocket for PlainSocket {
     }
 }
 
-/// Each connection waits by one of its own, since the socket itself would wake only the last that asked.
+/// Each connection has its own poller, because the socket would wake only the last task that polled
+/// it.
 struct WritablePoller {
     socket: Arc<PlainSocket>,
     waiting: Option<Pin<Box<dyn Future<Output = io::Result<()>> + Send + Sync>>>,
@@ -129,7 +133,7 @@ mod tests {
         tls::trust::TrustPolicy,
     };
 
-    /// A system whose sockets lack what quinn insists on.
+    /// A runtime whose sockets lack the options that quinn requires.
     #[derive(Debug)]
     struct Wine;
 
@@ -148,7 +152,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn where_sockets_lack_options_players_connect_and_large_things_arrive() {
+    async fn plain_sockets_connect_and_transfer_large_payloads() {
         let sent: Vec<u8> = (0..300_000_u32).map(|n| n.to_le_bytes()[1]).collect();
         let identity = ServerIdentity::self_signed().unwrap();
         let server_socket = wrap(bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap(), &Wine).unwrap();

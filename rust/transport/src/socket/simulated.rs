@@ -1,7 +1,8 @@
-//! The interface below QUIC to a simulated network.
+//! The interface between QUIC and a simulated network.
 //!
-//! A simulation provides a [`PacketNetwork`], calls [`clock::simulate`](crate::clock::simulate), and runs everything within one
-//! runtime whose clock is paused: time then passes only while every task waits, and a minute takes seconds.
+//! A simulation provides a [`PacketNetwork`], calls [`clock::simulate`](crate::clock::simulate),
+//! and runs all endpoints in one runtime with a paused clock. Time then advances only when all
+//! tasks are idle, so a simulated minute takes seconds.
 
 use std::{
     fmt,
@@ -17,15 +18,16 @@ use quinn::{
     udp::{RecvMeta, Transmit},
 };
 
-/// A simulated network, as one host sees it.
+/// One host's view of a simulated network.
 pub trait PacketNetwork: fmt::Debug + Send + Sync {
-    /// Opens a socket at this address; port 0 stands for any free port, the unspecified address for the host's own.
+    /// Binds a socket. Port 0 selects a free port, and the unspecified address selects the host's
+    /// address.
     ///
     /// # Errors
-    /// If the address is in use or not the host's.
+    /// Returns an error if the address is in use or does not belong to the host.
     fn bind(&self, address: SocketAddr) -> io::Result<Arc<dyn PacketSocket>>;
 
-    /// The seed of an endpoint's random numbers, another one for each.
+    /// Returns a new seed for an endpoint's random number generator.
     fn seed(&self) -> [u8; 32];
 }
 
@@ -37,7 +39,7 @@ pub trait PacketSocket: fmt::Debug + Send + Sync {
     /// Sends one packet, which may be lost.
     fn send(&self, to: SocketAddr, packet: &[u8]);
 
-    /// The next packet that was received, and its source. Wakes the task when there is one.
+    /// Polls for the next received packet and its source address.
     fn poll_receive(&self, cx: &mut Context<'_>) -> Poll<(SocketAddr, Vec<u8>)>;
 }
 

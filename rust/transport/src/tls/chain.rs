@@ -7,7 +7,7 @@ use super::crypto::crypto_provider;
 
 /// `serverAuth` of RFC 5280 section 4.2.1.12, as DER without tag and length.
 const SERVER_AUTHENTICATION: &[u8] = &[43, 6, 1, 5, 5, 7, 3, 1];
-/// `clientAuth` of the same section.
+/// `clientAuth` of RFC 5280 section 4.2.1.12.
 const CLIENT_AUTHENTICATION: &[u8] = &[43, 6, 1, 5, 5, 7, 3, 2];
 
 /// The extended key usage that a certificate must have.
@@ -17,11 +17,11 @@ pub(crate) enum CertificateUsage {
     Client,
 }
 
-/// Whether `authority` signed `leaf`, directly or through `intermediates`, and `leaf` is valid now for this usage. Names are not
-/// checked.
+/// Verifies that `authority` signed `leaf`, directly or through `intermediates`, and that `leaf` is
+/// currently valid for `usage`. Names are not checked.
 ///
 /// # Errors
-/// Why not.
+/// Returns a description of the problem if verification fails.
 pub(crate) fn check_chain(
     leaf: &CertificateDer<'_>,
     intermediates: &[CertificateDer<'_>],
@@ -54,14 +54,16 @@ pub(crate) fn check_chain(
 
 fn describe(error: Error) -> String {
     match error {
-        Error::CertExpired { .. } => "it has expired".to_owned(),
+        Error::CertExpired { .. } => "the certificate has expired".to_owned(),
         Error::CertNotValidYet { .. } => {
-            "it is not valid yet; is this machine's clock right?".to_owned()
+            "the certificate is not valid yet; check this machine's clock".to_owned()
         }
         Error::UnknownIssuer | Error::InvalidSignatureForPublicKey => {
             "the authority did not sign it".to_owned()
         }
-        Error::RequiredEkuNotFoundContext(_) => "it is not meant for that".to_owned(),
+        Error::RequiredEkuNotFoundContext(_) => {
+            "the certificate is not valid for this usage".to_owned()
+        }
         other => other.to_string(),
     }
 }

@@ -1,4 +1,4 @@
-//! Reads and writes the small files of certificates and keys.
+//! Reads and writes certificate and key files.
 
 use std::{
     fs::{self, OpenOptions},
@@ -13,11 +13,11 @@ pub(crate) fn read(path: &Path) -> Result<String, TransportError> {
         .map_err(|error| TransportError::file(path, format!("cannot be read: {error}")))
 }
 
-/// Writes a file atomically, readable by its owner only. An existing file is left as it is.
+/// Atomically creates a file that only its owner can read. An existing file is left unchanged.
 pub(crate) fn write_new(path: &Path, text: &str) -> Result<(), TransportError> {
     let draft = draft_of(path);
     let written = write_private(&draft, text).and_then(|()| publish(&draft, path));
-    // The draft has been published or is useless: in both cases its name can be removed.
+    // The draft is no longer needed, whether or not publishing succeeded.
     let _ = fs::remove_file(&draft);
     written.map_err(|error| TransportError::file(path, format!("cannot be written: {error}")))
 }
@@ -37,7 +37,8 @@ fn write_private(path: &Path, text: &str) -> io::Result<()> {
     file.sync_all()
 }
 
-/// Renames the draft unless the file exists. On file systems without hard links the last of two concurrent writers wins.
+/// Renames the draft unless the file exists. On file systems without hard links the last of two
+/// concurrent writers wins.
 fn publish(draft: &Path, path: &Path) -> io::Result<()> {
     match fs::hard_link(draft, path) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(()),

@@ -47,7 +47,8 @@ impl std::error::Error for InvalidFingerprint {}
 impl FromStr for Fingerprint {
     type Err = InvalidFingerprint;
 
-    /// Accepts upper and lower case, with or without colons between the bytes, as certificate tools print them.
+    /// Accepts upper and lower case, with or without colons between the bytes, as certificate tools
+    /// print them.
     fn from_str(text: &str) -> Result<Self, InvalidFingerprint> {
         let mut bytes = [0; BYTES];
         let mut digits = text.chars().filter(|&c| c != ':').map(hex_value);

@@ -16,23 +16,22 @@ use super::{
 };
 use crate::error::TransportError;
 
-/// The certificate's file in the folder of [`ServerIdentity::load_or_create`].
+/// The name of the certificate file that [`ServerIdentity::load_or_create`] uses.
 pub const CERTIFICATE_FILE: &str = "cert.pem";
-/// The private key's file in the folder of [`ServerIdentity::load_or_create`].
+/// The name of the private key file that [`ServerIdentity::load_or_create`] uses.
 pub const KEY_FILE: &str = "key.pem";
 
 const SUBJECT_NAMES: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 
-/// A certificate chain with the private key that belongs to it.
+/// A certificate chain and its private key.
 #[derive(Debug, Clone)]
 pub struct ServerIdentity {
     certified: Arc<CertifiedKey>,
     fingerprint: Fingerprint,
-    /// Derives secrets that stay the same as long as the key does.
     key_derivation: KeyDerivation,
 }
 
-/// Derives the secrets of an endpoint that must survive its restart.
+/// Derives secrets from the private key, so that they survive a restart.
 #[derive(Clone)]
 pub(crate) struct KeyDerivation(hmac::Key);
 
@@ -42,7 +41,7 @@ impl KeyDerivation {
         Self(hmac::Key::new(hmac::HMAC_SHA256, secret.as_ref()))
     }
 
-    /// Returns a secret for one purpose, which reveals nothing about others.
+    /// Returns the secret for `purpose`. Secrets for different purposes are independent.
     pub(crate) fn derive(&self, purpose: &str) -> [u8; 32] {
         let mut secret = [0; 32];
         secret.copy_from_slice(hmac::sign(&self.0, purpose.as_bytes()).as_ref());
@@ -57,10 +56,10 @@ impl fmt::Debug for KeyDerivation {
 }
 
 impl ServerIdentity {
-    /// A new identity for the lifetime of this process.
+    /// Generates a self-signed identity in memory.
     ///
     /// # Errors
-    /// If the system has no randomness.
+    /// Returns [`TransportError::System`] if key generation fails.
     pub fn self_signed() -> Result<Self, TransportError> {
         let key = KeyPair::generate().map_err(certificate_error)?;
         let certificate = certificate_for(&key).map_err(certificate_error)?;
@@ -68,13 +67,13 @@ impl ServerIdentity {
         Self::certified(vec![certificate.der().clone()], key).map_err(certificate_error)
     }
 
-    /// The identity in the folder `dir`, created by the first call.
+    /// Loads the identity from the folder `dir`, and creates the identity if it does not exist.
     ///
-    /// Only the owner can read the key's file. Existing files are never overwritten, and files are written atomically, so that
-    /// neither a crash nor a concurrent process leaves a broken identity.
+    /// Only the owner can read the key file. Files are written atomically and never overwritten, so
+    /// neither a crash nor a concurrent process can corrupt the identity.
     ///
     /// # Errors
-    /// If a file cannot be read, written or parsed; the error names it.
+    /// Returns [`TransportError::File`] if a file cannot be read, written or parsed.
     pub fn load_or_create(dir: &Path) -> Result<Self, TransportError> {
         let (certificate, key) = (dir.join(CERTIFICATE_FILE), dir.join(KEY_FILE));
         if !key.exists() {
@@ -92,18 +91,22 @@ impl ServerIdentity {
         Self::load(&certificate, &key)
     }
 
-    /// The identity in two PEM files: the certificate chain, the server's own certificate first, and the private key.
+    /// Loads an identity from two PEM files: the certificate chain, starting with the server's
+    /// certificate, and the private key.
     ///
     /// # Errors
-    /// If a file cannot be read or parsed; the error names it.
+    /// Returns [`TransportError::File`] if a file cannot be read or parsed.
     pub fn load(certificates: &Path, key: &Path) -> Result<Self, TransportError> {
         let chain = read_certificates(certificates)?;
         let secret = PrivateKeyDer::from_pem_slice(read(key)?.as_bytes()).map_err(|error| {
-            TransportError::file(key, format!("holds no private key in PEM form: {error}"))
+            TransportError::file(
+                key,
+                format!("contains no private key in PEM format: {error}"),
+            )
         })?;
         Self::certified(chain, secret).map_err(|error| {
             let problem = format!(
-                "does not fit the certificate in {}: {error}",
+                "does not match the certificate in {}: {error}",
                 certificates.display()
             );
             TransportError::file(key, problem)
@@ -151,7 +154,7 @@ impl ServerIdentity {
     }
 }
 
-/// The certificates of a PEM file, at least one.
+/// Reads the certificates of a PEM file. Fails if the file contains no certificate.
 pub(crate) fn read_certificates(
     path: &Path,
 ) -> Result<Vec<CertificateDer<'static>>, TransportError> {
@@ -161,7 +164,7 @@ pub(crate) fn read_certificates(
     if certificates.is_empty() {
         return Err(TransportError::file(
             path,
-            "holds no certificate in PEM form",
+            "contains no certificate in PEM format",
         ));
     }
     Ok(certificates)
@@ -185,7 +188,7 @@ fn reject_missing_key(certificate: &Path, key: &Path) -> Result<(), TransportErr
         return Ok(());
     }
     let problem = format!(
-        "is missing, but {} is there; bring the key back or remove the certificate",
+        "is missing, but {} exists; restore the key or remove the certificate",
         certificate.display()
     );
     Err(TransportError::file(key, problem))

@@ -9,7 +9,7 @@ use rustls::{
 
 use super::identity::ServerIdentity;
 
-/// What an endpoint presents to its clients.
+/// The certificate that an endpoint presents to its clients.
 #[derive(Debug, Clone)]
 pub struct ServedCertificate(Arc<RwLock<Arc<CertifiedKey>>>);
 
@@ -18,7 +18,7 @@ impl ServedCertificate {
         Self(Arc::new(RwLock::new(identity.certified_key())))
     }
 
-    /// Presents this certificate to whoever connects from now on. Connections that exist go on.
+    /// Replaces the certificate for new connections. Existing connections are not affected.
     pub fn replace(&self, identity: &ServerIdentity) {
         *self.0.write().unwrap_or_else(PoisonError::into_inner) = identity.certified_key();
     }

@@ -1,4 +1,4 @@
-//! Verifies servers' certificates for rustls, and keeps the reason of a rejection.
+//! Verifies server certificates for rustls, and records the reason for a rejection.
 
 use std::{fmt::Debug, sync::OnceLock};
 
@@ -16,7 +16,7 @@ pub(crate) trait CertificatePolicy: Debug + Send + Sync {
     /// Checks the certificate `leaf` of the server `name`.
     ///
     /// # Errors
-    /// Why it is rejected.
+    /// Returns the reason if the certificate is rejected.
     fn check(
         &self,
         leaf: &CertificateDer<'_>,
@@ -48,7 +48,7 @@ impl<P> ServerVerifier<P> {
         self.policy
     }
 
-    /// Why the certificate was rejected, in words for the game's developer.
+    /// Returns a message for the game's developer if the certificate was rejected.
     pub(crate) fn rejection(&self) -> Option<&str> {
         self.rejection.get().map(String::as_str)
     }
@@ -77,7 +77,7 @@ impl<P: CertificatePolicy> ServerCertVerifier for ServerVerifier<P> {
         _certificate: &CertificateDer<'_>,
         _signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        Err(Error::General("QUIC has no TLS 1.2".to_owned()))
+        Err(Error::General("QUIC does not support TLS 1.2".to_owned()))
     }
 
     fn verify_tls13_signature(

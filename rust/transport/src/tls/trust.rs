@@ -1,4 +1,4 @@
-//! Which server certificates a client accepts.
+//! A client's trust in server certificates.
 
 use std::{
     net::IpAddr,
@@ -22,25 +22,29 @@ use super::{
 };
 use crate::error::TransportError;
 
-/// Which server certificates a client accepts. A fingerprint in the server's address takes precedence.
+/// The server certificates that a client accepts. A fingerprint in the server address takes
+/// precedence.
 ///
-/// In any case the server must prove in the handshake that it has the certificate's key.
+/// In every mode, the server must prove during the handshake that it holds the certificate's
+/// private key.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Trust {
-    /// The certificate with this fingerprint, whatever its names and dates, and certificates that it signed for servers, whatever
-    /// their names: if it is the authority of a cluster, all of its servers.
+    /// Accepts the certificate with this fingerprint, regardless of its names and dates. Also
+    /// accepts server certificates that it has signed, regardless of their names, so pinning a
+    /// cluster's authority trusts all servers of the cluster.
     Fingerprint(Fingerprint),
-    /// Certificates for the server's name that a root in this PEM file signed.
+    /// Accepts certificates that match the server's name and chain to a root in this PEM file.
     Roots(PathBuf),
-    /// Certificates for the server's name that one of the system's trusted roots signed.
+    /// Accepts certificates that match the server's name and chain to one of the system's trusted
+    /// roots.
     SystemRoots,
-    /// Any certificate of a server on this machine, so that development needs no configuration: this traffic does not leave the
-    /// machine. For other servers the same as [`SystemRoots`](Self::SystemRoots).
+    /// Accepts any certificate from a loopback address, so that local development needs no
+    /// configuration. Other servers are verified as with [`SystemRoots`](Self::SystemRoots).
     #[default]
     LoopbackOrSystem,
 }
 
-/// [`Trust`] with its files read.
+/// A [`Trust`] whose files have been loaded.
 #[derive(Debug, Clone)]
 pub(crate) enum TrustPolicy {
     Pinned(Fingerprint),
@@ -60,7 +64,8 @@ impl TrustPolicy {
         })
     }
 
-    /// The verifier for a server at `ip`. May block while it reads the system's roots.
+    /// Returns the verifier for a server at `ip`. May block while reading the system's root
+    /// certificates.
     pub(crate) fn verifier(&self, ip: IpAddr) -> Result<Arc<TrustVerifier>, TransportError> {
         let accepts = match self {
             Self::Pinned(pin) => AcceptedCertificates::Only(*pin),
@@ -80,7 +85,7 @@ fn read_roots(path: &PathBuf) -> Result<Arc<RootCertStore>, TransportError> {
         roots.add(certificate).map_err(|error| {
             TransportError::file(
                 path,
-                format!("holds a certificate that cannot be a root: {error}"),
+                format!("contains an invalid root certificate: {error}"),
             )
         })?;
     }
@@ -92,7 +97,8 @@ fn system_roots() -> Arc<RootCertStore> {
     ROOTS.get_or_init(|| Arc::new(read_system_roots())).clone()
 }
 
-/// Where Android keeps its roots, the place that updates reach first. rustls-native-certs does not look there.
+/// Android's root certificate folders, with the updatable folder first. rustls-native-certs does
+/// not search these folders.
 const ANDROID_ROOTS: [&str; 2] = [
     "/apex/com.android.conscrypt/cacerts",
     "/system/etc/security/cacerts",
@@ -159,14 +165,15 @@ impl CertificatePolicy for AcceptedCertificates {
                 let authority = authorities.find(|cert| Fingerprint::of(cert) == *pin);
                 let authority = authority.ok_or_else(|| {
                     format!(
-                        "its certificate has the SHA-256 fingerprint {presented}, but {pin} is expected; if the server was \
-                         given a new certificate, use the fingerprint that it shows at its start"
+                        "the server's certificate has the SHA-256 fingerprint {presented}, but {pin} is expected; if the server was \
+                         given a new certificate, use the fingerprint that it prints at startup"
                     )
                 })?;
-                // Names do not matter: the pin stands for all servers of the authority.
+                // Names are not checked, because the pin covers all servers that the authority has
+                // signed.
                 let usage = CertificateUsage::Server;
                 check_chain(leaf, intermediates, authority, usage, now).map_err(|error| {
-                    format!("its certificate is not one that the authority with the expected fingerprint lets a server show: {error}")
+                    format!("the server's certificate is not a valid server certificate from the pinned authority: {error}")
                 })
             }
             Self::Nothing => Err(advice(presented, "this system has no root certificates")),
@@ -180,8 +187,8 @@ impl CertificatePolicy for AcceptedCertificates {
 
 fn advice(presented: Fingerprint, why: &str) -> String {
     format!(
-        "{why}; its certificate has the SHA-256 fingerprint {presented}: if your server shows this same fingerprint at its \
-         start, add \"#sha256={presented}\" to the server's address, otherwise do not connect"
+        "{why}; the server's certificate has the SHA-256 fingerprint {presented}. If your server prints the same fingerprint at \
+         startup, add \"#sha256={presented}\" to the server address; otherwise, do not connect"
     )
 }
 

@@ -46,7 +46,7 @@ fn writes_reach_the_disk_in_order_and_each_completion_is_reported() {
         let (server, contents) = with_disk(behavior);
         server.outputs_all((1..=100).map(|id| PeerOutput::Store(write(id))));
         let mut done: Vec<_> = (0..100).map(|_| stored(&server)).collect();
-        // Each write of the slow disk completes in a thread of its own.
+        // Each write of the slow disk completes on a separate thread.
         done.sort_unstable();
         assert!(done.into_iter().eq(1..=100));
         let writes = contents.lock().unwrap().writes.clone();
@@ -95,8 +95,8 @@ fn players_and_peers_are_served_by_one_logic() {
         one.endpoint.next(),
         ServerEvent::Player(Event::Frame { .. })
     ));
-    two.sends(ServerId(1), "of a peer");
-    assert_eq!(one.frame(), "of a peer");
+    two.sends(ServerId(1), "from a peer");
+    assert_eq!(one.frame(), "from a peer");
     one.endpoint.outputs(Output::Frame {
         connection,
         bytes: "to a player".into(),

@@ -89,7 +89,7 @@ fn a_full_send_buffer_drops_the_oldest_datagrams_and_counts_them() {
 }
 
 #[test]
-fn many_clients_are_kept_apart() {
+fn frames_of_many_clients_are_not_mixed_up() {
     let (server, address) = ScriptedEndpoint::echo_server(server_config());
     let clients: Vec<_> = (0..20_u8)
         .map(|_| ScriptedEndpoint::client(client_config(address)))

@@ -33,7 +33,7 @@ async fn assert_disconnected(raw: &RawClient, expected: &str) {
     assert_broken(&raw.server.closed_reason(), expected);
 }
 
-/// The server still serves others.
+/// Asserts that the server still serves other clients.
 fn assert_serving(raw: &RawClient) {
     let other = ScriptedEndpoint::client(client_config(raw.address));
     let connection = other.connected();
@@ -66,7 +66,7 @@ async fn garbage_disconnects() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn a_stream_that_ends_within_a_frame_disconnects_after_the_frames_before() {
+async fn a_truncated_frame_disconnects_after_earlier_frames_are_delivered() {
     for partial in [&[5, 0][..], &[5, 0, 0, 0, 1, 2]] {
         let mut raw = RawClient::connect().await;
         raw.write(&framed(b"whole")).await;
@@ -74,7 +74,7 @@ async fn a_stream_that_ends_within_a_frame_disconnects_after_the_frames_before()
         raw.send.finish().unwrap();
         assert_eq!(close_code(&raw.connection).await, CloseCode::Malformed);
         assert_eq!(raw.server.frame().1, "whole");
-        assert_broken(&raw.server.closed_reason(), "within a frame");
+        assert_broken(&raw.server.closed_reason(), "mid-frame");
     }
 }
 
@@ -131,7 +131,7 @@ async fn neither_a_second_nor_a_unidirectional_stream_can_be_opened() {
     tokio::select! {
         biased;
         _ = raw.connection.open_bi() => panic!("a second stream was opened"),
-        _ = raw.connection.open_uni() => panic!("a stream of one direction was opened"),
+        _ = raw.connection.open_uni() => panic!("a unidirectional stream was opened"),
         echo = raw.receive.read_chunk(100, true) => assert_eq!(echo.unwrap().unwrap().bytes, framed(b"first")),
     }
 }
@@ -193,7 +193,7 @@ async fn a_client_that_stops_reading_is_disconnected_and_others_are_not_affected
     let sent_bytes = rounds as usize * BURST * MAX_FRAME_BYTES;
     assert!(
         sent_bytes >= SEND_QUEUE_BYTES_MAX,
-        "cut off after {sent_bytes} bytes"
+        "disconnected after {sent_bytes} bytes"
     );
 }
 

@@ -198,7 +198,7 @@ fn a_stop_aborts_attempts() {
     let attempt = client.connects();
     client.sends(attempt, "nowhere to go");
     client.closes(ConnectionId(u64::MAX), CloseCode::Done);
-    // The first attempt is in progress once a later one has failed.
+    // Once a later attempt has failed, the first attempt must be in progress.
     let later = client.connects_to(Target::At("no port:x".to_owned()));
     assert_eq!(client.closed().0, later);
     let last = client.join();
@@ -348,9 +348,9 @@ fn a_restarted_server_ends_old_connections_by_stateless_reset() {
     client.connected();
     relay.forward_to(again);
     let CloseReason::Unreachable(why) = client.closed_reason() else {
-        panic!("not by its word")
+        panic!("expected a stateless reset")
     };
-    assert!(why.contains("no longer knows this connection"), "{why}");
+    assert!(why.contains("connection was reset"), "{why}");
 }
 
 #[test]
@@ -401,7 +401,7 @@ fn a_full_server_refuses_connections_until_one_is_closed() {
 }
 
 #[test]
-fn an_address_in_use_is_an_error_that_says_so() {
+fn binding_an_address_in_use_reports_the_conflict() {
     let (_server, address) = ScriptedEndpoint::server(server_config());
     let mut config = server_config();
     config.listen = address;

@@ -138,7 +138,7 @@ async fn errors_name_the_server_that_does_not_respond() {
         assert!(error.contains(&address.to_string()), "{error}");
     }
     for (address, expected) in [
-        ("no-such-host.invalid:1", "has no address"),
+        ("no-such-host.invalid:1", "cannot resolve"),
         ("host:x", "not a port"),
     ] {
         let response = ask(address, &cluster.operator(), b"{}", TEST_TIMEOUT).await;
@@ -148,7 +148,7 @@ async fn errors_name_the_server_that_does_not_respond() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn a_server_that_stops_before_it_responds_says_so() {
+async fn a_server_that_stops_before_responding_reports_its_shutdown() {
     let cluster = TestCluster::new();
     let silent = cluster.start(1);
     let (address, operator) = (silent.peer_addr.to_string(), cluster.operator());
@@ -174,10 +174,7 @@ async fn only_the_operator_of_the_same_cluster_gets_a_response() {
     let error = why(ask_server(&server, &other.operator(), b"{}")
         .await
         .unwrap_err());
-    assert!(
-        error.contains("none of a server of the cluster dice"),
-        "{error}"
-    );
+    assert!(error.contains("not valid for cluster dice"), "{error}");
     assert!(server.events_so_far().is_empty());
 }
 
@@ -193,7 +190,7 @@ async fn the_port_for_players_accepts_no_operators() {
     )
     .await;
     let error = why(response.unwrap_err());
-    assert!(error.contains("no version of the protocol"), "{error}");
+    assert!(error.contains("no common protocol version"), "{error}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]

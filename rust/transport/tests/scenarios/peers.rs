@@ -148,8 +148,8 @@ fn a_killed_server_that_restarts_at_its_address_is_reconnected() {
     back.connects_to_peers(&[one.address()]);
     relay.forward_to(back.peer_addr);
     assert_eq!((one.down(), one.up(), back.up()), (TWO, TWO, ONE));
-    back.sends(ONE, "as if nothing had been");
-    assert_eq!(one.frame(), "as if nothing had been");
+    back.sends(ONE, "after the restart");
+    assert_eq!(one.frame(), "after the restart");
 }
 
 #[test]
@@ -164,7 +164,7 @@ fn an_idle_connection_is_kept_alive() {
 fn a_newer_connection_of_a_server_replaces_the_old_one() {
     let cluster = TestCluster::new();
     let (one, two) = cluster.pair();
-    // As if the server was restarted elsewhere before the other one noticed.
+    // Simulates a restart of server 1 on another machine before server 2 notices.
     let again = cluster.start(1);
     again.connects_to_peers(&[two.address()]);
     assert_eq!(again.up(), TWO);
@@ -240,7 +240,7 @@ fn servers_connect_only_with_a_common_protocol_version() {
 }
 
 #[test]
-fn operators_credentials_and_ports_in_use_are_errors_of_bind() {
+fn bind_fails_for_operator_credentials_and_ports_in_use() {
     let cluster = TestCluster::new();
     let bind = |config: PeerEndpointConfig| {
         let players = ServerEndpointConfig::new(loopback(), config.credentials.identity().clone());

@@ -154,7 +154,8 @@ fn the_ordered_stream_has_priority_over_bulk() {
 fn both_streams_are_delivered_before_a_close() {
     const FRAMES: u32 = 1000;
     let cluster = TestCluster::new();
-    // Frames queue up at a slow server, while the other one has its acknowledgements and closes.
+    // Frames queue up at the slow server, while the sender receives its acknowledgements and
+    // closes.
     let slow = |_: &PeerEvent| {
         std::thread::sleep(std::time::Duration::from_micros(200));
         None

@@ -1,4 +1,5 @@
-//! A server refuses connections from outside its cluster, and disconnects servers that violate the protocol.
+//! A server refuses connections from outside its cluster, and disconnects servers that violate the
+//! protocol.
 
 use std::{
     path::Path,
@@ -25,14 +26,14 @@ use synced_transport::{
 const PEER: &str = "synced-peer/1";
 const OPERATOR: &str = "synced-operator/1";
 
-/// Server 2, which knows server 1, which does not run.
+/// Starts server 2 with server 1 in its peer list. Server 1 is not running.
 fn start_server_2(cluster: &TestCluster) -> ScriptedServer {
     let server = cluster.start(2);
     server.connects_to_peers(&[unreachable_peer(1)]);
     server
 }
 
-/// The server's logic got no event, and the server still accepts the real server 1.
+/// Asserts that the logic received no events and that the server still accepts the real server 1.
 fn assert_undisturbed(cluster: &TestCluster, server: &ScriptedServer) {
     assert!(server.events_so_far().is_empty());
     connect_pair(&cluster.start(1), server);
@@ -63,7 +64,7 @@ fn close_reason(error: &ConnectionError) -> String {
         ConnectionError::ApplicationClosed(close) => {
             String::from_utf8(close.reason.to_vec()).unwrap()
         }
-        other => panic!("nothing was said: {other:?}"),
+        other => panic!("no close reason: {other:?}"),
     }
 }
 
@@ -111,7 +112,7 @@ async fn an_expired_certificate_is_refused() {
     let end = end_of(&cluster, &server, Some((&dir, SERVER_FILES)), PEER).await;
     assert_eq!(tls_alert(&end), EXPIRED);
     server.has_refused(1);
-    // A valid certificate that was made in the same way is accepted.
+    // A valid certificate that is created in the same way is accepted.
     let dir = cluster.server_files_until(1, SystemTime::now() + hour);
     let dialed = dial(&cluster, server.peer_addr, Some((&dir, SERVER_FILES)), PEER);
     let (_endpoint, connection) = dialed.await.unwrap();
@@ -133,16 +134,24 @@ async fn other_protocols_and_versions_are_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn the_certificate_decides_who_may_connect_as_what() {
+async fn the_certificate_determines_the_allowed_role() {
     let cluster = TestCluster::new();
     let server = start_server_2(&cluster);
     let [one, two, three] = [1, 2, 3].map(|number| cluster.server_files(number));
     let operator = cluster.operator_files();
     for (params, protocol, expected) in [
-        ((&*one, SERVER_FILES), OPERATOR, "it asks as an operator"),
-        ((&*operator, OPERATOR_FILES), PEER, "it talks like a server"),
-        ((&*two, SERVER_FILES), PEER, "lower number"),
-        ((&*three, SERVER_FILES), PEER, "lower number"),
+        (
+            (&*one, SERVER_FILES),
+            OPERATOR,
+            "a server used the operator protocol",
+        ),
+        (
+            (&*operator, OPERATOR_FILES),
+            PEER,
+            "an operator used the peer protocol",
+        ),
+        ((&*two, SERVER_FILES), PEER, "lower id"),
+        ((&*three, SERVER_FILES), PEER, "lower id"),
     ] {
         let end = close_reason(&end_of(&cluster, &server, Some(params), protocol).await);
         assert!(end.contains(expected), "{end}");
@@ -166,7 +175,7 @@ async fn a_server_without_the_two_streams_is_never_connected() {
             send.write_all(&[byte]).await.unwrap();
         }
         let end = close_reason(&connection.closed().await);
-        assert!(end.contains("did not keep to the protocol"), "{end}");
+        assert!(end.contains("protocol violation"), "{end}");
         server.has_refused(1);
         assert_undisturbed(&cluster, &server);
     }
@@ -224,7 +233,7 @@ async fn an_incomplete_reset_or_stopped_stream_disconnects() {
     assert_disconnected(raw, CloseCode::Malformed).await;
     let mut raw = RawPeer::connect().await;
     raw.bulk.1.stop(VarInt::from_u32(1)).unwrap();
-    // The server notices with its first frame after it has received STOP_SENDING.
+    // The server detects STOP_SENDING when it sends its next frame.
     while raw.connection.close_reason().is_none() {
         raw.server.sends_bulk(ServerId(1), "who reads this?");
         tokio::time::sleep(Duration::from_millis(1)).await;
@@ -255,7 +264,7 @@ async fn neither_a_third_nor_a_unidirectional_stream_can_be_opened() {
     tokio::select! {
         biased;
         _ = raw.connection.open_bi() => panic!("a third stream was opened"),
-        _ = raw.connection.open_uni() => panic!("a stream of one direction was opened"),
+        _ = raw.connection.open_uni() => panic!("a unidirectional stream was opened"),
         read = raw.ordered.1.read_exact(&mut frame) => read.unwrap(),
     }
     assert_eq!(&frame, b"\x04\0\0\0here");
@@ -308,7 +317,7 @@ async fn a_server_that_disappears_times_out() {
         ..
     } = raw;
     let id = ServerId(1);
-    // The server's packets reach nobody any more, as if the machine had failed.
+    // The server's packets no longer reach the peer, as if its machine had failed.
     endpoint
         .rebind(std::net::UdpSocket::bind("127.0.0.1:0").unwrap())
         .unwrap();

@@ -1,4 +1,4 @@
-//! Which server certificates a client accepts.
+//! A client's trust in server certificates.
 
 use std::net::SocketAddr;
 

@@ -1,4 +1,4 @@
-//! When a logic is woken.
+//! Wake-ups of a logic.
 
 use std::sync::mpsc;
 

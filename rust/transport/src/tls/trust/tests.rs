@@ -75,9 +75,9 @@ fn only_certificates_of_the_given_roots_are_accepted() {
     assert!(verify(&policy, &ServerIdentity::self_signed().unwrap()).is_err());
 }
 
-/// Each of Android's files holds one certificate, and what it says as text.
+/// Each of Android's files holds one PEM certificate and a text dump of its fields.
 #[test]
-fn roots_are_read_from_the_first_of_androids_folders_that_is_there() {
+fn roots_are_read_from_the_first_existing_android_folder() {
     let dir = TempDir::new();
     let root = ServerIdentity::load_or_create(dir.path()).unwrap();
     let pem = fs::read_to_string(dir.path().join(identity::CERTIFICATE_FILE)).unwrap();
@@ -101,5 +101,5 @@ fn a_root_file_that_cannot_be_used_is_an_error_that_names_it() {
     };
     assert!(wrong(&path).contains("roots.pem"));
     fs::write(&path, "").unwrap();
-    assert!(wrong(&path).contains("holds no certificate"));
+    assert!(wrong(&path).contains("contains no certificate"));
 }

@@ -1,4 +1,4 @@
-//! Servers of a cluster with a logic that the test scripts.
+//! Cluster servers with a scripted logic.
 
 use std::{fs, net::SocketAddr, sync::Arc, thread, time::SystemTime};
 
@@ -124,7 +124,7 @@ pub(crate) fn connect_pair(one: &ScriptedServer, two: &ScriptedServer) {
     two.up();
 }
 
-/// A running server, as the test controls it.
+/// A running server that the test controls.
 pub(crate) struct ScriptedServer {
     pub(crate) id: ServerId,
     pub(crate) endpoint: ScriptedEndpoint<ServerEvent>,
@@ -207,7 +207,7 @@ impl ScriptedServer {
     pub(crate) fn next_peer_event(&self) -> PeerEvent {
         match self.endpoint.next() {
             ServerEvent::Peer(event) => event,
-            ServerEvent::Player(event) => panic!("expected something of a peer, saw {event:?}"),
+            ServerEvent::Player(event) => panic!("expected a peer event, saw {event:?}"),
         }
     }
 
@@ -254,7 +254,10 @@ impl ScriptedServer {
     pub(crate) fn has_refused(&self, count: u64) {
         let begin = std::time::Instant::now();
         while self.stats.counters().refused < count {
-            assert!(begin.elapsed() < TEST_TIMEOUT, "nobody was refused");
+            assert!(
+                begin.elapsed() < TEST_TIMEOUT,
+                "timed out waiting for a refusal"
+            );
             thread::yield_now();
         }
     }

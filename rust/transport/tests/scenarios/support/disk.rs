@@ -21,7 +21,7 @@ pub(crate) enum DiskBehavior {
     FullLater,
 }
 
-/// The writes of a disk, also after it was closed.
+/// The writes that a disk has received. They remain readable after the disk is closed.
 #[derive(Debug, Default)]
 pub(crate) struct DiskContents {
     pub(crate) writes: Vec<StoreWrite>,

@@ -1,5 +1,5 @@
-//! Real endpoints with a logic that the test scripts.
-#![allow(dead_code, reason = "each test file uses its own part")]
+//! Real endpoints with a scripted logic.
+#![allow(dead_code, reason = "each test binary uses only some helpers")]
 
 pub(crate) mod cluster;
 pub(crate) mod disk;
@@ -31,7 +31,7 @@ use synced_transport::{
     ServerEndpoint, ServerEndpointConfig, ServerIdentity, TransportError, Waker,
 };
 
-/// A test that waits longer has failed.
+/// A test fails if it waits longer than this.
 pub(crate) const TEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns a logic's immediate reply to an event.
@@ -101,7 +101,7 @@ impl<E: From<Event>> Logic for ScriptedLogic<E> {
     }
 }
 
-/// A running endpoint, as the test controls it.
+/// A running endpoint that the test controls.
 pub(crate) struct ScriptedEndpoint<E = Event> {
     pub(crate) handle: DriverHandle<ScriptedLogic<E>>,
     events: mpsc::Receiver<E>,
@@ -179,7 +179,7 @@ impl ScriptedEndpoint {
         )
     }
 
-    /// A client that starts to connect.
+    /// Starts a client and connects it.
     pub(crate) fn client(config: ClientEndpointConfig) -> Self {
         let client = Self::idle_client(config);
         client.connects();
@@ -312,7 +312,7 @@ impl ConnectedPair {
         let (server, address) = ScriptedEndpoint::server(server_config());
         let client = ScriptedEndpoint::client(client_config(address));
         let at_client = client.connected();
-        // A server learns of a stream by its first data.
+        // The server sees a stream only when its first data arrives.
         client.sends(at_client, "hello");
         let at_server = server.connected();
         assert_eq!(server.frame(), (at_server, Bytes::from("hello")));

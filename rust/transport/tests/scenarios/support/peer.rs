@@ -1,4 +1,4 @@
-//! A QUIC and TLS client for the port for peers, which follows no other protocol.
+//! A raw QUIC client for the peer port.
 
 use std::{net::SocketAddr, path::Path};
 
@@ -30,7 +30,7 @@ pub(crate) async fn dial(
     .await
 }
 
-/// Server 2, and a client with the certificate of server 1 that the test controls.
+/// Server 2, and a raw client with the certificate of server 1.
 pub(crate) struct RawPeer {
     pub(crate) server: ScriptedServer,
     pub(crate) connection: Connection,

@@ -1,4 +1,4 @@
-//! A QUIC client that follows no other protocol.
+//! A raw QUIC client that does not implement the application protocol.
 
 use std::{net::SocketAddr, path::Path, sync::Arc, time::Duration};
 
@@ -19,7 +19,7 @@ use tokio::task::JoinHandle;
 
 use super::{ScriptedEndpoint, loopback, testing::TempDir};
 
-/// A server, and a client that the test controls.
+/// A server, and a raw client that is connected to it.
 pub(crate) struct RawClient {
     pub(crate) server: ScriptedEndpoint,
     pub(crate) address: SocketAddr,

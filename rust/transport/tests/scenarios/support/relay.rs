@@ -1,4 +1,4 @@
-//! A UDP relay between a client and a server that can lose packets and break the path.
+//! A UDP relay between a client and a server that can drop packets and simulate outages.
 
 use std::{
     io,
@@ -23,8 +23,8 @@ struct RelayPath {
     server: Mutex<SocketAddr>,
     open: AtomicBool,
     blocked: AtomicBool,
-    /// 0 loses none.
-    one_lost_of: AtomicUsize,
+    /// Zero disables packet loss.
+    drop_one_in: AtomicUsize,
     packets: AtomicUsize,
     largest_bytes: AtomicUsize,
 }
@@ -37,7 +37,7 @@ impl UdpRelay {
             server: Mutex::new(server),
             open: AtomicBool::new(true),
             blocked: AtomicBool::new(false),
-            one_lost_of: AtomicUsize::new(0),
+            drop_one_in: AtomicUsize::new(0),
             packets: AtomicUsize::new(0),
             largest_bytes: AtomicUsize::new(0),
         });
@@ -54,22 +54,22 @@ impl UdpRelay {
         *self.path.server.lock().unwrap() = server;
     }
 
-    /// Loses one in this number of packets from now on.
+    /// Drops one in every `packets` packets from now on.
     pub(crate) fn drop_one_in(&self, packets: usize) {
-        self.path.one_lost_of.store(packets, SeqCst);
+        self.path.drop_one_in.store(packets, SeqCst);
     }
 
-    /// Loses all packets while it is blocked, like an unplugged cable.
+    /// Drops all packets while blocked, like an unplugged cable.
     pub(crate) fn block(&self, blocked: bool) {
         self.path.blocked.store(blocked, SeqCst);
     }
 
-    /// Stops for good, like a failed machine.
+    /// Stops permanently, like a failed machine.
     pub(crate) fn cut(&self) {
         self.path.open.store(false, SeqCst);
     }
 
-    /// The number of packets, and the UDP payload of the largest.
+    /// Returns the number of packets and the size of the largest UDP payload.
     pub(crate) fn packet_stats(&self) -> (usize, usize) {
         (
             self.path.packets.load(SeqCst),
@@ -96,12 +96,12 @@ impl RelayPath {
         }
     }
 
-    /// Whether to lose the packet that was received last.
+    /// Returns whether to drop the last received packet.
     fn is_lost(&self) -> bool {
         if self.blocked.load(SeqCst) {
             return true;
         }
-        match self.one_lost_of.load(SeqCst) {
+        match self.drop_one_in.load(SeqCst) {
             0 => false,
             of => self.packets.load(SeqCst).is_multiple_of(of),
         }
