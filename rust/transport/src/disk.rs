@@ -1,12 +1,12 @@
 //! The interface between the driver and a server's storage.
 
 use synced_protocol::{
-    peer::{PeerEvent, PeerLogic, PeerOutput},
+    peer::{PeerEvent, PeerLogic},
     store::{StoreWrite, WriteId},
 };
 use tokio::sync::mpsc;
 
-use crate::{clock, connection::group::ConnectionGroup};
+use crate::clock;
 
 /// Persistent storage for a server's Raft state.
 ///
@@ -100,8 +100,19 @@ impl<D: Disk> DiskWriter<D> {
         self.reports.recv().await
     }
 
-    /// Only the first failure is passed to the logic.
-    fn notify(&mut self, logic: &mut impl PeerLogic, report: DiskReport) {
+    /// Passes all queued reports to the logic.
+    pub(crate) fn notify_pending(&mut self, logic: &mut impl PeerLogic) {
+        while let Ok(report) = self.reports.try_recv() {
+            self.notify(logic, report);
+        }
+    }
+
+    pub(crate) fn end(&mut self) {
+        self.disk.end();
+    }
+
+    /// Passes a report to the logic. Only the first failure is reported.
+    pub(crate) fn notify(&mut self, logic: &mut impl PeerLogic, report: DiskReport) {
         let event = match report {
             DiskReport::Stored(write) => PeerEvent::Stored { write },
             DiskReport::Failed(_) if self.failed => return,
@@ -111,37 +122,5 @@ impl<D: Disk> DiskWriter<D> {
             }
         };
         logic.handle_peer(clock::now(), event);
-    }
-}
-
-impl<L: PeerLogic + Send, D: Disk + Send> ConnectionGroup<L> for DiskWriter<D> {
-    type Event = DiskReport;
-
-    async fn next_event(&mut self) -> Option<DiskReport> {
-        match self.next_report().await {
-            Some(report) => Some(report),
-            None => std::future::pending().await,
-        }
-    }
-
-    fn handle_event(&mut self, logic: &mut L, report: DiskReport) {
-        self.notify(logic, report);
-    }
-
-    fn handle_pending(&mut self, logic: &mut L) {
-        while let Ok(report) = self.reports.try_recv() {
-            self.notify(logic, report);
-        }
-    }
-
-    fn perform_output(&mut self, logic: &mut L) -> Option<()> {
-        if let PeerOutput::Store(write) = logic.poll_peer_output()? {
-            self.write(logic, write);
-        }
-        Some(())
-    }
-
-    async fn finish_shutdown(&mut self, _: &mut L) {
-        self.disk.end();
     }
 }

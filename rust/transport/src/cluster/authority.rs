@@ -206,8 +206,8 @@ impl CertificateAuthority {
 #[derive(Debug)]
 pub struct IssuedCertificate {
     /// The subject's certificate, followed by the authority's certificate.
-    pub(crate) certificates_pem: String,
-    pub(crate) key_pem: String,
+    pub(super) certificates_pem: String,
+    pub(super) key_pem: String,
 }
 
 impl IssuedCertificate {

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 
 use crate::limits::OUTPUTS_MAX;
 
-/// The player connections, the peer connections or the disk of a logic `L`.
+/// The player connections or the peer connections of a logic `L`.
 pub(crate) trait ConnectionGroup<L> {
     type Event: Send;
 
@@ -34,7 +34,7 @@ pub(crate) trait ConnectionGroup<L> {
     fn finish_shutdown(&mut self, logic: &mut L) -> impl Future<Output = ()> + Send;
 }
 
-/// The peers of an endpoint that has neither peers nor a disk.
+/// An empty group, for clients and for servers that are embedded in a game.
 #[derive(Debug)]
 pub(crate) struct NoPeers;
 

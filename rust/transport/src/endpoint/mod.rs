@@ -1,4 +1,4 @@
-//! The public endpoints: client, standalone server and cluster server.
+//! The public endpoints: a client, a server for players only, and a cluster server.
 
 pub(crate) mod client;
 pub(crate) mod cluster;

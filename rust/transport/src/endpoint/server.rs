@@ -2,10 +2,7 @@
 
 use std::{net::SocketAddr, sync::Arc};
 
-use synced_protocol::{
-    link::{CloseCode, Logic},
-    peer::PeerLogic,
-};
+use synced_protocol::link::{CloseCode, Logic};
 
 use crate::{
     connection::{
@@ -14,7 +11,6 @@ use crate::{
         policy::{ConnectionPolicy, PLAYER_POLICY},
         quic_config::endpoint_config,
     },
-    disk::{Disk, DiskWriter},
     driver::{
         event_loop::Driver,
         signals::{StopSignal, Waker},
@@ -152,25 +148,6 @@ impl ServerEndpoint {
         waker: Waker,
     ) -> Result<DriverHandle<L>, TransportError> {
         thread::spawn("synced-server", waker, || self.into_driver(logic, NoPeers))
-    }
-
-    /// Like [`spawn`](Self::spawn), for a standalone server that stores its log.
-    ///
-    /// # Errors
-    /// Returns [`TransportError::System`] if a thread, runtime, timer or socket poller cannot be
-    /// created.
-    pub fn spawn_with_disk<L, D>(
-        self,
-        logic: L,
-        disk: D,
-        waker: Waker,
-    ) -> Result<DriverHandle<L>, TransportError>
-    where
-        L: PeerLogic + Send + 'static,
-        D: Disk + Send + 'static,
-    {
-        let start = || self.into_driver(logic, DiskWriter::new(disk));
-        thread::spawn("synced-server", waker, start)
     }
 
     pub(crate) fn into_driver<L: Logic + Send, P: ConnectionGroup<L>>(

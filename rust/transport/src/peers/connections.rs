@@ -144,12 +144,12 @@ impl<L: PeerLogic + Send, D: Disk + Send> ConnectionGroup<L> for PeerConnections
     fn handle_event(&mut self, logic: &mut L, event: PeerIoEvent) {
         match event {
             PeerIoEvent::Connection(event) => self.on_connection_event(logic, event),
-            PeerIoEvent::Disk(report) => self.disk.handle_event(logic, report),
+            PeerIoEvent::Disk(report) => self.disk.notify(logic, report),
         }
     }
 
     fn handle_pending(&mut self, logic: &mut L) {
-        self.disk.handle_pending(logic);
+        self.disk.notify_pending(logic);
         let mut budget = self.manager.budget();
         while let Some(event) = self.manager.try_next(&mut budget) {
             self.on_connection_event(logic, event);
@@ -179,7 +179,7 @@ impl<L: PeerLogic + Send, D: Disk + Send> ConnectionGroup<L> for PeerConnections
     async fn finish_shutdown(&mut self, logic: &mut L) {
         let on_closed = |server, end| logic.handle_peer(clock::now(), down(server, end));
         self.manager.wait_until_closed(on_closed).await;
-        self.disk.finish_shutdown(logic).await;
+        self.disk.end();
         self.manager.close_endpoint().await;
     }
 }
