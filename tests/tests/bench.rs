@@ -149,7 +149,7 @@ fn an_idle_world_takes_memory_on_servers_and_players() {
 }
 
 #[test]
-fn running_servers_are_measured_and_get_their_world_back() {
+fn external_servers_are_measured_and_the_static_world_is_removed() {
     let folder = folder("servers_that_run_already");
     let server = start_server(&folder, 128);
     let flags = [
@@ -168,7 +168,7 @@ fn running_servers_are_measured_and_get_their_world_back() {
 }
 
 #[test]
-fn a_soak_tells_what_each_process_held_all_along() {
+fn a_soak_reports_the_memory_of_each_process_over_time() {
     let folder = folder("a_soak");
     let output =
         run(bench(&folder, &[["--servers", "1"], ["--seconds", "6"]]).args(["--soak", "--json"]));
@@ -194,7 +194,7 @@ fn a_soak_tells_what_each_process_held_all_along() {
 }
 
 #[test]
-fn what_cannot_be_measured_is_told_with_its_reason() {
+fn failures_are_reported_with_their_reason() {
     let folder = folder("what_cannot_be_measured");
     let fails = |flags: &[[&str; 2]]| {
         let output = run(&mut bench(&folder, flags));
@@ -216,7 +216,7 @@ fn what_cannot_be_measured_is_told_with_its_reason() {
 }
 
 #[test]
-fn too_many_players_are_a_result_that_tells_why_and_more_are_not_tried() {
+fn a_full_server_fails_the_measurement_and_skips_larger_counts() {
     let folder = folder("too_many_players");
     let server = start_server(&folder, 6);
     let flags = [

@@ -1,5 +1,5 @@
-//! Counts the allocations of all benchmarks. Prints a line for each: its name, the counted rounds, and the allocations and allocated bytes
-//! of all these rounds.
+//! Counts the allocations of all benchmarks. Prints one line per benchmark: the name, the number of
+//! counted rounds, and the allocations and allocated bytes of those rounds.
 
 #![expect(clippy::unwrap_used, reason = "so a count fails")]
 

@@ -1,4 +1,5 @@
-//! Runs one benchmark, with the counted rounds in a function of their own. scripts/count-instructions runs it under callgrind.
+//! Runs one benchmark, with the counted rounds in a separate function. scripts/count-instructions
+//! runs this program under callgrind.
 //!
 //! Usage: `counted NAME`
 
@@ -11,13 +12,13 @@ use std::{env, hint::black_box, process::ExitCode};
 
 use work::{Benchmark, BenchmarkVisitor, ROUNDS, WARM_UP_ROUNDS};
 
-/// Callgrind finds it by its name: see `COUNTED_FUNCTION` in the program count-instructions.
+/// Callgrind finds this function by name: see `COUNTED_FUNCTION` in count-instructions.
 #[inline(never)]
 fn only_this_is_counted<B: Benchmark>(benchmark: &mut B, input: B::Input) -> B::Output {
     benchmark.run(input)
 }
 
-/// Runs the benchmark of one name.
+/// Runs the benchmark with the given name.
 struct Counted {
     name: String,
     found: bool,

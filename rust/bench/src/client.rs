@@ -32,7 +32,7 @@ const POLL_INTERVAL: Duration = Duration::from_micros(200);
 
 type NetworkThread = synced_transport::DriverHandle<NetworkSession>;
 
-/// A client whose network runs in another thread, as in a game. It leaves when dropped.
+/// A client with a separate network thread, as in a game. It leaves the session on drop.
 pub struct HeadlessClient {
     name: String,
     channel: SessionChannel,
@@ -43,18 +43,19 @@ pub struct HeadlessClient {
 }
 
 impl HeadlessClient {
-    /// Starts to join, with a network thread of its own. [`next_event`](Self::next_event) returns the events that a game would get.
+    /// Starts joining on a new network thread. [`next_event`](Self::next_event) returns the events
+    /// that a game would receive.
     ///
     /// # Errors
-    /// When the socket or the thread cannot be created.
+    /// Fails if the socket or the thread cannot be created.
     pub fn start(server: &ServerAddress, config: SessionConfig) -> BenchResult<Self> {
         Self::start_by(server, config, ClientEndpoint::spawn)
     }
 
-    /// Starts to join, on a network thread shared with other clients.
+    /// Starts joining on a network thread shared with other clients.
     ///
     /// # Errors
-    /// When the socket cannot be created.
+    /// Fails if the socket cannot be created.
     pub fn start_in(
         thread: &ClientThread,
         server: &ServerAddress,
@@ -96,10 +97,11 @@ impl HeadlessClient {
         })
     }
 
-    /// Waits until the session is up; `on_event` gets the events before that, which build the current world.
+    /// Waits until the client has joined. `on_event` receives the earlier events, which describe
+    /// the current world.
     ///
     /// # Errors
-    /// When the session ends before, or on a timeout.
+    /// Fails if the session ends first, or on a timeout.
     pub fn join(&mut self, mut on_event: impl FnMut(SessionEvent)) -> BenchResult<PlayerId> {
         loop {
             if let Some(player) = self.poll_join(&mut on_event)? {
@@ -109,10 +111,10 @@ impl HeadlessClient {
         }
     }
 
-    /// As [`join`](Self::join), without waiting: `None` until the session is up.
+    /// Like [`join`](Self::join), but returns `None` instead of waiting.
     ///
     /// # Errors
-    /// As there; the timeout counts from [`start`](Self::start).
+    /// Fails if the session ends first, or on a timeout measured from [`start`](Self::start).
     pub fn poll_join(
         &mut self,
         mut on_event: impl FnMut(SessionEvent),
@@ -140,17 +142,18 @@ impl HeadlessClient {
         self.channel.propose(transaction)
     }
 
-    /// Sets the live value of a property, sampled at local time `at` and sent at the next [`flush`](Self::flush).
+    /// Sets the live value of a property, sampled at local time `at` and sent at the next
+    /// [`flush`](Self::flush).
     pub fn set_live(&mut self, node: NodeId, property: PropertyId, at: Micros, value: Value) {
         self.channel.set_live(node, property, at, value);
     }
 
-    /// Ends a frame: sends what it wrote.
+    /// Ends a frame and sends its writes.
     pub fn flush(&mut self) {
         self.channel.flush();
     }
 
-    /// The traffic of its socket so far.
+    /// Returns the traffic counters of the client's socket.
     #[must_use]
     pub fn transport(&self) -> TransportCounters {
         self.stats.counters()
@@ -174,7 +177,7 @@ impl HeadlessClient {
     /// Leaves, waits for the server, and returns the session in its last state.
     ///
     /// # Errors
-    /// When the network thread does not end in time, or panicked.
+    /// Fails if the network thread panicked or does not exit in time.
     pub fn leave(mut self) -> BenchResult<NetworkSession> {
         self.begin_leave();
         let deadline = Instant::now() + TIMEOUT;
@@ -183,7 +186,7 @@ impl HeadlessClient {
                 return Err(self.timed_out("has not left"));
             }
             while self.channel.next_event().is_some() {}
-            // Sends what did not fit into the queue before.
+            // Sends commands that did not fit into the queue earlier.
             self.channel.flush();
             thread::sleep(POLL_INTERVAL);
         }

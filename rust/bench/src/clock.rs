@@ -13,7 +13,8 @@ pub(crate) struct MachineClock {
 }
 
 impl MachineClock {
-    /// Reads both clocks several times, and keeps the reading that took the shortest: the scheduler may interrupt the others.
+    /// Reads both clocks several times and keeps the fastest reading, since the scheduler may have
+    /// interrupted the others.
     pub(crate) fn read() -> Self {
         let reading = || {
             let before = clock::now();
@@ -33,7 +34,7 @@ impl MachineClock {
         self.at(clock::now())
     }
 
-    /// The machine time of a local time.
+    /// Converts a local time to machine time.
     pub(crate) const fn at(self, local: Micros) -> Micros {
         local.shifted(self.offset_us)
     }

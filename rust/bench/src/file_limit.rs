@@ -2,16 +2,16 @@
 
 use crate::{BenchError, BenchResult};
 
-/// Files per player: a socket to each server that it is connected to, and those for polling and waking its thread. That is eight; during
-/// server discovery it opens more.
+/// File descriptors per player: one socket per server, plus those for polling and waking the
+/// thread. That makes eight, and server discovery needs more.
 const FILES_PER_PLAYER: u64 = 16;
-/// Files that a process opens anyway.
+/// File descriptors that a process needs without players.
 const FILES_PER_PROCESS: u64 = 64;
 
 /// Raises the limit for this many players.
 ///
 /// # Errors
-/// When the hard limit is lower; the text says what would help.
+/// Fails if the hard limit is too low. The message explains how to fix that.
 pub(crate) fn raise_for(players: usize) -> BenchResult {
     let needed = FILES_PER_PROCESS + players as u64 * FILES_PER_PLAYER;
     let allowed = raise_limit(needed);

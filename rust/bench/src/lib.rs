@@ -1,9 +1,10 @@
 //! Load generator: crowds of headless clients that measure latency, traffic, CPU and memory.
 //!
-//! The clients are the addon's own client and transport without an engine. In each frame they do what a game does: read what the network
-//! received, and write. Every operation carries its creation time, so whoever receives it knows the latency.
+//! The clients use the addon's client and transport without the engine. Like a game, each reads its
+//! network events and then writes in every frame. Every operation carries its creation time, so its
+//! receiver can compute the latency.
 //!
-//! Micro-benchmarks of the parts are in `work`, and run by `scripts/count-instructions`.
+//! The micro-benchmarks are in `work`, and `scripts/count-instructions` runs them.
 
 mod client;
 mod clock;

@@ -1,6 +1,7 @@
 //! Linear regression, to see whether memory or latency grows.
 
-/// The slope of the least-squares line through the points; `None` without two different values of x.
+/// The slope of the least-squares line through the points; `None` without two different values of
+/// x.
 #[must_use]
 pub fn slope(points: &[(f64, f64)]) -> Option<f64> {
     let count = points.len() as f64;

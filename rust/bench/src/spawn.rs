@@ -5,7 +5,8 @@ use synced_protocol::{
     mutation::{Access, OnOwnerLeft, Origin, ParentRef, Policy, PropertySpec, Spawn, Transfer},
 };
 
-/// A node below the root that only its owner may write, and that is despawned when the owner leaves.
+/// A node below the root that only its owner may write, and that is despawned when the owner
+/// leaves.
 #[must_use]
 pub fn spawn_own(
     node: NodeId,

@@ -2,7 +2,8 @@
 
 use std::ops::Range;
 
-/// The index range of each part when `items` are split into `parts`, as evenly as possible. Empty parts are left out.
+/// The index range of each part when `items` are split into `parts`, as evenly as possible. Empty
+/// parts are left out.
 pub fn split_evenly(items: usize, parts: usize) -> impl Iterator<Item = Range<usize>> {
     let parts = parts.min(items);
     (0..parts).map(move |part| items * part / parts..items * (part + 1) / parts)

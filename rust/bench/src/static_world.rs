@@ -23,12 +23,13 @@ use synced_transport::ServerAddress;
 
 use crate::{BenchError, BenchResult, HeadlessClient, spawn_own};
 
-/// The most bytes that a node takes of a transaction, without its properties, and that each property takes.
+/// The maximum encoded size of a node without properties, and of each property.
 const NODE_BYTES_MAX: usize = 128;
 const PROPERTY_BYTES_MAX: usize = 64;
-/// Time between two proposals: even the largest transactions stay below the rate limit of a player.
+/// The interval between proposals, which keeps even the largest transactions below a player's rate
+/// limit.
 const TRANSACTION_INTERVAL: Duration = Duration::from_millis(10);
-/// The most proposals in flight.
+/// The maximum number of proposals in flight.
 const IN_FLIGHT_MAX: usize = 32;
 /// Timeout for the next commit.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -53,10 +54,11 @@ pub struct BuiltWorld {
 }
 
 impl StaticWorld {
-    /// Spawns it as a player who leaves when all of it is confirmed. The nodes have no owner, so they stay.
+    /// Joins as a player, spawns the nodes, and leaves once they are confirmed. The nodes have no
+    /// owner, so they remain.
     ///
     /// # Errors
-    /// When the player cannot join, or a transaction is rejected or times out.
+    /// Fails if the player cannot join, or if a transaction is rejected or times out.
     pub fn build(self, server: &ServerAddress, game: &Game) -> BenchResult<BuiltWorld> {
         let mut builder = Builder::join(server, game)?;
         let me = builder.id;
@@ -110,10 +112,10 @@ impl StaticWorld {
 }
 
 impl BuiltWorld {
-    /// Despawns it.
+    /// Despawns the nodes.
     ///
     /// # Errors
-    /// As [`StaticWorld::build`].
+    /// Fails like [`StaticWorld::build`].
     pub fn clear(self, server: &ServerAddress, game: &Game) -> BenchResult {
         let mut builder = Builder::join(server, game)?;
         builder.propose(vec![Mutation::Despawn { node: self.parent }])?;

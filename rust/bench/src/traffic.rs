@@ -5,7 +5,7 @@ use std::ops::{AddAssign, Sub};
 use serde::{Deserialize, Serialize};
 use synced_transport::TransportCounters;
 
-/// Bytes of the IPv4 header (without options) and the UDP header that every datagram has beside its payload.
+/// The size of the IPv4 header (without options) and the UDP header of a datagram, in bytes.
 pub const IP_UDP_HEADER_BYTES: u64 = 20 + 8;
 
 /// The traffic of one socket, or the sum of several.
@@ -81,7 +81,8 @@ impl AddAssign for Traffic {
     }
 }
 
-/// The traffic since `before`. A new socket starts at 0 again: then the difference is 0.
+/// Computes the traffic since `before`. The difference saturates at 0, since a new socket restarts
+/// its counters.
 impl Sub for Traffic {
     type Output = Self;
 

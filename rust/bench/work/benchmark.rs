@@ -7,7 +7,7 @@ pub(crate) trait Benchmark {
     /// The output of a round, which is dropped outside of the measurement.
     type Output;
 
-    /// Whether an input must be used before the next one can be made.
+    /// Whether an input must be consumed before the next one is created.
     #[allow(dead_code, reason = "only criterion makes inputs ahead")]
     const IN_TURN: bool = false;
 
@@ -18,7 +18,7 @@ pub(crate) trait Benchmark {
     fn run(&mut self, input: Self::Input) -> Self::Output;
 }
 
-/// Measures the benchmarks in its own way.
+/// A tool that measures benchmarks.
 pub(crate) trait BenchmarkVisitor {
     /// Measures a benchmark; `make` creates it.
     fn visit<B: Benchmark>(&mut self, name: &str, make: impl Fn() -> B);

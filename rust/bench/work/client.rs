@@ -98,7 +98,7 @@ impl Benchmark for ReadCommits {
     }
 
     fn run(&mut self, (): ()) {
-        // Each commit gives `PropertySet` and `CommitEnd`.
+        // Each commit produces `PropertySet` and `CommitEnd`.
         assert_eq!(self.0.session.read() as u64, 2 * self.0.commits);
     }
 }
@@ -138,7 +138,7 @@ impl Benchmark for ReceiveHand {
     }
 }
 
-/// Sends a batch of samples of both own hands, tracked at 1,000 Hz.
+/// Sends a batch of samples for both of the player's hands, tracked at 1,000 Hz.
 struct SendHands {
     session: SessionFixture,
     feeds: [Producer<InputFrame>; 2],
@@ -167,7 +167,8 @@ impl Benchmark for SendHands {
     const IN_TURN: bool = true;
 
     fn input(&mut self) {
-        // Timers that are due by half of the interval run here, so that they do not delay this batch.
+        // Timers that expire in the first half of the interval run here, so that they do not delay
+        // this batch.
         let half = Micros(BATCH.0 / 2);
         self.session.idle(half);
         self.session.skip(half);
@@ -190,7 +191,8 @@ impl Benchmark for SendHands {
     }
 }
 
-/// Sends live values of own nodes, all of which change in every third frame: 100 are about as much as a session may send.
+/// Sends live values of the player's nodes, all of which change every third frame. 100 values are
+/// close to a session's limit.
 struct SendValues {
     session: SessionFixture,
     values: u32,

@@ -1,4 +1,5 @@
-//! Raft commits: from the proposal until every server knows that the entries are committed. The network and disks take no time.
+//! Raft commits: from the proposal until every server knows that the entries are committed. The
+//! network and disks take no time.
 
 use std::collections::VecDeque;
 

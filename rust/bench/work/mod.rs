@@ -1,4 +1,5 @@
-//! Micro-benchmarks of the shipped code. Deterministic: data from formulas and seeds, time as an argument, one thread.
+//! Micro-benchmarks of the shipped code. Deterministic: data from formulas and seeds, time as an
+//! argument, one thread.
 
 mod batches;
 mod benchmark;
@@ -13,14 +14,15 @@ mod world;
 
 pub(crate) use benchmark::{Benchmark, BenchmarkVisitor};
 
-/// Rounds before the counted ones: buffers have grown by then, and no collection that grows in every round reallocates while it is counted.
+/// Rounds before the counted ones. By then buffers have grown, and collections that grow every
+/// round do not reallocate during the count.
 #[allow(dead_code, reason = "criterion has rounds of its own")]
 pub(crate) const WARM_UP_ROUNDS: usize = 70;
 /// Counted rounds.
 #[allow(dead_code, reason = "criterion has rounds of its own")]
 pub(crate) const ROUNDS: usize = 32;
 
-/// Visits all benchmarks. Names are `part/what/count`.
+/// Visits all benchmarks. Names have the form `component/operation/count`.
 pub(crate) fn visit_all(visitor: &mut impl BenchmarkVisitor) {
     batches::visit(visitor);
     client::visit(visitor);

@@ -14,12 +14,12 @@ use synced_protocol::{
 
 use super::fixtures::{BATCH, EPOCH, POSE, transform};
 
-/// Samples in a batch: new ones, and redundant ones of the two batches before.
+/// The samples per batch: the new samples, and those of the two previous batches for redundancy.
 pub(crate) const SAMPLES: usize = 12;
 /// When the motion starts.
 const START: Micros = Micros(EPOCH.0 - 1_000_000);
 
-/// The samples, with sensor noise, of the batch that is sent at this time.
+/// Returns the samples, with sensor noise, of the batch sent at `sent_at`.
 pub(crate) fn hand(sent_at: Micros) -> Vec<InputFrame> {
     let begin = sent_at - Micros::from_millis(SAMPLES as u64);
     let mut samples = motion::WAVE.samples(begin.since(START).as_secs_f64(), SAMPLES, begin);

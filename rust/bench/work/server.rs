@@ -1,4 +1,4 @@
-//! A single server relays datagrams and commits proposals of one player to all.
+//! A standalone server relays one player's datagrams and commits to all players.
 
 use bytes::Bytes;
 use synced_protocol::{
@@ -18,7 +18,7 @@ use super::{
     samples::Datagrams,
 };
 
-/// The player who sends: the first that joins.
+/// The sending player, who joins first.
 const SENDER: PlayerId = PlayerId(1);
 const SENDER_CONNECTION: ConnectionId = ConnectionId(1);
 const HAND: NodeId = NodeId::spawned(SENDER, 1);
@@ -38,7 +38,7 @@ pub(crate) fn visit(visitor: &mut impl BenchmarkVisitor) {
     visitor.visit("node/commit-1kb/99", || CommitProposal::new(99, kilobyte));
 }
 
-/// A server with players, who send only what is measured.
+/// A server with players who send only the measured messages.
 struct ServerFixture {
     server: Server,
     now: Micros,
@@ -68,7 +68,7 @@ impl ServerFixture {
     }
 
     fn join(&mut self, connection: ConnectionId) {
-        // The players of other addresses have limits.
+        // Players from other addresses are subject to quotas.
         let remote = ([127, 0, 0, 1], 4433).into();
         self.handle((self.now, Event::Connected { connection, remote }));
         let hello = Hello {
@@ -85,7 +85,7 @@ impl ServerFixture {
         self.handle((self.now, Event::Woken));
     }
 
-    /// The sender's next proposal, and when it arrives.
+    /// Returns the sender's next proposal and its arrival time.
     fn propose(&mut self, transaction: impl Into<Transaction>) -> (Micros, Event) {
         self.last_seq = self.last_seq.next();
         let message = ClientMessage::Propose {

@@ -1,4 +1,4 @@
-//! A joined client session, with a server that exists only as its messages.
+//! A joined client session whose server is simulated by prepared messages.
 
 use bytes::Bytes;
 use synced_client::{
@@ -83,7 +83,7 @@ impl SessionFixture {
         self.handle(Event::Connected { connection, remote });
     }
 
-    /// Advances the time, runs what is due by timer, such as once a second, and reads all events.
+    /// Advances time, runs expired timers, and reads all events.
     pub(crate) fn idle(&mut self, span: Micros) {
         self.now = self.now + span;
         self.handle(Event::Woken);

@@ -1,10 +1,10 @@
-//! The exit codes, and errors that have one.
+//! Exit codes, and the error type that carries them.
 
 use std::{fmt, path::Path, process::ExitCode};
 
 use synced_transport::TransportError;
 
-/// The numbers are documented in [`HELP`] and never change their meaning.
+/// The exit codes. They are documented in [`HELP`], and their meanings never change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Exit {
     Unforeseen = 1,
@@ -20,7 +20,7 @@ pub(crate) enum Exit {
     Degraded = 13,
 }
 
-/// The part of the help with the exit codes.
+/// The help section that lists the exit codes.
 pub(crate) const HELP: &str = "\
 Exit codes:
   0  all went well; a server was stopped by SIGTERM or SIGINT
@@ -52,7 +52,7 @@ impl Failure {
         }
     }
 
-    /// A wrong configuration or flag.
+    /// An invalid setting or flag.
     pub(crate) fn configuration(message: impl fmt::Display) -> Self {
         Self::new(Exit::Configuration, message)
     }

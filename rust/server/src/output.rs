@@ -1,4 +1,4 @@
-//! The standard output, for scripts to read.
+//! Writes command results to standard output.
 
 use std::io::{self, Write as _};
 

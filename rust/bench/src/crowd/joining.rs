@@ -1,4 +1,5 @@
-//! Joins players a few at a time, with retries, so that those already in the session keep their frame rate and servers are not flooded.
+//! Joins a few players at a time, with retries, so that joined players keep their frame rate and
+//! the servers are not flooded.
 
 use synced_transport::ClientThread;
 

@@ -1,4 +1,5 @@
-//! A crowd: headless clients of one process that all write, and all receive what the others write.
+//! A crowd is the set of headless clients in one process. Every client writes, and receives the
+//! writes of all others.
 
 mod joining;
 mod player;

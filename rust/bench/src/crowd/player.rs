@@ -1,4 +1,4 @@
-//! One player of a crowd, and what it does in each frame.
+//! One player of a crowd and its work in each frame.
 
 use std::collections::HashMap;
 
@@ -23,8 +23,8 @@ use crate::{BenchResult, HeadlessClient, Traffic, clock::MachineClock, spawn_own
 const CONFIRMED: PropertyId = PropertyId(0);
 /// The first property that carries live operations.
 const LIVE_FIRST: u8 = 1;
-/// The spawner of the crowd's nodes. A game with a spawner of this name below its root has them in its scene, and takes part in the crowd
-/// with a node of its own.
+/// The spawner of the crowd's nodes. A Godot game with a spawner of this name below its root
+/// instantiates them, and can join the crowd with its own node.
 const SPAWNER: &str = "Crowd";
 
 pub(super) struct CrowdPlayer {
@@ -33,10 +33,11 @@ pub(super) struct CrowdPlayer {
     workload: Workload,
     confirmed: WriteSchedule,
     live: WriteSchedule,
-    /// The last property of a live operation: unless datagrams were lost, the whole operation has arrived with it.
+    /// The last property of a live operation. Unless datagrams were lost, its arrival completes the
+    /// operation.
     last_live: PropertyId,
     view: SessionView,
-    /// How many own proposals were confirmed or rejected.
+    /// The number of this player's proposals that were confirmed or rejected.
     decided: u64,
 }
 
@@ -45,11 +46,11 @@ pub(super) struct JoiningPlayer {
     client: HeadlessClient,
     view: SessionView,
     workload: Workload,
-    /// The first write comes after this part of the interval.
+    /// The delay of the first write, as a fraction of the write interval.
     phase: f64,
 }
 
-/// What a client has received.
+/// The state that a client has received.
 #[derive(Default)]
 struct SessionView {
     operations: CrowdOperations,
@@ -62,7 +63,7 @@ struct SessionView {
 struct CrowdOperations {
     /// For each player's node, the number of its last operation.
     last_numbers: HashMap<NodeId, u64>,
-    /// Those of the commit that is being read.
+    /// The operations of the commit that is being read.
     in_commit: Vec<(NodeId, Operation)>,
     /// How many players' final operations have arrived.
     finals: usize,
@@ -90,7 +91,7 @@ impl JoiningPlayer {
         self.client.poll_join(|event| view.apply(&event))
     }
 
-    /// Spawns its node.
+    /// Spawns the player's node.
     pub(super) fn spawn(mut self, id: PlayerId) -> CrowdPlayer {
         let (node, workload) = (NodeId::spawned(id, 1), self.workload);
         self.client
@@ -110,28 +111,28 @@ impl JoiningPlayer {
 }
 
 impl CrowdPlayer {
-    /// How many players of the crowd it sees, including itself.
+    /// Returns the number of crowd players that this player sees, including itself.
     pub(super) fn players_seen(&self) -> usize {
         self.view.operations.last_numbers.len()
     }
 
-    /// From how many players, including itself, it has received the final operation.
+    /// Returns the number of players whose final operation has arrived, including this player.
     pub(super) fn players_seen_to_the_end(&self) -> usize {
         self.view.operations.finals
     }
 
-    /// What its socket has sent and received.
+    /// Returns the traffic of the player's socket.
     pub(super) fn traffic(&self) -> Traffic {
         self.client.transport().into()
     }
 
-    /// Writes its final operation.
+    /// Writes the player's final operation.
     pub(super) fn write_last(&mut self) {
         let last = self.confirmed.last();
         self.set_confirmed(last, OPERATION_BYTES_MIN);
     }
 
-    /// Reads all events, and writes what is due.
+    /// Reads all events, and writes the operations that are due.
     pub(super) fn run_frame(
         &mut self,
         clock: MachineClock,
@@ -154,7 +155,7 @@ impl CrowdPlayer {
     }
 
     pub(super) fn leave(self, result: &mut CrowdResult) -> BenchResult {
-        // A rejected spawn counts as decided too, but is no operation.
+        // A rejected spawn also counts as decided, although it is not an operation.
         result.broken.undecided += self.confirmed.made().saturating_sub(self.decided);
         self.client.leave().map(drop)
     }

@@ -10,14 +10,14 @@ use super::ErrorCounts;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CrowdPhase {
-    /// Players join until everybody sees everybody.
+    /// Players join until every player sees all others.
     #[default]
     Gather,
     /// Players write; nothing is measured yet.
     WarmUp,
     /// Players write and latency is measured.
     Counted,
-    /// Players no longer write, and receive what is in flight.
+    /// Players have stopped writing, and receive the operations still in flight.
     CoolDown,
 }
 
@@ -40,7 +40,7 @@ pub struct Progress {
     pub phase: CrowdPhase,
     /// Players in the session.
     pub joined: usize,
-    /// The fewest players that any player sees, including itself; `None` while nobody has joined.
+    /// The fewest players that any player sees, including itself; `None` before the first join.
     pub sees_min: Option<usize>,
     /// Confirmed operations written in the measured phase.
     pub confirmed_made: u64,

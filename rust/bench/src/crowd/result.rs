@@ -22,7 +22,7 @@ pub struct CrowdResult {
     pub live_made: u64,
     /// Latency of others' confirmed operations, by stage.
     pub confirmed: ConfirmedStages,
-    /// Latency from an own confirmed operation until its confirmation is applied.
+    /// Latency from a player's confirmed operation until that player applies the confirmation.
     pub own: LatencyHistogram,
     /// Latency from a live operation until another player applies it.
     pub live: LatencyHistogram,
@@ -39,7 +39,7 @@ pub struct CrowdResult {
     pub cpu_s: f64,
     /// When the first player started to join, in microseconds of Unix time.
     pub joined_from_us: u64,
-    /// When everybody saw everybody, in microseconds of Unix time.
+    /// When every player saw all others, in microseconds of Unix time.
     pub joined_until_us: u64,
     /// Traffic of the players' sockets in the measured phase.
     pub traffic: Traffic,
@@ -52,11 +52,11 @@ pub struct CrowdResult {
 /// Latency of another player's confirmed operation, by stage.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct ConfirmedStages {
-    /// From its creation until the leader orders it.
+    /// From the creation of the operation until the leader orders it.
     pub order: LatencyHistogram,
-    /// From then until its commit arrives: replication and broadcast.
+    /// From ordering until the commit arrives: replication and broadcast.
     pub commit: LatencyHistogram,
-    /// From then until a frame has applied it.
+    /// From arrival until a frame has applied the commit.
     pub apply: LatencyHistogram,
     /// The sum of all stages.
     pub whole: LatencyHistogram,
@@ -69,11 +69,11 @@ pub struct ErrorCounts {
     pub rejected: u64,
     /// Confirmed operations still unresolved when their writer left.
     pub undecided: u64,
-    /// Confirmed operations whose sequence number did not follow the one before.
+    /// Confirmed operations whose sequence number did not follow the previous one.
     pub out_of_order: u64,
     /// Final operations that a player did not receive, summed over all pairs of players.
     pub unseen: u64,
-    /// Lost connections after everybody had joined.
+    /// Connections lost after all players had joined.
     pub reconnects: u64,
 }
 
@@ -125,7 +125,7 @@ impl CrowdResult {
         self.frame_late.record(Micros(late));
     }
 
-    /// Seconds from the first join until everybody saw everybody.
+    /// Returns the seconds from the first join until every player saw all others.
     #[must_use]
     pub fn join_s(&self) -> f64 {
         self.joined_until_us.saturating_sub(self.joined_from_us) as f64 / 1e6

@@ -21,26 +21,27 @@ use super::{
 };
 use crate::{BenchError, BenchResult, Traffic, clock::MachineClock, file_limit};
 
-/// While players join, one of them must see one more player within this time.
+/// Joining fails if no player sees a new player within this time.
 const JOIN_STALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// Timeout for receiving the last operations, and for the other processes to finish.
 const COOL_DOWN_TIMEOUT: Duration = Duration::from_secs(30);
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
-/// The players of a process are split into at most this many groups, whose frames are spread evenly over a frame's time.
+/// The players of a process are split into at most this many groups, whose frames are spread evenly
+/// over a frame's time.
 const FRAME_GROUPS_MAX: usize = 8;
 
-/// What players do, and for how long.
+/// The players of one process, their workload, and the duration of the run.
 #[derive(Debug, Clone)]
 pub struct Crowd {
     /// The servers to join.
     pub server: ServerAddress,
-    /// The game that is served there.
+    /// The game that the servers run.
     pub game: Game,
     /// Players of this process.
     pub players: usize,
     /// Players of all processes.
     pub expected: usize,
-    /// What each player writes.
+    /// The operations that each player writes.
     pub workload: Workload,
     /// Frames of the game per second.
     pub frames_hz: f64,
@@ -54,7 +55,7 @@ impl Crowd {
     /// Joins, waits for all players, plays and leaves; calls `report` about once a second.
     ///
     /// # Errors
-    /// When a player cannot join or is disconnected, too few join in time, or `report` fails.
+    /// Fails if a player cannot join or is disconnected, if joining stalls, or if `report` fails.
     pub fn run(
         &self,
         mut report: impl FnMut(&Progress) -> BenchResult,
@@ -102,7 +103,7 @@ impl<'a> CrowdRun<'a> {
         }
     }
 
-    /// All players join, and run frames until everybody sees everybody.
+    /// Joins all players, and runs frames until every player sees all others.
     fn join(&mut self) -> BenchResult {
         self.result.resident_before_bytes = resident_bytes().unwrap_or_default();
         self.result.joined_from_us = self.clock.now().0;
@@ -170,7 +171,7 @@ impl<'a> CrowdRun<'a> {
         Ok(())
     }
 
-    /// Runs frames until everybody has received everything that anybody wrote.
+    /// Runs frames until every player has received all operations.
     fn cool_down(&mut self) -> BenchResult {
         self.players.iter_mut().for_each(CrowdPlayer::write_last);
         let deadline = Instant::now() + COOL_DOWN_TIMEOUT;
@@ -181,7 +182,7 @@ impl<'a> CrowdRun<'a> {
         Ok(())
     }
 
-    /// Sum over all players: of how many players the last operation is still missing.
+    /// Counts the missing final operations, summed over all receivers.
     fn unseen(&self) -> u64 {
         let expected = self.crowd.expected;
         let missing =
@@ -189,8 +190,8 @@ impl<'a> CrowdRun<'a> {
         self.players.iter().map(missing).sum()
     }
 
-    /// Runs the frames of the next group when they are due. Like a game that is too slow, a group that is late by more than a frame drops
-    /// frames.
+    /// Runs the next group's frames when they are due. A group that is more than a frame late drops
+    /// frames, like a slow game.
     fn run_frames(&mut self, phase: CrowdPhase) -> BenchResult {
         let frame = Duration::from_secs_f64(1.0 / self.crowd.frames_hz);
         thread::sleep(self.next_frame_at.saturating_duration_since(Instant::now()));

@@ -1,24 +1,26 @@
-//! What players write: operations of a given rate and size that carry their creation time and a sequence number.
+//! The players' workload: operations of a given rate and size, each with its creation time and a
+//! sequence number.
 
 use synced_protocol::{limits::MAX_LIVE_VALUE_BYTES, time::Micros, value::Value};
 
 /// The smallest operation: creation time and number, 8 bytes each.
 pub const OPERATION_BYTES_MIN: usize = 16;
-/// The most bytes in one live value: its limit, less the kind and length before them.
+/// The maximum payload of a live value: the protocol's limit minus the type tag and length.
 const LIVE_VALUE_BYTES_MAX: usize = MAX_LIVE_VALUE_BYTES - 8;
-/// The creation time of a player's final operation. Whoever has received it has received all of them, or knows how many are missing.
+/// The creation time that marks a player's final operation. A receiver can then count the missing
+/// operations.
 const LAST: Micros = Micros(u64::MAX);
 const PADDING: u8 = 0x5a;
 
-/// How much each player writes, by datagram and through the log.
+/// The rate and size of each player's live and confirmed operations.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Workload {
     /// Confirmed operations per second, each a mutation of one property.
     pub confirmed_hz: f64,
     /// Live operations per second.
     pub live_hz: f64,
-    /// Bytes of an operation, at least [`OPERATION_BYTES_MIN`]. A confirmed one is a single value, a live one is split into as many as
-    /// it needs.
+    /// The size of an operation in bytes, at least [`OPERATION_BYTES_MIN`]. A confirmed operation
+    /// is one value; a live operation is split into as many values as needed.
     pub bytes: usize,
 }
 
@@ -33,14 +35,14 @@ impl Workload {
 /// One write, as its receivers decode it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Operation {
-    /// In machine time.
+    /// The creation time, in machine time.
     pub(super) made_at: Micros,
     /// Sequence number of the player's operations on this lane, from 1.
     pub(super) number: u64,
 }
 
 impl Operation {
-    /// Encodes it, padded to `bytes`.
+    /// Encodes the operation, padded to `bytes`.
     pub(super) fn value(self, bytes: usize) -> Value {
         let mut value = vec![PADDING; bytes.max(OPERATION_BYTES_MIN)];
         value[..8].copy_from_slice(&self.made_at.0.to_le_bytes());
@@ -48,12 +50,12 @@ impl Operation {
         Value::PackedByteArray(value)
     }
 
-    /// Whether it is its player's final one, which only marks the end.
+    /// Returns whether this is a player's final operation, which only marks the end.
     pub(super) const fn is_last(self) -> bool {
         self.made_at.0 == LAST.0
     }
 
-    /// `None` for a value that is no operation, such as a node's initial one.
+    /// Returns `None` for a value that is not an operation, such as a node's initial value.
     pub(super) fn read(value: &Value) -> Option<Self> {
         let Value::PackedByteArray(bytes) = value else {
             return None;
@@ -67,7 +69,7 @@ impl Operation {
     }
 }
 
-/// When a player writes next, at a fixed rate.
+/// Schedules a player's writes at a fixed rate.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct WriteSchedule {
     interval_us: f64,
@@ -87,8 +89,8 @@ impl WriteSchedule {
         }
     }
 
-    /// The operation of the frame at `now`, if one is due. Operations that a late frame missed follow in the next frames, one in each, and
-    /// their latency counts from then.
+    /// Returns the operation for the frame at `now`, if one is due. After a late frame, missed
+    /// operations follow one per frame, and their latency is measured from that frame.
     pub(super) fn next(&mut self, now: Micros) -> Option<Operation> {
         if !self.interval_us.is_finite() {
             return None;
@@ -117,7 +119,7 @@ impl WriteSchedule {
         }
     }
 
-    /// How many were made.
+    /// Returns the number of operations created so far.
     pub(super) const fn made(&self) -> u64 {
         self.number
     }

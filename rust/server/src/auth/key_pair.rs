@@ -1,4 +1,4 @@
-//! Pairs of keys that are made when they are first needed, for tokens in development and for mods.
+//! Key pairs for signing development tokens and mods, generated on first use.
 
 use std::{fs, path::Path};
 
@@ -14,10 +14,11 @@ use crate::{
 const PRIVATE_FILE: &str = "private.pem";
 const PUBLIC_FILE: &str = "public.pem";
 
-/// The private key in a folder. If there is none, a pair is made, and `purpose` tells what a server with the public one does.
+/// Loads the private key in `folder`. If it is missing, generates a key pair and prints `purpose`,
+/// which describes how to use the public key.
 ///
 /// # Errors
-/// When the keys cannot be written or read.
+/// Fails if the keys cannot be written or read.
 pub(crate) fn private_key(
     folder: &Path,
     purpose: impl FnOnce(&Path) -> String,

@@ -1,4 +1,5 @@
-//! Where the public keys come from. They are read again in a thread of their own, so that the server never waits.
+//! Loads the public keys for tokens. Reloads run on a separate thread, so that the server never
+//! blocks.
 
 use std::{
     fs,
@@ -15,11 +16,13 @@ use ureq::tls::{Certificate, RootCerts, TlsConfig, TlsProvider};
 use super::keys::{self, PublicKey};
 use crate::{config::values::KeyPlace, exit::Failure};
 
-/// The shortest time between two readings that players cause.
+/// The minimum interval between reloads triggered by players.
 const READ_INTERVAL_MIN: Duration = Duration::from_secs(10);
-/// After this time they are read again even if no unknown key is named, so that one that was withdrawn is forgotten.
+/// Keys are reloaded after this time even if no token names an unknown key, so that revoked keys
+/// expire.
 const KEYS_AGE_MAX: Duration = Duration::from_secs(600);
-/// How long an address may take to answer. Players wait for it, by default up to five seconds.
+/// The timeout for downloading keys. Joining players wait for the download, by default for up to
+/// five seconds.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(3);
 const KEYS_BYTES_MAX: u64 = 1 << 20;
 
@@ -59,21 +62,22 @@ fn download(address: &str) -> Result<String, ureq::Error> {
     body.read_to_string()
 }
 
-/// The newest keys that could be read.
+/// The most recently loaded keys.
 #[derive(Debug)]
 pub(super) struct KeySource {
     place: KeyPlace,
     keys: Vec<PublicKey>,
-    /// From the thread that reads them, while there is one.
+    /// Receives the result of the reload in progress.
     reading: Option<Receiver<Result<Vec<PublicKey>, String>>>,
     read_at: Instant,
 }
 
 impl KeySource {
-    /// Reads a file at once; an address is read meanwhile, and again if it does not answer.
+    /// Reads a file immediately. A URL is downloaded in the background, and retried after a
+    /// failure.
     ///
     /// # Errors
-    /// When a file has no keys.
+    /// Fails if the file contains no usable key.
     pub(super) fn open(place: KeyPlace) -> Result<Self, Failure> {
         let mut source = Self {
             keys: Vec::new(),
@@ -99,7 +103,7 @@ impl KeySource {
         &self.keys
     }
 
-    /// Takes keys that were read meanwhile, and has them read again when they are old.
+    /// Applies a finished reload, and starts a new reload if the keys are old.
     pub(super) fn update(&mut self) {
         match self.reading.as_ref().map(Receiver::try_recv) {
             None | Some(Err(TryRecvError::Empty)) => {}
@@ -122,7 +126,7 @@ impl KeySource {
         }
     }
 
-    /// Has the keys read again, unless they were just now. Returns whether new ones are on their way.
+    /// Starts a reload unless the last one was recent. Returns whether a reload is in progress.
     pub(super) fn read_again(&mut self) -> bool {
         if self.reading.is_none() && self.read_at.elapsed() > READ_INTERVAL_MIN {
             self.start_reading();

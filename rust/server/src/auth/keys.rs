@@ -1,15 +1,16 @@
-//! The public keys with which players' tokens are checked. Each has one algorithm, whatever a token claims.
+//! Parses the public keys that verify tokens. Each key has a fixed algorithm, regardless of a
+//! token's header.
 
 use jsonwebtoken::{
     Algorithm, DecodingKey,
     jwk::{AlgorithmParameters, EllipticCurve, Jwk, JwkSet, PublicKeyUse},
 };
 
-/// The most keys that are read. A token that does not name its key is tried with each of them.
+/// The maximum number of keys. A token without a key id is checked against each key.
 const KEYS_MAX: usize = 32;
 const BEGIN: &str = "-----BEGIN ";
 
-/// A key, and the id by which tokens name it, if it has one.
+/// A public key and its optional key id (`kid`).
 #[derive(Debug, Clone)]
 pub(crate) struct PublicKey {
     pub(crate) id: Option<String>,
@@ -17,10 +18,11 @@ pub(crate) struct PublicKey {
     pub(crate) key: DecodingKey,
 }
 
-/// Reads keys in PEM form, or a JSON Web Key Set (RFC 7517), of which those that sign nothing are skipped.
+/// Parses PEM keys or a JSON Web Key Set (RFC 7517). Keys in a set that cannot verify signatures
+/// are skipped.
 ///
 /// # Errors
-/// What is wrong, and what is expected.
+/// Fails if the text is malformed, contains a private key, or has no keys or too many.
 pub(crate) fn parse(text: &str) -> Result<Vec<PublicKey>, String> {
     let keys: Vec<_> = if text.trim_start().starts_with('{') {
         let set: JwkSet = serde_json::from_str(text)
@@ -64,7 +66,7 @@ fn of_pem(block: &str) -> Result<PublicKey, String> {
 }
 
 fn algorithm_of(key: &DecodingKey) -> Option<Algorithm> {
-    /// The bytes of an uncompressed point.
+    /// The size of an uncompressed point in bytes.
     const P256_BYTES: usize = 65;
     const P384_BYTES: usize = 97;
     match key.family() {
@@ -79,7 +81,7 @@ fn algorithm_of(key: &DecodingKey) -> Option<Algorithm> {
     }
 }
 
-/// `None` for a key that does not sign, that is secret, or of an unknown kind.
+/// Returns `None` for encryption keys, symmetric keys and unsupported key types.
 fn of_jwk(jwk: &Jwk) -> Option<PublicKey> {
     if jwk.common.public_key_use == Some(PublicKeyUse::Encryption) {
         return None;

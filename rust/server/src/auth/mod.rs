@@ -1,4 +1,4 @@
-//! Signed tokens: the server lets in players who bring one, and `synced token` makes some for development.
+//! Verifies players' tokens and the signatures of mods.
 
 pub(crate) mod key_pair;
 mod key_source;
@@ -16,10 +16,11 @@ use synced_server_core::Server;
 
 use crate::{config::settings::TokenRules, exit::Failure};
 
-/// Has the server ask for tokens, or tells the operator what it means that it does not.
+/// Makes the server require tokens. Without `rules`, warns if the server is reachable from other
+/// machines.
 ///
 /// # Errors
-/// When there are no keys to check tokens with.
+/// Fails if the key file contains no usable key.
 pub(crate) fn require_tokens(
     rules: Option<TokenRules>,
     secret: &[u8],

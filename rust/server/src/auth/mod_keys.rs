@@ -18,7 +18,7 @@ pub(crate) fn signature_file(game_mod: &Path) -> PathBuf {
     with_suffix(game_mod, ".sig")
 }
 
-/// The public keys of those whose mods are translated.
+/// The public keys whose signed mods are JIT-compiled.
 #[derive(Debug)]
 pub(crate) struct ModKeys {
     file: PathBuf,
@@ -27,7 +27,7 @@ pub(crate) struct ModKeys {
 
 impl ModKeys {
     /// # Errors
-    /// When the file has no public keys.
+    /// Fails if the file contains no usable public key.
     pub(crate) fn read(FilePath(file): &FilePath) -> Result<Self, Failure> {
         ring_provider::install();
         let text = fs::read_to_string(file).map_err(|error| error.to_string());
@@ -43,10 +43,10 @@ impl ModKeys {
         })
     }
 
-    /// Checks the signature beside a mod of which this is the content.
+    /// Verifies `program` against the signature file next to `game_mod`.
     ///
     /// # Errors
-    /// Why it is not right.
+    /// Fails if the signature is missing, unreadable or invalid.
     pub(crate) fn check(&self, game_mod: &Path, program: &[u8]) -> Result<(), String> {
         let signature = fs::read_to_string(signature_file(game_mod)).map_err(|error| {
             if error.kind() == io::ErrorKind::NotFound {

@@ -1,4 +1,5 @@
-//! Signs and checks tokens with ring, as TLS does: no second cryptography library is needed.
+//! Signs and verifies tokens with ring, which TLS already uses. This avoids a second cryptography
+//! library.
 
 use jsonwebtoken::{
     Algorithm, DecodingKey, DecodingKeyKind, EncodingKey,
@@ -14,16 +15,16 @@ use ring::signature::{
 static PROVIDER: CryptoProvider = CryptoProvider {
     signer_factory: signer,
     verifier_factory: verifier,
-    // For making key sets, which this program does not.
+    // Needed only to create key sets, which this program never does.
     key_utils: KeyUtils::new_unimplemented(),
 };
 
-/// To be called before a token is signed or checked; again it changes nothing.
+/// Must be called before a token is signed or verified. Further calls have no effect.
 pub(crate) fn install() {
     let _ = PROVIDER.install_default();
 }
 
-/// Only what `synced token` signs with.
+/// Supports only EdDSA, the algorithm of `synced token`.
 fn signer(algorithm: &Algorithm, key: &EncodingKey) -> errors::Result<Box<dyn JwtSigner>> {
     if *algorithm != Algorithm::EdDSA {
         return Err(ErrorKind::UnsupportedAlgorithm.into());

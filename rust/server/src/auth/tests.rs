@@ -1,4 +1,4 @@
-//! Tokens that other programs have signed, and those that are wrong.
+//! Tests with tokens from other issuers, and with invalid tokens.
 
 use std::{fs, path::PathBuf, time::Duration};
 
@@ -11,7 +11,8 @@ use synced_server_core::{Grant, TokenVerdict, TokenVerifier as _};
 use super::{keys, ring_provider, verifier::JwtVerifier};
 use crate::config::settings::TokenRules;
 
-/// A key set and a token for each algorithm, made with Python's `cryptography`; the tokens expire in 2100.
+/// A key set and a token for each algorithm, made with Python's `cryptography`; the tokens expire
+/// in 2100.
 const OTHERS: &str = include_str!("signed_by_others.json");
 
 /// A key pair whose public half is in a file.
@@ -38,7 +39,7 @@ impl Issuer {
         JwtVerifier::new(rules, b"secret").unwrap()
     }
 
-    /// A token that expires after so many seconds, with these claims beside.
+    /// Returns a token with the extra claims `more` that expires after `seconds`.
     fn token(&self, seconds: i64, more: Value) -> String {
         let exp = get_current_timestamp().strict_add_signed(seconds);
         let mut claims = json!({"sub": "anna", "exp": exp});
@@ -72,7 +73,7 @@ fn fault(verdict: TokenVerdict) -> TokenFault {
 }
 
 #[test]
-fn tokens_of_every_usual_algorithm_are_valid_with_their_own_key_alone() {
+fn tokens_of_each_algorithm_verify_only_with_their_own_key() {
     let issuer = Issuer::new("others");
     fs::write(&issuer.file, OTHERS).unwrap();
     let mut verifier = issuer.verifier(None);
@@ -100,7 +101,7 @@ fn tokens_of_every_usual_algorithm_are_valid_with_their_own_key_alone() {
 }
 
 #[test]
-fn keys_that_are_secret_or_sign_nothing_are_skipped() {
+fn symmetric_and_encryption_keys_are_skipped() {
     let ids = keys::parse(OTHERS)
         .unwrap()
         .into_iter()
@@ -125,7 +126,7 @@ fn a_token_cannot_choose_its_algorithm() {
 }
 
 #[test]
-fn each_fault_has_its_own_name() {
+fn each_invalid_token_reports_its_fault() {
     let issuer = Issuer::new("faults");
     let mut verifier = issuer.verifier(None);
     let valid = issuer.token(60, json!({"name": "Anna", "roles": ["admin", "referee"]}));
@@ -162,7 +163,7 @@ fn each_fault_has_its_own_name() {
 }
 
 #[test]
-fn a_session_of_a_name_takes_only_tokens_for_it() {
+fn a_configured_audience_is_required() {
     let issuer = Issuer::new("audience");
     let mut verifier = issuer.verifier(Some("lobby 1"));
     for audience in [json!("lobby 1"), json!(["other", "lobby 1"])] {
@@ -175,7 +176,7 @@ fn a_session_of_a_name_takes_only_tokens_for_it() {
 }
 
 #[test]
-fn an_account_is_the_same_in_each_of_its_tokens_and_hidden_by_the_secret() {
+fn the_account_hash_depends_on_the_subject() {
     let issuer = Issuer::new("account");
     let mut verifier = issuer.verifier(None);
     let mut account = |sub: &str| {
@@ -187,14 +188,14 @@ fn an_account_is_the_same_in_each_of_its_tokens_and_hidden_by_the_secret() {
 }
 
 #[test]
-fn keys_that_replace_the_former_ones_are_read_while_the_server_goes_on() {
+fn replaced_keys_are_reloaded_in_the_background() {
     let issuer = Issuer::new("replaced");
     let mut verifier = issuer.verifier(None);
     let next = Issuer::new("next");
     let token = next.token(60, json!({}));
     assert_eq!(fault(verifier.verify(&token)), TokenFault::Invalid);
     fs::copy(&next.file, &issuer.file).unwrap();
-    // Not again at once, however many wrong tokens there are.
+    // Invalid tokens do not trigger another reload immediately.
     assert_eq!(fault(verifier.verify(&token)), TokenFault::Invalid);
     verifier.forget_last_reading();
     assert!(matches!(verifier.verify(&token), TokenVerdict::Undecided));
@@ -209,7 +210,7 @@ fn keys_that_replace_the_former_ones_are_read_while_the_server_goes_on() {
 }
 
 #[test]
-fn unusable_key_files_are_refused_with_what_to_give_instead() {
+fn unusable_key_files_are_rejected_with_advice() {
     let issuer = Issuer::new("unusable");
     let private = keys::parse(&issuer.keys.serialize_pem()).unwrap_err();
     assert!(private.contains("private key"), "{private}");

@@ -1,4 +1,4 @@
-//! Checks players' tokens, and reads what they say.
+//! Verifies players' tokens and extracts their claims.
 
 use jsonwebtoken::{
     Validation, decode, decode_header,
@@ -17,7 +17,7 @@ use synced_server_core::{Grant, TokenVerdict, TokenVerifier};
 use super::{key_source::KeySource, keys::PublicKey, ring_provider};
 use crate::{config::settings::TokenRules, exit::Failure};
 
-/// How far the clocks of who signs tokens and of this server may differ.
+/// The tolerated clock skew between the token issuer and this server.
 const CLOCK_LEEWAY_S: u64 = 10;
 
 #[derive(Debug)]
@@ -25,7 +25,7 @@ pub(crate) struct JwtVerifier {
     keys: KeySource,
     audience: Option<String>,
     resume_max: Micros,
-    /// Hides accounts from other players, who may know some that exist.
+    /// Keys the account hash, so that players cannot test it against known account names.
     account_key: hmac::Key,
 }
 
@@ -43,7 +43,7 @@ struct Claims {
 struct TokenError {
     fault: TokenFault,
     detail: String,
-    /// Whether keys that were added since may change that.
+    /// Whether the token might be valid with newer keys.
     is_of_keys: bool,
 }
 
@@ -51,7 +51,7 @@ impl JwtVerifier {
     /// `secret` must be the same on all servers of a session.
     ///
     /// # Errors
-    /// When there are no keys.
+    /// Fails if the key file contains no usable key.
     pub(crate) fn new(rules: TokenRules, secret: &[u8]) -> Result<Self, Failure> {
         ring_provider::install();
         Ok(Self {
@@ -81,7 +81,7 @@ impl JwtVerifier {
                     error.is_of_keys &= key.id.is_none();
                 }
             }
-            // The signature was right, and the rest is not.
+            // The signature is valid but a claim is not, so other keys cannot help.
             if error.fault != TokenFault::Invalid {
                 break;
             }
@@ -130,7 +130,7 @@ impl JwtVerifier {
 
 #[cfg(test)]
 impl JwtVerifier {
-    /// As if some time had passed.
+    /// Simulates that the reload interval has passed.
     pub(super) fn forget_last_reading(&mut self) {
         self.keys.forget_last_reading();
     }

@@ -1,4 +1,4 @@
-//! The flags of the commands for servers that run, whether they are a cluster or one alone.
+//! The flags of the admin commands, for a standalone server or a cluster.
 
 use std::{net::IpAddr, path::PathBuf};
 
@@ -9,7 +9,8 @@ use crate::config::values::{HumanDuration, Text};
 
 #[derive(Debug, Args)]
 pub(crate) struct Place {
-    /// The folder of the cluster, or the data_dir of a server alone; synced-cluster if not given, or else synced-data
+    /// The cluster's folder, or the data_dir of a standalone server; defaults to synced-data or
+    /// synced-cluster
     #[arg(long, value_name = "FOLDER")]
     pub(crate) directory: Option<PathBuf>,
 }
@@ -18,24 +19,24 @@ pub(crate) struct Place {
 pub(crate) struct Status {
     #[command(flatten)]
     pub(crate) place: Place,
-    /// List the players, too: their numbers, names and addresses
+    /// Also list each player's id, name and address
     #[arg(long)]
     pub(crate) players: bool,
-    /// Print all that the servers answered, as JSON
+    /// Print the servers' full responses as JSON
     #[arg(long)]
     pub(crate) json: bool,
 }
 
-/// The players whom a command is about.
+/// Selects the players that a command applies to.
 #[derive(Debug, Args)]
 pub(crate) struct Whom {
-    /// The player's number, which `synced status --players` shows, or name
+    /// The player's id, as shown by `synced status --players`, or the player's name
     #[arg(value_name = "PLAYER", required_unless_present_any = ["account", "address"], conflicts_with_all = ["account", "address"])]
     pub(crate) player: Option<String>,
-    /// Whoever has this account, as the subject of the signed token names it
+    /// Select the players with this account (the subject of their token)
     #[arg(long, value_name = "NAME", conflicts_with = "address")]
     pub(crate) account: Option<String>,
-    /// Whoever plays from this network address
+    /// Select the players at this IP address
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) address: Option<IpAddr>,
 }
@@ -44,10 +45,11 @@ pub(crate) struct Whom {
 pub(crate) struct Kick {
     #[command(flatten)]
     pub(crate) whom: Whom,
-    /// Keep them out for so long, like 30m, 12h or 7d: by the account, or without one by the network address
+    /// Also ban the players for this long, such as 30m, 12h or 7d. Bans apply to the account, or to
+    /// the IP address if there is no account
     #[arg(long, value_name = "TIME")]
     pub(crate) ban: Option<HumanDuration<3_650>>,
-    /// What the player is told
+    /// The message shown to the player
     #[arg(long, value_name = "TEXT", default_value = "")]
     pub(crate) reason: Text<MAX_REASON_BYTES>,
     #[command(flatten)]
@@ -56,7 +58,7 @@ pub(crate) struct Kick {
 
 #[derive(Debug, Args)]
 pub(crate) struct Pardon {
-    /// Who is kept out, as `synced status` shows it
+    /// The banned account or address, as shown by `synced status`
     #[arg(value_name = "WHO")]
     pub(crate) who: String,
     #[command(flatten)]
@@ -65,7 +67,8 @@ pub(crate) struct Pardon {
 
 #[derive(Debug, Args)]
 pub(crate) struct Respawn {
-    /// Only the node at this path, and those below it, like Main/Shelf; what is below, a server with --scene-rules knows
+    /// Restore only the node at this path, such as Main/Shelf. A server with --scene-rules also
+    /// restores its descendants
     #[arg(value_name = "PATH")]
     pub(crate) path: Option<String>,
     #[command(flatten)]
@@ -91,10 +94,11 @@ pub(crate) struct Backup {
 
 #[derive(Debug, Args)]
 pub(crate) struct Restore {
-    /// The file that `synced backup` has written
+    /// A file written by `synced backup`
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
-    /// The new folder for a server alone: `synced serve --world-dir FOLDER` goes on with it
+    /// The world folder to create for a standalone server; run it with
+    /// `synced serve --world-dir FOLDER`
     #[arg(
         long,
         value_name = "FOLDER",
@@ -102,7 +106,7 @@ pub(crate) struct Restore {
         conflicts_with = "directory"
     )]
     pub(crate) world_dir: Option<PathBuf>,
-    /// The folder of a cluster that `synced cluster init` has just made, and that was never started
+    /// The folder of a cluster that was created with `synced cluster init` and never started
     #[arg(long, value_name = "FOLDER")]
     pub(crate) directory: Option<PathBuf>,
 }

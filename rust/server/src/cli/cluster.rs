@@ -15,43 +15,50 @@ use crate::{
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ClusterCommand {
-    /// Make the folder of a cluster: an authority, a certificate, a configuration and an empty log for each server.
+    /// Create a cluster's folder: a certificate authority, and a certificate, configuration and
+    /// empty log for each server.
     ///
-    /// Run each server where it belongs with `synced serve --config FOLDER/server-N/server.toml`; only that server's own folder is
-    /// needed there, and all of the rest is its operator's.
+    /// Run each server on its host with `synced serve --config FOLDER/server-N/server.toml`. A host
+    /// needs only that server's folder; the other files are for the operator.
     #[command(after_help = exit::HELP)]
     Init(Init),
-    /// Run all servers of a cluster on this machine until SIGTERM or SIGINT, and make the cluster first if there is none.
+    /// Run all servers of a cluster on this machine until SIGTERM or SIGINT. Creates the cluster if
+    /// it does not exist.
     ///
-    /// Once one leads it prints one line, "invite URL"; players connect to the URL. Each server logs to FOLDER/server-N/log.
+    /// Prints "invite URL" once a leader is elected. Players connect to that URL. Each server logs
+    /// to FOLDER/server-N/log.
     #[command(after_help = exit::HELP)]
     Up(Up),
-    /// Let more servers take part.
+    /// Add servers to the cluster.
     ///
-    /// Makes their folders if there are none. A server must run before it can take part: the command says how to start it.
+    /// Creates their folders if needed. A server must be running before it can be added, and the
+    /// command prints how to start it.
     #[command(after_help = exit::HELP)]
     Add(Add),
-    /// Let servers take part no more. They can be stopped then.
+    /// Remove servers from the cluster. They can be stopped afterwards.
     #[command(after_help = exit::HELP)]
     Remove(Remove),
-    /// Let another server lead.
+    /// Transfer leadership to another server.
     #[command(after_help = exit::HELP)]
     Transfer(Transfer),
-    /// Send a server's players to the others, before it is stopped. It takes no new ones until it is started again.
+    /// Move a server's players to the other servers before stopping it. The server accepts no new
+    /// players until it restarts.
     #[command(after_help = exit::HELP)]
     Drain(Drain),
-    /// Begin anew with what the servers' folders still hold, after more than half of the servers have lost their memory at once.
+    /// Rebuild the cluster from the data on disk after a majority of the servers lost their state
+    /// at the same time.
     ///
-    /// With quorum-memory a server whose machine went down without warning may not go on as if nothing had happened. If that befell
-    /// more than half of them together, none can lead any more. Stop all servers, then run this where their folders are: it founds every
-    /// server anew with the most advanced log that is left. What was confirmed in the last moments may be lost. The former data is kept.
+    /// With quorum-memory, a server whose machine crashed cannot rejoin with its old state. If a
+    /// majority crashed together, no leader can be elected. Stop all servers, then run this command
+    /// on a machine that has their folders. It recreates every server from the most up-to-date
+    /// remaining log. The most recently confirmed changes may be lost. The old data is kept.
     #[command(after_help = exit::HELP)]
     Recover(Recover),
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Directory {
-    /// The folder of the cluster
+    /// The cluster's folder
     #[arg(
         long,
         value_name = "FOLDER",
@@ -71,16 +78,16 @@ pub(crate) struct Init {
 
 #[derive(Debug, Args)]
 pub(crate) struct NewCluster {
-    /// How many servers decide: an odd number; 5 if not given
+    /// The number of voting servers, which must be odd; defaults to 5
     #[arg(long, value_name = "NUMBER")]
     pub(crate) servers: Option<u16>,
-    /// The game that is played, as its clients name it
+    /// The game name that clients must send
     #[arg(long, value_name = "NAME")]
     pub(crate) game: Option<Text<MAX_GAME_BYTES>>,
-    /// Its version, as its clients name it
+    /// The game version that clients must send
     #[arg(long, value_name = "VERSION")]
     pub(crate) game_version: Option<Text<MAX_GAME_BYTES>>,
-    /// The hosts on which the servers are reached, a server on each, and from the first again where there are more servers
+    /// The servers' hosts. Servers are assigned to them round-robin
     #[arg(
         long,
         value_name = "HOSTS",
@@ -88,14 +95,14 @@ pub(crate) struct NewCluster {
         default_value = "127.0.0.1"
     )]
     pub(crate) hosts: Vec<String>,
-    /// The UDP port for players of a host's first server, the next for its second; other servers are heard 100 above. 0 takes free
-    /// ports of this machine
+    /// The UDP port for players of each host's first server. Further servers use the following
+    /// ports, and peer ports are 100 higher. 0 picks free ports on this machine
     #[arg(long, value_name = "PORT", default_value_t = synced_transport::DEFAULT_PORT)]
     pub(crate) base_port: u16,
-    /// What the cluster is called in its certificates; random if not given
+    /// The cluster id in the certificates; random by default
     #[arg(long, value_name = "NAME")]
     pub(crate) id: Option<ClusterName>,
-    /// When a commit is safe: quorum-memory or quorum-disk
+    /// When a commit counts as durable: quorum-memory or quorum-disk
     #[arg(long, value_name = "WHEN", default_value = "quorum-memory")]
     pub(crate) durability: DurabilitySetting,
 }
@@ -106,7 +113,7 @@ pub(crate) struct Up {
     pub(crate) directory: Directory,
     #[command(flatten)]
     pub(crate) new_cluster: NewCluster,
-    /// Start a server again that ended by itself
+    /// Restart servers that exit unexpectedly
     #[arg(long)]
     pub(crate) restart: bool,
 }
@@ -115,10 +122,10 @@ pub(crate) struct Up {
 pub(crate) struct Add {
     #[command(flatten)]
     pub(crate) directory: Directory,
-    /// Their numbers; the next two if not given, since an odd number must decide
+    /// The ids of the new servers; defaults to the next two, since the number of voters must be odd
     #[arg(long, value_name = "NUMBERS", value_delimiter = ',')]
     pub(crate) server: Vec<BoundedInt<1, 65_535>>,
-    /// Where the other servers reach each of them; the next ports beside server 1 if not given
+    /// The peer address of each new server; defaults to the next ports on the host of server 1
     #[arg(
         long,
         value_name = "ADDRESSES",
@@ -126,7 +133,7 @@ pub(crate) struct Add {
         requires = "players"
     )]
     pub(crate) peer: Vec<HostPort>,
-    /// Where players reach each of them
+    /// The address for players of each new server
     #[arg(
         long,
         value_name = "ADDRESSES",
@@ -140,7 +147,7 @@ pub(crate) struct Add {
 pub(crate) struct Remove {
     #[command(flatten)]
     pub(crate) directory: Directory,
-    /// Their numbers
+    /// The ids of the servers to remove
     #[arg(long, value_name = "NUMBERS", value_delimiter = ',', required = true)]
     pub(crate) server: Vec<BoundedInt<1, 65_535>>,
 }
@@ -149,7 +156,7 @@ pub(crate) struct Remove {
 pub(crate) struct Transfer {
     #[command(flatten)]
     pub(crate) directory: Directory,
-    /// Who is to lead; the one that is furthest if not given
+    /// The id of the new leader; defaults to the server with the most up-to-date log
     #[arg(long, value_name = "NUMBER")]
     pub(crate) to: Option<BoundedInt<1, 65_535>>,
 }
@@ -158,7 +165,7 @@ pub(crate) struct Transfer {
 pub(crate) struct Drain {
     #[command(flatten)]
     pub(crate) directory: Directory,
-    /// Its number
+    /// The id of the server to drain
     #[arg(long, value_name = "NUMBER", required = true)]
     pub(crate) server: BoundedInt<1, 65_535>,
 }
@@ -167,7 +174,7 @@ pub(crate) struct Drain {
 pub(crate) struct Recover {
     #[command(flatten)]
     pub(crate) directory: Directory,
-    /// Even if enough servers could lead as they are; they must never run with their former data again
+    /// Recover even if a quorum may be intact. The servers must never run with their old data again
     #[arg(long)]
     pub(crate) force: bool,
 }

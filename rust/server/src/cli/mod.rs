@@ -19,7 +19,7 @@ use crate::{
     exit,
 };
 
-/// Shared worlds for Godot VR: the server.
+/// The SyncedNode server for multiplayer Godot VR games.
 #[derive(Debug, Parser)]
 #[command(name = "synced", version, after_help = exit::HELP)]
 pub(crate) struct Cli {
@@ -31,126 +31,136 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     /// Run a server until SIGTERM or SIGINT.
     ///
-    /// Once it listens it prints two lines, "listening on ADDRESS fingerprint sha256=DIGITS" and "invite URL"; players connect
-    /// to the URL.
+    /// Prints "listening on ADDRESS fingerprint sha256=DIGITS" and "invite URL" when ready. Players
+    /// connect to that URL.
     ///
-    /// A flag goes before an environment variable, that before the configuration file, and this before the default. Every
-    /// setting of the file has a variable: SYNCED_ and its key in capitals, like SYNCED_PLAYERS_MAX.
+    /// Flags override environment variables, which override the configuration file and the
+    /// defaults. Each setting has a variable: SYNCED_ followed by the key in upper case, such as
+    /// SYNCED_PLAYERS_MAX.
     #[command(after_help = exit::HELP, args_override_self = true)]
     Serve(Box<Serve>),
-    /// Make a cluster of servers, run it on this machine, or change who is in it.
+    /// Create a cluster, run it on this machine, or change its members.
     #[command(subcommand, after_help = exit::HELP)]
     Cluster(ClusterCommand),
-    /// Show how each server stands: who leads, who lags, whose clock is off, where the players are, and who is kept out.
+    /// Show each server's role, replication lag, clock offset, players and bans.
     ///
-    /// Asks every server that is known and prints a table, or with --json all that they answered. Exit code 0 if all is well, 13 if a
-    /// server is down or cannot write, and 8 if nobody leads.
+    /// Queries every known server and prints a table, or the full responses with --json. Exits with
+    /// 0 if all servers are healthy, 13 if a server is down or cannot write, and 8 if there is no
+    /// leader.
     #[command(after_help = exit::HELP)]
     Status(Status),
-    /// End the stay of a player, and keep the player out for a time.
+    /// Disconnect a player, and optionally ban the player.
     #[command(after_help = exit::HELP)]
     Kick(Kick),
-    /// Let in again who was kept out.
+    /// Lift a ban.
     #[command(after_help = exit::HELP)]
     Pardon(Pardon),
-    /// Let nodes of the scenes come back that were despawned, as they were in the beginning. People go on playing.
+    /// Restore despawned scene nodes to their initial state, while the session continues.
     ///
-    /// On a server without a player who hosts, what is despawned of a scene stays away for good, whoever did it. `synced status` shows how much is
-    /// away.
+    /// On a dedicated server, a despawned scene node stays despawned, no matter which player
+    /// removed it. `synced status` shows the number of such nodes.
     #[command(after_help = exit::HELP)]
     Respawn(Respawn),
-    /// Remove all that a player has spawned, who may have left since. People go on playing.
+    /// Despawn all nodes that a player spawned, even if the player has left. The session continues.
     #[command(after_help = exit::HELP)]
     Despawn(Despawn),
-    /// Write the world of a server or cluster that runs into a file. Players notice nothing.
+    /// Save the world of a running server or cluster to a file, without interrupting players.
     #[command(after_help = exit::HELP)]
     Backup(Backup),
-    /// Make a new world from the file of a backup.
+    /// Create a new world from a backup file.
     #[command(after_help = exit::HELP)]
     Restore(Restore),
-    /// Begin, compile, try out or sign a mod: rules of the game that no player can break.
+    /// Create, compile, test or sign a mod: game rules that the server enforces.
     ///
-    /// `synced serve --mod FILE` runs what was compiled.
+    /// `synced serve --mod FILE` runs a compiled mod.
     #[command(subcommand, after_help = exit::HELP)]
     Mod(ModCommand),
-    /// Sign a token for a player, to try out a server that asks for them.
+    /// Sign a player token, to test a server that requires tokens.
     ///
-    /// Prints the token, for the option "token" of SyncedSession.connect_to_server(). At first it makes a pair of keys: `synced serve
-    /// --tokens FOLDER/public.pem` lets in who brings a token. In production, a service that knows the players signs them.
+    /// Prints a token for the "token" option of SyncedSession.connect_to_server(). The first run
+    /// generates a key pair, and `synced serve --tokens FOLDER/public.pem` accepts its tokens. In
+    /// production, your login service should sign the tokens.
     #[command(after_help = exit::HELP)]
     Token(TokenOptions),
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct TokenOptions {
-    /// Who the player is; the others see this name
+    /// The player's account, and the name that other players see
     #[arg(long, value_name = "NAME")]
     pub(crate) player: Text<MAX_NAME_BYTES>,
-    /// What the player is in the session, like admin; may be given several times
+    /// The player's role in the session, such as admin; may be repeated
     #[arg(long, value_name = "ROLES", value_delimiter = ',')]
     pub(crate) role: Vec<Text<MAX_ROLE_BYTES>>,
-    /// The session that the token is for, if the server's token_audience names one
+    /// The token's audience, if the server sets token_audience
     #[arg(long, value_name = "NAME")]
     pub(crate) audience: Option<Text<255>>,
-    /// How long the player has to join with it, like 90s or 1h30m
+    /// How long the token is valid for joining, such as 90s or 1h30m
     #[arg(long, value_name = "TIME", default_value = "1h")]
     pub(crate) valid: HumanDuration,
-    /// The folder with the keys, which are made if there are none
+    /// The folder with the key pair, which is generated if missing
     #[arg(long, value_name = "FOLDER", default_value = "synced-tokens")]
     pub(crate) directory: PathBuf,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ModCommand {
-    /// Write a mod to begin with, and the interface that it uses
+    /// Create a mod from a template, together with its interface file
     #[command(after_help = exit::HELP)]
     New {
-        /// The file to write: rules.c for one in C, rules.rs for one in Rust
+        /// The file to create: rules.c for C, or rules.rs for Rust
         #[arg(value_name = "FILE")]
         file: PathBuf,
     },
-    /// Compile a mod. A server that runs it takes the new one within a second.
+    /// Compile a mod. A running server reloads it within a second.
     ///
-    /// One in C needs zig, one in Rust needs rustc; an error says how to get what is missing.
+    /// C mods need zig, and Rust mods need rustc. If a compiler is missing, the error explains how
+    /// to install it.
     #[command(after_help = exit::HELP)]
     Build {
-        /// Its source
+        /// The mod's source file
         #[arg(value_name = "FILE")]
         file: PathBuf,
-        /// The file to write; if not given, the source's name with the ending .elf
+        /// The output file; defaults to the source file with the extension .elf
         #[arg(long, value_name = "FILE")]
         output: Option<PathBuf>,
     },
-    /// Sign a compiled mod, so that servers translate it to machine code, which decides the same in a fraction of the time.
+    /// Sign a compiled mod, so that servers JIT-compile it. The results are the same, but the mod
+    /// runs much faster.
     ///
-    /// Writes the signature beside the mod: a server needs both files, and anew after each change. At first it makes a pair of keys: `synced serve
-    /// --mod-key FOLDER/public.pem` translates what was signed, and interprets everything else. Sign only what you have built yourself.
+    /// Writes the signature next to the mod. A server needs both files, and the mod must be signed
+    /// again after each change. The first run generates a key pair:
+    /// `synced serve --mod-key FOLDER/public.pem` JIT-compiles mods signed with it, and interprets
+    /// all others. Sign only mods that you built yourself.
     #[command(after_help = exit::HELP)]
     Sign {
         /// The compiled mod
         #[arg(value_name = "FILE")]
         file: PathBuf,
-        /// The folder with the keys, which are made if there are none
+        /// The folder with the key pair, which is generated if missing
         #[arg(long, value_name = "FOLDER", default_value = "synced-mod-keys")]
         directory: PathBuf,
     },
-    /// Ask a mod about all that players did in a session, and print what it would have rejected or changed.
+    /// Replay a recorded session through a mod, and print the changes that it would have rejected
+    /// or modified.
     ///
-    /// The session is one of a server that ran with --world-dir, and has ended. Nothing in its folder changes. Of a long one, the folder has the last part. Exit
-    /// code 12 if the mod failed on something.
+    /// Reads the folder of a stopped server that ran with --world-dir, without modifying it. For a
+    /// long session, the folder contains only the last part. Exits with 12 if the mod fails on a
+    /// change.
     #[command(after_help = exit::HELP)]
     Test {
-        /// The mod, compiled or not
+        /// The mod's source file or compiled file
         #[arg(value_name = "FILE")]
         file: PathBuf,
-        /// The folder in which the server kept its world
+        /// The server's world folder
         #[arg(long, value_name = "FOLDER")]
         world_dir: PathBuf,
     },
-    /// Compile a mod and run a server with it. Whenever the source changes, it is compiled anew, and the server takes it while people play.
+    /// Compile a mod and run a server with it. When the source changes, the mod is recompiled and
+    /// reloaded during play.
     #[command(after_help = exit::HELP, args_override_self = true)]
     Run {
-        /// Its source
+        /// The mod's source file
         #[arg(value_name = "FILE")]
         file: PathBuf,
         /// The options of `synced serve`

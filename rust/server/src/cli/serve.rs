@@ -15,69 +15,71 @@ pub(crate) struct Serve {
     /// Read settings from a TOML file
     #[arg(long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
-    /// Print a configuration file with every default, and end
+    /// Print a configuration file with all defaults, and exit
     #[arg(long)]
     pub(crate) print_default: bool,
-    /// Stop when the standard input ends, as by a signal
+    /// Stop gracefully when standard input is closed
     #[arg(long, hide = true)]
     pub(crate) until_input_ends: bool,
     #[command(flatten)]
     pub(crate) settings: SettingFlags,
 }
 
-/// The settings that are often given by hand, each with the name that it has in the configuration file.
+/// The settings that have flags. Field names match the keys of the configuration file.
 #[derive(Debug, Args, Serialize)]
 pub(crate) struct SettingFlags {
-    /// The game that is played, as its clients name it
+    /// The game name that clients must send
     #[arg(long, value_name = "NAME")]
     game: Option<Text<MAX_GAME_BYTES>>,
-    /// Its version, as its clients name it
+    /// The game version that clients must send
     #[arg(long, value_name = "VERSION")]
     game_version: Option<Text<MAX_GAME_BYTES>>,
-    /// The UDP address to listen on; port 0 takes any free one
+    /// The UDP address to listen on; port 0 picks a free port
     #[arg(long, value_name = "ADDRESS")]
     listen: Option<ListenAddress>,
-    /// The host by which players reach this server, for the invitation
+    /// The host name or address to put in the invitation URL
     #[arg(long, value_name = "HOST")]
     public_host: Option<Text<255>>,
-    /// The folder that keeps the server's certificate and key
+    /// The folder for the server's certificate and key
     #[arg(long, value_name = "FOLDER")]
     data_dir: Option<FilePath>,
-    /// The folder in which a server alone keeps its world, to go on with it at the next start
+    /// The folder in which a standalone server saves its world across restarts
     #[arg(long, value_name = "FOLDER")]
     world_dir: Option<FilePath>,
-    /// The game's rules: a mod that `synced mod build` has compiled. Given several times, each is asked
+    /// A mod compiled by `synced mod build`. May be repeated; the mods run in order
     #[arg(long = "mod", value_name = "FILE")]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) mods: Vec<FilePath>,
-    /// Translate mods to machine code that `synced mod sign` has signed with a key of this file; the others are interpreted
+    /// JIT-compile mods that `synced mod sign` signed with a key in this file. Other mods are
+    /// interpreted
     #[arg(long = "mod-key", value_name = "FILE")]
     mod_key_file: Option<FilePath>,
-    /// What the game's scenes say about their synced nodes: a file that the addon exports
+    /// The scene rules that the addon exported for the game's synced nodes
     #[arg(long = "scene-rules", value_name = "FILE")]
     scene_rules_file: Option<FilePath>,
-    /// Let in only players with a token that is signed by a key of this file, or at this https address
+    /// Accept only players whose token is signed by a key in this file or at this HTTPS URL
     #[arg(long, value_name = "FILE-OR-URL")]
     tokens: Option<KeyPlace>,
-    /// Write statistics here as JSON, each second and at the end
+    /// Write statistics to this file as JSON, every second and on exit
     #[arg(long, value_name = "FILE")]
     stats_file: Option<FilePath>,
     #[command(flatten)]
     cluster: ClusterSettingFlags,
-    /// The most players
+    /// The maximum number of players
     #[arg(long, value_name = "NUMBER")]
     players_max: Option<BoundedInt<1, 10_000>>,
-    /// What is logged: error, warn, info, debug, trace, or a list like info,synced_server_core=debug
+    /// The log filter: error, warn, info, debug, trace, or a list such as
+    /// info,synced_server_core=debug
     #[arg(long, value_name = "FILTER")]
     log: Option<LogFilter>,
-    /// The format of the log: text or json
+    /// The log format: text or json
     #[arg(long, value_name = "FORMAT", hide_possible_values = true)]
     log_format: Option<LogFormat>,
 }
 
 #[derive(Debug, Args, Serialize)]
 struct ClusterSettingFlags {
-    /// In a cluster, the UDP address on which the other servers are heard
+    /// The UDP address on which a cluster member listens for other servers
     #[arg(long, value_name = "ADDRESS")]
     peer_listen: Option<ListenAddress>,
 }

@@ -13,13 +13,13 @@ use tokio::{runtime, runtime::Runtime};
 use super::server_status::ServerStatus;
 use crate::exit::{Exit, Failure};
 
-/// How long one server may take to answer.
+/// The timeout for one server's response.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(3);
-/// How long to look for a leader.
+/// The timeout for finding a leader.
 const LEADER_TIME_MAX: Duration = Duration::from_secs(10);
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
-/// A client with the operator's certificate.
+/// A client that authenticates with the operator's certificate.
 pub(crate) struct AdminClient {
     credentials: Credentials,
     servers: Vec<PeerAddress>,
@@ -42,7 +42,7 @@ impl AdminClient {
     /// Sends a request to one server.
     ///
     /// # Errors
-    /// Why there is no answer, or the server's error.
+    /// Returns the connection error, or the server's error message.
     pub(crate) fn ask(&self, address: &str, question: &Value) -> Result<Value, String> {
         let mut answers = self.ask_all(&[address.to_owned()], question);
         answers
@@ -50,7 +50,8 @@ impl AdminClient {
             .unwrap_or_else(|| Err("nobody was asked".to_owned()))
     }
 
-    /// Sends a request to several servers at once; the answers are in their order.
+    /// Sends a request to several servers concurrently. The responses are in the order of
+    /// `addresses`.
     pub(crate) fn ask_all(
         &self,
         addresses: &[String],
@@ -65,7 +66,7 @@ impl AdminClient {
     /// Sends a request to the leader, following redirects.
     ///
     /// # Errors
-    /// When there is no leader, or it declines.
+    /// Fails if no leader responds in time, or if the leader rejects the request.
     pub(crate) fn ask_leader(&self, order: &Value) -> Result<Value, Failure> {
         if order.to_string().len() > OPERATOR_REQUEST_BYTES_MAX {
             return Err(Failure::configuration(format_args!(
@@ -74,7 +75,7 @@ impl AdminClient {
         }
         let deadline = Instant::now() + LEADER_TIME_MAX;
         let mut addresses = self.addresses().into_iter().cycle();
-        // The problem to report is that of the server which others name as leader.
+        // Prefer to report the error of the server that the others name as their leader.
         let (mut redirect, mut problem) = (None, None);
         loop {
             let is_redirected = redirect.is_some();
@@ -101,7 +102,7 @@ impl AdminClient {
         }
     }
 
-    /// The leader and its status.
+    /// Returns the leader and its status.
     pub(crate) fn leader(&self) -> Option<(ServerId, ServerStatus)> {
         let answers = self.ask_all(&self.addresses(), &json!({"do": "status"}));
         let servers = self.servers.iter().map(|peer| peer.server);
@@ -137,15 +138,15 @@ impl AdminClient {
     }
 }
 
-/// The answer to a request to the leader.
+/// The response to a request for the leader.
 #[derive(Debug, PartialEq)]
 enum CommandReply {
     Done(Value),
-    /// With the reason.
+    /// The request was rejected for this reason.
     Declined(String),
-    /// The request is for the server at this address.
+    /// The leader's address, and the error message.
     Elsewhere(String, String),
-    /// There is no leader at the moment.
+    /// The server is unreachable or knows no leader.
     Nowhere(String),
 }
 

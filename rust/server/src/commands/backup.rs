@@ -1,4 +1,5 @@
-//! `synced backup` and `synced restore`: the world of servers that run as a file, and a new world from it.
+//! `synced backup` and `synced restore`: saves a running world to a file, and creates a world from
+//! that file.
 
 use std::{fmt, fs, path::Path};
 
@@ -21,17 +22,17 @@ use crate::{
     runtime::world_dir,
 };
 
-/// The file's content.
+/// The content of a backup file.
 #[derive(Debug, Serialize, Deserialize)]
 struct BackupFile {
     game: String,
-    /// The last log entry that it has.
+    /// The last log entry that the backup includes.
     log_index: u64,
-    /// The parts of the snapshot, in hexadecimal digits.
+    /// The parts of the snapshot, hex-encoded.
     parts: Vec<String>,
 }
 
-/// An answer of the server: the next parts of the file, and whether they are the last.
+/// One response from the server: the next parts of the backup, and whether they are the last.
 #[derive(Debug, Deserialize)]
 struct Answer {
     #[serde(flatten)]
@@ -39,10 +40,10 @@ struct Answer {
     whole: bool,
 }
 
-/// Writes all that is confirmed by now into a file.
+/// Writes all confirmed state to a file.
 ///
 /// # Errors
-/// When no server leads, or the file cannot be written.
+/// Fails if there is no leader, or if the file cannot be written.
 pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
     let target = Target::find(&options.place)?;
     let mut parts = Vec::new();
@@ -66,10 +67,10 @@ pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
     ))
 }
 
-/// Makes a world from the file of a backup.
+/// Creates a world from a backup file.
 ///
 /// # Errors
-/// When the file is no whole backup, or the folder is not new.
+/// Fails if the file is not a complete backup, or if the folder already has a world.
 pub(crate) fn restore(options: &Restore) -> Result<(), Failure> {
     let path = &options.file;
     let text = fs::read(path).map_err(|error| storage(path, &error))?;
@@ -78,11 +79,11 @@ pub(crate) fn restore(options: &Restore) -> Result<(), Failure> {
         .parts
         .iter()
         .map(|part| hexadecimal::decode(part).map(Bytes::from));
-    // No parts would be an empty world.
+    // A backup without parts would restore an empty world.
     let parts = parts.collect::<Option<Vec<_>>>();
     let parts = parts.filter(|parts| !parts.is_empty());
     let parts = parts.ok_or_else(|| storage(path, &"it is no whole backup"))?;
-    // Players who remember a later world are sent this one.
+    // The gap makes clients that remember a later state load this snapshot.
     let index = LogIndex(file.log_index + INDEX_GAP);
     let parts = synced_server_core::rebase_snapshot(&parts, index);
     let parts = parts.map_err(|error| storage(path, &error))?;

@@ -1,4 +1,4 @@
-//! `synced kick` and `synced pardon`, and the players that `synced status` lists.
+//! `synced kick`, `synced unban`, and the player list of `synced status`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +16,7 @@ use crate::{
     output,
 };
 
-/// A player, as the server says that the player is connected to.
+/// A player, as reported by the server that the player is connected to.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct ListedPlayer {
     player: u32,
@@ -25,16 +25,16 @@ pub(crate) struct ListedPlayer {
     roles: Vec<String>,
 }
 
-/// Ends the stay of players.
+/// Kicks and optionally bans players.
 ///
 /// # Errors
-/// When nobody is meant, or a server does not answer.
+/// Fails if no player matches, or if a server does not respond.
 pub(crate) fn kick(options: &Kick) -> Result<(), Failure> {
     let who = described(&options.whom);
     let ban_s = options.ban.map_or(0, |ban| ban.0.as_secs());
     let request = json!({"do": "kick", "who": who, "ban_s": ban_s, "reason": options.reason.0});
     let answers = Target::find(&options.place)?.ask_all(&request)?;
-    // Each server knows all players, and removes those who are connected to it.
+    // Every server knows all players, but disconnects only its own.
     let removed = answers
         .iter()
         .filter_map(|(_, answer)| answer.as_ref().ok());
@@ -53,7 +53,7 @@ pub(crate) fn kick(options: &Kick) -> Result<(), Failure> {
     checked
 }
 
-/// Whom a command means, for the server.
+/// Encodes a player selection for a request.
 pub(super) fn described(whom: &Whom) -> Value {
     match (&whom.player, &whom.account, whom.address) {
         (Some(player), ..) => match player.parse::<u32>() {
@@ -65,20 +65,20 @@ pub(super) fn described(whom: &Whom) -> Value {
     }
 }
 
-/// Lets in again who was kept out.
+/// Lifts a ban.
 ///
 /// # Errors
-/// When nobody of that name was, or a server does not answer.
+/// Fails if there is no such ban, or if a server does not respond.
 pub(crate) fn pardon(options: &Pardon) -> Result<(), Failure> {
     let request = json!({"do": "pardon", "who": options.who});
     check(&Target::find(&options.place)?.ask_all(&request)?)?;
     output::print(&format!("{} may join again\n", options.who))
 }
 
-/// The players of all servers that answer.
+/// Returns the players of all responding servers.
 ///
 /// # Errors
-/// When the server alone has ended.
+/// Fails if a standalone server does not respond.
 pub(crate) fn list(servers: &Target) -> Result<Vec<ListedPlayer>, Failure> {
     let answers = servers.ask_all(&json!({"do": "players"}))?;
     let answers = answers.into_iter().filter_map(|(_, answer)| answer.ok());
@@ -88,7 +88,7 @@ pub(crate) fn list(servers: &Target) -> Result<Vec<ListedPlayer>, Failure> {
     Ok(players)
 }
 
-/// A table of players, if there are any.
+/// Formats a table of players, or an empty string if there are none.
 pub(crate) fn table(players: &[ListedPlayer]) -> String {
     let mut table = Table::with_left(&[1, 2, 3]);
     table.row(["player", "name", "address", "roles"]);
@@ -104,7 +104,7 @@ pub(crate) fn table(players: &[ListedPlayer]) -> String {
     below(!players.is_empty(), &table)
 }
 
-/// A table of who is kept out by any of the servers, if somebody is.
+/// Formats a table of all servers' bans, or an empty string if there are none.
 pub(crate) fn ban_table<'a>(answers: impl Iterator<Item = &'a ServerStatus>) -> String {
     let mut bans: Vec<_> = answers.flat_map(|answer| &answer.bans).collect();
     bans.sort();
@@ -125,7 +125,7 @@ fn below(is_needed: bool, table: &Table) -> String {
     }
 }
 
-/// A player chooses the name, which must not move the cursor.
+/// Escapes a name, so that a player cannot inject terminal control sequences.
 fn shown(name: &str) -> String {
     name.escape_debug().to_string()
 }
@@ -135,9 +135,9 @@ fn description(player: &Value) -> String {
     format!("player {} ({})", player["player"], shown(name))
 }
 
-/// One that is missing has not heard of it.
+/// Fails if any server reported an error, since that server has not applied the request.
 fn check(answers: &[NamedAnswer]) -> Result<(), Failure> {
-    // What several servers say is told once.
+    // Report identical errors only once.
     let mut errors = BTreeMap::new();
     for (server, answer) in answers {
         if let Err(error) = answer {

@@ -1,4 +1,4 @@
-//! `synced respawn` and `synced despawn`: the operator repairs what players have ruined.
+//! `synced respawn` and `synced despawn`: undoes damage that players did to the world.
 
 use serde_json::{Value, json};
 use synced_server_core::ServerStats;
@@ -10,27 +10,27 @@ use crate::{
     output,
 };
 
-/// Lets despawned nodes of the scenes come back.
+/// Restores despawned scene nodes.
 ///
 /// # Errors
-/// When none is away, or no server leads.
+/// Fails if no node is despawned, or if there is no leader.
 pub(crate) fn respawn(options: &Respawn) -> Result<(), Failure> {
     let request = json!({"do": "respawn", "below": options.path});
     let nodes = ask(&options.place, &request)?;
     output::print(&format!("{} of the scenes may come back\n", counted(nodes)))
 }
 
-/// Removes what players have spawned.
+/// Despawns the nodes that the selected players spawned.
 ///
 /// # Errors
-/// When there is nothing, or no server leads.
+/// Fails if there are no such nodes, or if there is no leader.
 pub(crate) fn despawn(options: &Despawn) -> Result<(), Failure> {
     let request = json!({"do": "despawn", "who": players::described(&options.whom)});
     let nodes = ask(&options.place, &request)?;
     output::print(&format!("removed: {}\n", counted(nodes)))
 }
 
-/// What `synced status` says about despawned nodes, if there are any.
+/// Returns the note of `synced status` about despawned nodes, or an empty string.
 pub(super) fn remark(server: &ServerStats) -> String {
     match server.despawned as u64 {
         0 => String::new(),

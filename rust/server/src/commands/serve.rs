@@ -20,7 +20,7 @@ pub(crate) fn run(flags: &Serve) -> Result<(), Failure> {
     start::run(config, flags.until_input_ends)
 }
 
-/// No error, since other programs may have variables with the same prefix.
+/// Only warns, since other programs may use variables with the same prefix.
 fn warn_of_unknown_variables() {
     let names = env::vars_os().map(|(name, _)| name.to_string_lossy().into_owned());
     for name in layers::unknown_variables(names) {

@@ -1,10 +1,10 @@
-//! A server's status, from its answer to the operator or from its statistics file.
+//! A server's status, parsed from an admin response or a statistics file.
 
 use serde::{Deserialize, Serialize};
 use synced_protocol::{id::ServerId, peer::PeerAddress, store::MemberAddress};
 use synced_server_core::{ClusterStats, ServerStats};
 
-/// Who is kept out by the operator.
+/// An active ban.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct ListedBan {
     pub(crate) who: String,
@@ -16,33 +16,32 @@ pub(crate) struct ListedBan {
 pub(crate) struct ServerStatus {
     #[serde(rename = "node")]
     pub(crate) server: ServerStats,
-    /// Players' connections, including those that only watch.
+    /// The number of player connections, including standby connections.
     #[serde(default)]
     pub(crate) connections: u64,
     /// The version of the program.
     #[serde(default)]
     pub(crate) version: String,
-    /// Who may not join.
     #[serde(default)]
     pub(crate) bans: Vec<ListedBan>,
-    /// When it acknowledges writes.
+    /// The server's durability setting.
     #[serde(default)]
     pub(crate) durability: String,
 }
 
 impl ServerStatus {
-    /// `None` for a server alone.
+    /// `None` for a standalone server.
     pub(crate) fn cluster(&self) -> Option<&ClusterStats> {
         self.server.cluster.as_ref()
     }
 
-    /// Whether it claims to lead.
+    /// Returns whether the server claims to be the leader.
     pub(crate) fn leads(&self) -> bool {
         self.cluster()
             .is_some_and(|cluster| cluster.role == "leader")
     }
 
-    /// Whether it does not vote yet, since it lost its memory or was just added.
+    /// Returns whether the server is not a voter yet, because it lost its state or was just added.
     pub(crate) fn is_newcomer(&self) -> bool {
         self.cluster()
             .is_some_and(|cluster| cluster.voters.is_empty())
@@ -52,13 +51,13 @@ impl ServerStatus {
         self.cluster().map_or(0, |cluster| cluster.term)
     }
 
-    /// How many entries a server lags behind, according to this leader.
+    /// Returns how many entries `server` lags behind this leader.
     pub(crate) fn lag_of(&self, server: ServerId) -> Option<u64> {
         let mut peers = self.cluster()?.peers.iter();
         peers.find(|peer| peer.server == server.0)?.lag_entries
     }
 
-    /// How far a server's session time is ahead of this one's, in milliseconds.
+    /// Returns how far the session time of `server` is ahead of this server's, in milliseconds.
     pub(crate) fn clock_ms_of(&self, server: ServerId) -> Option<f64> {
         let mut peers = self.cluster()?.peers.iter();
         let offset = peers
@@ -67,7 +66,7 @@ impl ServerStatus {
         Some(offset as f64 / 1e3)
     }
 
-    /// The addresses of the other servers that it knows.
+    /// Returns the addresses of this server's peers.
     pub(crate) fn others(&self) -> impl Iterator<Item = MemberAddress> {
         let peers = self
             .cluster()

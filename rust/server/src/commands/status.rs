@@ -1,4 +1,4 @@
-//! `synced status`: a table of a cluster's servers.
+//! `synced status`: prints the state of a standalone server or a cluster.
 
 use serde::{Deserialize as _, Serialize};
 use serde_json::{Value, json};
@@ -22,7 +22,7 @@ use crate::{
 
 const UNKNOWN: &str = "-";
 
-/// A server's status, or why there is none.
+/// A server's status, or the error from requesting it.
 #[derive(Debug, Serialize)]
 pub(crate) struct ServerReply {
     #[serde(flatten)]
@@ -31,11 +31,11 @@ pub(crate) struct ServerReply {
     pub(crate) error: Option<String>,
 }
 
-/// Asks all servers and prints their status.
+/// Queries all servers and prints their status.
 ///
 /// # Errors
-/// When none answers, there is no leader, a server is missing, or the log of a standalone server
-/// has failed.
+/// Fails if no server responds, there is no leader, a server is unhealthy, or a standalone server
+/// cannot write its log.
 pub(crate) fn show(options: &Status) -> Result<(), Failure> {
     let target = Target::find(&options.place)?;
     let (json, text, checked) = match target.cluster() {
@@ -73,7 +73,7 @@ fn print(options: &Status, servers: &Target, mut json: Value, text: &str) -> Res
     output::print(&format!("{text}\n"))
 }
 
-/// What a server alone has answered.
+/// Formats the status of a standalone server.
 fn alone(status: &ServerStatus) -> String {
     let ServerStats {
         players,
@@ -98,7 +98,7 @@ fn check_alone(status: &ServerStatus) -> Result<(), Failure> {
     )))
 }
 
-/// The status of every server, including those that only other servers know.
+/// Queries every server, including servers that are known only to their peers.
 pub(crate) fn replies(operator: &AdminClient, known: Vec<MemberAddress>) -> Vec<ServerReply> {
     let mut replies = ask(operator, known);
     let answers = replies.iter().filter_map(|reply| reply.answer.as_ref());
@@ -115,7 +115,7 @@ pub(crate) fn replies(operator: &AdminClient, known: Vec<MemberAddress>) -> Vec<
     replies
 }
 
-/// The status of these servers, in their order.
+/// Queries `members`, and returns the replies in the same order.
 fn ask(operator: &AdminClient, members: Vec<MemberAddress>) -> Vec<ServerReply> {
     let addresses: Vec<_> = members
         .iter()
@@ -286,7 +286,8 @@ fn remark(reply: &ServerReply) -> Option<String> {
     })
 }
 
-/// To a person who sees all servers: so many, of which `newcomers` have lost their memory and do not vote yet.
+/// Returns advice for a cluster without a leader, in which `newcomers` of the `servers` lost their
+/// state and cannot vote yet.
 fn leaderless_advice(newcomers: usize, servers: usize) -> &'static str {
     if 2 * newcomers > servers {
         "more than half of the servers have lost their memory, so that no leader can be elected any more: stop all of them and run \
@@ -346,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn only_where_no_quorum_is_left_recovery_is_the_way() {
+    fn recovery_is_advised_only_if_the_quorum_is_lost() {
         for (newcomers, servers, is_lost) in
             [(0, 5, false), (2, 5, false), (3, 5, true), (1, 1, true)]
         {

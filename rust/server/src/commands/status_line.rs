@@ -7,11 +7,11 @@ use super::server_status::ServerStatus;
 #[derive(Debug)]
 pub(crate) struct LastStatus {
     pub(crate) server: ServerId,
-    /// `None` if it does not run or has not answered.
+    /// `None` if the server is not running or has not responded.
     pub(crate) answer: Option<ServerStatus>,
 }
 
-/// The server that leads: of those that claim to, the one with the latest term.
+/// Returns the leader with the latest term.
 pub(crate) fn leader(last_statuses: &[LastStatus]) -> Option<ServerId> {
     leading(last_statuses).map(|(server, _)| server)
 }
@@ -32,7 +32,7 @@ pub(crate) fn line(last_statuses: &[LastStatus]) -> String {
     )
 }
 
-/// Whether a line differs by more than the number of committed entries.
+/// Returns whether two lines differ in more than the number of committed entries.
 pub(crate) fn differs(line: &str, before: &str) -> bool {
     fn without_commits(line: &str) -> &str {
         line.rsplit_once(';').map_or(line, |(rest, _)| rest)
@@ -40,7 +40,7 @@ pub(crate) fn differs(line: &str, before: &str) -> bool {
     without_commits(line) != without_commits(before)
 }
 
-/// The leader and its status.
+/// Returns the leader with the latest term, and its status.
 pub(crate) fn leading(last_statuses: &[LastStatus]) -> Option<(ServerId, &ServerStatus)> {
     let answers = last_statuses
         .iter()
@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn of_two_leaders_the_one_with_the_later_term_counts() {
+    fn the_leader_with_the_later_term_wins() {
         let last_statuses = [
             last(1, "leader", 4),
             last(2, "follower", 5),
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn where_nobody_leads_the_line_says_how_many_answer() {
+    fn without_a_leader_the_line_counts_responding_servers() {
         let silent = LastStatus {
             server: ServerId(2),
             answer: None,
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn more_commits_alone_print_no_new_line() {
+    fn a_changed_commit_count_prints_no_new_line() {
         assert!(!differs("a; b; 7 committed", "a; b; 8 committed"));
         assert!(differs("a; b; 7 committed", "a; c; 7 committed"));
     }

@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-/// The first column and the chosen ones are aligned left, the others right.
+/// A table whose first column and selected columns are left-aligned. Other columns are
+/// right-aligned.
 #[derive(Debug, Default)]
 pub(crate) struct Table {
     left: Vec<usize>,
@@ -10,7 +11,7 @@ pub(crate) struct Table {
 }
 
 impl Table {
-    /// A table in which these columns, counted from 0, are aligned left.
+    /// Creates a table in which the columns with these zero-based indexes are left-aligned.
     pub(crate) fn with_left(left: &[usize]) -> Self {
         Self {
             left: left.to_vec(),
@@ -51,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn cells_stand_in_columns() {
+    fn cells_are_aligned_in_columns() {
         let mut table = Table::with_left(&[2]);
         table.row(["server", "term", "players at"]);
         table.row(["1", "7", "a"]);

@@ -8,7 +8,7 @@ use crate::{auth::key_pair::private_key, cli::TokenOptions, exit::Failure, outpu
 /// Prints a token.
 ///
 /// # Errors
-/// When the keys cannot be written or read.
+/// Fails if the keys cannot be written or read.
 pub(crate) fn run(options: &TokenOptions) -> Result<(), Failure> {
     let key = private_key(&options.directory, |public| {
         format!(

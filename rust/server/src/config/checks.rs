@@ -1,4 +1,4 @@
-//! Validates lists of a cluster's servers; an error says what to write instead.
+//! Validates the list of a cluster's servers. Each error suggests a fix.
 
 use std::collections::BTreeMap;
 
@@ -7,25 +7,25 @@ use synced_protocol::{id::ServerId, limits::MAX_SERVERS, store::MemberAddress};
 /// Checks a list of voting servers.
 ///
 /// # Errors
-/// What is wrong, and what to write instead.
+/// Fails if the number of servers is invalid, or if an id or address is repeated.
 pub(crate) fn servers(list: &[MemberAddress]) -> Result<(), String> {
     number(list.len())?;
     entries(list)
 }
 
-/// Checks each server of a list, however many there are.
+/// Checks the entries of a list, but not its length.
 ///
 /// # Errors
-/// As [`servers`].
+/// Fails if an id or address is repeated.
 pub(crate) fn entries(list: &[MemberAddress]) -> Result<(), String> {
     numbers_are_different(list)?;
     addresses_are_different(list)
 }
 
-/// Checks how many voting servers there are.
+/// Checks the number of voting servers.
 ///
 /// # Errors
-/// As [`servers`].
+/// Fails if `count` is even or greater than [`MAX_SERVERS`].
 pub(crate) fn number(count: usize) -> Result<(), String> {
     match count {
         0 => Err("there is no server in it: write at least 1, or 3 or 5 so that the others go on when one fails".to_owned()),
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn an_even_number_of_servers_is_told_which_odd_ones_do_as_much() {
+    fn an_even_server_count_suggests_the_adjacent_odd_counts() {
         for (count, text) in [
             (2, "1 voter survives no failure, 2 no more: write 1 or 3"),
             (4, "3 voters survive one failure, 4 no more: write 3 or 5"),
@@ -139,14 +139,14 @@ mod tests {
     }
 
     #[test]
-    fn there_is_a_least_and_a_most() {
+    fn the_server_count_has_a_minimum_and_a_maximum() {
         assert!(number(0).unwrap_err().contains("at least 1"));
         let too_many = number(MAX_SERVERS + 1).unwrap_err();
         assert!(too_many.contains("at most 15"), "{too_many}");
     }
 
     #[test]
-    fn two_servers_of_one_number_are_told_a_free_one() {
+    fn a_duplicate_server_id_suggests_a_free_id() {
         let twice = servers(&list("1 a:1 a:2, 2 b:1 b:2, 1 c:1 c:2")).unwrap_err();
         for part in ["server 1 is there twice", "a:1", "c:1", "like 3"] {
             assert!(twice.contains(part), "{twice}");
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_that_is_given_twice_is_named_with_both_servers() {
+    fn a_duplicate_address_names_both_servers() {
         let clash = servers(&list("1 a:1 a:2, 2 b:1 b:2, 3 c:1 a:1")).unwrap_err();
         for part in [
             "a:1 is given twice",

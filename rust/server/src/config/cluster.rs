@@ -19,14 +19,15 @@ use super::{
 };
 use crate::exit::Failure;
 
-/// The key of the players' resume tokens, the same on every server: any of them recognizes a returning player.
+/// The file with the key for resume tokens. All servers share the key, so any server can resume a
+/// player's session.
 pub(crate) const RESUME_KEY_FILE: &str = "resume.key";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ClusterConfig {
     pub(crate) id: ClusterId,
     pub(crate) me: MemberAddress,
-    /// The original servers, or some of the current ones.
+    /// The initial servers, or some of the current servers.
     pub(crate) servers: Vec<MemberAddress>,
     pub(crate) peer_listen: SocketAddr,
     pub(crate) identity_dir: PathBuf,
@@ -40,10 +41,10 @@ pub(crate) struct ClusterConfig {
 }
 
 impl ClusterConfig {
-    /// `None` for a server alone, which has no id, number or servers.
+    /// Returns `None` for a standalone server, which sets none of `id`, `server` and `servers`.
     ///
     /// # Errors
-    /// What is missing or wrong, and what to write instead.
+    /// Fails if a setting is missing or conflicts with another. The message suggests a fix.
     pub(crate) fn new(settings: &Settings) -> Result<Option<Self>, Failure> {
         let s = &settings.cluster;
         if s.id.is_none() && s.server.is_none() && s.servers.is_none() {
@@ -113,7 +114,7 @@ fn unlisted(server: ServerId, servers: &ServerList) -> Failure {
     ))
 }
 
-/// The setting allows no longer name.
+/// The setting's length limit ensures that the name fits.
 fn region(name: &str) -> RegionName {
     let mut region = RegionName::default();
     region
@@ -173,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_server_without_the_section_is_alone() {
+    fn a_server_without_cluster_settings_is_standalone() {
         assert_eq!(resolve("").unwrap(), None);
     }
 
@@ -191,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn a_server_that_joined_later_says_where_it_is() {
+    fn an_unlisted_server_needs_its_own_addresses() {
         let section = format!("id = \"x\"\nserver = 6\n{THREE}");
         let missing = error(&section);
         for part in ["server 6 is not in", "1, 2, 3", "peer_address"] {
@@ -210,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_named() {
+    fn a_missing_cluster_setting_is_named() {
         for (section, key) in [
             ("id = \"x\"\nserver = 1", "cluster.servers"),
             (&format!("id = \"x\"\n{THREE}"), "cluster.server "),
@@ -225,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_list_is_answered_with_what_to_write_instead() {
+    fn an_invalid_server_list_suggests_a_fix() {
         let even = error("server = 1\nservers = [\"1 a:1 a:2\", \"2 b:1 b:2\"]");
         assert!(
             even.contains("cluster.servers: ") && even.contains("write 1 or 3"),

@@ -1,4 +1,5 @@
-//! The sources of settings: built-in defaults, a file, the environment and flags, merged as TOML tables.
+//! The sources of settings: built-in defaults, a file, the environment and flags, merged as TOML
+//! tables.
 
 use std::{
     fs,
@@ -25,7 +26,7 @@ pub(crate) struct Layer {
 }
 
 enum Source {
-    /// The defaults, which tests check, or flags, which are checked with the command line.
+    /// The defaults, which tests validate, or flags, which the command line parser validates.
     Checked,
     File {
         path: PathBuf,
@@ -43,7 +44,7 @@ impl Layer {
         }
     }
 
-    /// The layer of a configuration file, in which relative paths start from its own folder.
+    /// Reads a configuration file. Relative paths are resolved against the file's folder.
     pub(crate) fn file(path: &Path) -> Result<Self, Failure> {
         let text = fs::read_to_string(path).map_err(|error| {
             Failure::configuration(format_args!("{}: cannot be read: {error}", path.display()))
@@ -78,7 +79,8 @@ impl Layer {
         })
     }
 
-    /// Where this layer has a setting, for an error message; `None` if it does not have it.
+    /// Describes where this layer sets `key`, for an error message. Returns `None` if the layer
+    /// does not set it.
     fn position(&self, key: &str) -> Option<String> {
         match &self.source {
             Source::Checked => None,
@@ -96,10 +98,10 @@ impl Layer {
     }
 }
 
-/// Deserializes the layers as one; a later one overrides those before it.
+/// Merges and deserializes the layers. Later layers override earlier layers.
 ///
 /// # Errors
-/// What is wrong, with the key and where it is.
+/// Fails with the key and source location of the first invalid setting.
 pub(crate) fn merge<T: DeserializeOwned>(layers: &[Layer]) -> Result<T, Failure> {
     let mut merged = Table::new();
     for layer in layers {
@@ -123,7 +125,7 @@ fn overlay(below: &mut Table, above: Table) {
     }
 }
 
-/// The line of a key in a file.
+/// Returns the line number of `key` in a TOML document.
 fn line_of(text: &str, key: &str) -> Option<usize> {
     let document = DeTable::parse(text).ok()?;
     let (mut table, mut start) = (document.get_ref(), None);
@@ -161,7 +163,8 @@ fn resolve_path(value: &mut Value, folder: &Path) {
     }
 }
 
-/// Every setting with its default or, where it has none, the example in a comment.
+/// Returns every setting with its default, or with its commented-out example if there is no
+/// default.
 pub(crate) fn documented() -> Table {
     let lines = DEFAULT_TOML.lines().map(|line| {
         let example = line.strip_prefix('#');
@@ -192,7 +195,8 @@ fn from_environment(
     settings.collect()
 }
 
-/// A variable's text as the type that its setting has in a file. Any other text stays as it is, and is refused when it is deserialized.
+/// Converts a variable's text to the type of its setting. Text that does not parse stays a string,
+/// and fails during deserialization.
 fn typed(text: String, documented: &Value) -> Value {
     let value = match documented {
         Value::Integer(_) => text.parse().ok().map(Value::Integer),
@@ -218,7 +222,7 @@ pub(crate) fn variables() -> Vec<String> {
     variables
 }
 
-/// The names that have our prefix and are no setting's.
+/// Returns the names that start with `SYNCED_` but match no setting.
 pub(crate) fn unknown_variables(
     names: impl Iterator<Item = String>,
 ) -> impl Iterator<Item = String> {

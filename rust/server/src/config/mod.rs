@@ -1,4 +1,4 @@
-//! What `synced serve` runs with, made from its settings.
+//! The configuration of `synced serve`.
 
 pub(crate) mod checks;
 pub(crate) mod cluster;
@@ -24,24 +24,25 @@ pub(crate) struct Config {
     pub(crate) settings: Settings,
     pub(crate) certificate: Certificate,
     pub(crate) server: ServerConfig,
-    /// `None` for a server alone.
+    /// `None` for a standalone server.
     pub(crate) cluster: Option<ClusterConfig>,
 }
 
-/// Where the server's certificate and key are.
+/// The source of the certificate that the server presents to players.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Certificate {
-    /// In the data folder, made at the first start.
+    /// The generated certificate of a standalone server, or the cluster's certificate for this
+    /// server.
     Own,
-    /// In files that the operator gives: the chain and the key.
+    /// The paths of a certificate chain and its private key, supplied by the operator.
     Given(PathBuf, PathBuf),
 }
 
 impl Config {
-    /// Checks what depends on several settings.
+    /// Validates the constraints between settings.
     ///
     /// # Errors
-    /// What is missing or wrong, and what to write instead.
+    /// Fails if a setting is missing or conflicts with another. The message suggests a fix.
     pub(crate) fn new(settings: Settings) -> Result<Self, Failure> {
         Ok(Self {
             certificate: certificate(&settings)?,

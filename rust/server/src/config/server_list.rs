@@ -54,7 +54,8 @@ fn is_host(host: &str) -> bool {
     !host.is_empty() && host.bytes().all(is_inner)
 }
 
-/// The original servers of a cluster, or some of the current ones. [`crate::config::checks`] validates the list.
+/// The initial servers of a cluster, or some of its current servers. [`crate::config::checks`]
+/// validates the list.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub(crate) struct ServerList(pub(crate) Vec<MemberAddress>);
 
@@ -64,7 +65,7 @@ impl ServerList {
         self.0.iter().find(|member| member.peer.server == server)
     }
 
-    /// All servers but these.
+    /// Returns the list without `servers`.
     pub(crate) fn without(&self, servers: &[u16]) -> Self {
         let stays = |member: &&MemberAddress| !servers.contains(&member.peer.server.0);
         Self(self.0.iter().filter(stays).cloned().collect())
@@ -74,7 +75,7 @@ impl ServerList {
         lines.map(entry).collect::<Result<_, _>>().map(Self)
     }
 
-    /// As in a configuration file.
+    /// Formats the list as a TOML array.
     pub(crate) fn to_toml(&self) -> String {
         let lines = self
             .0
@@ -84,7 +85,7 @@ impl ServerList {
     }
 }
 
-/// In one line, as in an environment variable.
+/// Formats the list on one line, as in an environment variable.
 impl fmt::Display for ServerList {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let lines: Vec<_> = self.0.iter().map(line).collect();
@@ -120,12 +121,12 @@ pub(crate) fn invitation_url<'a>(
     Ok(address.pinned(authority))
 }
 
-/// The id for a server's number in a setting or flag.
+/// Converts a server number from a setting or flag to an id.
 pub(crate) fn server_id(number: BoundedInt<1, 65_535>) -> ServerId {
     ServerId(u16::try_from(number.0).unwrap_or(u16::MAX))
 }
 
-/// One server, as in a configuration file.
+/// Formats one entry of the list.
 pub(crate) fn line(member: &MemberAddress) -> String {
     format!(
         "{} {} {}",
@@ -168,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_list_reads_back_as_itself_from_either_form() {
+    fn a_server_list_round_trips_in_both_formats() {
         let text = "1 10.0.0.1:4970 10.0.0.1:4870, 2 [::1]:4970 two.example.org:4870";
         let list: ServerList = text.parse().unwrap();
         assert_eq!(list.to_string(), text);
@@ -185,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_entry_is_answered_with_what_is_allowed() {
+    fn an_invalid_entry_reports_the_expected_format() {
         for wrong in [
             "",
             "1",
@@ -210,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_cluster_name_is_answered_with_what_is_allowed() {
+    fn an_invalid_cluster_name_reports_the_expected_format() {
         assert!("cups5".parse::<ClusterName>().is_ok());
         let error = "Cups".parse::<ClusterName>().unwrap_err().to_string();
         assert!(error.contains("like \"cups5\""), "{error}");

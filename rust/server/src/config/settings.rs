@@ -64,7 +64,7 @@ pub(crate) struct Settings {
     pub(crate) cluster: ClusterSettings,
 }
 
-/// The section of a server that belongs to a cluster.
+/// The `[cluster]` section.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ClusterSettings {
@@ -83,18 +83,19 @@ pub(crate) struct ClusterSettings {
     pub(crate) region: Text<{ size_of::<RegionName>() }>,
 }
 
-/// What a server asks of tokens.
+/// The requirements for players' tokens.
 #[derive(Debug, Clone)]
 pub(crate) struct TokenRules {
     pub(crate) keys: KeyPlace,
-    /// Whom tokens must be for, if for somebody.
+    /// The required `aud` claim.
     pub(crate) audience: Option<String>,
     /// How long after its token has expired a player may resume the session.
     pub(crate) resume_max: Micros,
 }
 
 impl Settings {
-    /// Flags override environment variables, these the file, and this the defaults.
+    /// Merges all sources. Flags override environment variables, which override the file and the
+    /// defaults.
     pub(crate) fn load(file: Option<&Path>, flags: &impl Serialize) -> Result<Self, Failure> {
         let mut layers = vec![Layer::defaults()];
         if let Some(file) = file {
@@ -107,15 +108,15 @@ impl Settings {
         layers::merge(&layers)
     }
 
-    /// The settings of a configuration file, over the defaults.
+    /// Merges a configuration file with the defaults.
     pub(crate) fn from_file(path: &Path) -> Result<Self, Failure> {
         layers::merge(&[Layer::defaults(), Layer::file(path)?])
     }
 
-    /// What the server's logic runs with.
+    /// Returns the configuration for `server_core`.
     ///
     /// # Errors
-    /// When the game is not given.
+    /// Fails if `game` is not set.
     pub(crate) fn server_config(&self) -> Result<ServerConfig, Failure> {
         let rate = RateLimit::new;
         let limits = Limits {
@@ -145,7 +146,7 @@ impl Settings {
         })
     }
 
-    /// What players' tokens must be, if they need some.
+    /// Returns `None` if the server does not require tokens.
     pub(crate) fn token_rules(&self) -> Option<TokenRules> {
         Some(TokenRules {
             keys: self.tokens.clone()?,
@@ -172,7 +173,7 @@ impl Settings {
     }
 }
 
-/// A setting without a default that is not given.
+/// Returns the error for a required setting that is not set.
 pub(crate) fn missing(key: &str, reason: &str) -> Failure {
     let (flag, variable) = (key.replace('_', "-"), variable_of(key));
     Failure::configuration(format_args!(
@@ -189,7 +190,7 @@ mod tests {
     };
 
     impl Settings {
-        /// The settings of a file with this text, over the defaults.
+        /// Merges the text of a configuration file with the defaults.
         pub(crate) fn parse(text: &str) -> Result<Self, Failure> {
             let file = Layer::parse(Path::new("/srv/synced.toml"), text.to_owned())?;
             layers::merge(&[Layer::defaults(), file])
@@ -244,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_setting_is_named_with_its_file_line_and_what_is_allowed() {
+    fn an_invalid_setting_reports_its_line_and_allowed_values() {
         for (line, allowed) in [
             ("lisen = \"127.0.0.1:1\"", "`listen`"),
             ("players_max = 0", "must be between 1 and 10000, got 0"),
@@ -285,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_variable_is_named_with_what_is_allowed() {
+    fn an_invalid_variable_reports_the_allowed_values() {
         for (variable, value, expected) in [
             (
                 "SYNCED_PLAYERS_MAX",
@@ -352,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn a_later_layer_overrides_and_the_rest_stays() {
+    fn a_later_layer_overrides_only_its_own_keys() {
         let layer = |text: &str| Layer::parse(Path::new("x"), text.to_owned()).unwrap();
         let below = layer("players_max = 3\nconnections_max = 4\ncluster.tick_us = 300");
         let above = layer("players_max = 2\ncluster.heartbeat_ticks = 7");

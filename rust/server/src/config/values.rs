@@ -1,4 +1,4 @@
-//! Types of settings' values. Whatever has such a type is valid.
+//! Types for setting values, which are validated on construction.
 
 use std::{fmt, net::SocketAddr, path::PathBuf, str::FromStr, time::Duration};
 
@@ -7,7 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 use synced_protocol::{store::Durability, time::Micros};
 use tracing_subscriber::{EnvFilter, filter::LevelFilter};
 
-/// What is allowed, and what was given instead.
+/// An error that names the allowed values and the actual value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct InvalidValue(String);
 
@@ -87,13 +87,13 @@ impl<const MIN: u32, const MAX: u32> From<BoundedInt<MIN, MAX>> for Millis<MIN, 
     }
 }
 
-/// A time like `90s`, `30m` or `1h30m`, of at most so many days.
+/// A duration such as `90s`, `30m` or `1h30m`, of at most `DAYS_MAX` days.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct HumanDuration<const DAYS_MAX: u64 = 1>(pub(crate) Duration);
 
 impl<const DAYS_MAX: u64> HumanDuration<DAYS_MAX> {
     const MAX: Duration = Duration::from_secs(DAYS_MAX * 86_400);
-    /// From the largest to the smallest; each may be given once.
+    /// The units in descending order. Each may appear once.
     const UNITS: [(char, u64); 4] = [('d', 86_400), ('h', 3_600), ('m', 60), ('s', 1)];
 
     fn seconds(text: &str) -> Option<u64> {
@@ -122,7 +122,7 @@ impl<const DAYS_MAX: u64> FromStr for HumanDuration<DAYS_MAX> {
     }
 }
 
-/// Text of at most so many bytes.
+/// Text of at most `MAX` bytes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(crate) struct Text<const MAX: usize>(pub(crate) String);
 
@@ -178,7 +178,7 @@ impl FromStr for LogFilter {
 
     fn from_str(text: &str) -> Result<Self, InvalidValue> {
         const ALLOWED: &str = "error, warn, info, debug, trace, off, or a list like \"info,synced_server_core=debug\"";
-        // A word alone would be taken for the name of a module.
+        // `EnvFilter` would take a misspelled level for a module name.
         let is_level = |word: &str| word.trim().parse::<LevelFilter>().is_ok();
         let is_clear = text
             .split(',')
@@ -198,7 +198,7 @@ pub(crate) enum LogFormat {
     Json,
 }
 
-/// When a commit is durable.
+/// The `durability` setting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct DurabilitySetting(pub(crate) Durability);
 
@@ -223,7 +223,7 @@ impl fmt::Display for DurabilitySetting {
     }
 }
 
-/// A file with public keys, or the address of a JSON Web Key Set.
+/// A file with public keys, or the URL of a JSON Web Key Set.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
 pub(crate) enum KeyPlace {
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_has_units_and_is_more_than_nothing_and_at_most_a_day() {
+    fn a_duration_needs_units_and_must_be_within_bounds() {
         for (text, seconds) in [
             ("90s", 90),
             ("30m", 1_800),
@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_value_is_answered_with_what_is_allowed() {
+    fn an_invalid_value_reports_the_allowed_values() {
         assert!(error_of::<ListenAddress>("localhost").contains("an IP address and a port"));
         assert!(error_of::<LogFilter>("a=b=c").contains("info"));
         assert!(error_of::<LogFilter>("").contains("info"));

@@ -1,7 +1,7 @@
 //! The file through which admin commands find a standalone server and authenticate to it.
 //!
-//! The first line is the address of the admin endpoint. The operator's certificate chain and private
-//! key follow in PEM format. Only the owner can read the file, and each start replaces it.
+//! The first line is the address of the admin endpoint. The operator's certificate chain and
+//! private key follow in PEM format. Only the owner can read the file, and each start replaces it.
 
 use std::{
     fs,

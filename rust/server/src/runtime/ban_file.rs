@@ -1,4 +1,4 @@
-//! Keeps who may not join over a restart of the server.
+//! Persists bans across restarts.
 
 use std::{
     fs, io,
@@ -14,12 +14,12 @@ const FILE: &str = "bans.json";
 #[derive(Debug)]
 pub(crate) struct BanFile {
     path: PathBuf,
-    /// What it has.
+    /// The file's current content.
     written: Vec<Ban>,
 }
 
 impl BanFile {
-    /// Has the server keep out who is in the file of its folder.
+    /// Loads the bans saved in `folder` into the server.
     pub(crate) fn of(folder: &Path, server: &mut Server) -> Self {
         let path = folder.join(FILE);
         let read = fs::read(&path).and_then(|text| Ok(serde_json::from_slice(&text)?));
@@ -33,7 +33,7 @@ impl BanFile {
         Self { path, written }
     }
 
-    /// Writes the file if the list is another one.
+    /// Rewrites the file if the bans have changed.
     pub(crate) fn keep(&mut self, bans: Vec<Ban>) {
         if bans == self.written {
             return;

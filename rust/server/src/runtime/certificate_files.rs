@@ -1,4 +1,4 @@
-//! Presents a renewed certificate without a restart.
+//! Reloads a renewed certificate without a restart.
 
 use std::path::PathBuf;
 
@@ -7,7 +7,7 @@ use synced_transport::{ServedCertificate, ServerIdentity, TransportError};
 use super::watched_file::WatchedFile;
 use crate::config::Certificate;
 
-/// The files of a certificate that the operator has given, and where it is in use.
+/// Watches the operator's certificate files, and updates the certificate that the endpoint serves.
 #[derive(Debug)]
 pub(crate) struct CertificateFiles {
     chain: WatchedFile,
@@ -16,7 +16,7 @@ pub(crate) struct CertificateFiles {
 }
 
 impl CertificateFiles {
-    /// `None` for a certificate that the server has made itself, which does not expire.
+    /// Returns `None` for a generated certificate, which needs no renewal.
     pub(crate) fn of(certificate: &Certificate, served: ServedCertificate) -> Option<Self> {
         let Certificate::Given(chain, key) = certificate else {
             return None;
@@ -33,10 +33,12 @@ impl CertificateFiles {
         })
     }
 
-    /// Whether there was a new certificate, which new connections get from now on.
+    /// Reloads the certificate for new connections if a file has changed. Returns whether it was
+    /// reloaded.
     ///
     /// # Errors
-    /// Why it cannot be used, once for each change of a file: the certificate may have been replaced before its key.
+    /// Fails once per file change if the files are unusable, for example when the certificate was
+    /// replaced before its key.
     pub(crate) fn take_new(&mut self) -> Result<bool, TransportError> {
         let has_changed = self.chain.has_changed() | self.key.has_changed();
         if has_changed {

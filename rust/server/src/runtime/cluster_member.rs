@@ -23,7 +23,7 @@ use crate::{
     exit::{Exit, Failure},
 };
 
-/// A leader steps down after so many election timeouts without a quorum.
+/// A leader steps down after this many election timeouts without a quorum.
 const QUORUM_SILENCE_ELECTIONS: u32 = 4;
 
 pub(super) struct ClusterMember {
@@ -80,7 +80,7 @@ impl Deployment for ClusterMember {
     }
 }
 
-/// In a thread of its own, since a lookup may take long.
+/// Logs peer host names that do not resolve. Uses a separate thread, since a lookup can be slow.
 fn look_names_up(cluster: &ClusterConfig) -> Result<(), Failure> {
     let others: Vec<_> = cluster.others().cloned().collect();
     let look_up = move || {
@@ -110,7 +110,7 @@ fn credentials(cluster: &ClusterConfig) -> Result<Credentials, Failure> {
     ))
 }
 
-/// The key of the resume tokens.
+/// Reads the key for resume tokens.
 fn secret(cluster: &ClusterConfig) -> Result<[u8; 32], Failure> {
     let file = cluster.identity_dir.join(RESUME_KEY_FILE);
     let failure = |what: &dyn std::fmt::Display| {
@@ -148,7 +148,7 @@ mod tests {
     use crate::config::settings::Settings;
 
     #[test]
-    fn the_default_file_says_the_defaults_of_the_code() {
+    fn the_default_raft_settings_match_the_code() {
         let section = "[cluster]\nid = \"x\"\nserver = 1\nservers = [\"1 a:1 a:2\"]";
         let settings = Settings::parse(section).unwrap();
         let cluster = ClusterConfig::new(&settings).unwrap().unwrap();

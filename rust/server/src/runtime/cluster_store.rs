@@ -1,4 +1,4 @@
-//! Opens a server's store, or recreates it as a new replica's.
+//! Opens a cluster member's store, or recreates it for a new replica.
 
 use std::path::Path;
 
@@ -18,16 +18,17 @@ use crate::{
 /// Marks a data folder that `synced cluster recover` has prepared but not yet moved into place.
 pub(crate) const RECOVERED_SUFFIX: &str = ".recovered";
 
-/// Returns whether a recovery stopped while this data folder was moved aside. Starting a new replica
-/// in its place would hide the interruption.
+/// Returns whether a recovery stopped while this data folder was moved aside. Starting a new
+/// replica in its place would hide the interruption.
 pub(crate) fn is_recovery_interrupted(data: &Path) -> bool {
     !data.exists() && with_suffix(data, RECOVERED_SUFFIX).exists()
 }
 
-/// Opens a server's store. If there is none, or it cannot be trusted, the server starts as a new replica.
+/// Opens the server's store. If the store is missing or cannot be trusted, the server starts as a
+/// new replica.
 ///
 /// # Errors
-/// When the data is damaged, in use, or another server's.
+/// Fails if the data is corrupt, in use, or belongs to another server.
 pub(crate) fn open(config: &ClusterConfig, unix_now: Micros) -> Result<OpenedStore, Failure> {
     let folder = &config.store_dir;
     if is_recovery_interrupted(folder) {
@@ -86,7 +87,7 @@ fn check_owner(config: &ClusterConfig, found: &StoreIdentity) -> Result<(), Fail
     Ok(())
 }
 
-/// An empty replica that knows only the other servers' addresses.
+/// Returns an empty replica that knows only the servers' addresses.
 fn new_replica(config: &ClusterConfig, unix_now: Micros) -> (StoreIdentity, StoredGroup) {
     let others = config.others().cloned();
     let seconds = unix_now.0 / 1_000_000;
@@ -112,7 +113,7 @@ mod tests {
     use super::*;
     use crate::config::settings::Settings;
 
-    /// Server 1 of three, with a folder for this test.
+    /// Returns the configuration of server 1 of 3, with a folder for this test.
     fn config(test: &str) -> ClusterConfig {
         let folder: PathBuf = env::temp_dir().join(format!("synced-{}-{test}", std::process::id()));
         let _ = fs::remove_dir_all(&folder);

@@ -1,20 +1,20 @@
-//! Logs a warning with advice when there has been no leader for long.
+//! Logs a warning with advice when the cluster has had no leader for a long time.
 
 use synced_server_core::ClusterStats;
 
-/// After how many checks without a leader the first warning comes, and after how many more each further one.
+/// The number of leaderless checks before the first warning, and between further warnings.
 const CHECKS_FIRST: u32 = 15;
 const CHECKS_BETWEEN: u32 = 60;
 
-/// Counts checks without a leader in a row.
+/// Counts consecutive checks without a leader.
 #[derive(Debug, Default)]
 pub(crate) struct LeaderlessWarning {
     checks: u32,
 }
 
 impl LeaderlessWarning {
-    /// To be called once a second; returns the warning when it is due. With a wrong clock a server hears no leader, which is reported
-    /// elsewhere.
+    /// Call once per second. Returns the warning when it is due. A server with a skewed clock also
+    /// sees no leader, but that problem is reported separately.
     pub(crate) fn check(&mut self, status: &ClusterStats) -> Option<&'static str> {
         if status.leader.is_some() || status.clock_trouble.is_some() {
             self.checks = 0;
@@ -26,7 +26,7 @@ impl LeaderlessWarning {
     }
 }
 
-/// In the log of a server, which sees itself alone.
+/// Returns advice based on this server's own state.
 fn advice(status: &ClusterStats) -> &'static str {
     if status.voters.is_empty() {
         "this server came back without its memory and finds no leader to get everything from: more than half of the servers must be up \
@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_replica_gets_other_advice_than_a_voter() {
+    fn new_replicas_and_voters_get_different_advice() {
         let voter = ClusterStats {
             voters: vec![1, 2, 3],
             ..ClusterStats::default()

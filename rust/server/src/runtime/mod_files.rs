@@ -1,4 +1,4 @@
-//! The files of the game's mods, which may be replaced while players play.
+//! Loads the game's mods, and reloads them when their files change.
 
 use std::{fs, io};
 
@@ -12,11 +12,11 @@ use crate::{
     exit::Failure,
 };
 
-/// The mods that a server runs, in the order in which they are asked.
+/// The server's mods, in the order in which they run.
 #[derive(Debug)]
 pub(crate) struct ModFiles {
     files: Vec<ModFile>,
-    /// Mods that are signed with one of them are translated.
+    /// Mods signed with one of these keys are JIT-compiled.
     keys: Option<ModKeys>,
 }
 
@@ -27,10 +27,10 @@ struct ModFile {
 }
 
 impl ModFiles {
-    /// The mods that the settings name: the server runs them from now on.
+    /// Loads the configured mods into the server.
     ///
     /// # Errors
-    /// Why one cannot be loaded, or the keys cannot be read.
+    /// Fails if a mod or the key file cannot be loaded.
     pub(crate) fn start(
         files: &[FilePath],
         key_file: Option<&FilePath>,
@@ -51,10 +51,10 @@ impl ModFiles {
         Ok(files)
     }
 
-    /// Loads all files, if one is another than it was last.
+    /// Reloads all mods if any of their files has changed.
     ///
     /// # Errors
-    /// Why one cannot be loaded, once for each change.
+    /// Fails once per file change if a mod cannot be loaded.
     pub(crate) fn load_new(&mut self) -> Result<Option<RuleSet>, Failure> {
         let mut has_changed = false;
         for file in &mut self.files {

@@ -1,4 +1,4 @@
-//! A server whose statistics can be read, and whose stop can be requested, from another thread.
+//! Wraps the server so that the main thread can read its statistics, replace its rules and stop it.
 
 use std::sync::{
     Arc, Mutex, MutexGuard, PoisonError,
@@ -17,13 +17,14 @@ use synced_transport::clock;
 
 /// How often the report is updated and the wall clock checked.
 const REPORT_INTERVAL: Micros = Micros::from_secs(1);
-/// Two clocks that are read within this time count as read at once.
+/// Two clock readings within this time count as simultaneous.
 const CLOCK_READ_TIME_MAX: Micros = Micros::from_millis(1);
 
 /// A server's statistics.
 #[derive(Debug, Default, Clone, Serialize)]
 pub(crate) struct ServerReport {
-    /// From the arrival of the first frame or datagram of a batch until all output for it was handed to QUIC.
+    /// The time from the first frame or datagram of a batch until all its output was passed to
+    /// QUIC.
     pub(crate) leader: LatencySummary,
     #[serde(rename = "node")]
     pub(crate) server: ServerStats,
@@ -31,7 +32,7 @@ pub(crate) struct ServerReport {
     pub(crate) bans: Vec<Ban>,
 }
 
-/// Shared with the main thread: the last report, and the request to stop.
+/// State shared with the main thread: the latest report, new rules, and the stop request.
 #[derive(Debug, Default, Clone)]
 pub(crate) struct ServerControl {
     report: Arc<Mutex<ServerReport>>,
@@ -48,12 +49,12 @@ impl ServerControl {
             .clone()
     }
 
-    /// Requests an orderly stop; the server's thread must be woken to see it.
+    /// Requests a graceful stop. The caller must wake the server's thread.
     pub(crate) fn request_stop(&self) {
         self.stop_requested.store(true, Ordering::Release);
     }
 
-    /// Hands over new rules; the server's thread must be woken to take them.
+    /// Replaces the rules. The caller must wake the server's thread.
     pub(crate) fn replace_rules(&self, rules: RuleSet) {
         *self.new_rules() = Some(rules);
         self.has_new_rules.store(true, Ordering::Release);
@@ -79,7 +80,7 @@ pub(crate) struct MonitoredServer {
     batch: Option<Batch>,
 }
 
-/// The input since the server last had no output left.
+/// The input received since the server's output queue was last empty.
 #[derive(Debug)]
 struct Batch {
     began_at: Micros,
@@ -105,7 +106,8 @@ impl MonitoredServer {
         }
     }
 
-    /// Notices when the wall clock was set. If the process was paused between the two readings, the next check does it.
+    /// Detects steps of the wall clock. If the process paused between the two readings, the check
+    /// is skipped until next time.
     fn check_wall_clock(&mut self) {
         let (now, wall) = (clock::now(), clock::unix_now());
         if clock::now().since(now) <= CLOCK_READ_TIME_MAX {

@@ -1,10 +1,10 @@
-//! Looks up the host names of a cluster's servers, to warn of wrong ones.
+//! Resolves the host names of a cluster's servers, to warn about mistakes.
 
 use std::net::ToSocketAddrs as _;
 
 use synced_protocol::store::MemberAddress;
 
-/// What is wrong with the servers' host names, as seen from this machine. It may change at any time.
+/// Returns a message for each peer host name that does not currently resolve on this machine.
 pub(crate) fn unresolved<'a>(members: impl Iterator<Item = &'a MemberAddress>) -> Vec<String> {
     members
         .filter_map(|member| lookup_error(&member.peer.address, member))
@@ -31,7 +31,7 @@ mod tests {
     use crate::config::server_list::ServerList;
 
     #[test]
-    fn a_name_without_an_address_is_told_with_what_to_write_instead() {
+    fn an_unresolved_host_name_is_reported_with_advice() {
         let list: ServerList = "1 127.0.0.1:1 a:1, 2 [::1]:1 b:1, 3 nowhere.invalid:7 c:1"
             .parse()
             .unwrap();

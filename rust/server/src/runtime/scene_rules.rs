@@ -1,4 +1,4 @@
-//! Reads what the game's scenes say about their synced nodes, or tells the operator what it means that nobody does.
+//! Loads the exported scene rules, or warns that the server has none.
 
 use std::{fs, net::SocketAddr};
 
@@ -9,10 +9,10 @@ use synced_server_core::{
 
 use crate::{config::values::FilePath, exit::Failure};
 
-/// Has the server follow the rules of an exported file, if there is one.
+/// Makes the server enforce the scene rules in `file`, if given.
 ///
 /// # Errors
-/// Why the file cannot be used.
+/// Fails if the file is unreadable or invalid.
 pub(crate) fn follow(
     file: Option<&FilePath>,
     listens_on: SocketAddr,

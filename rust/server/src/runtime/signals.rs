@@ -1,10 +1,11 @@
-//! The signals that request an orderly stop.
+//! The signals that request a graceful stop.
 
 use std::io;
 
-/// SIGTERM, SIGINT and the end of the terminal, or Ctrl-C where there are no signals.
+/// Listens for SIGTERM, SIGINT and a terminal hangup.
 ///
-/// Without a terminal, SIGHUP stops nothing: service managers send it after they have changed files, which are watched anyway.
+/// Without a terminal, SIGHUP is ignored. Service managers send it to request a reload, and the
+/// server already watches its files.
 #[cfg(unix)]
 #[derive(Debug)]
 pub(crate) struct Signals {
@@ -16,7 +17,7 @@ pub(crate) struct Signals {
 
 #[cfg(unix)]
 impl Signals {
-    /// From now on the signals do not end the process. Must be called within a runtime.
+    /// Installs the signal handlers. Must be called within a runtime.
     pub(crate) fn listen() -> io::Result<Self> {
         use std::io::IsTerminal as _;
 
@@ -43,14 +44,14 @@ impl Signals {
     }
 }
 
-/// SIGTERM and SIGINT, or Ctrl-C where there are no signals.
+/// Listens for Ctrl-C.
 #[cfg(not(unix))]
 #[derive(Debug)]
 pub(crate) struct Signals;
 
 #[cfg(not(unix))]
 impl Signals {
-    /// Cannot fail here.
+    /// Never fails on this platform.
     pub(crate) fn listen() -> io::Result<Self> {
         Ok(Self)
     }

@@ -16,7 +16,7 @@ use crate::{
     files::with_suffix,
 };
 
-/// Replaces the file with each report atomically.
+/// Replaces the file atomically with each report.
 #[derive(Debug)]
 pub(crate) struct StatsFile {
     path: PathBuf,
@@ -30,16 +30,16 @@ pub(crate) struct StatsFile {
 #[derive(Debug, Serialize)]
 struct Content<'a> {
     uptime_s: f64,
-    /// The processor time of the process, where the system tells.
+    /// The process's CPU time, if the platform reports it.
     #[serde(skip_serializing_if = "Option::is_none")]
     cpu_s: Option<f64>,
-    /// The resident memory of the process, where the system tells.
+    /// The process's resident memory, if the platform reports it.
     #[serde(skip_serializing_if = "Option::is_none")]
     resident_bytes: Option<u64>,
     #[serde(flatten)]
     report: &'a ServerReport,
     transport: TransportCounters,
-    /// In a cluster, the socket for the other servers.
+    /// The counters of a cluster member's peer socket.
     #[serde(skip_serializing_if = "Option::is_none")]
     peers: Option<TransportCounters>,
 }
@@ -80,7 +80,6 @@ impl StatsFile {
         let replaced =
             fs::write(&self.draft, text).and_then(|()| fs::rename(&self.draft, &self.path));
         if replaced.is_err() {
-            // The temporary file is useless now.
             let _ = fs::remove_file(&self.draft);
         }
         replaced

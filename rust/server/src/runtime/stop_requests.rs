@@ -1,4 +1,4 @@
-//! Requests for an orderly stop.
+//! Requests for a graceful stop.
 
 use std::io::{self, Read as _};
 
@@ -6,7 +6,8 @@ use tokio::sync::oneshot;
 
 use super::signals::Signals;
 
-/// A signal or, for the child of another program, the end of its standard input, which comes even when that program dies.
+/// Waits for a signal or, in a child process, for standard input to close. The input also closes if
+/// the parent crashes.
 #[derive(Debug)]
 pub(crate) struct StopRequests {
     signals: Signals,
@@ -14,7 +15,7 @@ pub(crate) struct StopRequests {
 }
 
 impl StopRequests {
-    /// From now on signals do not end the process. Must be called within a runtime.
+    /// Installs the signal handlers. Must be called within a runtime.
     pub(crate) fn listen(until_input_ends: bool) -> io::Result<Self> {
         Ok(Self {
             signals: Signals::listen()?,
@@ -38,7 +39,7 @@ impl StopRequests {
     }
 }
 
-/// The input is ignored; only its end counts.
+/// Discards standard input, and reports when it closes.
 fn watch_input() -> io::Result<oneshot::Receiver<()>> {
     let (at_end, end) = oneshot::channel();
     let read = move || {

@@ -1,4 +1,5 @@
-//! A running server, supervised from the main thread: writes its statistics, and stops it.
+//! Supervises a running server from the main thread: reloads files, writes statistics, and stops
+//! the server.
 
 use std::time::Duration;
 
@@ -19,7 +20,8 @@ use crate::exit::Failure;
 
 /// How often statistics are written and the server's thread is checked.
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
-/// How long an orderly stop may take; a leader transfers the leadership meanwhile, and players who have vanished are waited for.
+/// The timeout for a graceful stop, which includes a leadership transfer and waiting for
+/// unresponsive players.
 const STOP_TIME_MAX: Duration = CLOSE_FLUSH_TIMEOUT.saturating_add(Duration::from_secs(2));
 const STOP_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
@@ -53,10 +55,10 @@ impl Supervisor {
         }
     }
 
-    /// Runs until a stop is requested or the server's thread ends, then stops in an orderly way.
+    /// Runs until a stop is requested or the server's thread exits, then stops gracefully.
     ///
     /// # Errors
-    /// When the thread panicked, or the last statistics cannot be written.
+    /// Fails if the server's thread panicked, or if the final statistics cannot be written.
     pub(super) fn run_until_stopped(
         mut self,
         runtime: &Runtime,
@@ -84,7 +86,7 @@ impl Supervisor {
         Ok(())
     }
 
-    /// A mod that cannot be loaded leaves the former one in force.
+    /// Reloads changed mods. If loading fails, the previous mods stay active.
     fn take_new_mod(&mut self) {
         match self.files.mods.load_new() {
             Ok(Some(rules)) => {
@@ -97,7 +99,7 @@ impl Supervisor {
         }
     }
 
-    /// One that cannot be used leaves the former one in force.
+    /// Reloads a changed certificate. If loading fails, the previous certificate stays active.
     fn take_new_certificate(&mut self) {
         match self
             .files

@@ -1,4 +1,4 @@
-//! Notices when a file is replaced while the server runs.
+//! Detects when a file is replaced while the server runs.
 
 use std::{
     fs::{self, Metadata},
@@ -11,7 +11,7 @@ use std::{
 #[derive(Debug)]
 pub(crate) struct WatchedFile {
     path: PathBuf,
-    /// The time and size that it had last.
+    /// The last seen modification time and size.
     seen: Option<(SystemTime, u64)>,
 }
 
@@ -24,8 +24,8 @@ impl WatchedFile {
         &self.path
     }
 
-    /// Whether it may have another content than at the last call, as it has at the first. A file that is missing may be about to be
-    /// replaced, and has not changed yet.
+    /// Returns whether the file may have changed since the last call. The first call returns true.
+    /// A missing file counts as unchanged, since it may be in the middle of being replaced.
     pub(crate) fn has_changed(&mut self) -> bool {
         match self.mark() {
             Ok(mark) => self.seen.replace(mark) != Some(mark),
@@ -33,7 +33,8 @@ impl WatchedFile {
         }
     }
 
-    /// The same for a file that need not be there: it changes when it comes or goes, too.
+    /// Like [`has_changed`](Self::has_changed), but for an optional file: creation and deletion
+    /// also count as changes.
     pub(crate) fn has_changed_or_gone(&mut self) -> bool {
         let mark = self.mark().ok();
         mem::replace(&mut self.seen, mark) != mark

@@ -1,4 +1,4 @@
-//! The folder in which a server alone keeps its world.
+//! The folder in which a standalone server saves its world.
 
 use std::{fmt, fs, io, path::Path};
 
@@ -13,11 +13,11 @@ use crate::{
     files::write_private,
 };
 
-/// A world that goes on, or a new one.
+/// A saved world, either resumed or newly created.
 #[derive(Debug)]
 pub(crate) struct KeptWorld {
     pub(crate) opened: OpenedStore,
-    /// The key of the players' resume tokens: players know the server again after its restart.
+    /// The key for resume tokens, which lets players resume after a restart.
     pub(crate) resume_key: [u8; 32],
 }
 
@@ -25,7 +25,7 @@ impl KeptWorld {
     /// Opens the world of a game, or creates it.
     ///
     /// # Errors
-    /// When the folder holds something else, is in use, or is damaged.
+    /// Fails if the folder belongs to another game, is in use, or is corrupt.
     pub(crate) fn open(folder: &Path, game: &str) -> Result<Self, Failure> {
         let opened = match Store::open(folder) {
             Err(StorageError::NotCreated { .. }) => create(folder, game, |members| {
@@ -49,10 +49,10 @@ impl KeptWorld {
     }
 }
 
-/// Makes the folder of a game's world, with the group that `make` builds for its only member.
+/// Creates a game's world folder, with the group that `make` builds for its only member.
 ///
 /// # Errors
-/// When it has one already, or the system refuses.
+/// Fails if the folder already has a world, or cannot be written.
 pub(crate) fn create(
     folder: &Path,
     game: &str,
@@ -71,7 +71,7 @@ pub(crate) fn create(
     Store::create(folder, &identity, &[make(members)])
 }
 
-/// The key of the players' resume tokens, by which they are known again after a restart. It is made if there is none.
+/// Reads the key for resume tokens, or generates it if it is missing.
 fn resume_key(folder: &Path) -> Result<[u8; 32], Failure> {
     let path = folder.join(RESUME_KEY_FILE);
     let cannot =
@@ -89,7 +89,8 @@ fn resume_key(folder: &Path) -> Result<[u8; 32], Failure> {
     }
 }
 
-/// A damaged folder of a cluster's server is made anew by the others. There are none here.
+/// Replaces the advice for a corrupt store, since a standalone server has no peers to restore it
+/// from.
 fn storage(error: &StorageError) -> Failure {
     match error {
         StorageError::Corrupt { file, what } => Failure::storage(format_args!(

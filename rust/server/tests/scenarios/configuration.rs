@@ -1,4 +1,4 @@
-//! Settings: their precedence, and the errors for wrong ones.
+//! The precedence of settings, and the errors for invalid settings.
 
 use std::{fs, net::UdpSocket, path::Path};
 
@@ -56,7 +56,7 @@ fn the_default_file_is_printed_and_can_be_used() {
 }
 
 #[test]
-fn a_wrong_file_is_named_with_its_key_and_what_is_allowed() {
+fn an_invalid_file_reports_the_key_and_allowed_values() {
     let folder = folder("a_wrong_file");
     let says = |text: &str| {
         fs::write(folder.join("synced.toml"), text).unwrap();
@@ -81,7 +81,7 @@ fn a_wrong_file_is_named_with_its_key_and_what_is_allowed() {
 }
 
 #[test]
-fn a_wrong_variable_is_named_with_what_is_allowed() {
+fn an_invalid_variable_reports_the_allowed_values() {
     let folder = folder("a_wrong_variable");
     let output = run(synced(&folder, &BASIC).env("SYNCED_LOG_FORMAT", "xml"));
     let text = error_text(&output);
@@ -90,7 +90,7 @@ fn a_wrong_variable_is_named_with_what_is_allowed() {
 }
 
 #[test]
-fn a_wrong_flag_is_named_with_what_is_allowed() {
+fn an_invalid_flag_reports_the_allowed_values() {
     let folder = folder("a_wrong_flag");
     let wrong = fails(&folder, &basic_and(&["--players-max", "0"]), 2);
     assert!(
@@ -102,7 +102,7 @@ fn a_wrong_flag_is_named_with_what_is_allowed() {
 }
 
 #[test]
-fn without_a_game_it_says_how_to_name_one() {
+fn a_missing_game_lists_the_ways_to_set_it() {
     let folder = folder("without_a_game");
     let text = fails(&folder, &["serve"], 3);
     for way in ["--game", "SYNCED_GAME", "\"game\""] {
@@ -167,7 +167,7 @@ fn the_log_goes_to_the_standard_error_in_the_format_asked_for() {
 }
 
 #[test]
-fn help_tells_the_exit_codes_and_version_the_version() {
+fn help_lists_the_exit_codes_and_version_prints_the_version() {
     let folder = folder("help_tells");
     for arguments in [&["--help"][..], &["serve", "--help"]] {
         let help = run(&mut synced(&folder, arguments)).stdout;

@@ -1,4 +1,4 @@
-//! Creating a cluster, and the errors where that is impossible.
+//! Creating a cluster, and the errors that prevent it.
 
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path};
 
@@ -61,7 +61,7 @@ fn a_cluster_has_an_authority_an_operator_and_a_folder_for_each_server() {
 }
 
 #[test]
-fn secrets_can_be_read_by_their_owner_alone() {
+fn secrets_are_readable_only_by_their_owner() {
     let folder = folder("secrets");
     init(&folder, &["--servers", "1"]);
     for file in [
@@ -80,7 +80,7 @@ fn secrets_can_be_read_by_their_owner_alone() {
 }
 
 #[test]
-fn servers_on_hosts_of_their_own_are_reached_there_and_listen_everywhere() {
+fn remote_servers_advertise_their_host_and_listen_on_all_addresses() {
     let folder = folder("servers_on_hosts");
     let said = init(
         &folder,
@@ -101,7 +101,7 @@ fn servers_on_hosts_of_their_own_are_reached_there_and_listen_everywhere() {
 }
 
 #[test]
-fn a_cluster_that_is_there_is_not_started_for_another_game() {
+fn an_existing_cluster_does_not_start_for_another_game() {
     let folder = folder("a_cluster_that_is_there");
     init(&folder, &["--servers", "1", "--game-version", "1.0"]);
     for (flag, other, there) in [("--game", "Mugs", "Cups"), ("--game-version", "1.1", "1.0")] {
@@ -113,7 +113,7 @@ fn a_cluster_that_is_there_is_not_started_for_another_game() {
 }
 
 #[test]
-fn an_even_number_of_servers_is_told_what_to_write_instead() {
+fn an_invalid_server_count_suggests_a_fix() {
     let folder = folder("an_even_number");
     let six = fails(
         &folder,
@@ -159,7 +159,7 @@ fn a_cluster_needs_a_game_and_a_folder_of_its_own() {
 }
 
 #[test]
-fn a_folder_without_a_cluster_is_told_how_to_get_one() {
+fn a_missing_cluster_suggests_cluster_init() {
     let folder = folder("a_folder_without");
     let file = "synced-cluster/cluster.toml";
     for (arguments, missing) in [
@@ -176,7 +176,7 @@ fn a_folder_without_a_cluster_is_told_how_to_get_one() {
 }
 
 #[test]
-fn a_command_for_a_server_that_is_not_there_says_so() {
+fn commands_reject_an_unknown_server() {
     let folder = folder("a_command_for_a_server");
     init(&folder, &["--servers", "3"]);
     for command in ["remove", "drain"] {

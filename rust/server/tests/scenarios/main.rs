@@ -1,4 +1,4 @@
-//! Scenarios of the `synced` program, in processes of its own.
+//! Runs the `synced` program as a child process.
 
 #![cfg(unix)]
 #![expect(clippy::panic, clippy::unwrap_used, reason = "so a test fails")]

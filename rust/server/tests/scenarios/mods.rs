@@ -1,4 +1,4 @@
-//! Mods that the operator has signed, and those of others.
+//! Signed and unsigned mods.
 
 use std::{fs, path::Path, thread, time::Duration};
 
@@ -14,7 +14,7 @@ mod guests;
 
 use guests::{A0, A7, ECALL, NAME, RET, TEXT, ZERO, addi, elf_with, li};
 
-/// Prints a text ten times a second while somebody plays.
+/// Returns a mod that prints `text` ten times per second while a player is connected.
 fn prints(text: u64) -> Vec<u8> {
     let print = [li(A7, 500), li(A0, text)].concat();
     elf_with(
@@ -30,7 +30,7 @@ fn sign(folder: &Path, keys: &str) {
     assert_eq!(output.stdout, b"rules.elf.sig\n");
 }
 
-/// Waits until the log says all of this in one line, behind what it has said so often before.
+/// Waits until `count` log lines contain all of `parts`.
 fn wait_for_log(folder: &Path, parts: &[&str], count: usize) {
     let has_all = |line: &&str| parts.iter().all(|part| line.contains(part));
     loop {
@@ -43,7 +43,7 @@ fn wait_for_log(folder: &Path, parts: &[&str], count: usize) {
 }
 
 #[test]
-fn a_server_translates_the_mods_that_its_operator_has_signed_and_interprets_all_others() {
+fn signed_mods_are_jit_compiled_and_others_are_interpreted() {
     let folder = folder("signed_mods");
     let game_mod = folder.join("rules.elf");
     fs::write(&game_mod, prints(TEXT)).unwrap();
@@ -60,7 +60,7 @@ fn a_server_translates_the_mods_that_its_operator_has_signed_and_interprets_all_
     wait_for_log(&folder, &["rules.elf translated"], 1);
     wait_for_log(&folder, &["rules.elf: A score is at most 100."], 1);
 
-    // Another mod with the signature of the former one.
+    // Replace the mod, but keep the old signature.
     fs::write(&game_mod, prints(NAME)).unwrap();
     wait_for_log(&folder, &["rules.elf interpreted", "not of this file"], 1);
     wait_for_log(&folder, &["rules.elf: score"], 1);
@@ -102,7 +102,7 @@ fn a_signed_mod_is_interpreted_with_a_warning_where_executable_memory_is_denied(
 }
 
 #[test]
-fn only_a_mod_is_signed_and_only_a_public_key_is_taken() {
+fn signing_needs_a_compiled_mod_and_verifying_needs_a_public_key() {
     let folder = folder("signing_something_else");
     fs::write(folder.join("rules.c"), "int main;").unwrap();
     let output = run(&mut synced(&folder, &["mod", "sign", "rules.c"]));

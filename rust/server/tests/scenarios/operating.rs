@@ -1,4 +1,4 @@
-//! What an operator asks of a server that runs alone.
+//! Admin commands for a standalone server.
 
 use std::{fs, net::UdpSocket, os::unix::fs::PermissionsExt as _, path::Path};
 
@@ -17,7 +17,7 @@ use crate::{
     tokens::token,
 };
 
-/// What a command prints, and its exit code.
+/// Runs a command, and returns its output and exit code.
 fn ask(folder: &Path, arguments: &[&str]) -> (String, Option<i32>) {
     let output = run(&mut synced(folder, arguments));
     let text = String::from_utf8(output.stdout.clone()).unwrap() + &error_text(&output);
@@ -25,7 +25,7 @@ fn ask(folder: &Path, arguments: &[&str]) -> (String, Option<i32>) {
 }
 
 #[test]
-fn a_removed_player_is_told_why_and_stays_out_over_a_restart_until_pardoned() {
+fn a_ban_reports_its_reason_and_survives_a_restart_until_lifted() {
     let folder = folder("a_removed_player");
     let anna = token(&folder, &["--player", "anna", "--role", "guest"]);
     let flags = [
@@ -69,7 +69,7 @@ fn a_removed_player_is_told_why_and_stays_out_over_a_restart_until_pardoned() {
 }
 
 #[test]
-fn who_cannot_be_removed_is_named_with_what_to_do() {
+fn failed_admin_commands_explain_the_reason() {
     let folder = folder("who_cannot_be_removed");
     let (text, code) = ask(&folder, &["kick", "anna"]);
     assert!(text.contains("synced cluster init"), "{text}");
@@ -109,7 +109,7 @@ fn the_status_of_a_server_that_cannot_write_its_world_is_an_error_with_the_reaso
         "--world-dir",
         "world",
     ];
-    // Without the signal, a write beyond the limit of file sizes fails as on a full disk.
+    // With SIGXFSZ ignored, a write beyond the file size limit fails as on a full disk.
     let shell = ["sh", "-c", "trap '' XFSZ; exec \"$@\"", "sh"];
     let server = Server::listening(crate::support::wrapped(&shell, &synced(&folder, &serve)));
     let (_player, hears) = connect(&server.invitation, "", "");
@@ -167,7 +167,7 @@ fn admin_requests_need_the_private_credentials_of_the_current_run() {
 }
 
 #[test]
-fn a_file_that_is_no_backup_and_a_folder_with_a_world_are_refused() {
+fn restore_rejects_invalid_backups_and_existing_worlds() {
     let folder = folder("a_file_that_is_no_backup");
     fs::write(folder.join("backup"), "{}").unwrap();
     let restore = ["restore", "backup", "--world-dir", "world"];

@@ -153,7 +153,7 @@ fn recovery_chooses_the_latest_term_and_then_the_longest_log() {
 }
 
 #[test]
-fn a_folder_that_is_damaged_is_left_out_and_named_and_kept() {
+fn a_corrupt_folder_is_skipped_reported_and_kept() {
     let folder = cluster("damaged");
     holds(&folder, 1, 0, &log(&[1, 1], 3));
     holds(&folder, 2, 0, &log(&[1, 1, 1, 1], 3));
@@ -191,7 +191,7 @@ fn a_recovered_cluster_can_be_recovered_again() {
 }
 
 #[test]
-fn a_cluster_that_can_lead_as_it_is_is_not_touched() {
+fn a_cluster_with_an_intact_quorum_is_not_modified() {
     let folder = cluster("not-needed");
     let said = fails(&folder, &[], 9);
     assert!(
@@ -229,7 +229,7 @@ fn recovery_needs_the_folders_of_more_than_half_of_the_servers() {
 }
 
 #[test]
-fn recovery_refuses_folders_that_are_in_use_or_anothers() {
+fn recovery_rejects_folders_in_use_or_of_another_server() {
     let folder = cluster("in-use");
     holds(&folder, 1, 0, &log(&[1, 1], 3));
     let opened = Store::open(&data(&folder, 1)).unwrap();
@@ -253,7 +253,7 @@ fn an_interrupted_recovery_is_completed_by_the_next() {
     let folder = cluster("broken-off");
     holds(&folder, 1, 0, &log(&[1, 1], 3));
     recover(&folder);
-    // As if it had been interrupted after all old folders and two of the new ones were moved.
+    // Simulate an interruption after all old folders and two new folders were moved.
     for server in 3..=5 {
         let data = data(&folder, server);
         fs::rename(&data, data.with_extension("recovered")).unwrap();

@@ -38,7 +38,7 @@ fn a_player_joins_by_the_invitation_and_learns_when_the_server_stops() {
 }
 
 #[test]
-fn the_game_given_by_flags_is_the_one_that_players_must_bring() {
+fn players_must_match_the_configured_game() {
     let folder = folder("the_game_given");
     let server = Server::start(&folder, &["--game-version", "2"]);
     let (_player, hears) = connect(&server.invitation, "1", "");
@@ -57,7 +57,7 @@ fn the_game_given_by_flags_is_the_one_that_players_must_bring() {
 }
 
 #[test]
-fn either_signal_stops_the_server_in_an_orderly_way() {
+fn sigterm_and_sigint_stop_the_server_gracefully() {
     let folder = folder("either_signal");
     for signal in [Signal::TERM, Signal::INT] {
         let server = Server::start(&folder, &[]);
@@ -82,7 +82,7 @@ fn the_invitation_has_the_address_and_a_lasting_fingerprint() {
 }
 
 #[test]
-fn a_server_that_listens_on_all_addresses_invites_to_one() {
+fn a_wildcard_listen_address_is_not_used_in_the_invitation() {
     let folder = folder("who_listens_everywhere");
     let server = Server::start(&folder, &["--listen", "0.0.0.0:0"]);
     assert!(server.address.starts_with("0.0.0.0:"));
@@ -95,7 +95,7 @@ fn a_server_that_listens_on_all_addresses_invites_to_one() {
 }
 
 #[test]
-fn statistics_are_there_from_the_start_and_no_draft_stays() {
+fn statistics_exist_from_startup_and_leave_no_temporary_file() {
     let folder = folder("statistics_are_there");
     let server = Server::start(&folder, &["--stats-file", "stats.json"]);
     assert_eq!(stats(&folder.join("stats.json"))["node"]["players"], 0);
@@ -150,7 +150,7 @@ fn a_renewed_certificate_is_presented_without_a_restart() {
     install(&new);
     server.signal(Signal::HUP);
     let renewed = format!("synced://{}#sha256={fingerprint}", server.address);
-    // The server refuses this version once the certificate is right.
+    // The server rejects this game version, which proves that the TLS handshake succeeded.
     while !matches!(
         connect(&renewed, "other", "").1.recv(),
         Ok(Heard::Refused(_))

@@ -1,4 +1,4 @@
-//! Servers that let in only players with a signed token.
+//! Servers that require signed tokens.
 
 use std::{
     fs,
@@ -26,7 +26,7 @@ use crate::support::{
 /// A key set with tokens that expire in 2100.
 const KEYS: &str = include_str!("../../src/auth/signed_by_others.json");
 
-/// What `synced token` prints.
+/// Runs `synced token`, and returns the token.
 pub(crate) fn token(folder: &Path, arguments: &[&str]) -> String {
     let output = run(synced(folder, &["token"]).args(arguments));
     assert!(output.status.success(), "{}", error_text(&output));
@@ -41,7 +41,7 @@ fn refused(fault: TokenFault) -> Heard {
 }
 
 #[test]
-fn only_who_brings_a_token_of_the_servers_own_key_joins() {
+fn only_tokens_signed_by_the_servers_key_are_accepted() {
     let folder = folder("a_token_of_the_developer");
     let anna = token(&folder, &["--player", "anna", "--role", "admin,referee"]);
     let for_lobby = token(&folder, &["--player", "ben", "--audience", "lobby"]);
@@ -95,7 +95,7 @@ fn keys_are_fetched_from_an_address_while_the_first_player_waits() {
 }
 
 #[test]
-fn a_server_for_everybody_says_so_unless_only_this_machine_reaches_it() {
+fn a_server_without_tokens_warns_unless_it_listens_on_loopback() {
     let folder = folder("a_server_for_everybody");
     for (listen, says) in [("0.0.0.0:0", true), ("127.0.0.1:0", false)] {
         let log = folder.join("log");
@@ -132,7 +132,8 @@ fn a_server_without_its_keys_does_not_start() {
     }
 }
 
-/// Answers one request by TLS, with a certificate that `roots.pem` in the folder has. Returns the port.
+/// Serves one HTTPS request, with a certificate that is written to `roots.pem` in `folder`. Returns
+/// the port.
 fn serve_keys(folder: &Path) -> u16 {
     let certificate = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
     fs::write(folder.join("roots.pem"), certificate.cert.pem()).unwrap();

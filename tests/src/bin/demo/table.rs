@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn cells_stand_in_columns() {
+    fn cells_are_aligned_in_columns() {
         let mut table = Table::default();
         table.row(["stage", "p50"]);
         table.row(["capture", "12.5"]);

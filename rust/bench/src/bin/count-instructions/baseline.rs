@@ -13,7 +13,8 @@ const COLUMNS: &str =
 pub(crate) struct BenchmarkCounts {
     /// Instructions per round; `None` without valgrind.
     pub(crate) instructions: Option<u64>,
-    /// Allocations of all counted rounds together, since some benchmarks allocate once in many rounds.
+    /// Total allocations of all counted rounds, since some benchmarks allocate only once in many
+    /// rounds.
     pub(crate) allocations: u64,
     /// Bytes of these allocations.
     pub(crate) allocated_bytes: u64,
@@ -22,7 +23,7 @@ pub(crate) struct BenchmarkCounts {
 /// The counts of all benchmarks.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Baseline {
-    /// What instruction counts depend on beside the code.
+    /// The toolchain and platform, which also affect instruction counts.
     pub(crate) made_with: String,
     pub(crate) counts: BTreeMap<String, BenchmarkCounts>,
 }

@@ -1,4 +1,5 @@
-//! Runs the benchmarks, under callgrind for their instructions and once more for their allocations.
+//! Runs the benchmarks twice: under callgrind to count instructions, and natively to count
+//! allocations.
 
 use std::{
     collections::BTreeMap,
@@ -70,8 +71,8 @@ impl Programs {
         text.lines().map(line).collect()
     }
 
-    /// Runs with an empty environment and the same path everywhere: both are at the top of the stack, and its alignment changes how
-    /// memory is copied.
+    /// Runs with an empty environment and a fixed path. Both lie at the top of the stack, whose
+    /// alignment changes the cost of memory copies.
     fn instructions(
         &self,
         valgrind: &PathBuf,

@@ -30,7 +30,7 @@ impl Comparable {
     }
 }
 
-/// One benchmark in the baseline and now.
+/// The baseline counts and the current counts of one benchmark.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ComparedBenchmark {
     pub(crate) name: String,
@@ -113,7 +113,7 @@ fn change(
     }
 }
 
-/// Whether one is greater than the other by more than the tolerance.
+/// Returns whether `greater` exceeds `less` by more than the tolerance.
 const fn exceeds(greater: u64, less: u64) -> bool {
     greater as u128 * 100 > less as u128 * (100 + GROWTH_PERCENT_MAX) as u128
 }

@@ -1,11 +1,11 @@
-//! Counts instructions and allocations of each micro-benchmark, and compares them with the accepted baseline.
-//! Run it with scripts/count-instructions, which builds what it needs.
+//! Counts the instructions and allocations of each micro-benchmark, and compares them with the
+//! accepted baseline. Use scripts/count-instructions, which builds the required programs.
 //!
 //! The argument is `check`, or `accept` to write a new baseline. Environment variables:
 //! - `COUNT_BASELINE`: the baseline's file.
-//! - `COUNT_MADE_WITH`: what instruction counts depend on beside the code: compiler, machine, C library.
+//! - `COUNT_MADE_WITH`: the compiler, machine and C library, which also affect instruction counts.
 //! - `COUNT_PROGRAMS`: the folder with the programs `counted` and `allocations`.
-//! - `COUNT_VALGRIND`: valgrind; without it only allocations are compared.
+//! - `COUNT_VALGRIND`: the path of valgrind. If unset, only allocations are compared.
 //!
 //! Exit codes: 0 no regression; 1 a regression, or an error.
 

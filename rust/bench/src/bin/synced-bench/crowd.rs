@@ -44,11 +44,11 @@ pub(crate) fn run_players(options: &Options, expected: usize) -> BenchResult {
     ProcessMessage::Result(Box::new(result)).print()
 }
 
-/// The child processes. They are killed when this is dropped.
+/// The player processes, which are killed on drop.
 pub(crate) struct PlayerProcesses(Vec<PlayerProcess>);
 
 impl PlayerProcesses {
-    /// Starts so many players in all.
+    /// Starts `players` players in total.
     pub(crate) fn start(
         options: &Options,
         url: &ServerAddress,
@@ -63,10 +63,10 @@ impl PlayerProcesses {
         processes.collect::<Result<_, _>>().map(Self)
     }
 
-    /// Waits until all have ended; calls `on_poll` regularly.
+    /// Waits until all processes have exited, and calls `on_poll` regularly.
     ///
     /// # Errors
-    /// As soon as one of the processes or `on_poll` has failed.
+    /// Fails as soon as a process or `on_poll` fails.
     pub(crate) fn play(&mut self, mut on_poll: impl FnMut(&Self) -> BenchResult) -> BenchResult {
         loop {
             let mut is_running = false;
@@ -86,7 +86,7 @@ impl PlayerProcesses {
         self.0.iter().map(PlayerProcess::progress)
     }
 
-    /// The progress of all together.
+    /// The combined progress of all processes.
     pub(crate) fn progress(&self) -> Progress {
         let mut each = self.each();
         let mut all = each.next().copied().unwrap_or_default();
@@ -97,7 +97,7 @@ impl PlayerProcesses {
     /// The merged results.
     ///
     /// # Errors
-    /// When a process printed none.
+    /// Fails if a process printed no result.
     pub(crate) fn into_result(self) -> BenchResult<CrowdResult> {
         let mut all = CrowdResult::default();
         for part in self.0 {

@@ -8,25 +8,25 @@ use synced_bench::{
 
 use crate::{samples::ServerMemory, servers::ServerFigures, soak::SoakFigures};
 
-/// At a higher latency nobody can play.
+/// A game is unplayable above this latency.
 const USABLE_P99_MS: f64 = 1_000.0;
 
 #[derive(Debug, Serialize)]
 pub(crate) struct Figures {
-    /// The number of players that was asked for.
+    /// The requested number of players.
     pub(crate) players: usize,
     /// The nodes in the world before the first player joined.
     pub(crate) world: WorldFigures,
-    /// `None` if the players did not get so far.
+    /// `None` if the players did not finish.
     pub(crate) crowd: Option<CrowdResult>,
-    /// `None` for servers that were not started here, or without a leader at the end.
+    /// `None` with `--url`, or if there was no leader at the end.
     pub(crate) servers: Option<ServerFigures>,
     pub(crate) memory: Memory,
-    /// `None` if the players did not get so far.
+    /// `None` if the players did not finish.
     pub(crate) traffic: Option<TrafficFigures>,
     /// `None` without `--soak`.
     pub(crate) soak: Option<SoakFigures>,
-    /// Why it ended early, or does not count; `None` if all went well.
+    /// The failure, or `None` if the measurement succeeded.
     pub(crate) broken: Option<BrokenOff>,
 }
 
@@ -39,7 +39,7 @@ pub(crate) struct WorldFigures {
 /// The resident memory of processes, in bytes; `None` where it is unknown.
 #[derive(Debug, Clone, Copy, Default, Serialize)]
 pub(crate) struct Memory {
-    /// With the world, before the first player joined.
+    /// After the world was built, before the first player joined.
     pub(crate) before: MemoryFigures,
     /// At the end of the measurement.
     pub(crate) end: MemoryFigures,
@@ -50,7 +50,7 @@ pub(crate) struct MemoryFigures {
     pub(crate) leader_bytes: Option<u64>,
     /// The mean of the followers.
     pub(crate) follower_bytes: Option<u64>,
-    /// The sum of all processes of players.
+    /// The sum of all player processes.
     pub(crate) players_bytes: Option<u64>,
 }
 
@@ -59,7 +59,7 @@ pub(crate) struct MemoryFigures {
 pub(crate) struct TrafficFigures {
     /// From the first join until every player saw every player.
     pub(crate) join_s: f64,
-    /// The servers' traffic with players; `None` if they were not started here, or the time was too short.
+    /// The servers' traffic with players; `None` with `--url`, or if the measurement was too short.
     pub(crate) servers: Option<TrafficRates>,
     /// The servers' traffic with each other.
     pub(crate) server_peers: Option<TrafficRates>,
@@ -67,11 +67,11 @@ pub(crate) struct TrafficFigures {
     pub(crate) players: TrafficRates,
 }
 
-/// Why there were too many players.
+/// The reason why a measurement failed.
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct BrokenOff {
     pub(crate) reason: String,
-    /// How far the players got.
+    /// The players' progress at that point.
     pub(crate) reached: Progress,
 }
 
@@ -92,7 +92,8 @@ impl Figures {
         }
     }
 
-    /// Marks the measurement as failed where something was lost, reordered or cut off, where writes take too long, or where memory grows.
+    /// Marks the measurement as failed after a lost or reordered operation, a disconnect, excessive
+    /// latency, or memory growth.
     pub(crate) fn judge(&mut self, reached: Progress) {
         if self.broken.is_none() {
             let reason = self.fault();
@@ -115,10 +116,10 @@ impl Figures {
         self.soak.as_ref()?.fault()
     }
 
-    /// Whether all went well.
+    /// Checks that the measurement succeeded.
     ///
     /// # Errors
-    /// The reason why it did not.
+    /// Returns the reason for the failure.
     pub(crate) fn check(&self) -> BenchResult {
         let Some(BrokenOff { reason, reached }) = &self.broken else {
             return Ok(());
@@ -172,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crowd_that_missed_something_was_too_large() {
+    fn an_out_of_order_operation_fails_the_measurement() {
         let mut crowd = with_times_of(5);
         assert!(judged(crowd.clone()).check().is_ok());
         crowd.broken.out_of_order = 3;
@@ -183,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crowd_that_did_not_get_so_far_is_told_with_how_far_it_came() {
+    fn an_aborted_measurement_reports_its_progress() {
         let mut figures = judged(with_times_of(5));
         figures.crowd = None;
         figures.broken = Some(BrokenOff {
@@ -201,14 +202,14 @@ mod tests {
     }
 
     #[test]
-    fn a_crowd_that_nobody_can_play_in_was_too_large() {
+    fn excessive_latency_fails_the_measurement() {
         assert!(judged(with_times_of(999)).check().is_ok());
         let text = judged(with_times_of(1_500)).check().unwrap_err();
         assert!(text.to_string().contains("1500 ms at p99"), "{text}");
     }
 
     #[test]
-    fn the_first_reason_stays() {
+    fn the_first_failure_reason_is_kept() {
         let mut figures = judged(with_times_of(1_500));
         let before = figures.broken.clone().unwrap().reason;
         figures.crowd = Some(with_times_of(2_500));

@@ -13,24 +13,24 @@ use crate::{
     temp_folder::TempFolder,
 };
 
-/// One measurement. It has servers of its own, so that the one before does not affect it.
+/// One measurement. Each starts its own servers, so that earlier measurements do not affect it.
 pub(crate) struct Measurement<'a> {
     options: &'a Options,
     players: usize,
     world: StaticWorld,
     game: Game,
     server: ServerAddress,
-    /// `None` if they were not started here.
+    /// `None` with `--url`.
     servers: Option<Servers>,
     temp_folder: TempFolder,
     soak: Option<Soak>,
 }
 
 impl<'a> Measurement<'a> {
-    /// Starts servers, unless there is an invitation.
+    /// Starts a local cluster, unless `--url` is given.
     ///
     /// # Errors
-    /// When they do not start, or the invitation is invalid.
+    /// Fails if the cluster does not start.
     pub(crate) fn prepare(options: &'a Options, players: usize) -> BenchResult<Self> {
         let temp_folder = TempFolder::new()?;
         let (url, servers) = match &options.url {
@@ -55,7 +55,7 @@ impl<'a> Measurement<'a> {
         })
     }
 
-    /// Measures. A failure is part of the results.
+    /// Runs the measurement. A failure is recorded in the results.
     pub(crate) fn take(mut self) -> Figures {
         let mut figures = Figures::new(self.players, self.world);
         let mut reached = Progress::default();
@@ -97,7 +97,7 @@ impl<'a> Measurement<'a> {
         world.map(Some)
     }
 
-    /// Removes the world from servers that were not started here.
+    /// Removes the static world from external servers.
     fn clear(&self, world: BuiltWorld) -> BenchResult {
         if self.servers.is_some() {
             return Ok(());
@@ -116,7 +116,8 @@ impl<'a> Measurement<'a> {
         Ok(())
     }
 
-    /// Adds the servers' results for the measured time, or for all of it if the players did not get so far.
+    /// Adds the servers' results for the measured phase, or for the whole run if the players did
+    /// not finish.
     fn end_servers(&mut self, figures: &mut Figures) {
         let now = clock::unix_now();
         let (from, until) = figures.crowd.as_ref().map_or((Micros::ZERO, now), |crowd| {

@@ -5,13 +5,13 @@ use synced_bench::slope;
 
 #[derive(Debug, Clone, Default, Serialize)]
 pub(crate) struct MemoryCurve {
-    /// The process.
+    /// The name of the process.
     pub(crate) name: String,
-    /// Seconds since the start, and bytes.
+    /// Pairs of seconds since the start and resident bytes.
     pub(crate) samples: Vec<(f64, u64)>,
 }
 
-/// The trend in the second half, when what is allocated once has been.
+/// The trend in the second half of the run, after one-time allocations.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub(crate) struct Trend {
     /// The slope of the least-squares line.
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn too_few_samples_tell_nothing() {
+    fn too_few_samples_give_no_trend() {
         let mut curve = MemoryCurve::new("x".to_owned());
         assert_eq!(curve.trend(), None);
         curve.samples.push((1.0, 5));

@@ -1,4 +1,4 @@
-//! A child process with some of the players.
+//! A child process that runs some of the players.
 
 use std::{
     env,
@@ -16,7 +16,7 @@ use synced_bench::{
 
 use crate::temp_folder::TempFolder;
 
-/// What it prints, as a line of JSON each.
+/// A message that a player process prints as one line of JSON.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum ProcessMessage {
@@ -28,14 +28,14 @@ impl ProcessMessage {
     /// Prints the message.
     ///
     /// # Errors
-    /// When the standard output is closed.
+    /// Fails if standard output is closed.
     pub(crate) fn print(&self) -> BenchResult {
         let line = serde_json::to_string(self).map_err(BenchError::new)?;
         writeln!(io::stdout(), "{line}").map_err(BenchError::new)
     }
 }
 
-/// The child process, which is killed when this is dropped. Its output goes to files, so that it never blocks.
+/// A child process that is killed on drop. Its output goes to files, so that it never blocks.
 pub(crate) struct PlayerProcess {
     process: Child,
     said: File,
@@ -78,7 +78,7 @@ impl PlayerProcess {
     /// Reads new output, and returns whether the process still runs.
     ///
     /// # Errors
-    /// When it has failed, with its error output.
+    /// Returns the process's error output if the process failed.
     pub(crate) fn poll(&mut self) -> BenchResult<bool> {
         let ended = self.process.try_wait().map_err(BenchError::new)?;
         self.read()?;
@@ -89,10 +89,10 @@ impl PlayerProcess {
         }
     }
 
-    /// The results.
+    /// Returns the result that the process printed.
     ///
     /// # Errors
-    /// When it printed none.
+    /// Fails if the process printed no result.
     pub(crate) fn into_result(mut self) -> BenchResult<CrowdResult> {
         let result = self.result.take();
         result.ok_or_else(|| BenchError::new("a process of players ended without a word"))
@@ -125,7 +125,7 @@ impl PlayerProcess {
 
 impl Drop for PlayerProcess {
     fn drop(&mut self) {
-        // It may have ended by itself.
+        // Fails if the process has already exited.
         let _ = self.process.kill();
         let _ = self.process.wait();
     }

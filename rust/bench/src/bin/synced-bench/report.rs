@@ -11,7 +11,7 @@ use crate::{
     soak::{ProcessFigures, SoakFigures, megabytes},
 };
 
-/// A table of the latencies, with the costs below.
+/// Formats a table of latencies, followed by the resource usage.
 pub(crate) fn of(figures: &Figures) -> String {
     let mut text = heading(figures) + "\n";
     if let Some(crowd) = &figures.crowd {
@@ -172,7 +172,7 @@ fn sent_and_received(rates: &TrafficRates) -> String {
     )
 }
 
-/// Empty where nothing is known.
+/// Returns an empty string if no memory usage is known.
 fn memory(figures: &Figures) -> String {
     let (before, end) = (figures.memory.before, figures.memory.end);
     let processes = [

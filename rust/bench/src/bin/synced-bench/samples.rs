@@ -13,7 +13,7 @@ pub(crate) struct ServerSample {
     servers: Vec<ServerUsage>,
 }
 
-/// One server's statistics, by its own clock.
+/// One server's statistics, timed by that server's clock.
 #[derive(Debug, Clone, Copy)]
 struct ServerUsage {
     server: ServerId,
@@ -24,21 +24,21 @@ struct ServerUsage {
     peers: Traffic,
 }
 
-/// How many processor cores were busy.
+/// CPU load, in cores.
 #[derive(Debug, Clone, Copy, Serialize)]
 pub(crate) struct Cores {
     /// The sum of all servers.
     pub(crate) all: f64,
-    /// The leader.
+    /// The leader's load.
     pub(crate) leader: f64,
 }
 
 /// The traffic of all servers per second.
 #[derive(Debug, Clone, Copy, Serialize)]
 pub(crate) struct ServerRates {
-    /// With players.
+    /// Traffic with players.
     pub(crate) players: TrafficRates,
-    /// With each other.
+    /// Traffic between servers.
     pub(crate) peers: TrafficRates,
 }
 
@@ -46,7 +46,7 @@ pub(crate) struct ServerRates {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ServerMemory {
     pub(crate) leader_bytes: u64,
-    /// The mean of the followers; `None` where there are none.
+    /// The mean of the followers, or `None` without followers.
     pub(crate) follower_bytes: Option<u64>,
 }
 
@@ -61,7 +61,7 @@ impl ServerSample {
         })
     }
 
-    /// `None` where the system does not tell.
+    /// Returns `None` if the platform does not report memory usage.
     pub(crate) fn memory(&self) -> Option<ServerMemory> {
         let of_leader = self.servers.iter().find(|one| one.server == self.leader)?;
         let followers = self.servers.iter().filter(|one| one.server != self.leader);
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn two_samples_of_the_same_statistics_tell_nothing() {
+    fn two_samples_of_the_same_report_give_no_rates() {
         let again = ServerSample {
             at: Micros::from_secs(2),
             ..sample(1)
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn followers_count_with_their_mean_and_a_server_alone_has_none() {
+    fn follower_memory_is_the_mean_or_none_without_followers() {
         let mut sample = sample(0);
         let memory = ServerMemory {
             leader_bytes: 100,

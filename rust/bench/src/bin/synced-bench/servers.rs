@@ -20,20 +20,20 @@ use crate::{
     temp_folder::TempFolder,
 };
 
-/// How long the election of a leader may take.
+/// The timeout for the first election.
 const START_TIME_MAX: Duration = Duration::from_secs(30);
-/// How often that is checked.
+/// The interval between checks for a leader.
 const POLL: Duration = Duration::from_millis(100);
 /// How often the statistics are sampled; servers write them once a second.
 const CHECK_INTERVAL: Micros = Micros::from_secs(1);
-/// How old the statistics can be, with a margin.
+/// The maximum age of a statistics file, with a margin.
 const STATS_AGE_MAX: Duration = Duration::from_millis(1_500);
 /// The largest allowed `players_max`.
 const PLAYERS_MAX: usize = 10_000;
-/// How many places a server has for each player, and how many more: a join that was cut short keeps its place for a while.
+/// Seats per player, and spare seats: an aborted join keeps its seat for a while.
 const PLACES_OF_A_PLAYER: usize = 2;
 const PLACES_MORE: usize = 64;
-/// How many connections it has for each player: one more, in case the player returns before the first is known to be lost.
+/// Connections per player: a player may reconnect before the old connection times out.
 const CONNECTIONS_OF_A_PLAYER: usize = 2;
 const FOLDER: &str = "servers";
 
@@ -47,23 +47,24 @@ pub(crate) struct Servers {
 #[derive(Debug, Clone, Copy, Serialize)]
 pub(crate) struct ServerFigures {
     pub(crate) servers: usize,
-    /// How long the last leader took for each batch of input.
+    /// The last leader's processing time per batch of input.
     pub(crate) leader: LatencySummary,
     /// From the leader's append until a quorum has the entry.
     pub(crate) replication: LatencySummary,
-    /// From the sending of a live datagram until its arrival at the player's server, of the server that has received the most.
+    /// The latency of live datagrams from a player to a server, on the server that received the
+    /// most.
     pub(crate) propagation: LatencySummary,
-    /// The processor load during the measurement, if that was long enough.
+    /// The CPU load during the measurement, or `None` if the measurement was too short.
     pub(crate) cores: Option<Cores>,
-    /// The last term: each above the first is a change of the leader.
+    /// The final Raft term. Each term after the first means a leader change.
     pub(crate) term: u64,
 }
 
 impl Servers {
-    /// Creates and starts a cluster with room for so many players, and waits for a leader.
+    /// Creates and starts a cluster with capacity for `players` players, and waits for a leader.
     ///
     /// # Errors
-    /// When it cannot be created or started, or there is no leader in time.
+    /// Fails if the cluster cannot be created or started, or elects no leader in time.
     pub(crate) fn start(
         options: &Options,
         players: usize,
@@ -96,10 +97,10 @@ impl Servers {
         &self.url
     }
 
-    /// Takes a sample when it is due.
+    /// Takes a sample if one is due.
     ///
     /// # Errors
-    /// When a server has ended, with the last line of its log.
+    /// Fails with the last line of a server's log if that server has exited.
     pub(crate) fn poll(&mut self) -> BenchResult {
         self.check()?;
         let now = clock::unix_now();
@@ -127,12 +128,13 @@ impl Servers {
         samples.find(|sample| sample.at() <= until)?.memory()
     }
 
-    /// The servers' traffic in a time span, if that was long enough.
+    /// The servers' traffic in a time span, or `None` if the span is too short.
     pub(crate) fn traffic(&self, from: Micros, until: Micros) -> Option<ServerRates> {
         samples::within(&self.samples, from, until).map(|(_, rates)| rates)
     }
 
-    /// Stops the servers, and returns their statistics and their load in a time span. `None` without a leader.
+    /// Stops the servers, and returns their statistics and their load in a time span. `None`
+    /// without a leader.
     pub(crate) fn end(self, from: Micros, until: Micros) -> Option<ServerFigures> {
         let stats = self.stats();
         let leader = find_leader(&stats)?;
@@ -202,7 +204,7 @@ fn init_cluster(program: &Path, folder: &Path, options: &Options) -> BenchResult
     }
 }
 
-/// The settings for so many players, and one who builds the world.
+/// Returns the server limits for `players` players and the client that builds the world.
 fn room_for(players: usize) -> [(&'static str, String); 2] {
     let places = (players * PLACES_OF_A_PLAYER + PLACES_MORE).min(PLAYERS_MAX);
     let connections = (players * CONNECTIONS_OF_A_PLAYER).max(CONNECTIONS_MAX);

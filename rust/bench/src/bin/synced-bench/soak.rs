@@ -12,16 +12,17 @@ use crate::{
     samples::ServerSample,
 };
 
-/// How often memory is sampled, unless that exceeded [`SAMPLES_MAX`].
+/// The sampling interval, which is lengthened to stay within [`SAMPLES_MAX`].
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
-/// The most samples of each process: a day takes no more memory than two hours.
+/// The maximum number of samples per process, so that a day needs no more memory than two hours.
 const SAMPLES_MAX: u32 = 7_200;
 /// How often a progress line is printed.
 const TELL_INTERVAL: Micros = Micros::from_secs(60);
-/// How much the memory of a process may grow in the second half, by the least-squares line; an allocator's caches cause less. What servers
-/// keep on purpose (log, newest frames, the database's cache: some 40 MB) must be full by then, which it is once some 60 MB were written.
+/// The tolerated growth of a process in the second half, by linear regression. Allocator caches
+/// cause less. The servers' bounded buffers (about 40 MB of log, recent frames and caches) must be
+/// full by then, which takes about 60 MB of writes.
 const GROWTH_BYTES_MAX: f64 = 4.0 * 1024.0 * 1024.0;
-/// And which share of the mean, where that is more.
+/// The tolerated growth as a share of the mean, if that is larger.
 const GROWTH_SHARE_MAX: f64 = 0.05;
 
 pub(crate) struct Soak {
@@ -42,9 +43,9 @@ pub(crate) struct SoakFigures {
 pub(crate) struct ProcessFigures {
     #[serde(flatten)]
     pub(crate) curve: MemoryCurve,
-    /// `None` if it was too short.
+    /// `None` if the run was too short.
     pub(crate) trend: Option<Trend>,
-    /// How much it may grow in the second half.
+    /// The tolerated growth in the second half.
     pub(crate) growth_bytes_max: f64,
 }
 
@@ -132,7 +133,7 @@ impl Soak {
     }
 }
 
-/// The memory of each process, where the system tells.
+/// Returns the resident memory of each process that reports it.
 fn held(servers: Option<&ServerSample>, processes: &PlayerProcesses) -> Vec<(String, u64)> {
     let servers = servers.into_iter().flat_map(ServerSample::resident_bytes);
     let servers = servers.map(|(server, bytes)| (server.to_string(), bytes));
@@ -197,20 +198,20 @@ mod tests {
     }
 
     #[test]
-    fn memory_that_grows_is_a_fault_that_names_whose_and_by_how_much() {
+    fn memory_growth_is_reported_with_the_process_and_amount() {
         assert_eq!(soak(|_| 2e7).fault(), None);
         let fault = soak(|at_s| 2e7 + 1e5 * at_s).fault().unwrap();
         assert!(fault.contains("players 1 grows: by 10.0 MB"), "{fault}");
     }
 
     #[test]
-    fn early_growth_and_little_growth_are_no_fault() {
+    fn early_or_small_growth_is_tolerated() {
         assert_eq!(soak(|at_s| 2e7 + 1e6 * at_s.min(90.0)).fault(), None);
         assert_eq!(soak(|at_s| 2e8 + 8e4 * at_s).fault(), None);
     }
 
     #[test]
-    fn a_soak_of_a_day_keeps_as_many_samples_as_one_of_two_hours() {
+    fn long_soaks_sample_less_often() {
         let interval = |hours: u64| Soak::new(Duration::from_secs(hours * 3_600)).interval();
         assert_eq!(interval(1), Micros::from_secs(1));
         assert_eq!(interval(2), Micros::from_secs(1));

@@ -8,7 +8,7 @@ use std::{
 
 use synced_bench::{BenchError, BenchResult};
 
-/// It is deleted when this is dropped.
+/// A folder that is deleted on drop.
 pub(crate) struct TempFolder {
     path: PathBuf,
 }
@@ -29,7 +29,7 @@ impl TempFolder {
 
 impl Drop for TempFolder {
     fn drop(&mut self) {
-        // What cannot be deleted is left to the system.
+        // Files that cannot be deleted are left to the system's cleanup.
         let _ = fs::remove_dir_all(&self.path);
     }
 }

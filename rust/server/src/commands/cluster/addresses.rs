@@ -14,16 +14,19 @@ use crate::{
     exit::Failure,
 };
 
-/// How far the ports for servers are above those for players; also the most servers on one machine.
+/// The offset from a server's port for players to its peer port. This also limits the servers per
+/// host.
 pub(crate) const PEER_PORT_OFFSET: u16 = 100;
-/// Where free ports are looked for: below the ephemeral ports (RFC 6056), which the system may give to any program while a server is down.
+/// The range searched for free ports. It lies below the ephemeral ports (RFC 6056), which another
+/// program could take while a server is down.
 const FREE_PORTS: Range<u16> = 10_000..32_768;
 
-/// Assigns addresses to `count` servers: one on each of `hosts`, and from the first host again where there are more servers. The first
-/// server of a host gets `base_port` for players, each further one the next; 0 takes free ports of this machine.
+/// Assigns addresses to `count` servers, round-robin over `hosts`. The servers of a host get
+/// consecutive ports for players, starting at `base_port`. A `base_port` of 0 picks free ports on
+/// this machine.
 ///
 /// # Errors
-/// When a host is invalid, or there are no ports left.
+/// Fails if a host is invalid or the ports run out.
 pub(crate) fn assign(hosts: &[String], count: u16, base_port: u16) -> Result<ServerList, Failure> {
     let mut ports = match base_port {
         0 => Ports::Free(Box::new(free_ports()?)),
@@ -47,7 +50,7 @@ pub(crate) fn assign(hosts: &[String], count: u16, base_port: u16) -> Result<Ser
 }
 
 enum Ports {
-    /// A host's first server gets the base port, each further one the next.
+    /// Consecutive ports per host, starting at `base`.
     From {
         base: u16,
         on_host: BTreeMap<String, u16>,
@@ -57,7 +60,7 @@ enum Ports {
 }
 
 impl Ports {
-    /// Ports for the next server on a host: for the other servers, and for players.
+    /// Returns the peer port and the port for players of the next server on `host`.
     fn next(&mut self, host: &str) -> Result<(u16, u16), Failure> {
         match self {
             Self::From { base, on_host } => {
@@ -84,7 +87,7 @@ fn beginning_at(base: u16, place: u16) -> Result<(u16, u16), Failure> {
     })
 }
 
-/// The search begins anywhere, since the ports of a cluster that does not run seem free.
+/// Starts the search at a random port, since the ports of a stopped cluster appear free.
 fn free_ports() -> Result<impl Iterator<Item = u16>, Failure> {
     let [low, high, ..] = random_secret()?;
     let first = usize::from(u16::from_le_bytes([low, high]));
@@ -101,8 +104,8 @@ fn reached(host: &str, port: u16) -> Result<String, Failure> {
     reached.map_err(|error| Failure::configuration(format_args!("--hosts: {error}")))
 }
 
-/// The address to listen on for a server that is reached at `reached`: the same if it is a loopback address, else every address of the
-/// machine.
+/// Returns the listen address for a server reachable at `reached`: the same address for loopback,
+/// and otherwise the wildcard address.
 pub(crate) fn listen_for(reached: &str) -> String {
     if let Ok(address) = reached.parse::<SocketAddr>() {
         return match address {
@@ -129,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn a_server_on_a_host_of_its_own_gets_the_first_ports() {
+    fn each_hosts_first_server_gets_the_base_ports() {
         let expected = "1 a:4970 a:4870, 2 [::1]:4970 [::1]:4870, 3 10.0.0.3:4970 10.0.0.3:4870";
         assert_eq!(assigned(&["a", "::1", "10.0.0.3"], 3), expected);
     }
@@ -150,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_host_is_answered_with_what_is_allowed() {
+    fn an_invalid_host_or_base_port_reports_the_allowed_values() {
         let error = assign(&["a b".to_owned()], 1, 1).unwrap_err().to_string();
         assert!(
             error.contains("--hosts") && error.contains("a host and a port"),
@@ -161,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_server_listens_where_it_is_reached_or_everywhere() {
+    fn a_server_listens_on_loopback_or_on_the_wildcard_address() {
         for (reached, listens) in [
             ("127.0.0.1:1", "127.0.0.1:1"),
             ("[::1]:1", "[::1]:1"),

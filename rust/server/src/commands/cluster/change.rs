@@ -1,4 +1,4 @@
-//! Adds, removes and drains servers, and transfers the leadership.
+//! Adds, removes and drains servers, and transfers leadership.
 
 use std::{
     thread,
@@ -20,20 +20,23 @@ use crate::{
     output,
 };
 
-/// How long a change may take; a new server may have much to catch up with.
+/// The timeout for a change. A new server may have a long log to catch up on.
 const CHANGE_TIME_MAX: Duration = Duration::from_secs(120);
-/// How long a transfer may take before it is requested again: the new leader may have lost the leadership at once.
+/// A transfer is requested again after this time, since the new leader may have lost leadership
+/// immediately.
 const TRANSFER_TIME_MAX: Duration = Duration::from_secs(1);
-/// How often a transfer may be declined, since the server leads already or cannot be reached, before it is given up.
+/// The number of rejected transfers to tolerate. The target may already be the leader, or be
+/// briefly unreachable.
 const DECLINED_MAX: u32 = 3;
-/// How long a change may take before it is requested again.
+/// An incomplete change is requested again after this time.
 const CHANGE_ASKED_AGAIN_AFTER: Duration = Duration::from_secs(3);
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Adds servers to the cluster.
 ///
 /// # Errors
-/// When one does not answer, the cluster declines, or they have not caught up in time.
+/// Fails if a new server is unreachable or does not catch up in time, or if the leader rejects the
+/// change.
 pub(crate) fn add(options: &Add) -> Result<(), Failure> {
     let mut folder = ClusterFolder::open(&options.directory.directory)?;
     let new_servers = new_servers(&folder, options)?;
@@ -83,7 +86,7 @@ pub(crate) fn remove(options: &Remove) -> Result<(), Failure> {
     ))
 }
 
-/// Transfers the leadership.
+/// Transfers leadership.
 pub(crate) fn transfer(options: &Transfer) -> Result<(), Failure> {
     let folder = ClusterFolder::open(&options.directory.directory)?;
     let operator = folder.admin_client()?;
@@ -97,7 +100,7 @@ pub(crate) fn transfer(options: &Transfer) -> Result<(), Failure> {
     while Instant::now() < deadline {
         let to = match (operator.ask_leader(&order), wanted) {
             (Ok(answer), _) => serde_json::from_value(answer["to"].clone()).unwrap_or_default(),
-            // It leads already, or cannot be reached at the moment.
+            // The target is already the leader, or is unreachable at the moment.
             (Err(_), Some(wanted)) if tries < DECLINED_MAX => wanted,
             (Err(failure), _) => return Err(failure),
         };
@@ -109,7 +112,7 @@ pub(crate) fn transfer(options: &Transfer) -> Result<(), Failure> {
     Err(too_late())
 }
 
-/// Sends a server's players to the others.
+/// Moves a server's players to the other servers.
 pub(crate) fn drain(options: &Drain) -> Result<(), Failure> {
     let folder = ClusterFolder::open(&options.directory.directory)?;
     let server = server_id(options.server);
@@ -143,7 +146,7 @@ fn member(folder: &ClusterFolder, server: ServerId) -> Result<&MemberAddress, Fa
     })
 }
 
-/// Whether a server becomes the leader in time.
+/// Returns whether `server` becomes the leader within `time_max`.
 fn leads_within(operator: &AdminClient, server: ServerId, time_max: Duration) -> bool {
     let deadline = Instant::now() + time_max;
     loop {
@@ -177,8 +180,8 @@ fn must_run(
     })
 }
 
-/// Requests a membership change from the leader, and returns the number of voters once it is complete. The request is repeated, since a
-/// leader that loses the leadership meanwhile leaves the change undone.
+/// Requests a membership change, and returns the number of voters once the change is complete. The
+/// request is repeated, since a leader change can drop it.
 fn change(
     operator: &AdminClient,
     order: &Value,
@@ -197,7 +200,7 @@ fn change(
         }
         if asked_at.elapsed() > CHANGE_ASKED_AGAIN_AFTER {
             asked_at = Instant::now();
-            // It is declined while the change is under way.
+            // The leader rejects this request while the change is in progress.
             let _ = operator.ask_leader(order);
         }
         thread::sleep(CHECK_INTERVAL);

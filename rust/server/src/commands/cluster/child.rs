@@ -18,11 +18,11 @@ use crate::{
     files::cannot_write,
 };
 
-/// The wait before the first restart; each further one is twice as long.
+/// The delay before the first restart. It doubles with each further restart.
 const RESTART_WAIT_MIN: Duration = Duration::from_millis(500);
-/// The longest such wait.
+/// The maximum restart delay.
 const RESTART_WAIT_MAX: Duration = Duration::from_secs(15);
-/// After this time without an end the next wait is the shortest again.
+/// The restart delay is reset after a server has run for this long.
 const RECOVERED_AFTER: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub(crate) struct ServerChild {
@@ -37,9 +37,9 @@ pub(crate) struct ServerChild {
 
 #[derive(Debug)]
 pub(crate) enum ChildEvent {
-    /// It ended by itself.
+    /// The process exited unexpectedly.
     Ended(ExitStatus),
-    /// It was started again.
+    /// The process was restarted.
     Restarted,
 }
 
@@ -47,7 +47,7 @@ impl ServerChild {
     /// Starts a server.
     ///
     /// # Errors
-    /// When the program cannot be started or its log cannot be written.
+    /// Fails if the program cannot be started or its log file cannot be opened.
     pub(crate) fn start(folder: &ClusterFolder, server: ServerId) -> Result<Self, Failure> {
         let mut child = Self {
             server,
@@ -62,10 +62,10 @@ impl ServerChild {
         Ok(child)
     }
 
-    /// Checks whether the process has ended, and restarts it when that is due.
+    /// Checks whether the process has exited, and restarts it when the delay has passed.
     ///
     /// # Errors
-    /// As [`start`](Self::start).
+    /// Fails like [`start`](Self::start).
     pub(crate) fn poll(&mut self, restarts: bool) -> Result<Option<ChildEvent>, Failure> {
         if let Some(status) = self.ended() {
             self.process = None;
@@ -91,12 +91,12 @@ impl ServerChild {
         self.process.is_some()
     }
 
-    /// Whether it is going to be restarted.
+    /// Returns whether a restart is scheduled.
     pub(crate) const fn is_coming_back(&self) -> bool {
         self.restart_at.is_some()
     }
 
-    /// The command that starts it by hand.
+    /// Returns the command that starts this server manually.
     pub(crate) fn command_line(&self) -> String {
         format!("synced serve --config {}", self.config.display())
     }
@@ -105,7 +105,7 @@ impl ServerChild {
         self.log.display().to_string()
     }
 
-    /// Requests an orderly stop, by closing its standard input.
+    /// Requests a graceful stop by closing the server's standard input.
     pub(crate) fn ask_to_stop(&mut self) {
         self.restart_at = None;
         if let Some(process) = &mut self.process {
@@ -113,7 +113,7 @@ impl ServerChild {
         }
     }
 
-    /// Waits for its end, and kills it after `time_max`. Returns false then.
+    /// Waits for the process to exit. Kills it and returns false after `time_max`.
     pub(crate) fn wait(&mut self, time_max: Duration) -> bool {
         const POLL: Duration = Duration::from_millis(5);
         let deadline = Instant::now() + time_max;
@@ -134,7 +134,7 @@ impl ServerChild {
 
     fn kill(&mut self) {
         if let Some(mut process) = self.process.take() {
-            // It may have ended meanwhile.
+            // Fails if the process has already exited.
             let _ = process.kill();
             let _ = process.wait();
         }
@@ -155,7 +155,7 @@ impl ServerChild {
             .stdin(Stdio::piped())
             .stdout(log)
             .stderr(same);
-        // So that a Ctrl-C in the terminal does not reach all servers at once.
+        // Keeps a Ctrl-C in the terminal from stopping all servers at once.
         #[cfg(unix)]
         std::os::unix::process::CommandExt::process_group(&mut command, 0);
         self.process = Some(command.spawn().map_err(cannot_start)?);
@@ -180,7 +180,7 @@ impl Drop for ServerChild {
     }
 }
 
-/// The variables that are not passed on, since each server has its own values.
+/// Returns the variables that children do not inherit, since each server needs its own values.
 fn own_variables() -> impl Iterator<Item = String> {
     const OWN_SETTINGS: [&str; 8] = [
         "listen",

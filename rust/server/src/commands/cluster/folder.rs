@@ -23,9 +23,9 @@ use crate::{
 };
 
 const CLUSTER_FILE: &str = "cluster.toml";
-/// A server's data, in its folder.
+/// The name of the data folder inside a server's folder.
 pub(crate) const DATA_DIR: &str = "data";
-/// A server's statistics, in its folder.
+/// The name of the statistics file inside a server's folder.
 pub(crate) const STATS_FILE: &str = "stats.json";
 
 #[derive(Debug, Clone)]
@@ -53,7 +53,7 @@ impl ClusterFolder {
     /// Opens a folder that `synced cluster init` created.
     ///
     /// # Errors
-    /// When it holds no cluster, or its file is wrong.
+    /// Fails if `cluster.toml` is missing or invalid.
     pub(crate) fn open(path: &Path) -> Result<Self, Failure> {
         let file = path.join(CLUSTER_FILE);
         let text = fs::read_to_string(&file).map_err(|error| {
@@ -70,7 +70,7 @@ impl ClusterFolder {
         })
     }
 
-    /// Whether a folder holds a cluster.
+    /// Returns whether `path` is a cluster's folder.
     pub(crate) fn is_at(path: &Path) -> bool {
         path.join(CLUSTER_FILE).exists()
     }
@@ -107,7 +107,7 @@ impl ClusterFolder {
         invitation_url(self.servers(), operator.authority_fingerprint())
     }
 
-    /// The current servers, as far as the operator knows.
+    /// Returns the servers listed in `cluster.toml`.
     pub(crate) fn servers(&self) -> &[MemberAddress] {
         &self.file.servers.0
     }
@@ -117,7 +117,7 @@ impl ClusterFolder {
         self.path.join(format!("server-{}", server.0))
     }
 
-    /// The configuration of one server.
+    /// The path of one server's configuration file.
     pub(crate) fn server_config(&self, server: ServerId) -> PathBuf {
         self.server(server).join("server.toml")
     }
@@ -144,7 +144,7 @@ impl ClusterFile {
     }
 }
 
-/// Text as a TOML string.
+/// Formats text as a TOML string.
 pub(crate) fn quoted(text: &str) -> String {
     toml::Value::String(text.to_owned()).to_string()
 }
@@ -154,7 +154,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cluster_file_reads_back_whatever_the_game_is_called() {
+    fn a_cluster_file_round_trips_with_any_game_name() {
         let file = ClusterFile {
             id: "cups".parse().unwrap(),
             game: "a \"game\"\n".to_owned(),

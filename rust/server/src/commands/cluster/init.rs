@@ -30,10 +30,10 @@ use crate::{
 /// The default number of servers.
 const SERVERS: u16 = 5;
 
-/// Creates a cluster in a folder that does not exist, or is empty. After an error there is nothing of it.
+/// Creates a cluster in a new or empty folder. Leaves nothing behind on failure.
 ///
 /// # Errors
-/// When the options are wrong, or the folder cannot be created.
+/// Fails if the options are invalid, or if the folder cannot be created.
 pub(crate) fn init(path: &Path, new_cluster: &NewCluster) -> Result<ClusterFolder, Failure> {
     let file = cluster_file(new_cluster)?;
     refuse_taken(path)?;
@@ -44,13 +44,12 @@ pub(crate) fn init(path: &Path, new_cluster: &NewCluster) -> Result<ClusterFolde
     let made = fill(&ClusterFolder::new(draft.clone(), file.clone()))
         .and_then(|()| fs::rename(&draft, path).map_err(|error| cannot_write(path, error)));
     if made.is_err() {
-        // A half-created cluster is useless.
         let _ = fs::remove_dir_all(&draft);
     }
     made.map(|()| ClusterFolder::new(path.to_owned(), file))
 }
 
-/// A folder beside the cluster's own that nobody else uses.
+/// Returns a temporary sibling of `path` that is unique to this process.
 fn draft_folder(path: &Path) -> Result<PathBuf, Failure> {
     let name = path.file_name().ok_or_else(|| {
         Failure::configuration(format_args!(
@@ -64,7 +63,7 @@ fn draft_folder(path: &Path) -> Result<PathBuf, Failure> {
     Ok(path.with_file_name(draft))
 }
 
-/// The commands that start the servers, and the invitation.
+/// Returns the commands that start the servers, followed by the invitation.
 pub(crate) fn instructions(folder: &ClusterFolder) -> Result<String, Failure> {
     let servers = folder.servers().iter().map(|member| {
         let config = folder.server_config(member.peer.server);
@@ -143,7 +142,7 @@ fn fill(folder: &ClusterFolder) -> Result<(), Failure> {
 /// Creates a server's folder with its certificate and configuration, but without data.
 ///
 /// # Errors
-/// When a file exists already or cannot be written.
+/// Fails if a file already exists or cannot be written.
 pub(crate) fn create_server_folder(
     folder: &ClusterFolder,
     authority: &CertificateAuthority,
@@ -185,7 +184,7 @@ fn original_members(servers: &[MemberAddress]) -> Members {
     }
 }
 
-/// The hosts of a server's addresses, each once.
+/// Returns the distinct hosts of a server's addresses.
 fn hosts_of(member: &MemberAddress) -> Vec<String> {
     let mut hosts: Vec<_> = [&member.peer.address, &member.players]
         .into_iter()

@@ -1,4 +1,5 @@
-//! The operator's commands: creates a cluster, runs it on one machine, changes and inspects it.
+//! `synced cluster`: creates a cluster, runs it on one machine, changes its members, and recovers
+//! it.
 
 mod addresses;
 mod change;

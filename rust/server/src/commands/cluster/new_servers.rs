@@ -1,4 +1,4 @@
-//! Chooses numbers and addresses for servers that are added, and creates their folders.
+//! Chooses ids and addresses for new servers, and creates their folders.
 
 use synced_protocol::{id::ServerId, peer::PeerAddress, store::MemberAddress};
 use synced_transport::cluster::CertificateAuthority;
@@ -14,7 +14,7 @@ use crate::{
     exit::Failure,
 };
 
-/// The new servers; folders that do not exist are created.
+/// Returns the addresses of the servers to add, and creates their folders if needed.
 pub(crate) fn new_servers(
     folder: &ClusterFolder,
     options: &Add,
@@ -103,7 +103,7 @@ fn addresses_in(
         .peer_address
         .clone()
         .zip(settings.cluster.players_address.clone());
-    // A founding server that was removed is still in its own list.
+    // An initial server that was removed is still listed in its own configuration.
     let founding = settings.cluster.servers.as_ref();
     let listed = folder.file().servers.of(server);
     let listed = listed.or_else(|| founding?.of(server)).cloned();
@@ -115,7 +115,7 @@ fn addresses_in(
     })
 }
 
-/// The address of a new server: as given, or the next ports on the first server's host.
+/// Returns the given addresses of a new server, or else the next ports on the first server's host.
 fn member(
     server: ServerId,
     given: Option<(HostPort, HostPort)>,

@@ -1,4 +1,4 @@
-//! Gives the servers of a new cluster the world of a backup.
+//! Restores a backup into the servers of a new cluster.
 
 use std::{fs, path::Path};
 
@@ -8,10 +8,10 @@ use synced_storage::Store;
 use super::folder::{ClusterFolder, DATA_DIR};
 use crate::{exit::Failure, files::cannot_write};
 
-/// Has all servers begin with a group that `make` builds for their members.
+/// Replaces each server's store with the group that `make` builds from the store's members.
 ///
 /// # Errors
-/// When a server's folder is not here, or has a world already. Nothing is changed then.
+/// Fails without changing anything if a server's folder is missing or already has a world.
 pub(crate) fn restore_cluster(
     folder: &Path,
     make: impl Fn(Members) -> StoredGroup,

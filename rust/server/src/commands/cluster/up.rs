@@ -23,21 +23,22 @@ use crate::{
 
 /// How often the servers are checked.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
-/// How often a status line is printed at least.
+/// The maximum interval between status lines.
 const LINE_INTERVAL: Duration = Duration::from_secs(30);
-/// How long one server may take to stop.
+/// The timeout for stopping one server.
 const STOP_TIME_MAX: Duration = Duration::from_secs(10);
 
-/// Runs the servers until a signal.
+/// Runs the servers until a signal arrives.
 ///
 /// # Errors
-/// When the cluster cannot be created or a server cannot be started; when all servers ended by themselves.
+/// Fails if the cluster cannot be created, a server cannot be started, or all servers exit
+/// unexpectedly.
 pub(crate) fn up(options: &Up) -> Result<(), Failure> {
     let folder = folder(options)?;
     let runtime = runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(Failure::unforeseen)?;
     runtime.block_on(async {
-        // Before the first child, so that an early signal leaves none behind.
+        // Listen before the first child starts, so that an early signal leaves no orphan.
         let mut signals = Signals::listen().map_err(Failure::unforeseen)?;
         let mut all = SupervisedServers::start(folder, options.restart)?;
         let watched = all.watch(&mut signals).await;
@@ -76,7 +77,7 @@ fn folder(options: &Up) -> Result<ClusterFolder, Failure> {
     }
 }
 
-/// Servers that are there already serve the game for which they were made.
+/// Rejects flags that name a different game than the existing cluster serves.
 fn check_game(folder: &ClusterFolder, wanted: &NewCluster) -> Result<(), Failure> {
     let settings = [
         ("game", &wanted.game, &folder.file().game),
@@ -134,7 +135,7 @@ impl SupervisedServers {
         })
     }
 
-    /// Supervises them until a signal, and returns its name.
+    /// Supervises the servers until a signal arrives, and returns the signal's name.
     async fn watch(&mut self, signals: &mut Signals) -> Result<&'static str, Failure> {
         let mut ticks = time::interval(CHECK_INTERVAL);
         loop {
@@ -179,7 +180,7 @@ impl SupervisedServers {
         self.children.iter().map(last).collect()
     }
 
-    /// Stops them, the leader last, so that there is a quorum for as long as possible.
+    /// Stops the servers, the leader last, so that the quorum lasts as long as possible.
     fn stop(&mut self) {
         let leader = status_line::leader(&self.last_statuses());
         self.children
@@ -202,7 +203,7 @@ impl SupervisedServers {
             self.invited = true;
             output::print(&format!("invite {}\n", self.folder.invitation()?))?;
         }
-        // Until the first leader is elected there is nothing to tell, unless that takes long.
+        // Print nothing before the first election, unless the election takes long.
         if !self.invited && self.line_at.elapsed() < LINE_INTERVAL {
             return Ok(());
         }

@@ -12,13 +12,15 @@ use synced_mods::Mod;
 use super::language::Language;
 use crate::exit::Failure;
 
-/// Leaves out what a debugger would need of the compiler's own functions: a hundred times as much as most mods have.
+/// Discards the debug sections of the compiler's runtime, which are a hundred times larger than
+/// most mods.
 const LINKER_SCRIPT: &str = "SECTIONS { /DISCARD/ : { *(.debug*) } } INSERT AFTER .text;";
 
-/// Compiles a source to an ELF file, beside it unless told otherwise, and returns that. A server that runs the mod takes the new one.
+/// Compiles `source` to an ELF file and returns its path. The default path is next to the source. A
+/// running server reloads the file.
 ///
 /// # Errors
-/// When the compiler is missing, or does not accept the source.
+/// Fails if the compiler is missing or rejects the source.
 pub(super) fn build(source: &Path, output: Option<PathBuf>) -> Result<PathBuf, Failure> {
     let language = Language::of(source)?;
     if !source.is_file() {
@@ -46,7 +48,7 @@ pub(super) fn build(source: &Path, output: Option<PathBuf>) -> Result<PathBuf, F
     built.map(|()| target)
 }
 
-/// Writes the interface of this program beside a source, if another one is there.
+/// Writes the current interface file next to `source`, unless that file is up to date.
 pub(super) fn write_interface(source: &Path, language: &Language) -> Result<(), Failure> {
     let (name, interface) = language.interface;
     let file = source.with_file_name(name);

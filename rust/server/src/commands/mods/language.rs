@@ -12,15 +12,16 @@ use crate::exit::{Exit, Failure};
 /// A language in which mods are written.
 #[derive(Debug)]
 pub(super) struct Language {
-    /// How the names of its sources end.
+    /// The file extension of source files.
     ending: &'static str,
-    /// What a source brings in, and lies beside it.
+    /// The name and content of the interface file, which a source includes from its own folder.
     pub(super) interface: (&'static str, &'static str),
-    /// The mod to begin with.
+    /// The source of a new mod.
     pub(super) template: &'static str,
-    /// How the compiler is told of a linker script.
+    /// The compiler flag that passes a linker script.
     pub(super) script_flag: &'static str,
-    /// A command that compiles what is appended, the source at last, or what is missing for it.
+    /// Returns the compiler command, without the output and source arguments. Fails if the compiler
+    /// is not installed.
     pub(super) compiler: fn() -> Result<Command, Failure>,
 }
 
@@ -42,10 +43,10 @@ const LANGUAGES: [Language; 2] = [
 ];
 
 impl Language {
-    /// The language of a source.
+    /// Returns the language of a source file.
     ///
     /// # Errors
-    /// When there is none with its ending.
+    /// Fails if the file extension is unknown.
     pub(super) fn of(source: &Path) -> Result<&'static Self, Failure> {
         let ending = source.extension().unwrap_or_default();
         let found = LANGUAGES.iter().find(|language| ending == language.ending);
@@ -55,7 +56,8 @@ impl Language {
     }
 }
 
-/// Integers alone, so that every processor computes the same; numbers with a point are computed by functions.
+/// Uses only integer instructions, so that results are the same on every CPU. Floating point is
+/// emulated in software.
 const C_FLAGS: [&str; 16] = [
     "cc",
     "-target",
@@ -75,7 +77,7 @@ const C_FLAGS: [&str; 16] = [
     "-Wl,--entry=0",
 ];
 
-/// Zig itself, and as the package `ziglang` of Python has it.
+/// Commands that run Zig: the program itself, or the Python package `ziglang`.
 const ZIG: [&[&str]; 3] = [
     &["zig"],
     &["python3", "-m", "ziglang"],

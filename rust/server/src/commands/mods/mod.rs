@@ -1,4 +1,4 @@
-//! `synced mod`: begins, compiles and tries out mods.
+//! `synced mod`: creates, compiles, signs and tests mods.
 
 mod build;
 mod language;
@@ -14,7 +14,7 @@ use language::Language;
 /// Runs a command.
 ///
 /// # Errors
-/// When a compiler is missing, or a file cannot be read, compiled or written.
+/// Fails if a compiler is missing, or if a file cannot be read, compiled or written.
 pub(crate) fn run(command: ModCommand) -> Result<(), Failure> {
     match command {
         ModCommand::New { file } => {

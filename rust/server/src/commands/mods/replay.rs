@@ -1,4 +1,4 @@
-//! `synced mod test`: asks a mod about what players did in a session that was kept.
+//! `synced mod test`: replays a saved session through a mod.
 
 use std::{
     fmt::{self, Write as _},
@@ -20,21 +20,21 @@ use synced_world::World;
 use super::{build::build, language::Language};
 use crate::{exit::Failure, output};
 
-/// What a mod has made of a session.
+/// Counts a mod's verdicts over a session.
 #[derive(Debug, Default)]
 struct Tally {
     asked: u64,
     changed: u64,
     rejected: u64,
     failed: u64,
-    /// Of the decision that took most.
+    /// The instruction count of the most expensive decision.
     instructions_max: u64,
 }
 
-/// Prints each change that the mod would have rejected or made otherwise, and a summary.
+/// Prints each change that the mod would have rejected or modified, followed by a summary.
 ///
 /// # Errors
-/// When the mod or the world cannot be read, or the mod failed on something.
+/// Fails if the mod or the world cannot be read, or if the mod fails on a change.
 pub(super) fn test(file: &Path, world_dir: &Path) -> Result<(), Failure> {
     let built = match Language::of(file) {
         Ok(_) => build(file, None)?,
@@ -75,7 +75,7 @@ pub(super) fn test(file: &Path, world_dir: &Path) -> Result<(), Failure> {
                 ))?;
             }
         }
-        // What was rejected then changes nothing now.
+        // Entries that were rejected originally are rejected again.
         let _ = world.apply(log_index, &entry, &mut Vec::new());
     }
     output::print(&format!("{tally}\n"))?;
@@ -88,7 +88,7 @@ pub(super) fn test(file: &Path, world_dir: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// What is in a log for good.
+/// Drops the uncommitted entries of a log.
 fn committed(mut group: StoredGroup) -> StoredGroup {
     let committed = group.hard_state.committed;
     group.entries.retain(|entry| entry.index <= committed);
@@ -100,7 +100,8 @@ fn damaged(folder: &Path, what: impl fmt::Display) -> Failure {
 }
 
 impl Tally {
-    /// Returns what the mod says if it does not just allow a transaction, and what it prints.
+    /// Runs the mod on a transaction. Returns the mod's output, and its verdict unless the
+    /// transaction passes unchanged.
     fn ask(
         &mut self,
         game_mod: &mut Mod,
@@ -145,7 +146,7 @@ impl fmt::Display for Tally {
     }
 }
 
-/// A transaction in a few words.
+/// Summarizes a transaction.
 fn describe(world: &World, transaction: &Transaction) -> String {
     let mut text = String::new();
     for (index, mutation) in transaction.steps.iter().enumerate() {

@@ -1,4 +1,4 @@
-//! `synced mod run`: a server for trying out a mod, which is compiled again whenever its source changes.
+//! `synced mod run`: runs a server with a mod, and recompiles the mod when its source changes.
 
 use std::{
     path::{Path, PathBuf},
@@ -12,18 +12,18 @@ use crate::{
     runtime::watched_file::WatchedFile,
 };
 
-/// How often the source is looked at.
+/// The interval between checks of the source file.
 const LOOK_INTERVAL: Duration = Duration::from_millis(300);
 
-/// Compiles a mod, and runs a server with it until a signal asks to stop.
+/// Compiles a mod, and runs a server with it until a signal arrives.
 ///
 /// # Errors
-/// When the mod cannot be compiled at first, or as `synced serve`.
+/// Fails if the first compilation fails, or for the same reasons as `synced serve`.
 pub(super) fn run(source: PathBuf, mut flags: Serve) -> Result<(), Failure> {
     let mut watched = WatchedFile::new(source.clone());
     watched.has_changed();
     flags.settings.mods.push(FilePath(build(&source, None)?));
-    // It ends with the process. The server notices a new file by itself.
+    // The thread runs until the process exits. The server detects the rebuilt file.
     thread::spawn(move || rebuild_forever(&source, watched));
     serve::run(&flags)
 }

@@ -1,4 +1,4 @@
-//! Signatures of mods: `synced mod sign` makes them, and a server translates what the operator has signed.
+//! `synced mod sign`: signs a mod, so that servers JIT-compile it.
 
 use std::{
     fs,
@@ -13,10 +13,11 @@ use crate::{
     exit::Failure,
 };
 
-/// Signs a mod with the private key in a folder, where a pair is made if there is none, and returns the file with the signature.
+/// Signs a mod with the private key in `keys`, and returns the path of the signature. Generates a
+/// key pair if needed.
 ///
 /// # Errors
-/// When the file is no mod, or the key or the signature cannot be read or written.
+/// Fails if the file is not a valid mod, or if the key or signature cannot be read or written.
 pub(super) fn sign(game_mod: &Path, keys: &Path) -> Result<PathBuf, Failure> {
     let program = fs::read(game_mod).map_err(|error| Failure::in_mod(game_mod, error))?;
     Mod::load(&program).map_err(|error| Failure::in_mod(game_mod, error))?;

@@ -1,4 +1,4 @@
-//! The rules of a game, which the session's server asks before a change takes place.
+//! The game's rules. The server calls this mod before it commits a change.
 
 #![no_std]
 #![no_main]
@@ -9,7 +9,7 @@ use synced_mod::{Mutation, Verdict};
 synced_mod::export!(on_propose);
 
 fn on_propose(mutation: &mut Mutation) -> Verdict {
-    // For example, nobody gets more than 100 points:
+    // Example: limit scores to 100.
     for property in mutation.properties() {
         if property.name() == "score" && property.value.as_int() > Some(100) {
             return Err(c"A score is at most 100.");

@@ -1,4 +1,4 @@
-//! The thread for what no write should wait for.
+//! The thread for disk work that writes should not wait for.
 
 use std::{
     io,
@@ -9,12 +9,12 @@ use synced_storage::Background;
 
 use super::report::WriteReport;
 
-/// How much nicer the thread is than others: it gets a tenth of another's processor time where there is not enough for all, so that players
-/// are served first.
+/// The thread's nice value. Under contention the thread gets a tenth of another thread's CPU time,
+/// so that players are served first.
 #[cfg(target_os = "linux")]
 const NICENESS: i32 = 10;
 
-/// Starts the thread. It runs until the store is closed or it fails, which is reported.
+/// Starts the thread, which runs until the store is closed or an error is reported.
 pub(super) fn start(background: Background, report: WriteReport) -> io::Result<JoinHandle<()>> {
     let run = move || {
         lower_priority();
@@ -26,7 +26,7 @@ pub(super) fn start(background: Background, report: WriteReport) -> io::Result<J
     thread.spawn(run)
 }
 
-/// Has every other thread run first, if the system allows it.
+/// Lowers the calling thread's priority, if the platform supports it.
 fn lower_priority() {
     // On Linux this affects the calling thread only.
     #[cfg(target_os = "linux")]

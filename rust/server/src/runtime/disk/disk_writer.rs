@@ -1,4 +1,5 @@
-//! Writes to the store: small writes in the driver's thread, others in a thread of their own, always in order.
+//! Writes to the store in order: small writes on the driver's thread, and all others on a writer
+//! thread.
 
 use std::io;
 
@@ -11,15 +12,16 @@ use super::{
     write_queue::{WriteQueue, entry_bytes},
 };
 
-/// The entries of a write in the driver's thread are smaller than this, in bytes. It takes some tenths of a millisecond, as long as a tick may be late.
+/// The size limit in bytes for a write on the driver's thread. Such a write takes a few tenths of a
+/// millisecond, which is an acceptable delay for a tick.
 pub(super) const INLINE_BYTES_MAX: usize = 256 * 1024;
 
 #[derive(Debug)]
 pub(super) struct DiskWriter {
-    /// The store, while the driver writes.
+    /// The store, while the driver's thread owns it.
     inline: Option<Store>,
     queue: WriteQueue,
-    /// Whether writes need not wait for the disk.
+    /// Whether writes complete without an `fsync`.
     in_memory: bool,
 }
 
@@ -44,7 +46,8 @@ impl DiskWriter {
         Ok(WriteOutcome::Already)
     }
 
-    /// Chooses the thread for the next write. The driver writes only what is quick, when the queue is empty.
+    /// Chooses the thread for the next write. The driver performs only fast writes, and only while
+    /// the queue is empty.
     fn choose(&mut self, write: &StoreWrite) {
         if self.in_memory && self.inline.is_none() {
             self.inline = self.queue.take_back();
@@ -54,13 +57,14 @@ impl DiskWriter {
         }
     }
 
-    /// Waits until everything is written, and returns the store, unless a write failed in the thread.
+    /// Waits for all pending writes. Returns the store, unless a queued write failed.
     pub(super) fn end(self) -> Option<Store> {
         self.inline.or_else(|| self.queue.end())
     }
 }
 
-/// A snapshot without a hard state is the server's own, and shortens the log in the background. Another one is waited for.
+/// A snapshot with a hard state came from the leader, and the write must wait for it. A local
+/// snapshot compacts the log in the background.
 fn takes_long(write: &StoreWrite) -> bool {
     let is_restored = write.snapshot.is_some() && write.hard_state.is_some();
     is_restored || entry_bytes(write) >= INLINE_BYTES_MAX || write.durability == Durability::Disk

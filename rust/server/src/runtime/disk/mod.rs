@@ -1,8 +1,11 @@
-//! The disk behind the transport's driver. The driver's thread never waits for an `fsync`, nor for another thread.
+//! The disk behind the transport's driver. The driver's thread never waits for an `fsync`, nor for
+//! another thread.
 //!
-//! With [`Durability::Memory`](synced_protocol::store::Durability::Memory) the driver writes to the store itself, which takes microseconds. What takes longer, like a snapshot from
-//! another server, goes to a thread, as does everything that follows until it is done. With [`Durability::Disk`](synced_protocol::store::Durability::Disk) a thread writes always, in
-//! batches. A further thread writes the snapshots that shorten the log, for which nothing waits, and syncs the log where writes do not.
+//! With `Durability::Memory`, the driver writes to the store directly, which takes microseconds. A
+//! slow write, such as a snapshot from the leader, goes to a writer thread, and so do all later
+//! writes until it completes. With `Durability::Disk`, the writer thread performs all writes, in
+//! batches. A background thread writes the snapshots that compact the log, and syncs the log if the
+//! writes do not.
 
 mod background;
 mod disk_writer;
@@ -70,7 +73,7 @@ fn begin(mut store: Store, report: &WriteReport) -> io::Result<DiskState> {
     Ok(DiskState::Begun(writer, background))
 }
 
-/// After a failed close the store opens as after a kill.
+/// If closing fails, the next open treats the store as after a crash.
 fn close(store: Store) {
     if let Err(error) = store.close() {
         tracing::error!("the store could not be closed in an orderly way: {error}");
@@ -102,7 +105,7 @@ impl Disk for StoreDisk {
                 if let Some(store) = writer.end() {
                     close(store);
                 }
-                // It cannot panic.
+                // The thread does not panic.
                 let _ = background.join();
             }
             DiskState::InMemory | DiskState::Over => {}

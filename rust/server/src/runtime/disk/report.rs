@@ -4,10 +4,10 @@ use std::{fmt, sync::Arc};
 
 use synced_protocol::store::WriteId;
 
-/// The last write that is as durable as it asked to be, or the error after which no other is tried.
+/// The last write that reached its requested durability, or the error that stopped all writes.
 pub(super) type WriteResult = Result<WriteId, String>;
 
-/// Receives the results.
+/// A callback that receives write results.
 #[derive(Clone)]
 pub(super) struct WriteReport(Arc<dyn Fn(WriteResult) + Send + Sync>);
 

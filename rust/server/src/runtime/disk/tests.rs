@@ -44,7 +44,7 @@ impl Folder {
         StoreDisk::new(Store::open(self.path()).unwrap().store)
     }
 
-    /// A disk that was started, and its reports.
+    /// Returns a started disk and the receiver of its reports.
     fn begun(&self) -> (StoreDisk, Receiver<WriteResult>) {
         let (reports, reported) = mpsc::channel();
         let mut disk = self.disk();
@@ -90,14 +90,14 @@ fn compaction(index: u64, part_bytes: usize) -> StoreWrite {
     }
 }
 
-/// The number of entries, and how the run before ended.
+/// Returns the number of stored entries, and how the last run ended.
 fn found(folder: &Folder) -> (usize, LastStop) {
     let opened = Store::open(folder.path()).unwrap();
     (opened.groups[0].entries.len(), opened.last_stop)
 }
 
 #[test]
-fn in_memory_a_write_is_done_at_once_and_the_end_is_orderly() {
+fn memory_writes_complete_inline_and_the_store_closes_cleanly() {
     let folder = Folder::created("inline", Durability::Memory);
     let (mut disk, reported) = folder.begun();
     for index in 1..=50 {
@@ -117,7 +117,7 @@ fn a_large_write_does_not_block_the_driver_and_later_ones_stay_in_order() {
         disk.write(append(2, INLINE_BYTES_MAX)),
         Ok(WriteOutcome::Later)
     );
-    // Whichever thread writes these, they come later.
+    // These writes follow the large write, on either thread.
     let mut queue = WriteId(2);
     for index in 3..=20 {
         if disk.write(append(index, 100)) == Ok(WriteOutcome::Later) {
@@ -151,7 +151,7 @@ fn a_large_write_that_fails_is_reported_and_nothing_is_written_after_it() {
 }
 
 #[test]
-fn the_driver_writes_on_while_its_snapshot_is_written() {
+fn compaction_does_not_block_inline_writes() {
     let folder = Folder::created("compaction", Durability::Memory);
     let (mut disk, reported) = folder.begun();
     for index in 1..=9 {
@@ -166,7 +166,7 @@ fn the_driver_writes_on_while_its_snapshot_is_written() {
 }
 
 #[test]
-fn on_disk_writes_are_reported_in_order_and_none_is_left_out_at_the_end() {
+fn disk_writes_are_reported_in_order_and_flushed_on_close() {
     let folder = Folder::created("queued", Durability::Disk);
     let (mut disk, reported) = folder.begun();
     for index in 1..=200 {
@@ -214,12 +214,12 @@ fn a_write_that_fails_is_reported_and_nothing_is_written_after_it() {
 }
 
 #[test]
-fn what_fails_in_the_background_is_reported_although_no_write_follows() {
+fn a_background_failure_is_reported_without_another_write() {
     let folder = Folder::created("background", Durability::Memory);
     let (mut disk, reported) = folder.begun();
     assert_eq!(disk.write(append(1, 100)), Ok(WriteOutcome::Already));
     for number in 0..20 {
-        // In the way of the next snapshot's file.
+        // A folder blocks the path of the next snapshot file.
         let _ = fs::create_dir(folder.path().join(format!("replica-0/snapshot-{number}")));
     }
     let shortens = disk.write(compaction(1, 100));
@@ -248,7 +248,7 @@ fn a_disk_that_falls_behind_counts_as_broken_before_memory_runs_out() {
 }
 
 #[test]
-fn the_bytes_that_wait_for_the_disk_are_bounded() {
+fn queued_bytes_are_bounded() {
     let folder = Folder::created("heavy", Durability::Disk);
     let (sender, never) = mpsc::channel::<()>();
     let never = Arc::new(Mutex::new(never));

@@ -1,4 +1,4 @@
-//! A thread that writes in batches, for writes that may take long.
+//! A thread that performs slow writes in batches.
 
 use std::{
     io,
@@ -15,11 +15,11 @@ use synced_storage::Store;
 
 use super::report::WriteReport;
 
-/// The most writes in the queue. A disk that falls further behind counts as broken.
+/// The maximum number of queued writes. A disk that falls further behind counts as failed.
 pub(super) const WAITING_WRITES_MAX: usize = 4096;
-/// The most bytes in the queue when another write comes.
+/// A new write fails if more than this many bytes are queued.
 pub(super) const WAITING_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// The size that a write without content counts as.
+/// The bytes charged for each write in addition to its content.
 const WRITE_OVERHEAD_BYTES: usize = 64;
 
 #[derive(Debug)]
@@ -29,7 +29,7 @@ pub(super) struct WriteQueue {
     thread: JoinHandle<()>,
 }
 
-/// Shared with the thread. It takes the store only while there are writes in the queue; otherwise the mutex is free.
+/// State shared with the writer thread, which takes the store only while writes are queued.
 #[derive(Debug, Default)]
 struct SharedStore {
     store: Mutex<Option<Store>>,
@@ -37,7 +37,8 @@ struct SharedStore {
 }
 
 impl WriteQueue {
-    /// Starts the thread, without a store. It reports the last write of each batch, or an error, after which the store is gone.
+    /// Starts the thread without a store. The thread reports the last write of each batch. After an
+    /// error it drops the store.
     pub(super) fn start(report: WriteReport) -> io::Result<Self> {
         let (queue, waiting) = mpsc::sync_channel(WAITING_WRITES_MAX);
         let shared = Arc::new(SharedStore::default());
@@ -83,10 +84,11 @@ impl WriteQueue {
         })
     }
 
-    /// Waits until everything is written, and returns the store, unless a write failed or it was taken back.
+    /// Waits for all pending writes. Returns the store, unless a write failed or the store was
+    /// taken back.
     pub(super) fn end(self) -> Option<Store> {
         drop(self.queue);
-        // It cannot panic.
+        // The thread does not panic.
         let _ = self.thread.join();
         self.shared.store().take()
     }

@@ -1,4 +1,4 @@
-//! Leaves out lines of the log once too many of their kind have come: players cause most of them, as by joining again and again.
+//! Throttles repeated log lines. Players cause most of them, for example by joining repeatedly.
 
 use std::sync::{
     Mutex, PoisonError,
@@ -49,7 +49,7 @@ impl<S: Subscriber> Layer<S> for LineLimit {
     }
 }
 
-/// Logs how many lines were left out since it was told last, at most once a minute.
+/// Logs the number of lines suppressed since the last report, at most once per minute.
 pub(crate) fn tell_of_omissions() {
     let mut reports = REPORTS.lock().unwrap_or_else(PoisonError::into_inner);
     if LEFT_OUT.load(Ordering::Relaxed) > 0 && reports.allows(clock::now()) {
@@ -64,7 +64,7 @@ mod tests {
 
     use super::*;
 
-    /// Counts what is left.
+    /// Counts the lines that pass the throttle.
     #[derive(Default)]
     struct Count(std::sync::Arc<AtomicU64>);
 
@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_of_one_kind_is_cut_off_and_other_lines_are_not() {
+    fn a_flooding_call_site_is_throttled_without_affecting_others() {
         let count = std::sync::Arc::<AtomicU64>::default();
         let log = tracing_subscriber::registry()
             .with(Count(count.clone()))

@@ -1,4 +1,4 @@
-//! Sets up the log, which nobody who plays can fill or forge.
+//! Sets up logging so that players can neither flood the log nor forge lines.
 
 mod line_limit;
 mod one_line;
@@ -13,10 +13,10 @@ use one_line::OneLine;
 
 pub(crate) use line_limit::tell_of_omissions;
 
-/// The translator of mods tells all that it writes at the level `info`.
+/// The JIT compiler logs all generated code at the `info` level.
 const SILENCED: &str = "cranelift=warn";
 
-/// Logs to the standard error what passes the filter.
+/// Starts logging to standard error.
 pub(crate) fn start(filter: &LogFilter, format: LogFormat) {
     let has_colors = io::stderr().is_terminal();
     let logs = tracing_subscriber::fmt()

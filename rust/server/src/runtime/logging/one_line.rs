@@ -1,4 +1,4 @@
-//! Writes each event of the log as one line, whatever players have put into their names.
+//! Writes each log event as one line, even if a player's name contains control characters.
 
 use std::{
     borrow::Cow,
@@ -7,11 +7,11 @@ use std::{
 
 const ESCAPE: char = '\u{1b}';
 
-/// Receives each event as a whole.
+/// A writer that expects one complete event per `write` call.
 #[derive(Debug)]
 pub(super) struct OneLine<W> {
     inner: W,
-    /// The log itself has escape sequences then; in what it is given, the library escapes them.
+    /// Whether to keep the formatter's color codes. `tracing` escapes such codes in logged values.
     has_colors: bool,
 }
 

@@ -22,7 +22,7 @@ pub fn folder(test: &str) -> PathBuf {
     folder
 }
 
-/// The program with these arguments, and without settings in its environment.
+/// Returns a command for `synced` with these arguments, and without `SYNCED_` variables.
 pub fn synced(folder: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_synced"));
     for (name, _) in std::env::vars_os() {
@@ -34,7 +34,7 @@ pub fn synced(folder: &Path, arguments: &[&str]) -> Command {
     command
 }
 
-/// A command that `wrapper` starts: the command's program and arguments are appended to it.
+/// Returns a command that runs `wrapper` with the program and arguments of `command` appended.
 pub fn wrapped(wrapper: &[&str], command: &Command) -> Command {
     let mut outer = Command::new(wrapper[0]);
     outer.args(&wrapper[1..]).arg(command.get_program());
@@ -46,7 +46,7 @@ pub fn wrapped(wrapper: &[&str], command: &Command) -> Command {
     outer
 }
 
-/// Runs it to its end.
+/// Runs the command to completion.
 pub fn run(command: &mut Command) -> Output {
     command.output().unwrap()
 }
@@ -55,7 +55,7 @@ pub fn error_text(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
-/// A running server, on loopback unless told otherwise.
+/// A running server, on loopback by default.
 pub struct Server {
     child: Child,
     stdout: BufReader<ChildStdout>,
@@ -71,7 +71,7 @@ impl Server {
         Self::listening(synced(folder, &all))
     }
 
-    /// Starts it and reads the two lines that it prints.
+    /// Starts the server and reads its two startup lines.
     pub fn listening(mut command: Command) -> Self {
         let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
         let mut stdout = BufReader::new(child.stdout.take().unwrap());
@@ -98,7 +98,7 @@ impl Server {
         kill_process(self.pid(), signal).unwrap();
     }
 
-    /// Waits for the end; returns the exit code and the remaining output.
+    /// Waits for the server to exit, and returns the exit code and the remaining output.
     pub fn wait(mut self) -> (Option<i32>, String) {
         let mut rest = String::new();
         while let Ok(1..) = self.stdout.read_line(&mut rest) {}

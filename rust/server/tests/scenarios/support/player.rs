@@ -1,4 +1,4 @@
-//! A player who joins and reports what happens to the test.
+//! A player that joins a server and reports its events to the test.
 
 use std::{collections::VecDeque, mem, sync::mpsc};
 
@@ -58,7 +58,7 @@ impl Logic for Player {
                     ServerMessage::Refused(refusal) => {
                         self.heard.send(Heard::Refused(refusal)).unwrap();
                     }
-                    // Now the server is ready, which it was not at first.
+                    // The server was not ready for the first hello, so send it again.
                     ServerMessage::Leader(leader) if leader.serves => {
                         let bytes = control::encode(&self.hello()).unwrap();
                         self.outputs.push_back(Output::Frame { connection, bytes });
@@ -86,7 +86,7 @@ impl Logic for Player {
     }
 }
 
-/// A player of a version of the game, who brings this signed token.
+/// Connects a player with this game version and token.
 pub fn connect(
     invitation: &str,
     version: &str,

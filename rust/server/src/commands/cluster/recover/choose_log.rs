@@ -1,4 +1,4 @@
-//! Chooses the log with which all servers continue, and makes the new replicas' state from it.
+//! Chooses the log to recover from, and builds the state of the new replicas.
 
 use synced_consensus::{INDEX_GAP, RecreatedLog, TERM_GAP};
 use synced_protocol::{
@@ -17,10 +17,10 @@ pub(crate) struct RecoveredLog {
 }
 
 impl RecoveredLog {
-    /// Chooses the most advanced log, and returns whose it is.
+    /// Chooses the most up-to-date log, and also returns the server that it came from.
     ///
     /// # Errors
-    /// When no folder has any data, or its snapshot is no world.
+    /// Fails if no folder has data, or if the chosen snapshot cannot be decoded.
     pub(crate) fn of(
         servers: &[MemberAddress],
         survey: &Survey,
@@ -58,7 +58,8 @@ impl RecoveredLog {
     }
 }
 
-/// Later than every known incarnation, and at least the Unix time in seconds, as for every server that loses its memory.
+/// Returns an incarnation above all known ones. As for any server that lost its state, it is at
+/// least the Unix time in seconds.
 fn incarnation(survey: &Survey, unix_now: Micros) -> u32 {
     let seconds = u32::try_from(unix_now.0 / 1_000_000).unwrap_or(u32::MAX);
     let known = survey.salvages().flat_map(|salvage| {

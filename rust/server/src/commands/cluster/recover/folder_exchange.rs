@@ -1,7 +1,8 @@
 //! Replaces the data folders of all servers, or of none.
 //!
-//! Every new folder is complete before the first old one is moved, and every old one is moved before the first new one takes its place. So
-//! old and new replicas can never be started side by side, whenever this is interrupted. [`complete`] does the rest the next time.
+//! All new folders are complete before any old folder moves, and all old folders move before any
+//! new folder takes their place. An interruption therefore never lets old and new replicas start
+//! together. [`complete`] finishes an interrupted exchange.
 
 use std::{
     fs, io,
@@ -20,7 +21,7 @@ use crate::{
 
 const PREVIOUS_SUFFIX: &str = ".before-recover-";
 
-/// The suffix of the old folders.
+/// Replaces data folders, and keeps the old folders under a suffix.
 #[derive(Debug)]
 pub(crate) struct FolderExchange {
     previous_suffix: String,
@@ -40,12 +41,12 @@ impl FolderExchange {
         }
     }
 
-    /// The new name of the old folders.
+    /// Returns the name that the old folders get.
     pub(crate) fn previous_name(&self) -> String {
         format!("{DATA_DIR}{}", self.previous_suffix)
     }
 
-    /// Creates the folder that is to replace this one.
+    /// Creates the folder that will replace `data`.
     pub(crate) fn draft(
         &self,
         data: &Path,
@@ -60,10 +61,11 @@ impl FolderExchange {
         }
     }
 
-    /// Replaces the old folders by the new ones.
+    /// Replaces the old folders with the new folders.
     ///
     /// # Errors
-    /// What the system says. Everything is as before, or the next call completes it.
+    /// Fails if a folder cannot be renamed. Either nothing has changed, or the next call completes
+    /// the exchange.
     pub(crate) fn exchange(&self, places: &[PathBuf]) -> Result<(), Failure> {
         let kept = |data: &Path| with_suffix(data, &self.previous_suffix);
         let drafted: Vec<_> = places
@@ -73,7 +75,7 @@ impl FolderExchange {
         let mut moves = drafted.iter();
         if let Err(failure) = moves.try_for_each(|data| move_if_there(data, &kept(data))) {
             for data in drafted {
-                // If that fails too, the folder keeps its new name.
+                // If the rollback also fails, the folder keeps its new name.
                 let _ = move_if_there(&kept(data), data);
             }
             return Err(failure);
@@ -86,7 +88,7 @@ impl FolderExchange {
 /// Completes an exchange that was interrupted.
 ///
 /// # Errors
-/// When a server runs, or the system refuses.
+/// Fails if a server is running, or if a folder cannot be renamed.
 pub(crate) fn complete(folder: &ClusterFolder) -> Result<(), Failure> {
     let places = DataFolder::all(folder)?.into_iter().map(|place| place.data);
     let places: Vec<_> = places.collect();
@@ -127,7 +129,7 @@ mod tests {
         }
     }
 
-    /// The old and new folders of three servers, of which some have been moved.
+    /// Creates the old and new folders of three servers, with some already moved.
     fn interrupted(old_moved: usize, new_moved: usize) -> (Folder, Vec<PathBuf>) {
         let name = format!("synced-swap-{old_moved}-{new_moved}-{}", std::process::id());
         let folder = Folder(env::temp_dir().join(name));

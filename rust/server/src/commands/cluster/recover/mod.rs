@@ -1,7 +1,8 @@
-//! `synced cluster recover`: continues with the data that is left when more than half of the servers have lost their memory at once.
+//! `synced cluster recover`: rebuilds a cluster from the remaining data after a majority of the
+//! servers lost their state at the same time.
 //!
-//! Nothing that the former replicas agreed on is certain any more. So the most advanced log that is left is given to new replicas of the
-//! same servers, which are bound by no former vote.
+//! The old replicas' agreements can no longer be trusted. The most up-to-date remaining log is
+//! therefore given to new replicas on the same servers, which are not bound by earlier votes.
 
 mod choose_log;
 mod folder_exchange;
@@ -16,10 +17,11 @@ use self::{choose_log::RecoveredLog, folder_exchange::FolderExchange, survey::Su
 use super::folder::ClusterFolder;
 use crate::{cli::Recover, exit::Failure, output};
 
-/// Recreates the store of every server with the most advanced log that any of them holds.
+/// Recreates every server's store from the most up-to-date log among them.
 ///
 /// # Errors
-/// When a server runs, the cluster can continue without this, no data is left, or the system refuses. Nothing is changed then.
+/// Fails without changing anything if a server is running, recovery is unnecessary, no data is
+/// left, or a file operation fails.
 pub(crate) fn recover(options: &Recover) -> Result<(), Failure> {
     let folder = ClusterFolder::open(&options.directory.directory)?;
     complete(&folder)?;

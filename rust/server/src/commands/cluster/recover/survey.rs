@@ -16,7 +16,7 @@ use crate::{
 
 const SESSION: GroupId = GroupId(0);
 
-/// The folders of all servers, which are locked for as long as this lives.
+/// The data folders of all servers, which stay locked until this value is dropped.
 pub(crate) struct Survey {
     servers: Vec<(ServerId, FolderState)>,
 }
@@ -38,7 +38,7 @@ impl DataFolder {
     /// The data folders on this machine.
     ///
     /// # Errors
-    /// When a configuration cannot be read.
+    /// Fails if a server's configuration cannot be read.
     pub(crate) fn all(folder: &ClusterFolder) -> Result<Vec<Self>, Failure> {
         let places = servers(folder).map(|server| Self::of(folder, server));
         places.filter_map(Result::transpose).collect()
@@ -109,10 +109,11 @@ impl Survey {
             .collect()
     }
 
-    /// Whether a recovery is necessary and possible.
+    /// Checks that a recovery is necessary and possible.
     ///
     /// # Errors
-    /// When enough servers could lead as they are, unless it is forced; when too few folders are here.
+    /// Fails if a quorum may be intact and `forced` is false, or if too few folders are on this
+    /// machine.
     pub(crate) fn check(&self, forced: bool) -> Result<(), Failure> {
         let able = self.able_to_lead();
         if !forced && 2 * able.len() > self.servers.len() {
@@ -129,7 +130,8 @@ impl Survey {
         Ok(())
     }
 
-    /// The servers that can still vote as the same replicas, as far as is known here.
+    /// Returns the servers that may still vote as their current replicas. Remote servers are
+    /// assumed to be intact.
     fn able_to_lead(&self) -> Vec<ServerId> {
         let could = |found: &FolderState| match found {
             FolderState::Elsewhere => true,
@@ -154,7 +156,7 @@ impl Survey {
     }
 }
 
-/// Servers, separated by commas.
+/// Formats servers as a comma-separated list.
 pub(crate) fn listed(servers: &[ServerId]) -> String {
     let names: Vec<_> = servers.iter().map(ServerId::to_string).collect();
     names.join(", ")
