@@ -160,7 +160,7 @@ fn external_servers_are_measured_and_the_static_world_is_removed() {
     let output = run(&mut bench(&folder, &flags));
     assert!(output.status.success(), "{}", error_text(&output));
     let told = String::from_utf8(output.stdout).unwrap();
-    let heading = "5 players and 70 nodes at rest with 1 property each, 2 s: ";
+    let heading = "5 players and 70 static nodes with 1 property each, 2 s: ";
     assert!(told.starts_with(heading), "{told}");
     assert!(!told.contains("replication"), "{told}");
     let stats = server.stop_with_stats().unwrap();

@@ -49,6 +49,6 @@ fn main() -> ExitCode {
     if counted.found {
         return ExitCode::SUCCESS;
     }
-    eprintln!("error: no work of the name \"{}\"", counted.name);
+    eprintln!("error: no benchmark named \"{}\"", counted.name);
     ExitCode::from(2)
 }

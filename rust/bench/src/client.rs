@@ -127,7 +127,7 @@ impl HeadlessClient {
             }
         }
         if self.started_at.elapsed() > TIMEOUT {
-            return Err(self.timed_out("is not in the session"));
+            return Err(self.timed_out("has not joined"));
         }
         Ok(None)
     }

@@ -19,8 +19,8 @@ pub(crate) fn raise_for(players: usize) -> BenchResult {
         return Ok(());
     }
     Err(BenchError::new(format_args!(
-        "{players} players in one process open up to {needed} files, and this one may open {allowed}: raise the limit (`ulimit -Hn`), \
-         or spread them over more processes"
+        "{players} players need up to {needed} file descriptors, but this process may open \
+         {allowed}: raise the limit (`ulimit -Hn`), or use more processes"
     )))
 }
 

@@ -175,7 +175,7 @@ impl Builder {
             }
             if Instant::now() > deadline {
                 let seconds = COMMIT_TIMEOUT.as_secs();
-                let text = format!("nodes at rest are undecided after {seconds} s");
+                let text = format!("the static nodes were not confirmed within {seconds} s");
                 return Err(BenchError::new(text));
             }
             thread::sleep(POLL_INTERVAL);
@@ -187,12 +187,12 @@ impl Builder {
             match event {
                 SessionEvent::CommitEnd(CommitEnd { own: Some(_), .. }) => self.in_flight -= 1,
                 SessionEvent::Rejected { reason, .. } => {
-                    let text = format!("nodes at rest were rejected: {reason}");
+                    let text = format!("the static nodes were rejected: {reason}");
                     return Err(BenchError::new(text));
                 }
                 SessionEvent::OutcomeUnknown { .. } => {
                     return Err(BenchError::new(
-                        "it is unknown what became of nodes at rest, since the connection was gone",
+                        "the connection was lost before the static nodes were confirmed",
                     ));
                 }
                 SessionEvent::Ended(reason) => return Err(self.client.ended(&reason)),

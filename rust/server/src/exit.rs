@@ -23,19 +23,19 @@ pub(crate) enum Exit {
 /// The help section that lists the exit codes.
 pub(crate) const HELP: &str = "\
 Exit codes:
-  0  all went well; a server was stopped by SIGTERM or SIGINT
-  1  something unforeseen; the log says what
-  2  a flag is not understood
-  3  the configuration is wrong or incomplete
-  4  the address cannot be listened on
-  5  the certificate or its key cannot be used
-  6  the file for statistics cannot be written
-  7  a folder or the log in it cannot be used
-  8  no server of the cluster answers, or none leads
-  9  the cluster declined what was asked
- 10  a server that was to run on this machine ended by itself
- 12  a mod cannot be compiled, or has failed
- 13  the cluster serves players, but a server of it is down or takes no part";
+  0  success, including a server stopped by SIGTERM or SIGINT
+  1  internal error; see the log
+  2  invalid command line
+  3  invalid or incomplete configuration
+  4  cannot listen on the address
+  5  unusable certificate or private key
+  6  cannot write the statistics file
+  7  unusable data folder or log
+  8  no server responds, or there is no leader
+  9  the server rejected the request
+ 10  the servers of `synced cluster up` exited unexpectedly
+ 12  a mod failed to compile or run
+ 13  the cluster serves players, but a server is down or has failed";
 
 /// An error that ends the program with an exit code.
 #[derive(Debug)]

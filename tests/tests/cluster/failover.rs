@@ -78,7 +78,7 @@ fn with_three_of_five_servers_down_nothing_is_confirmed() -> Outcome {
     for server in &gone {
         cluster.kill(*server)?;
     }
-    cluster.until("nobody leads", |status| {
+    cluster.until("no leader", |status| {
         status["leader"].is_null().then_some(())
     })?;
     let confirmed = workload.confirmed();
@@ -91,7 +91,7 @@ fn with_three_of_five_servers_down_nothing_is_confirmed() -> Outcome {
     let refused = cluster.command(&["status"])?.output().unwrap();
     assert_eq!(refused.status.code(), Some(8));
     let output = String::from_utf8_lossy(&refused.stderr);
-    assert!(output.contains("more than half of the voters"), "{output}");
+    assert!(output.contains("a majority of the voters"), "{output}");
 
     cluster.run(gone[0])?;
     workload.wait_for_more(WRITES)?;

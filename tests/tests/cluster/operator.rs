@@ -44,13 +44,13 @@ fn the_operator_can_transfer_leadership() -> Outcome {
     let mut cluster = start_five("transfer")?;
     let wanted = follower(&mut cluster)?;
     let output = cluster.run_command(&["cluster", "transfer", "--to", &wanted.to_string()])?;
-    assert_eq!(output, format!("server {wanted} leads\n"));
+    assert_eq!(output, format!("server {wanted} is the leader\n"));
     // On a busy machine the leader may have changed again by the next request.
     let log = cluster.process(wanted)?.output();
     assert!(log.contains("this server leads"), "{log}");
     let output = cluster.run_command(&["cluster", "transfer"])?;
     assert!(
-        output.starts_with("server ") && output.ends_with(" leads\n"),
+        output.starts_with("server ") && output.ends_with(" is the leader\n"),
         "{output}"
     );
     cluster.end()
@@ -99,7 +99,7 @@ fn cluster_up_runs_all_servers_and_reports_one_that_died() -> Outcome {
     assert_eq!(invite, cluster.url());
     kill_the_server_with(&cluster.folder(3).join("server.toml"));
     let died = |line: &str| {
-        line.starts_with("server 3 ended by itself")
+        line.starts_with("server 3 exited unexpectedly")
             .then(|| line.to_owned())
     };
     let line = up.wait_for_line("the end of server 3", CLUSTER_COMMAND_TIME, died)?;
@@ -112,7 +112,7 @@ fn cluster_up_runs_all_servers_and_reports_one_that_died() -> Outcome {
 fn cluster_up_with_restart_starts_a_dead_server_again() -> Outcome {
     let (cluster, mut up) = up("up-restart", &["--restart"])?;
     kill_the_server_with(&cluster.folder(3).join("server.toml"));
-    wait_for(&mut up, "server 3 is started again")?;
+    wait_for(&mut up, "server 3 was restarted")?;
     let is_back =
         |status: &serde_json::Value| SyncedCluster::takes_part(status, 3, 1).then_some(());
     let mut cluster = cluster;
@@ -140,7 +140,7 @@ fn stop(mut up: Process) -> Outcome {
     up.terminate()?;
     let status = up.wait(CLUSTER_COMMAND_TIME)?;
     assert!(status.success(), "{status}\n{}", up.output());
-    assert!(!up.output().contains("was ended"), "{}", up.output());
+    assert!(!up.output().contains("was killed"), "{}", up.output());
     Ok(())
 }
 

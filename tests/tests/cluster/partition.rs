@@ -139,7 +139,7 @@ fn three_of_five_servers_go_on_despite_packet_loss_among_them() -> Outcome {
 fn without_a_majority_nothing_is_confirmed_and_nobody_can_join() -> Outcome {
     let mut partitioned = PartitionedCluster::begin("no-majority")?;
     partitioned.lan.partition(&[&[1, 2], &[3, 4], &[5]])?;
-    partitioned.cluster.until("nobody leads", |status| {
+    partitioned.cluster.until("no leader", |status| {
         status["leader"].is_null().then_some(())
     })?;
     let confirmed = partitioned.workload.confirmed();

@@ -151,8 +151,8 @@ fn a_cluster_recovers_after_all_its_machines_lost_power_at_once() -> Outcome {
     let output = cluster.run_command(&["cluster", "recover"])?;
     for part in [
         "recovered from server",
-        "server 3 came to",
-        "may be what players did",
+        "server 3 reached",
+        "may be lost",
         "data.before-recover-1",
     ] {
         assert!(output.contains(part), "{part} is not in\n{output}");
@@ -207,7 +207,7 @@ fn a_cluster_that_could_go_on_is_recovered_only_with_force() -> Outcome {
     assert_eq!(refused.status.code(), Some(9));
     let output = String::from_utf8_lossy(&refused.stderr);
     assert!(
-        output.contains("5 of 5 servers may remember everything"),
+        output.contains("5 of 5 servers may have intact state"),
         "{output}"
     );
     cluster.run_command(&["cluster", "recover", "--force"])?;
@@ -221,7 +221,7 @@ fn a_cluster_that_could_go_on_is_recovered_only_with_force() -> Outcome {
     }
     let refused = cluster.run(1).unwrap_err().to_string();
     assert!(
-        refused.contains("recovery of the cluster was interrupted"),
+        refused.contains("cluster recovery was interrupted"),
         "{refused}"
     );
     let completed = cluster.command(&["cluster", "recover"])?.output().unwrap();

@@ -214,7 +214,7 @@ fn a_mod_is_tested_with_what_players_did_in_a_session_that_was_kept() -> Outcome
         for expected in [
             "ann: Lamp.score = Int(50)\n    is rejected: One point at a time.",
             "ann: Lamp.brightness = Float(5.0)\n    becomes Lamp.brightness = Float(1.0)",
-            "1 would be rejected, 1 changed, the mod fails on 0",
+            "1 rejected, 1 modified, 0 failed",
         ] {
             assert!(said.contains(expected), "{said}");
         }
@@ -244,7 +244,7 @@ fn a_mod_that_runs_is_compiled_again_when_its_source_changes() -> Outcome {
     };
     wait("listening on")?;
     write("no C")?;
-    wait("the former mod stays")?;
+    wait("keeping the previous mod")?;
     write(ENDLESS_TICK)?;
     wait("the mod was replaced")
 }

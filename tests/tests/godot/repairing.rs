@@ -33,13 +33,10 @@ fn what_was_despawned_of_the_scene_comes_back_as_it_was_in_the_beginning() -> Ou
         player.until("not has_thing(\"Bell\") and not has_thing(\"Cup\")")?;
     }
     let status = command(&session, "status")?;
-    assert!(
-        status.contains("2 nodes of the scenes despawned"),
-        "{status}"
-    );
+    assert!(status.contains("2 scene nodes despawned"), "{status}");
 
     let told = command(&session, "respawn /root/Player/World/Bell")?;
-    assert_eq!(told, "1 node of the scenes may come back\n");
+    assert_eq!(told, "restored 1 scene node\n");
     let is_connected = "world.get_node(\"Bell\").lamp == world.get_node(\"Lamp\") \
         and world.get_node(\"Bell\").lamp_by_name == world.get_node(\"Lamp\") \
         and world.get_node(\"Bell\").owner == world and world.get_node(\"Bell\").get_index() == 0";
@@ -78,7 +75,7 @@ fn what_a_player_has_spawned_is_gone_for_everybody() -> Outcome {
     // What belongs to the scene is not lost with what a player has hung it below.
     ann.run("synced(\"Cup\").request_ownership(); synced(\"Cup\").reparent_synced(labelled(\"ann\")[0])")?;
     ben.until("labelled(\"ann\").size() == 1 and not has_thing(\"Cup\")")?;
-    assert_eq!(command(&session, "despawn ann")?, "removed: 1 node\n");
+    assert_eq!(command(&session, "despawn ann")?, "despawned 1 node\n");
     for player in [&mut ann, &mut ben] {
         player.until(
             "labelled(\"ann\").is_empty() and labelled(\"ben\").size() == 1 and has_thing(\"Cup\")",

@@ -24,10 +24,10 @@ pub enum CrowdPhase {
 impl fmt::Display for CrowdPhase {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Gather => "while they gathered",
-            Self::WarmUp => "while they began to write",
-            Self::Counted => "while it counted",
-            Self::CoolDown => "while they waited for what was on its way",
+            Self::Gather => "while joining",
+            Self::WarmUp => "during warm-up",
+            Self::Counted => "during the measurement",
+            Self::CoolDown => "during cool-down",
         })
     }
 }

@@ -105,8 +105,9 @@ impl std::fmt::Display for ErrorCounts {
         } = self;
         write!(
             f,
-            "{rejected} operations rejected, {undecided} undecided at the end, {out_of_order} seen out of order, {unseen} last ones not \
-             seen by another, {reconnects} connections lost"
+            "{rejected} operations rejected, {undecided} undecided at the end, {out_of_order} \
+             seen out of order, {unseen} final operations not received, {reconnects} \
+             connections lost"
         )
     }
 }

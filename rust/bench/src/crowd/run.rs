@@ -140,7 +140,8 @@ impl<'a> CrowdRun<'a> {
 
     fn join_timeout(&self) -> BenchError {
         BenchError::new(format_args!(
-            "{} of this process's {} players are in the session, one of them sees {} of {} players, and for {} s nobody saw one more",
+            "joining stalled: {} of this process's {} players have joined, the slowest sees {} \
+             of {} players, and there was no progress for {} s",
             self.players.len(),
             self.crowd.players,
             self.sees_min().unwrap_or_default(),

@@ -27,7 +27,7 @@ pub(crate) fn private_key(
     if !private.exists() {
         create_keys(folder)?;
         let purpose = purpose(&folder.join(PUBLIC_FILE));
-        eprintln!("made {}: {purpose}", folder.display());
+        eprintln!("generated keys in {}: {purpose}", folder.display());
     }
     ring_provider::install();
     let unusable = |error: &dyn std::fmt::Display| {
@@ -38,7 +38,7 @@ pub(crate) fn private_key(
     };
     let key = fs::read(&private).map_err(|error| unusable(&error))?;
     EncodingKey::from_ed_pem(&key).map_err(|_| {
-        unusable(&"it is no Ed25519 key in PEM form; remove it, and the next call makes a new one")
+        unusable(&"not an Ed25519 private key in PEM format; delete the file to generate a new key")
     })
 }
 
@@ -48,9 +48,6 @@ fn create_keys(folder: &Path) -> Result<(), Failure> {
         .and_then(|()| fs::write(folder.join(PUBLIC_FILE), keys.public_key_pem()))
         .and_then(|()| write_private(&folder.join(PRIVATE_FILE), keys.serialize_pem().as_bytes()));
     written.map_err(|error| {
-        Failure::storage(format_args!(
-            "{} cannot be written: {error}",
-            folder.display()
-        ))
+        Failure::storage(format_args!("cannot write {}: {error}", folder.display()))
     })
 }

@@ -89,7 +89,8 @@ impl KeySource {
             KeyPlace::File(path) => {
                 source.keys = read_keys(&source.place).map_err(|error| {
                     Failure::configuration(format_args!(
-                        "tokens: {}: {error}; `synced token --player NAME` makes keys to begin with",
+                        "tokens: {}: {error}; `synced token --player NAME` generates keys for \
+                         testing",
                         path.display()
                     ))
                 })?;
@@ -108,18 +109,12 @@ impl KeySource {
         match self.reading.as_ref().map(Receiver::try_recv) {
             None | Some(Err(TryRecvError::Empty)) => {}
             Some(Ok(Ok(keys))) => {
-                tracing::info!(
-                    keys = keys.len(),
-                    "read the keys of tokens from {}",
-                    self.place
-                );
+                tracing::info!(keys = keys.len(), "loaded token keys from {}", self.place);
                 self.keys = keys;
                 self.reading = None;
             }
             Some(Ok(Err(error))) => self.keep_keys(&error),
-            Some(Err(TryRecvError::Disconnected)) => {
-                self.keep_keys("the thread that read them has ended")
-            }
+            Some(Err(TryRecvError::Disconnected)) => self.keep_keys("the loader thread exited"),
         }
         if self.read_at.elapsed() > KEYS_AGE_MAX {
             self.start_reading();
@@ -141,11 +136,7 @@ impl KeySource {
 
     fn keep_keys(&mut self, error: &str) {
         let kept = self.keys.len();
-        tracing::warn!(
-            kept,
-            "the keys of tokens cannot be read from {}: {error}",
-            self.place
-        );
+        tracing::warn!(kept, "cannot load token keys from {}: {error}", self.place);
         self.reading = None;
     }
 

@@ -26,7 +26,7 @@ pub(crate) struct PublicKey {
 pub(crate) fn parse(text: &str) -> Result<Vec<PublicKey>, String> {
     let keys: Vec<_> = if text.trim_start().starts_with('{') {
         let set: JwkSet = serde_json::from_str(text)
-            .map_err(|error| format!("it is no JSON Web Key Set: {error}"))?;
+            .map_err(|error| format!("invalid JSON Web Key Set: {error}"))?;
         set.keys.iter().filter_map(of_jwk).collect()
     } else {
         let blocks = text.split(BEGIN).skip(1);
@@ -35,19 +35,22 @@ pub(crate) fn parse(text: &str) -> Result<Vec<PublicKey>, String> {
             .collect::<Result<_, _>>()?
     };
     match keys.len() {
-        0 => Err(
-            "it has no public key for signatures: give one in PEM form, or a JSON Web Key Set"
-                .to_owned(),
-        ),
+        0 => {
+            Err("no public signing key found; expected a PEM key or a JSON Web Key Set".to_owned())
+        }
         1..=KEYS_MAX => Ok(keys),
-        count => Err(format!("it has {count} keys, and {KEYS_MAX} are allowed")),
+        count => Err(format!("found {count} keys, but the limit is {KEYS_MAX}")),
     }
 }
 
 fn of_pem(block: &str) -> Result<PublicKey, String> {
     let label = block.lines().next().unwrap_or_default();
     if label.contains("PRIVATE") {
-        return Err("it is a private key: keep that to who signs, and give the public one that belongs to it".to_owned());
+        return Err(
+            "found a private key; keep it with the signer, and use the matching public \
+            key here"
+                .to_owned(),
+        );
     }
     let block = block.as_bytes();
     let key = DecodingKey::from_ed_pem(block)
@@ -61,7 +64,7 @@ fn of_pem(block: &str) -> Result<PublicKey, String> {
             algorithm,
             key,
         }),
-        _ => Err("it has a key of another kind than Ed25519, P-256, P-384 or RSA".to_owned()),
+        _ => Err("unsupported key type; expected Ed25519, P-256, P-384 or RSA".to_owned()),
     }
 }
 

@@ -28,15 +28,12 @@ pub(crate) fn require_tokens(
     server: &mut Server,
 ) -> Result<(), Failure> {
     if let Some(rules) = rules {
-        tracing::info!(
-            "players need a token that is signed by a key of {}",
-            rules.keys
-        );
+        tracing::info!("players need a token signed by a key in {}", rules.keys);
         server.require_tokens(Box::new(verifier::JwtVerifier::new(rules, secret)?));
     } else if !listens_on.ip().is_loopback() {
         tracing::warn!(
-            "whoever reaches {listens_on} may join, under any name: --tokens FILE lets in only who brings a signed token, and \
-             --listen 127.0.0.1:{} only this machine",
+            "anyone who can reach {listens_on} can join under any name; use --tokens FILE to \
+             require signed tokens, or --listen 127.0.0.1:{} to accept only local players",
             listens_on.port()
         );
     }

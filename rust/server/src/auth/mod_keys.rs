@@ -33,7 +33,7 @@ impl ModKeys {
         let text = fs::read_to_string(file).map_err(|error| error.to_string());
         let keys = text.and_then(|text| keys::parse(&text)).map_err(|error| {
             Failure::configuration(format_args!(
-                "mod_key_file: {}: {error}; `synced mod sign FILE` makes a key to begin with",
+                "mod_key_file: {}: {error}; `synced mod sign FILE` generates a key pair",
                 file.display()
             ))
         })?;
@@ -50,9 +50,9 @@ impl ModKeys {
     pub(crate) fn check(&self, game_mod: &Path, program: &[u8]) -> Result<(), String> {
         let signature = fs::read_to_string(signature_file(game_mod)).map_err(|error| {
             if error.kind() == io::ErrorKind::NotFound {
-                "it has no signature; `synced mod sign` makes one".to_owned()
+                "the mod has no signature; create one with `synced mod sign`".to_owned()
             } else {
-                format!("its signature cannot be read: {error}")
+                format!("cannot read the signature: {error}")
             }
         })?;
         let is_signed_with = |key: &PublicKey| {
@@ -63,7 +63,8 @@ impl ModKeys {
             return Ok(());
         }
         Err(format!(
-            "its signature is not of this file and a key of {}; `synced mod sign` makes a new one",
+            "the signature does not match the mod and a key in {}; sign it again with `synced \
+             mod sign`",
             self.file.display()
         ))
     }

@@ -70,7 +70,10 @@ impl JwtVerifier {
         };
         let mut error = TokenError {
             fault: TokenFault::UnknownKey,
-            detail: format!("its key is {:?}", header.kid.as_deref().unwrap_or_default()),
+            detail: format!(
+                "the key id is {:?}",
+                header.kid.as_deref().unwrap_or_default()
+            ),
             is_of_keys: true,
         };
         for key in self.keys.keys().iter().filter(is_named) {
@@ -107,12 +110,13 @@ impl JwtVerifier {
             .filter(|roles| roles.len() <= MAX_ROLES)
             .ok_or_else(|| {
                 TokenError::invalid(format_args!(
-                    "its roles are {:?}, and {MAX_ROLES} of {MAX_ROLE_BYTES} bytes are allowed",
+                    "the roles {:?} exceed the limit of {MAX_ROLES} roles of {MAX_ROLE_BYTES} \
+                     bytes each",
                     claims.roles
                 ))
             })?;
         if claims.sub.is_empty() {
-            return Err(TokenError::invalid("its subject is empty"));
+            return Err(TokenError::invalid("the subject is empty"));
         }
         let name = claims.name.filter(|name| !name.is_empty());
         let account = self.account(&claims.sub);

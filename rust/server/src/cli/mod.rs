@@ -53,7 +53,7 @@ pub(crate) enum Command {
     #[command(after_help = exit::HELP)]
     Kick(Kick),
     /// Lift a ban.
-    #[command(after_help = exit::HELP)]
+    #[command(after_help = exit::HELP, alias = "pardon")]
     Pardon(Pardon),
     /// Restore despawned scene nodes to their initial state, while the session continues.
     ///

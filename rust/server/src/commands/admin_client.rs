@@ -47,7 +47,7 @@ impl AdminClient {
         let mut answers = self.ask_all(&[address.to_owned()], question);
         answers
             .pop()
-            .unwrap_or_else(|| Err("nobody was asked".to_owned()))
+            .unwrap_or_else(|| Err("no server is known".to_owned()))
     }
 
     /// Sends a request to several servers concurrently. The responses are in the order of
@@ -70,7 +70,7 @@ impl AdminClient {
     pub(crate) fn ask_leader(&self, order: &Value) -> Result<Value, Failure> {
         if order.to_string().len() > OPERATOR_REQUEST_BYTES_MAX {
             return Err(Failure::configuration(format_args!(
-                "that is too long: a server takes requests of up to {OPERATOR_REQUEST_BYTES_MAX} bytes"
+                "the request is too long: the limit is {OPERATOR_REQUEST_BYTES_MAX} bytes"
             )));
         }
         let deadline = Instant::now() + LEADER_TIME_MAX;
@@ -95,7 +95,10 @@ impl AdminClient {
             if Instant::now() > deadline {
                 return Err(Failure::new(
                     Exit::Unanswered,
-                    format_args!("no leader took it: {}", problem.unwrap_or_default()),
+                    format_args!(
+                        "no leader accepted the request: {}",
+                        problem.unwrap_or_default()
+                    ),
                 ));
             }
             thread::sleep(RETRY_INTERVAL);
@@ -155,7 +158,7 @@ impl CommandReply {
         let mut answer = match answer {
             Some(Ok(answer)) => answer,
             Some(Err(error)) => return Self::Nowhere(error),
-            None => return Self::Nowhere("nobody was asked".to_owned()),
+            None => return Self::Nowhere("no server is known".to_owned()),
         };
         if let Some(ok) = answer.get_mut("ok") {
             return Self::Done(ok.take());
@@ -172,7 +175,12 @@ impl CommandReply {
 async fn one(credentials: &Credentials, address: &str, question: String) -> Result<Value, String> {
     let answer = operator::ask(address, credentials, question.as_bytes(), ANSWER_TIME_MAX).await;
     let bytes = answer.map_err(|error| error.to_string())?;
-    serde_json::from_slice(&bytes).map_err(|error| format!("its answer is no JSON: {error}"))
+    serde_json::from_slice(&bytes).map_err(|error| {
+        format!(
+            "the response is not valid JSON: \
+        {error}"
+        )
+    })
 }
 
 fn ok(mut answer: Value) -> Result<Value, String> {

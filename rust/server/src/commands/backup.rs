@@ -61,7 +61,7 @@ pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
     let path = &options.file;
     replace_file(path, &text)?;
     output::print(&format!(
-        "{} has the world as it was at log index {}\n",
+        "wrote {} with the world at log index {}\n",
         path.display(),
         file.log_index
     ))
@@ -82,7 +82,7 @@ pub(crate) fn restore(options: &Restore) -> Result<(), Failure> {
     // A backup without parts would restore an empty world.
     let parts = parts.collect::<Option<Vec<_>>>();
     let parts = parts.filter(|parts| !parts.is_empty());
-    let parts = parts.ok_or_else(|| storage(path, &"it is no whole backup"))?;
+    let parts = parts.ok_or_else(|| storage(path, &"not a complete backup"))?;
     // The gap makes clients that remember a later state load this snapshot.
     let index = LogIndex(file.log_index + INDEX_GAP);
     let parts = synced_server_core::rebase_snapshot(&parts, index);
@@ -101,13 +101,13 @@ pub(crate) fn restore(options: &Restore) -> Result<(), Failure> {
     if let Some(folder) = &options.world_dir {
         world_dir::create(folder, &file.game, group).map_err(|error| storage(folder, &error))?;
         return output::print(&format!(
-            "synced serve --world-dir {} goes on with it\n",
+            "restored; run it with `synced serve --world-dir {}`\n",
             folder.display()
         ));
     }
     let folder = options.directory.as_deref().unwrap_or(Path::new(""));
     restore_cluster(folder, group)?;
-    output::print("the servers go on with it once they are started\n")
+    output::print("restored; start the cluster's servers to run it\n")
 }
 
 fn storage(path: &Path, error: &dyn fmt::Display) -> Failure {

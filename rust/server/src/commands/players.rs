@@ -46,9 +46,9 @@ pub(crate) fn kick(options: &Kick) -> Result<(), Failure> {
     let checked = check(&answers);
     output::print(&match (removed.as_str(), ban_s) {
         ("", _) if checked.is_err() => return checked,
-        ("", _) => "nobody had to leave; whoever it is may not join\n".to_owned(),
-        (removed, 0) => format!("removed: {removed}\n"),
-        (removed, _) => format!("removed and kept out: {removed}\n"),
+        ("", _) => "banned; no matching player was connected\n".to_owned(),
+        (removed, 0) => format!("kicked: {removed}\n"),
+        (removed, _) => format!("kicked and banned: {removed}\n"),
     })?;
     checked
 }
@@ -72,7 +72,7 @@ pub(super) fn described(whom: &Whom) -> Value {
 pub(crate) fn pardon(options: &Pardon) -> Result<(), Failure> {
     let request = json!({"do": "pardon", "who": options.who});
     check(&Target::find(&options.place)?.ask_all(&request)?)?;
-    output::print(&format!("{} may join again\n", options.who))
+    output::print(&format!("{} is no longer banned\n", options.who))
 }
 
 /// Returns the players of all responding servers.
@@ -110,7 +110,7 @@ pub(crate) fn ban_table<'a>(answers: impl Iterator<Item = &'a ServerStatus>) -> 
     bans.sort();
     bans.dedup_by_key(|ban| &ban.who);
     let mut table = Table::with_left(&[2]);
-    table.row(["kept out", "minutes", "because"]);
+    table.row(["banned", "minutes", "reason"]);
     for ban in &bans {
         table.row([shown(&ban.who), ban.minutes.to_string(), ban.reason.clone()]);
     }

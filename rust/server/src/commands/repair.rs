@@ -17,7 +17,7 @@ use crate::{
 pub(crate) fn respawn(options: &Respawn) -> Result<(), Failure> {
     let request = json!({"do": "respawn", "below": options.path});
     let nodes = ask(&options.place, &request)?;
-    output::print(&format!("{} of the scenes may come back\n", counted(nodes)))
+    output::print(&format!("restored {}\n", counted(nodes, "scene node")))
 }
 
 /// Despawns the nodes that the selected players spawned.
@@ -27,7 +27,7 @@ pub(crate) fn respawn(options: &Respawn) -> Result<(), Failure> {
 pub(crate) fn despawn(options: &Despawn) -> Result<(), Failure> {
     let request = json!({"do": "despawn", "who": players::described(&options.whom)});
     let nodes = ask(&options.place, &request)?;
-    output::print(&format!("removed: {}\n", counted(nodes)))
+    output::print(&format!("despawned {}\n", counted(nodes, "node")))
 }
 
 /// Returns the note of `synced status` about despawned nodes, or an empty string.
@@ -35,8 +35,8 @@ pub(super) fn remark(server: &ServerStats) -> String {
     match server.despawned as u64 {
         0 => String::new(),
         nodes => format!(
-            "\n{} of the scenes despawned; `synced respawn` lets them come back\n",
-            counted(nodes)
+            "\n{} despawned; `synced respawn` restores them\n",
+            counted(nodes, "scene node")
         ),
     }
 }
@@ -46,10 +46,6 @@ fn ask(place: &Place, request: &Value) -> Result<u64, Failure> {
     Ok(answer["nodes"].as_u64().unwrap_or_default())
 }
 
-fn counted(nodes: u64) -> String {
-    if nodes == 1 {
-        "1 node".to_owned()
-    } else {
-        format!("{nodes} nodes")
-    }
+fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

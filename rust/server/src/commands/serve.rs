@@ -24,6 +24,6 @@ pub(crate) fn run(flags: &Serve) -> Result<(), Failure> {
 fn warn_of_unknown_variables() {
     let names = env::vars_os().map(|(name, _)| name.to_string_lossy().into_owned());
     for name in layers::unknown_variables(names) {
-        tracing::warn!("environment variable {name}: there is no such setting");
+        tracing::warn!("environment variable {name} matches no setting");
     }
 }

@@ -84,7 +84,8 @@ fn alone(status: &ServerStatus) -> String {
     let away = repair::remark(&status.server);
     let bans = players::ban_table([status].into_iter());
     format!(
-        "one server alone, version {}; players: {players}; synced nodes: {nodes}; {log_index} committed\n{away}{bans}",
+        "standalone server, version {}; players: {players}; synced nodes: {nodes}; {log_index} \
+         committed\n{away}{bans}",
         status.version
     )
 }
@@ -94,7 +95,8 @@ fn check_alone(status: &ServerStatus) -> Result<(), Failure> {
         return Ok(());
     };
     Err(Failure::storage(format_args!(
-        "the server cannot write its world and serves no players: {failure}; free disk space or repair the disk, then restart the server"
+        "the server cannot write its world and serves no players: {failure}; free disk space or \
+         repair the disk, then restart the server"
     )))
 }
 
@@ -125,7 +127,7 @@ fn ask(operator: &AdminClient, members: Vec<MemberAddress>) -> Vec<ServerReply> 
     let reply = |(member, answer): (MemberAddress, Result<Value, String>)| {
         let parsed = answer.and_then(|value| {
             serde_json::from_value(value)
-                .map_err(|error| format!("its answer is not understood: {error}"))
+                .map_err(|error| format!("cannot parse the response: {error}"))
         });
         match parsed {
             Ok(answer) => ServerReply {
@@ -155,7 +157,8 @@ fn check(replies: &[ServerReply]) -> Result<(), Failure> {
     if replies.iter().all(|reply| reply.answer.is_none()) {
         return Err(Failure::new(
             Exit::Unanswered,
-            "no server answers: start them with `synced cluster up`, or each with `synced serve`",
+            "no server responds; start the servers with `synced cluster up`, or each with \
+             `synced serve`",
         ));
     }
     let answers = replies.iter().filter_map(|reply| reply.answer.as_ref());
@@ -164,7 +167,7 @@ fn check(replies: &[ServerReply]) -> Result<(), Failure> {
         return Err(Failure::new(
             Exit::Unanswered,
             format_args!(
-                "no server leads, so nothing is confirmed: {}",
+                "there is no leader, so no change can be confirmed: {}",
                 leaderless_advice(newcomers.count(), replies.len())
             ),
         ));
@@ -180,7 +183,10 @@ fn check(replies: &[ServerReply]) -> Result<(), Failure> {
     if missing.is_empty() {
         return Ok(());
     }
-    let problem = format_args!("players are served, but without {}", missing.join(", "));
+    let problem = format_args!(
+        "the cluster serves players, but these servers are unavailable: {}",
+        missing.join(", ")
+    );
     Err(Failure::new(Exit::Degraded, problem))
 }
 
@@ -280,7 +286,7 @@ fn remark(reply: &ServerReply) -> Option<String> {
     error.or_else(|| {
         let cluster = reply.answer.as_ref()?.cluster()?;
         let failure = cluster.failure.as_ref();
-        let failure = failure.map(|failure| format!("\n{server} takes no part: {failure}\n"));
+        let failure = failure.map(|failure| format!("\n{server} has failed: {failure}\n"));
         let trouble = cluster.clock_trouble.as_ref();
         failure.or_else(|| trouble.map(|trouble| format!("\n{server}: {trouble}\n")))
     })
@@ -290,10 +296,10 @@ fn remark(reply: &ServerReply) -> Option<String> {
 /// state and cannot vote yet.
 fn leaderless_advice(newcomers: usize, servers: usize) -> &'static str {
     if 2 * newcomers > servers {
-        "more than half of the servers have lost their memory, so that no leader can be elected any more: stop all of them and run \
-         `synced cluster recover`, which begins anew with what their folders still hold"
+        "a majority of the servers lost their state, so no leader can be elected; stop all \
+         servers and run `synced cluster recover` to rebuild the cluster from their folders"
     } else {
-        "more than half of the voters must be up and reach one another"
+        "a majority of the voters must be running and connected"
     }
 }
 
@@ -340,10 +346,7 @@ mod tests {
             ..off
         };
         let shown = remark(&reply(failed));
-        assert_eq!(
-            shown.as_deref(),
-            Some("\nserver 3 takes no part: no disk\n")
-        );
+        assert_eq!(shown.as_deref(), Some("\nserver 3 has failed: no disk\n"));
     }
 
     #[test]

@@ -23,12 +23,13 @@ pub(crate) fn line(last_statuses: &[LastStatus]) -> String {
         .count();
     let all = last_statuses.len();
     let Some((server, answer)) = leading(last_statuses) else {
-        return format!("nobody leads; {up} of {all} servers answer");
+        return format!("no leader; {up} of {all} servers respond");
     };
     let (term, players) = (answer.term(), answer.server.players);
     let committed = answer.cluster().map_or(0, |cluster| cluster.committed);
     format!(
-        "{server} leads in term {term}; {up} of {all} servers up; players: {players}; {committed} committed"
+        "{server} leads in term {term}; {up} of {all} servers up; players: {players}; \
+         {committed} committed"
     )
 }
 
@@ -98,7 +99,7 @@ mod tests {
             answer: None,
         };
         let line = line(&[last(1, "candidate", 4), silent]);
-        assert_eq!(line, "nobody leads; 1 of 2 servers answer");
+        assert_eq!(line, "no leader; 1 of 2 servers respond");
     }
 
     #[test]

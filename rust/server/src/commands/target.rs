@@ -43,8 +43,9 @@ impl Target {
         }
         if given.is_none() && !ClusterFolder::is_at(cluster_dir) {
             return Err(Failure::configuration(format_args!(
-                "found neither {DATA_DIR} nor {CLUSTER_DIR}: pass --directory with the data_dir of a standalone server or the \
-                 folder of a cluster, or create a cluster with `synced cluster init`"
+                "found neither {DATA_DIR} nor {CLUSTER_DIR}: pass --directory with the data_dir \
+                 of a standalone server or the folder of a cluster, or create a cluster with \
+                 `synced cluster init`"
             )));
         }
         let folder = ClusterFolder::open(cluster_dir)?;

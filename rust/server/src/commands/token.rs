@@ -12,7 +12,7 @@ use crate::{auth::key_pair::private_key, cli::TokenOptions, exit::Failure, outpu
 pub(crate) fn run(options: &TokenOptions) -> Result<(), Failure> {
     let key = private_key(&options.directory, |public| {
         format!(
-            "a server that runs with --tokens {} lets in who brings a token",
+            "a server with --tokens {} accepts the signed tokens",
             public.display()
         )
     })?;

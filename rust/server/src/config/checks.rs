@@ -28,9 +28,10 @@ pub(crate) fn entries(list: &[MemberAddress]) -> Result<(), String> {
 /// Fails if `count` is even or greater than [`MAX_SERVERS`].
 pub(crate) fn number(count: usize) -> Result<(), String> {
     match count {
-        0 => Err("there is no server in it: write at least 1, or 3 or 5 so that the others go on when one fails".to_owned()),
+        0 => Err("a cluster needs at least 1 server, or 3 or 5 to tolerate failures".to_owned()),
         count if count > MAX_SERVERS => Err(format!(
-            "{count} servers are too many, since each commit waits for more than half of them: write at most {MAX_SERVERS}"
+            "{count} servers are too many, since each commit waits for a majority; use at most \
+             {MAX_SERVERS}"
         )),
         count if count.is_multiple_of(2) => Err(even(count)),
         _ => Ok(()),
@@ -38,37 +39,13 @@ pub(crate) fn number(count: usize) -> Result<(), String> {
 }
 
 fn even(count: usize) -> String {
-    let survived = failures(count - 1);
-    let fewer = count - 1;
-    let instead = match count + 1 {
-        more if more <= MAX_SERVERS => format!("write {fewer} or {more}"),
-        _ => format!("write {fewer}"),
-    };
-    format!(
-        "{fewer} {} {survived}, {count} no more: {instead}",
-        if fewer == 1 {
-            "voter survives"
-        } else {
-            "voters survive"
-        },
-    )
-}
-
-/// How many failures a number of voters survives, in words.
-fn failures(voters: usize) -> String {
-    const WORDS: [&str; 8] = [
-        "no failure",
-        "one failure",
-        "two failures",
-        "three failures",
-        "four failures",
-        "five failures",
-        "six failures",
-        "seven failures",
-    ];
-    WORDS
-        .get(voters.saturating_sub(1) / 2)
-        .map_or_else(String::new, |words| (*words).to_owned())
+    let (fewer, more) = (count - 1, count + 1);
+    let advice = format!("{count} servers tolerate no more failures than {fewer}; use {fewer}");
+    if more <= MAX_SERVERS {
+        format!("{advice} or {more}")
+    } else {
+        advice
+    }
 }
 
 fn numbers_are_different(list: &[MemberAddress]) -> Result<(), String> {
@@ -77,7 +54,7 @@ fn numbers_are_different(list: &[MemberAddress]) -> Result<(), String> {
         if let Some(other) = seen.insert(member.peer.server, member) {
             let free = free_number(list);
             return Err(format!(
-                "{} is there twice, at {} and at {}: give one of them another number, like {free}",
+                "{} is listed twice, at {} and at {}; use another id for one entry, such as {free}",
                 member.peer.server, other.peer.address, member.peer.address
             ));
         }
@@ -101,7 +78,8 @@ fn addresses_are_different(list: &[MemberAddress]) -> Result<(), String> {
         ] {
             if let Some(other) = seen.insert(address, whose.clone()) {
                 return Err(format!(
-                    "{address} is given twice, to {other} and to {whose}: each needs a UDP port of its own, so give one another port"
+                    "{address} is assigned twice, to {other} and to {whose}; each needs its own \
+                     UDP port"
                 ));
             }
         }
@@ -121,12 +99,12 @@ mod tests {
     #[test]
     fn an_even_server_count_suggests_the_adjacent_odd_counts() {
         for (count, text) in [
-            (2, "1 voter survives no failure, 2 no more: write 1 or 3"),
-            (4, "3 voters survive one failure, 4 no more: write 3 or 5"),
-            (6, "5 voters survive two failures, 6 no more: write 5 or 7"),
+            (2, "2 servers tolerate no more failures than 1; use 1 or 3"),
+            (4, "4 servers tolerate no more failures than 3; use 3 or 5"),
+            (6, "6 servers tolerate no more failures than 5; use 5 or 7"),
             (
                 14,
-                "13 voters survive six failures, 14 no more: write 13 or 15",
+                "14 servers tolerate no more failures than 13; use 13 or 15",
             ),
         ] {
             assert_eq!(number(count), Err(text.to_owned()));
@@ -148,7 +126,7 @@ mod tests {
     #[test]
     fn a_duplicate_server_id_suggests_a_free_id() {
         let twice = servers(&list("1 a:1 a:2, 2 b:1 b:2, 1 c:1 c:2")).unwrap_err();
-        for part in ["server 1 is there twice", "a:1", "c:1", "like 3"] {
+        for part in ["server 1 is listed twice", "a:1", "c:1", "such as 3"] {
             assert!(twice.contains(part), "{twice}");
         }
     }
@@ -157,7 +135,7 @@ mod tests {
     fn a_duplicate_address_names_both_servers() {
         let clash = servers(&list("1 a:1 a:2, 2 b:1 b:2, 3 c:1 a:1")).unwrap_err();
         for part in [
-            "a:1 is given twice",
+            "a:1 is assigned twice",
             "server 1 for its peers",
             "server 3 for players",
         ] {

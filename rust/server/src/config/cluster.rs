@@ -52,7 +52,7 @@ impl ClusterConfig {
         }
         if settings.world_dir.is_some() {
             return Err(Failure::configuration(
-                "world_dir is given, and this server is one of a cluster, which keeps the world in data_dir: leave world_dir out",
+                "world_dir cannot be set in a cluster, which saves the world in data_dir",
             ));
         }
         let servers = s.servers.as_ref().ok_or_else(|| missing("servers"))?;
@@ -108,8 +108,9 @@ fn unlisted(server: ServerId, servers: &ServerList) -> Failure {
         .map(|member| member.peer.server.0.to_string())
         .collect();
     Failure::configuration(format_args!(
-        "cluster.server: {server} is not in cluster.servers, which has {}: write one of these, or, for a server that joined \
-         later, where it is reached as cluster.peer_address and cluster.players_address",
+        "cluster.server: {server} is not in cluster.servers, which lists {}; use one of these \
+         ids, or set cluster.peer_address and cluster.players_address for a server that was \
+         added later",
         numbers.join(", ")
     ))
 }
@@ -129,8 +130,8 @@ fn election_ticks(heartbeat: u32, election: u32) -> Result<u32, Failure> {
     let least = 3 * heartbeat;
     if election < least {
         return Err(Failure::configuration(format_args!(
-            "cluster.election_ticks: must be at least {least} with heartbeats every {heartbeat}, got {election}: a late one \
-             would end a leadership"
+            "cluster.election_ticks: must be at least {least} with heartbeat_ticks = \
+             {heartbeat}, got {election}; otherwise one late heartbeat would start an election"
         )));
     }
     Ok(election)
@@ -144,7 +145,7 @@ fn ports_differ(players: SocketAddr, peers: SocketAddr) -> Result<(), Failure> {
     }
     let other = players.port().checked_add(100).unwrap_or(4970);
     Err(Failure::configuration(format_args!(
-        "listen and cluster.peer_listen are both UDP port {}: players and servers need a port each, so write for example \
+        "listen and cluster.peer_listen are both UDP port {}, but must differ; for example, set \
          peer_listen = \"{}:{other}\"",
         players.port(),
         peers.ip()
@@ -153,8 +154,8 @@ fn ports_differ(players: SocketAddr, peers: SocketAddr) -> Result<(), Failure> {
 
 fn missing(key: &str) -> Failure {
     Failure::configuration(format_args!(
-        "cluster.{key} is not given, and a server of a cluster needs it; set {key} in the section [cluster] of the \
-         configuration file, or {}",
+        "cluster.{key} is required in a cluster; set {key} in the [cluster] section of the \
+         configuration file, or set {}",
         variable_of(&format!("cluster.{key}"))
     ))
 }
@@ -229,7 +230,7 @@ mod tests {
     fn an_invalid_server_list_suggests_a_fix() {
         let even = error("server = 1\nservers = [\"1 a:1 a:2\", \"2 b:1 b:2\"]");
         assert!(
-            even.contains("cluster.servers: ") && even.contains("write 1 or 3"),
+            even.contains("cluster.servers: ") && even.contains("use 1 or 3"),
             "{even}"
         );
     }

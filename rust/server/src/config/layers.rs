@@ -47,7 +47,7 @@ impl Layer {
     /// Reads a configuration file. Relative paths are resolved against the file's folder.
     pub(crate) fn file(path: &Path) -> Result<Self, Failure> {
         let text = fs::read_to_string(path).map_err(|error| {
-            Failure::configuration(format_args!("{}: cannot be read: {error}", path.display()))
+            Failure::configuration(format_args!("cannot read {}: {error}", path.display()))
         })?;
         Self::parse(path, text)
     }

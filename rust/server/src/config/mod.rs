@@ -68,8 +68,8 @@ fn certificate(settings: &Settings) -> Result<Certificate, Failure> {
         (Some(FilePath(chain)), Some(FilePath(key))) => {
             Ok(Certificate::Given(chain.clone(), key.clone()))
         }
-        (Some(_), None) => Err(missing("key_file", "it belongs to certificate_file")),
-        (None, Some(_)) => Err(missing("certificate_file", "it belongs to key_file")),
+        (Some(_), None) => Err(missing("key_file", "certificate_file is set")),
+        (None, Some(_)) => Err(missing("certificate_file", "key_file is set")),
     }
 }
 

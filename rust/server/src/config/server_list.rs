@@ -19,7 +19,7 @@ impl FromStr for ClusterName {
     type Err = InvalidValue;
 
     fn from_str(text: &str) -> Result<Self, InvalidValue> {
-        const ALLOWED: &str = "1 to 32 of the letters a to z and the digits, like \"cups5\"";
+        const ALLOWED: &str = "1 to 32 lowercase letters and digits, like \"cups5\"";
         let parsed = text.parse().map(Self);
         parsed.map_err(|_| InvalidValue::new(text, ALLOWED))
     }
@@ -135,7 +135,7 @@ pub(crate) fn line(member: &MemberAddress) -> String {
 }
 
 fn entry(text: &str) -> Result<MemberAddress, InvalidValue> {
-    const ALLOWED: &str = "a server's number, where the other servers reach it and where players do, like \
+    const ALLOWED: &str = "a server id, a peer address and an address for players, like \
                            \"3 10.0.0.3:4970 10.0.0.3:4870\"";
     let not_allowed = || InvalidValue::new(text.trim(), ALLOWED);
     let words: Vec<_> = text.split_whitespace().collect();

@@ -160,12 +160,8 @@ impl Settings {
 
     fn game(&self) -> Result<Game, Failure> {
         let name = self.game.as_ref().filter(|name| !name.0.is_empty());
-        let name = name.ok_or_else(|| {
-            missing(
-                "game",
-                "clients of another game are refused, so the server must know it",
-            )
-        })?;
+        let name =
+            name.ok_or_else(|| missing("game", "the server rejects clients of other games"))?;
         Ok(Game {
             name: name.0.clone(),
             version: self.game_version.0.clone(),
@@ -177,7 +173,8 @@ impl Settings {
 pub(crate) fn missing(key: &str, reason: &str) -> Failure {
     let (flag, variable) = (key.replace('_', "-"), variable_of(key));
     Failure::configuration(format_args!(
-        "{key} is not given, and {reason}; set \"{key}\" in the configuration file, {variable}, or --{flag} where there is such a flag"
+        "{key} is required, since {reason}; set \"{key}\" in the configuration file, set \
+         {variable}, or pass --{flag} if that flag exists"
     ))
 }
 

@@ -116,7 +116,7 @@ impl<const DAYS_MAX: u64> FromStr for HumanDuration<DAYS_MAX> {
         let span = Self::seconds(text).map(Duration::from_secs);
         let allowed = span.filter(|span| !span.is_zero() && *span <= Self::MAX);
         allowed.map(Self).ok_or_else(|| {
-            let allowed = format_args!("a time of at most {DAYS_MAX}d, like 90s, 30m or 1h30m");
+            let allowed = format_args!("a duration of at most {DAYS_MAX}d, like 90s, 30m or 1h30m");
             InvalidValue::new(text, allowed)
         })
     }
@@ -242,7 +242,7 @@ impl FromStr for KeyPlace {
         } else if text.is_empty() || text.contains("://") {
             Err(InvalidValue::new(
                 text,
-                "a file, or an address that begins with https://",
+                "a file, or a URL that starts with https://",
             ))
         } else {
             Ok(Self::File(text.into()))

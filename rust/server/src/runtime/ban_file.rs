@@ -25,7 +25,7 @@ impl BanFile {
         let read = fs::read(&path).and_then(|text| Ok(serde_json::from_slice(&text)?));
         let written: Vec<Ban> = read.unwrap_or_else(|error: io::Error| {
             if error.kind() != io::ErrorKind::NotFound {
-                tracing::warn!("{}: {error}: nobody is kept out", path.display());
+                tracing::warn!("cannot load bans from {}: {error}", path.display());
             }
             Vec::new()
         });
@@ -40,7 +40,7 @@ impl BanFile {
         }
         let text = serde_json::to_string_pretty(&bans).unwrap_or_default();
         if let Err(failure) = replace_file(&self.path, &text) {
-            tracing::warn!("{failure}: bans end with this server");
+            tracing::warn!("{failure}; bans will be lost on restart");
         }
         self.written = bans;
     }

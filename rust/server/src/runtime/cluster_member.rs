@@ -75,7 +75,7 @@ impl Deployment for ClusterMember {
 
     fn on_started(&self, peer_addr: SocketAddr) -> Result<(), Failure> {
         let (server, id) = (self.cluster.me.peer.server, &self.cluster.id);
-        tracing::info!("{server} of cluster {id} hears the others at {peer_addr}");
+        tracing::info!("{server} of cluster {id} listens for peers at {peer_addr}");
         look_names_up(&self.cluster)
     }
 }
@@ -101,8 +101,8 @@ fn credentials(cluster: &ClusterConfig) -> Result<Credentials, Failure> {
     Err(Failure::new(
         Exit::Identity,
         format_args!(
-            "the certificate in {} is that of {subject} of cluster {of}, and the configuration is that of {} of cluster {}: set \
-             cluster.identity_dir to this server's own folder",
+            "the certificate in {} belongs to {subject} of cluster {of}, but this is {} of \
+             cluster {}; set cluster.identity_dir to this server's own folder",
             cluster.identity_dir.display(),
             cluster.me.peer.server,
             cluster.id
@@ -123,10 +123,10 @@ fn secret(cluster: &ClusterConfig) -> Result<[u8; 32], Failure> {
         )
     };
     let bytes =
-        fs::read(&file).map_err(|error| failure(&format_args!("cannot be read: {error}")))?;
-    bytes.try_into().map_err(|bytes: Vec<u8>| {
-        failure(&format_args!("holds {} bytes instead of 32", bytes.len()))
-    })
+        fs::read(&file).map_err(|error| failure(&format_args!("cannot read the file: {error}")))?;
+    bytes
+        .try_into()
+        .map_err(|bytes: Vec<u8>| failure(&format_args!("has {} bytes instead of 32", bytes.len())))
 }
 
 fn raft_config(cluster: &ClusterConfig, identity: &synced_storage::StoreIdentity) -> RaftConfig {

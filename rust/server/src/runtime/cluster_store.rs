@@ -33,7 +33,8 @@ pub(crate) fn open(config: &ClusterConfig, unix_now: Micros) -> Result<OpenedSto
     let folder = &config.store_dir;
     if is_recovery_interrupted(folder) {
         return Err(Failure::storage(format_args!(
-            "{} is away, since a recovery of the cluster was interrupted: run `synced cluster recover` again, and start all servers then",
+            "{} is missing because a cluster recovery was interrupted; run `synced cluster \
+             recover` again, then start all servers",
             folder.display()
         )));
     }
@@ -49,7 +50,8 @@ pub(crate) fn open(config: &ClusterConfig, unix_now: Micros) -> Result<OpenedSto
             let opened = Store::recreate(folder, identity, &[group]).map_err(Failure::storage)?;
             let replica = opened.identity.replica();
             tracing::warn!(
-                "this server comes back as the new replica {replica:?} and gets everything from the others"
+                "this server rejoins as the new replica {replica:?}, and copies the state from \
+                 its peers"
             );
             Ok(opened)
         }
@@ -59,12 +61,12 @@ pub(crate) fn open(config: &ClusterConfig, unix_now: Micros) -> Result<OpenedSto
 
 fn log_last_stop(opened: &OpenedStore) {
     let last_stop = match opened.last_stop {
-        LastStop::Orderly => "stopped in an orderly way",
-        LastStop::Killed => "ended in the middle, and lost nothing",
-        LastStop::PowerLost => "went down with its machine, and had everything on disk",
+        LastStop::Orderly => "stopped gracefully",
+        LastStop::Killed => "was killed, and lost no data",
+        LastStop::PowerLost => "ended in a machine crash, with all data on disk",
     };
     let replica: ReplicaId = opened.identity.replica();
-    tracing::info!("the {replica} goes on: its last run {last_stop}");
+    tracing::info!("resuming {replica}, whose last run {last_stop}");
 }
 
 fn check_owner(config: &ClusterConfig, found: &StoreIdentity) -> Result<(), Failure> {
@@ -72,15 +74,16 @@ fn check_owner(config: &ClusterConfig, found: &StoreIdentity) -> Result<(), Fail
     let (server, cluster) = (config.me.peer.server, config.id.as_str());
     if found.server != server || found.cluster != cluster {
         return Err(Failure::storage(format_args!(
-            "{folder} belongs to {} of cluster {}, and not to {server} of cluster {cluster}: set data_dir to this server's own \
-                 folder",
+            "{folder} belongs to {} of cluster {}, not to {server} of cluster {cluster}; set \
+             data_dir to this server's own folder",
             found.server, found.cluster
         )));
     }
     if found.durability != config.durability {
         return Err(Failure::storage(format_args!(
-            "{folder} was made for durability = \"{}\", which the configuration contradicts: set it so, or, to change it, stop this \
-                 server alone, delete the folder and start it, and then the next one",
+            "{folder} was created with durability = \"{}\", which differs from the \
+             configuration; restore that setting, or migrate one server at a time by stopping \
+             it, deleting this folder and restarting it",
             DurabilitySetting(found.durability)
         )));
     }

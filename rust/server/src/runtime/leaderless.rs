@@ -29,11 +29,13 @@ impl LeaderlessWarning {
 /// Returns advice based on this server's own state.
 fn advice(status: &ClusterStats) -> &'static str {
     if status.voters.is_empty() {
-        "this server came back without its memory and finds no leader to get everything from: more than half of the servers must be up \
-         that have theirs. If more than half lost it at once, stop all servers and run `synced cluster recover`"
+        "this server restarted without its state, and finds no leader to copy it from: a \
+         majority of the servers must be running with their state intact. If a majority lost \
+         their state at once, stop all servers and run `synced cluster recover`"
     } else {
-        "nobody leads: more than half of the voters must be up and reach one another. If more than half came back without their memory, \
-         stop all servers and run `synced cluster recover`"
+        "there is no leader: a majority of the voters must be running and connected. If a \
+         majority restarted without their state, stop all servers and run `synced cluster \
+         recover`"
     }
 }
 

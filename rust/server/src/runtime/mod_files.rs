@@ -74,28 +74,30 @@ impl ModFiles {
 
     fn load(&self, file: &ModFile) -> Result<Box<dyn Rules>, Failure> {
         let path = file.program.path();
-        let failure =
-            |error| Failure::configuration(format_args!("the mod {}: {error}", path.display()));
+        let failure = |error| {
+            Failure::configuration(format_args!(
+                "cannot load the mod {}: {error}",
+                path.display()
+            ))
+        };
         let program = fs::read(path).map_err(failure)?;
         let game_mod = Mod::load(&program).map_err(io::Error::other);
         let mut game_mod = game_mod.map_err(failure)?;
         let trusted = match &self.keys {
             Some(keys) => keys.check(path, &program),
-            None => Err("no --mod-key says whose mods may be translated".to_owned()),
+            None => Err("--mod-key is not set".to_owned()),
         };
         match trusted.map(|()| game_mod.translate()) {
             Ok(Ok(())) => tracing::info!(
-                "this server runs the mod {} translated to machine code, since its signature is right",
+                "the mod {} is JIT-compiled, since its signature is valid",
                 path.display()
             ),
             Ok(Err(reason)) => tracing::warn!(
-                "this server runs the mod {} interpreted although its signature is valid: {reason}. Under systemd, remove MemoryDenyWriteExecute from the unit",
+                "the mod {} is interpreted although its signature is valid: {reason}. Under \
+                 systemd, remove MemoryDenyWriteExecute from the unit",
                 path.display()
             ),
-            Err(reason) => tracing::info!(
-                "this server runs the mod {} interpreted: {reason}",
-                path.display()
-            ),
+            Err(reason) => tracing::info!("the mod {} is interpreted: {reason}", path.display()),
         }
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         Ok(Box::new(ModRules::new(name.into_owned(), game_mod)))

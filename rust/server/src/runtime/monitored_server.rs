@@ -173,7 +173,8 @@ impl PeerLogic for MonitoredServer {
     fn handle_peer(&mut self, now: Micros, event: PeerEvent) {
         if let PeerEvent::StoreFailed { reason } = &event {
             tracing::error!(
-                "{reason}: this server takes no part any more; make room or mend the disk, then start it again"
+                "{reason}: this server has stopped serving; free disk space or repair the disk, \
+                 then restart the server"
             );
         }
         self.server.handle_peer(now, event);

@@ -14,13 +14,13 @@ pub(crate) fn unresolved<'a>(members: impl Iterator<Item = &'a MemberAddress>) -
 fn lookup_error(address: &str, member: &MemberAddress) -> Option<String> {
     let why = match address.to_socket_addrs().map(|mut found| found.next()) {
         Ok(Some(_)) => return None,
-        Ok(None) => "there is none".to_owned(),
+        Ok(None) => "no address found".to_owned(),
         Err(error) => error.to_string(),
     };
     let (host, port) = address.rsplit_once(':').unwrap_or((address, "4970"));
     Some(format!(
-        "{} is to be reached at {address}, and the name {host} has no address here ({why}): see to the name, or write an address like \
-         10.0.0.3:{port} instead",
+        "{} has the address {address}, but {host} does not resolve on this machine ({why}); fix \
+         the host name, or use an address like 10.0.0.3:{port}",
         member.peer.server
     ))
 }

@@ -20,20 +20,24 @@ pub(crate) fn follow(
 ) -> Result<(), Failure> {
     if let Some(FilePath(path)) = file {
         let failure = |error: String| {
-            Failure::configuration(format_args!("the scene rules {}: {error}", path.display()))
+            Failure::configuration(format_args!(
+                "cannot load the scene rules {}: {error}",
+                path.display()
+            ))
         };
         let text = fs::read_to_string(path).map_err(|error| failure(error.to_string()))?;
         let rules = SceneRules::new(SceneRulesFile::parse(&text).map_err(failure)?);
         tracing::info!(
-            "{} synced nodes follow the scene rules {}",
+            "loaded the scene rules of {} synced nodes from {}",
             rules.len(),
             path.display()
         );
         server.follow_scenes(rules);
     } else if !listens_on.ip().is_loopback() {
         tracing::warn!(
-            "whoever opens a scene of the game first decides who may change what is in it: --scene-rules FILE leaves that to the \
-             scene itself, by a file that the addon exports (in the editor, Project > Tools)"
+            "the first player to open a scene defines its access rules; to enforce the scene's \
+             own rules, export them in the Godot editor (Project > Tools) and pass \
+             --scene-rules FILE"
         );
     }
     Ok(())

@@ -37,7 +37,7 @@ impl Signals {
                 _ = self.terminate.recv() => return "SIGTERM",
                 _ = self.interrupt.recv() => return "SIGINT",
                 _ = self.hangup.recv() => if self.has_terminal {
-                    return "the end of the terminal";
+                    return "terminal closed";
                 },
             }
         }

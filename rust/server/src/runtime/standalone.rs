@@ -73,7 +73,10 @@ impl Deployment for Standalone {
 
     fn open(&self, config: ServerConfig) -> Result<OpenedServer, Failure> {
         let Some(folder) = &self.world_dir else {
-            tracing::info!("the world ends with this server: --world-dir FOLDER keeps it");
+            tracing::info!(
+                "the world is lost when this server stops; pass --world-dir FOLDER \
+                to save it"
+            );
             let secret = random_secret()?;
             return Ok(OpenedServer {
                 server: Server::new(config, secret).map_err(Failure::unforeseen)?,

@@ -69,7 +69,7 @@ impl StatsFile {
             peers: self.peers.as_ref().map(|peers| peers.counters()),
         };
         self.replace(&content).map_err(|error| {
-            let message = format!("{}: cannot be written: {error}", self.path.display());
+            let message = format!("cannot write {}: {error}", self.path.display());
             Failure::new(Exit::Stats, message)
         })
     }

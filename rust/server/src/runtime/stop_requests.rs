@@ -34,7 +34,7 @@ impl StopRequests {
         };
         tokio::select! {
             signal = signals.next() => signal,
-            () = input => "the end of the standard input",
+            () = input => "standard input closed",
         }
     }
 }

@@ -74,7 +74,7 @@ impl Supervisor {
                 }
             };
             if time::timeout(STOP_TIME_MAX, finished).await.is_err() {
-                tracing::warn!("the server did not come to an orderly end in time, and is ended");
+                tracing::warn!("the graceful stop timed out; forcing the server to stop");
             }
         });
         let report = self.handle.join()?.report();
@@ -94,7 +94,7 @@ impl Supervisor {
                 self.waker.wake();
                 tracing::info!("the mod was replaced");
             }
-            Err(failure) => tracing::warn!("{failure}; the former one stays"),
+            Err(failure) => tracing::warn!("{failure}; keeping the previous mod"),
             Ok(None) => {}
         }
     }
@@ -108,7 +108,7 @@ impl Supervisor {
             .map(CertificateFiles::take_new)
         {
             Some(Ok(true)) => tracing::info!("the certificate was replaced"),
-            Some(Err(error)) => tracing::warn!("{error}; the former certificate stays"),
+            Some(Err(error)) => tracing::warn!("{error}; keeping the previous certificate"),
             Some(Ok(false)) | None => {}
         }
     }

@@ -38,7 +38,8 @@ impl KeptWorld {
         let kept = &opened.identity.cluster;
         if kept != game {
             return Err(Failure::storage(format_args!(
-                "{} keeps the world of the game {kept:?}, and this is {game:?}: name another folder as world_dir",
+                "{} contains a world of the game {kept:?}, not {game:?}; set world_dir to \
+                 another folder",
                 folder.display()
             )));
         }
@@ -79,7 +80,7 @@ fn resume_key(folder: &Path) -> Result<[u8; 32], Failure> {
     match fs::read(&path) {
         Ok(key) => key
             .try_into()
-            .map_err(|_| cannot(&"does not hold 32 bytes: delete it")),
+            .map_err(|_| cannot(&"the key is not 32 bytes long; delete the file")),
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             let key = random_secret()?;
             write_private(&path, &key).map_err(|error| cannot(&error))?;
@@ -94,7 +95,8 @@ fn resume_key(folder: &Path) -> Result<[u8; 32], Failure> {
 fn storage(error: &StorageError) -> Failure {
     match error {
         StorageError::Corrupt { file, what } => Failure::storage(format_args!(
-            "{} is damaged: {what}; check the disk, then bring back a copy of the folder, or name another one as world_dir",
+            "{} is damaged: {what}; check the disk, then restore the folder from a backup, or \
+             set world_dir to another folder",
             file.display()
         )),
         error => Failure::storage(error),

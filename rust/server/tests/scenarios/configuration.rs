@@ -11,7 +11,7 @@ fn fails(folder: &Path, arguments: &[&str], code: i32) -> String {
     let output = run(&mut synced(folder, arguments));
     let text = error_text(&output);
     assert_eq!(output.status.code(), Some(code), "{text}");
-    assert!(output.stdout.is_empty(), "nobody was told that it listens");
+    assert!(output.stdout.is_empty(), "the server printed its address");
     text
 }
 

@@ -121,7 +121,7 @@ fn an_invalid_server_count_suggests_a_fix() {
         3,
     );
     assert!(
-        six.contains("5 voters survive two failures, 6 no more: write 5 or 7"),
+        six.contains("6 servers tolerate no more failures than 5; use 5 or 7"),
         "{six}"
     );
     let many = fails(
@@ -133,7 +133,7 @@ fn an_invalid_server_count_suggests_a_fix() {
     assert_eq!(
         files(&folder),
         Vec::<String>::new(),
-        "something is left of it"
+        "init left files behind"
     );
 }
 
@@ -145,7 +145,7 @@ fn a_cluster_needs_a_game_and_a_folder_of_its_own() {
     init(&folder, &["--servers", "1"]);
     let again = fails(&folder, &INIT, 7);
     assert!(
-        again.contains("holds a cluster already") && again.contains("--directory"),
+        again.contains("already contains a cluster") && again.contains("--directory"),
         "{again}"
     );
     fs::create_dir(folder.join("full")).unwrap();

@@ -57,19 +57,19 @@ fn signed_mods_are_jit_compiled_and_others_are_interpreted() {
     let server = Server::listening(command);
     let (_player, hears) = connect(&server.invitation, "", "");
     assert_eq!(hears.recv(), Ok(Heard::Welcome));
-    wait_for_log(&folder, &["rules.elf translated"], 1);
+    wait_for_log(&folder, &["rules.elf is JIT-compiled"], 1);
     wait_for_log(&folder, &["rules.elf: A score is at most 100."], 1);
 
     // Replace the mod, but keep the old signature.
     fs::write(&game_mod, prints(NAME)).unwrap();
-    wait_for_log(&folder, &["rules.elf interpreted", "not of this file"], 1);
+    wait_for_log(&folder, &["rules.elf is interpreted", "does not match"], 1);
     wait_for_log(&folder, &["rules.elf: score"], 1);
     sign(&folder, "own");
-    wait_for_log(&folder, &["rules.elf translated"], 2);
+    wait_for_log(&folder, &["rules.elf is JIT-compiled"], 2);
     sign(&folder, "others");
-    wait_for_log(&folder, &["rules.elf interpreted", "own/public.pem"], 2);
+    wait_for_log(&folder, &["rules.elf is interpreted", "own/public.pem"], 2);
     fs::remove_file(folder.join("rules.elf.sig")).unwrap();
-    wait_for_log(&folder, &["rules.elf interpreted", "no signature"], 1);
+    wait_for_log(&folder, &["rules.elf is interpreted", "no signature"], 1);
     server.stop();
     let log = fs::read_to_string(folder.join("log")).unwrap();
     assert!(!log.contains("cranelift"), "{log}");
@@ -96,7 +96,7 @@ fn a_signed_mod_is_interpreted_with_a_warning_where_executable_memory_is_denied(
     let log = fs::read_to_string(folder.join("log")).unwrap();
     let line = log
         .lines()
-        .find(|line| line.contains("rules.elf interpreted"));
+        .find(|line| line.contains("rules.elf is interpreted"));
     let is_advice = |line: &str| line.contains("WARN") && line.contains("MemoryDenyWriteExecute");
     assert!(line.is_some_and(is_advice), "{log}");
 }
@@ -113,7 +113,7 @@ fn signing_needs_a_compiled_mod_and_verifying_needs_a_public_key() {
     fs::write(folder.join("rules.elf"), prints(TEXT)).unwrap();
     sign(&folder, "own");
     for (key, reason) in [
-        ("own/private.pem", "it is a private key"),
+        ("own/private.pem", "found a private key"),
         ("nowhere.pem", "synced mod sign"),
     ] {
         let output = run(&mut synced(

@@ -46,7 +46,7 @@ fn a_ban_reports_its_reason_and_survives_a_restart_until_lifted() {
 
     let kick = ["kick", "anna", "--ban", "30m", "--reason", "Be kind."];
     let (told, _) = ask(&folder, &kick);
-    assert_eq!(told, "removed and kept out: player 1 (anna)\n");
+    assert_eq!(told, "kicked and banned: player 1 (anna)\n");
     let removed = || {
         Heard::Refused(Refusal::Removed {
             reason: Reason::new("Be kind."),
@@ -61,8 +61,8 @@ fn a_ban_reports_its_reason_and_survives_a_restart_until_lifted() {
     let (_player, hears) = connect(&server.invitation, "", &anna);
     assert_eq!(hears.recv(), Ok(removed()));
     let (status, _) = ask(&folder, &["status"]);
-    assert!(status.contains("anna           30  Be kind."), "{status}");
-    ask(&folder, &["pardon", "anna"]);
+    assert!(status.contains("anna         30  Be kind."), "{status}");
+    ask(&folder, &["unban", "anna"]);
     let (_player, hears) = connect(&server.invitation, "", &anna);
     assert_eq!(hears.recv(), Ok(Heard::Welcome));
     server.stop();
@@ -178,7 +178,7 @@ fn restore_rejects_invalid_backups_and_existing_worlds() {
         let damaged = format!("{{\"game\": \"g\", \"log_index\": 1, \"parts\": [{parts}]}}");
         fs::write(folder.join("backup"), damaged).unwrap();
         let (text, code) = ask(&folder, &restore);
-        assert!(text.contains("no whole backup"), "{text}");
+        assert!(text.contains("not a complete backup"), "{text}");
         assert_eq!(code, Some(7));
     }
     let server = Server::start(&folder, &["--world-dir", "world"]);

@@ -122,8 +122,8 @@ fn recovery_chooses_the_latest_term_and_then_the_longest_log() {
     holds(&folder, 3, 7, &log(&[1, 1, 3, 3], 2));
     let said = recover(&folder);
     for part in [
-        "server 1 came to log index 7 of term 1, and knew of log index 5 as committed",
-        "server 4 holds nothing",
+        "server 1 reached log index 7 of term 1, with log index 5 known to be committed",
+        "server 4 has no data",
         "recovered from server 3",
     ] {
         assert!(said.contains(part), "{part} is not in\n{said}");
@@ -144,7 +144,7 @@ fn recovery_chooses_the_latest_term_and_then_the_longest_log() {
     assert_eq!(
         group.hard_state.committed,
         LogIndex(covered.0 + 4),
-        "all that anybody knew of, and that is there"
+        "the highest known commit index within the log"
     );
     let voters = &group.snapshot.members.voters;
     let expected = (1..=5).map(|server| ReplicaId::new(ServerId(server), incarnation));
@@ -162,7 +162,7 @@ fn a_corrupt_folder_is_skipped_reported_and_kept() {
     bytes[10..].fill(0x5a);
     fs::write(data(&folder, 2).join(file), &bytes).unwrap();
     let said = recover(&folder);
-    assert!(said.contains("server 2 is left out"), "{said}");
+    assert!(said.contains("server 2 is skipped"), "{said}");
     let damaged = format!("server-2/data/{file} is damaged");
     assert!(said.contains(&damaged), "{said}");
     assert!(said.contains("recovered from server 1"), "{said}");
@@ -179,7 +179,7 @@ fn a_recovered_cluster_can_be_recovered_again() {
     let first = held_by_all(&folder);
     assert_eq!(
         first.0, 4_000_000_001,
-        "a clock that is behind makes no former life again"
+        "a slow clock must not reuse an incarnation"
     );
     let said = recover(&folder);
     assert!(said.contains("data.before-recover-2"), "{said}");
@@ -203,7 +203,7 @@ fn a_cluster_with_an_intact_quorum_is_not_modified() {
     }
     assert!(fails(&folder, &[], 9).contains("server 3, server 4, server 5"));
     fs::remove_dir_all(data(&folder, 3)).unwrap();
-    assert!(fails(&folder, &[], 7).contains("no folder holds anything"));
+    assert!(fails(&folder, &[], 7).contains("no folder has data"));
     assert!(!folder.join("cups/server-4/data.before-recover-1").exists());
 }
 
@@ -217,7 +217,7 @@ fn recovery_needs_the_folders_of_more_than_half_of_the_servers() {
     let said = recover(&folder);
     assert!(said.contains("server 5 has no folder here"), "{said}");
     assert!(
-        said.contains("Remove the data of server 4, server 5 where they run"),
+        said.contains("Remove the data of server 4, server 5 on their hosts"),
         "{said}"
     );
     fs::remove_dir_all(folder.join("cups/server-3")).unwrap();
@@ -235,7 +235,7 @@ fn recovery_rejects_folders_in_use_or_of_another_server() {
     let opened = Store::open(&data(&folder, 1)).unwrap();
     let said = fails(&folder, &["--force"], 7);
     assert!(
-        said.contains("server 1 runs") && said.contains("must be stopped"),
+        said.contains("server 1 is running") && said.contains("must be stopped"),
         "{said}"
     );
     drop(opened);

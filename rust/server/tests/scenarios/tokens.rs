@@ -103,7 +103,7 @@ fn a_server_without_tokens_warns_unless_it_listens_on_loopback() {
         command.stderr(fs::File::create(&log).unwrap());
         Server::listening(command).stop();
         let log = fs::read_to_string(log).unwrap();
-        assert_eq!(log.contains("may join, under any name"), says, "{log}");
+        assert_eq!(log.contains("can join under any name"), says, "{log}");
     }
 }
 
@@ -113,7 +113,7 @@ fn a_server_without_its_keys_does_not_start() {
     token(&folder, &["--player", "anna"]);
     for (keys, reason) in [
         ("nowhere.pem", "synced token"),
-        ("synced-tokens/private.pem", "it is a private key"),
+        ("synced-tokens/private.pem", "found a private key"),
         ("http://example.org/keys", "https://"),
     ] {
         let arguments = [

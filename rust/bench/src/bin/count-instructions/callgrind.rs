@@ -57,7 +57,7 @@ impl Programs {
             for thread in threads {
                 let counts: Result<Vec<_>, String> = thread
                     .join()
-                    .map_err(|_| "counting has panicked".to_owned())?;
+                    .map_err(|_| "a counting thread panicked".to_owned())?;
                 all.extend(counts?);
             }
             Ok(all)
@@ -89,8 +89,12 @@ impl Programs {
         let output = succeed(&mut command)?;
         let stderr = String::from_utf8_lossy(&output.stderr);
         let collected = parse_collected(&stderr).filter(|collected| *collected > 0);
-        let collected =
-            collected.ok_or_else(|| format!("callgrind counted nothing of {name}: {stderr}"))?;
+        let collected = collected.ok_or_else(|| {
+            format!(
+                "callgrind counted no instructions for {name}: \
+                {stderr}"
+            )
+        })?;
         let instructions = Some(collected / work.rounds);
         Ok((
             name,

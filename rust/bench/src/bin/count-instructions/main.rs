@@ -48,7 +48,7 @@ fn run() -> Result<bool, String> {
             Err("a baseline needs valgrind".to_owned())
         }
         Some("accept") => accept(&path, &now),
-        _ => Err("say check or accept".to_owned()),
+        _ => Err("expected the argument check or accept".to_owned()),
     }
 }
 

@@ -43,23 +43,25 @@ pub(crate) fn verdict(
     if failed > 0 {
         let _ = writeln!(
             verdict,
-            "error: {failed} of {} are not as accepted: instructions may grow by {GROWTH_PERCENT_MAX} %, allocations not at all\n       \
-             make it cheaper; or say in the commit why it costs more, and run scripts/count-instructions --accept",
+            "error: {failed} of {} benchmarks differ from the baseline: instructions may grow \
+             by {GROWTH_PERCENT_MAX} %, allocations must not grow\n       fix the regression, \
+             or justify it in the commit message and run scripts/count-instructions --accept",
             rows.len()
         );
     }
     if rows.iter().any(|row| row.change == CountChange::Less) {
-        verdict += "some take less than was accepted: scripts/count-instructions --accept holds on to that\n";
+        verdict += "some benchmarks improved: run scripts/count-instructions --accept to update the baseline\n";
     }
     verdict
 }
 
 fn unchecked(before: &Baseline, now: &Baseline) -> String {
     if before.made_with == now.made_with {
-        "NOT CHECKED: instructions, since there is no valgrind\n".to_owned()
+        "NOT CHECKED: instructions, since valgrind is missing\n".to_owned()
     } else {
         format!(
-            "NOT CHECKED: instructions, since they were accepted with {}\n             and this is {}\n",
+            "NOT CHECKED: instructions, since the baseline used {}\n             and this run \
+             uses {}\n",
             before.made_with, now.made_with
         )
     }

@@ -109,8 +109,8 @@ impl Figures {
         let p99_ms = crowd.confirmed.whole.quantile_ms(0.99);
         if p99_ms > USABLE_P99_MS {
             return Some(format!(
-                "nothing was lost, but what was written took {p99_ms:.0} ms at p99 until another saw it, and nobody can play with \
-                 more than {USABLE_P99_MS:.0}"
+                "no operation was lost, but confirmed writes took {p99_ms:.0} ms at p99, above \
+                 the playable limit of {USABLE_P99_MS:.0} ms"
             ));
         }
         self.soak.as_ref()?.fault()
@@ -195,10 +195,7 @@ mod tests {
             },
         });
         let text = figures.check().unwrap_err().to_string();
-        assert_eq!(
-            text,
-            "7 players, 3 in the session, while they gathered: no room"
-        );
+        assert_eq!(text, "7 players, 3 in the session, while joining: no room");
     }
 
     #[test]

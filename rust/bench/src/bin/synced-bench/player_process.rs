@@ -95,7 +95,7 @@ impl PlayerProcess {
     /// Fails if the process printed no result.
     pub(crate) fn into_result(mut self) -> BenchResult<CrowdResult> {
         let result = self.result.take();
-        result.ok_or_else(|| BenchError::new("a process of players ended without a word"))
+        result.ok_or_else(|| BenchError::new("a player process exited without a result"))
     }
 
     fn read(&mut self) -> BenchResult {
@@ -116,7 +116,7 @@ impl PlayerProcess {
         let text = fs::read_to_string(&self.complaints).unwrap_or_default();
         let text = text.trim().trim_start_matches("synced-bench: ");
         if text.is_empty() {
-            format!("a process of players ended: {status}")
+            format!("a player process exited: {status}")
         } else {
             text.to_owned()
         }

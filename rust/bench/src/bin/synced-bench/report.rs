@@ -35,12 +35,13 @@ fn heading(figures: &Figures) -> String {
         } else {
             "properties"
         };
-        text += &format!(" and {nodes} nodes at rest with {properties} {plural} each");
+        text += &format!(" and {nodes} static nodes with {properties} {plural} each");
     }
     if let Some(crowd) = &figures.crowd {
         let rate = |made: u64| made as f64 / crowd.span_s;
         text += &format!(
-            ", {:.0} s: {:.0} confirmed operations and {:.0} live ones a second, each seen by all",
+            ", {:.0} s: {:.0} confirmed and {:.0} live operations per second, each received by \
+             all players",
             crowd.span_s,
             rate(crowd.confirmed_made),
             rate(crowd.live_made)
@@ -57,34 +58,34 @@ fn stages(crowd: &CrowdResult, servers: Option<&ServerFigures>) -> String {
         (
             "order",
             &confirmed.order,
-            "from a frame until the leader has ordered what was written in it",
+            "write until ordered by the leader",
         ),
         (
             "commit",
             &confirmed.commit,
-            "from there until its commit is with another player",
+            "ordered until another player receives the commit",
         ),
         (
             "apply",
             &confirmed.apply,
-            "from there until a frame has applied it",
+            "received until applied in a frame",
         ),
         (
             "confirmed",
             &confirmed.whole,
-            "all three: written, until another sees it",
+            "write until applied by another player (sum of the above)",
         ),
         (
             "own",
             &crowd.own,
-            "written, until its writer sees it confirmed",
+            "write until the writer receives the confirmation",
         ),
-        ("live", &crowd.live, "a live value, until another sees it"),
         (
-            "frame",
-            &crowd.frame_late,
-            "by how much the players' frames were late",
+            "live",
+            &crowd.live,
+            "live write until applied by another player",
         ),
+        ("frame", &crowd.frame_late, "delay of the players' frames"),
     ] {
         if times.count() > 0 {
             table += &stage_row(times_row(name, times, what));
@@ -103,17 +104,17 @@ fn server_stages(servers: &ServerFigures) -> [(&str, &LatencySummary, &str); 3] 
         (
             "propagation",
             &servers.propagation,
-            "a live datagram, until it is with the player's server",
+            "live datagram from a player to its server",
         ),
         (
             "leader",
             &servers.leader,
-            "the leader's own work on what arrives together",
+            "the leader's processing time per batch",
         ),
         (
             "replication",
             &servers.replication,
-            "ordered, until a quorum has it",
+            "ordered until stored by a quorum",
         ),
     ]
 }
@@ -121,7 +122,7 @@ fn server_stages(servers: &ServerFigures) -> [(&str, &LatencySummary, &str); 3] 
 fn costs(crowd: &CrowdResult, servers: Option<&ServerFigures>) -> String {
     let seen = crowd.confirmed.whole.count() + crowd.live.count();
     let mut text = format!(
-        "{:.0} a second were seen; the players' processes took {:.2} cores",
+        "{:.0} operations received per second; the player processes used {:.2} cores",
         seen as f64 / crowd.span_s,
         crowd.cpu_s / crowd.span_s
     );
@@ -138,33 +139,39 @@ fn costs(crowd: &CrowdResult, servers: Option<&ServerFigures>) -> String {
 
 fn traffic(traffic: &TrafficFigures) -> String {
     let mut text = format!(
-        "IP kB and packets a second: the players sent {}",
+        "Bandwidth per second, with IP headers: the players sent {}",
         sent_and_received(&traffic.players)
     );
     if let Some(servers) = &traffic.servers {
-        text += &format!("; the servers sent them {}", sent_and_received(servers));
+        text += &format!(
+            "; to players, the servers sent {}",
+            sent_and_received(servers)
+        );
     }
     if let Some(peers) = &traffic.server_peers {
-        text += &format!(", and each other {}", sent_and_received(peers));
+        text += &format!(
+            "; among themselves, the servers sent {}",
+            sent_and_received(peers)
+        );
     }
     text + ".\n"
 }
 
 fn joining(crowd: &CrowdResult) -> String {
-    let mut text = format!("The players were together after {:.1} s", crowd.join_s());
+    let mut text = format!("All players had joined after {:.1} s", crowd.join_s());
     if crowd.rejoins > 0 {
-        text += &format!(", {} joins were cut short and tried again", crowd.rejoins);
+        text += &format!(", {} joins were retried", crowd.rejoins);
     }
     if crowd.server_changes > 0 {
         let changes = crowd.server_changes;
-        text += &format!(", {changes} times a player moved to another server");
+        text += &format!(", {changes} server changes");
     }
     text + ".\n"
 }
 
 fn sent_and_received(rates: &TrafficRates) -> String {
     format!(
-        "{:.0} in {:.0} and received {:.0} in {:.0}",
+        "{:.0} kB in {:.0} packets and received {:.0} kB in {:.0} packets",
         rates.ip_bytes_sent_per_s / 1e3,
         rates.datagrams_sent_per_s,
         rates.ip_bytes_received_per_s / 1e3,
@@ -179,7 +186,7 @@ fn memory(figures: &Figures) -> String {
         ("the leader", before.leader_bytes.zip(end.leader_bytes)),
         ("a follower", before.follower_bytes.zip(end.follower_bytes)),
         (
-            "the players' processes",
+            "the player processes",
             before.players_bytes.zip(end.players_bytes),
         ),
     ];
@@ -193,7 +200,7 @@ fn memory(figures: &Figures) -> String {
         return String::new();
     }
     let known = known.join(", ");
-    format!("MB before the first player and at the end: {known}.\n")
+    format!("Memory in MB before the first join and at the end: {known}.\n")
 }
 
 fn soak(soak: &SoakFigures) -> String {

@@ -191,7 +191,8 @@ fn init_cluster(program: &Path, folder: &Path, options: &Options) -> BenchResult
         .output();
     let output = output.map_err(|error| {
         BenchError::new(format_args!(
-            "cannot run {}: {error}; build synced-server with the same profile, or pass --server-program",
+            "cannot run {}: {error}; build synced-server with the same profile, or pass \
+             --server-program",
             program.display()
         ))
     })?;

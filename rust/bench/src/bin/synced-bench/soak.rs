@@ -122,7 +122,8 @@ impl Soak {
         let players = format!("players {:.1}", megabytes(progress.resident_bytes as f64));
         let held: Vec<_> = servers.chain(iter::once(players)).collect();
         format!(
-            "{:.0} of {:.0} min: {} confirmed operations seen, {} live ones; MB: {}; {}",
+            "{:.0} of {:.0} min: {} confirmed and {} live operations received; memory in MB: \
+             {}; {}",
             since.as_secs_f64() / 60.0,
             self.span.as_secs_f64() / 60.0,
             progress.confirmed_seen,
@@ -152,7 +153,8 @@ impl SoakFigures {
         let grown = self.processes.iter().find(|process| !process.is_flat())?;
         let trend = grown.trend?;
         Some(format!(
-            "the memory of {} grows: by {:.1} MB in the second half of {:.0} min, and {:.1} MB may be noise",
+            "the memory of {} grew by {:.1} MB in the second half of {:.0} min; the tolerance \
+             is {:.1} MB",
             grown.curve.name,
             megabytes(trend.growth_bytes),
             self.span_s / 60.0,
@@ -201,7 +203,7 @@ mod tests {
     fn memory_growth_is_reported_with_the_process_and_amount() {
         assert_eq!(soak(|_| 2e7).fault(), None);
         let fault = soak(|at_s| 2e7 + 1e5 * at_s).fault().unwrap();
-        assert!(fault.contains("players 1 grows: by 10.0 MB"), "{fault}");
+        assert!(fault.contains("players 1 grew by 10.0 MB"), "{fault}");
     }
 
     #[test]

@@ -69,9 +69,10 @@ impl Ports {
                 *place += 1;
                 Ok(ports)
             }
-            Self::Free(ports) => ports.next().zip(ports.next()).ok_or_else(|| {
-                Failure::configuration("the system gives no free port: name one with --base-port")
-            }),
+            Self::Free(ports) => ports
+                .next()
+                .zip(ports.next())
+                .ok_or_else(|| Failure::configuration("found no free port; pass --base-port")),
         }
     }
 }
@@ -81,7 +82,7 @@ fn beginning_at(base: u16, place: u16) -> Result<(u16, u16), Failure> {
     let peers = players.and_then(|players| players.checked_add(PEER_PORT_OFFSET));
     peers.zip(players).ok_or_else(|| {
         Failure::configuration(format_args!(
-            "--base-port {base} leaves too few ports: write a number of at most {}",
+            "--base-port {base} leaves too few ports; use at most {}",
             u16::MAX - PEER_PORT_OFFSET - place
         ))
     })

@@ -56,7 +56,7 @@ pub(crate) fn add(options: &Add) -> Result<(), Failure> {
     servers.0.extend(new_servers);
     folder.save_servers(servers)?;
     output::print(&format!(
-        "{} take part; {voters} vote\n",
+        "added {}; the cluster has {voters} voters\n",
         in_words(&numbers)
     ))
 }
@@ -73,8 +73,12 @@ pub(crate) fn remove(options: &Remove) -> Result<(), Failure> {
         member(&folder, ServerId(*number))?;
     }
     let stay: ServerList = folder.file().servers.without(&numbers);
-    checks::number(stay.0.len())
-        .map_err(|what| Failure::configuration(format_args!("--server: {what} in all")))?;
+    checks::number(stay.0.len()).map_err(|what| {
+        Failure::configuration(format_args!(
+            "--server would leave an invalid \
+            cluster size: {what}"
+        ))
+    })?;
     let operator = folder.admin_client()?;
     let order = json!({"do": "remove", "servers": numbers});
     let none_votes = |voters: &[u16]| numbers.iter().all(|number| !voters.contains(number));
@@ -82,7 +86,7 @@ pub(crate) fn remove(options: &Remove) -> Result<(), Failure> {
     folder.save_servers(stay)?;
     let numbers = in_words(&numbers);
     output::print(&format!(
-        "{numbers} take part no more and can be stopped; {voters} vote\n"
+        "removed {numbers}, which can now be stopped; the cluster has {voters} voters\n"
     ))
 }
 
@@ -106,7 +110,7 @@ pub(crate) fn transfer(options: &Transfer) -> Result<(), Failure> {
         };
         tries += 1;
         if leads_within(&operator, to, TRANSFER_TIME_MAX) {
-            return output::print(&format!("{to} leads\n"));
+            return output::print(&format!("{to} is the leader\n"));
         }
     }
     Err(too_late())
@@ -131,7 +135,7 @@ pub(crate) fn drain(options: &Drain) -> Result<(), Failure> {
         thread::sleep(CHECK_INTERVAL);
     }
     output::print(&format!(
-        "{server} has no players, and takes none until it is started again\n"
+        "{server} has no players, and accepts none until it restarts\n"
     ))
 }
 
@@ -140,7 +144,7 @@ fn member(folder: &ClusterFolder, server: ServerId) -> Result<&MemberAddress, Fa
     let member = members.find(|member| member.peer.server == server);
     member.ok_or_else(|| {
         Failure::configuration(format_args!(
-            "{server} is not in cluster {}: see synced status",
+            "{server} is not in cluster {}; see `synced status`",
             folder.file().id.0
         ))
     })
@@ -172,7 +176,8 @@ fn must_run(
         Failure::new(
             Exit::Unanswered,
             format_args!(
-                "{server} does not answer at {}: {error}; start it there with `synced serve --config {}`, then repeat this command",
+                "{server} does not respond at {}: {error}; start it on that host with `synced \
+                 serve --config {}`, then repeat this command",
                 member.peer.address,
                 folder.server_config(server).display()
             ),
@@ -221,7 +226,7 @@ fn too_late() -> Failure {
     Failure::new(
         Exit::Unanswered,
         format_args!(
-            "the cluster has not completed it within {} s; `synced status` shows how it stands",
+            "the change did not complete within {} s; check `synced status`",
             CHANGE_TIME_MAX.as_secs()
         ),
     )

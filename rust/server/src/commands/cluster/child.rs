@@ -201,7 +201,7 @@ fn own_variables() -> impl Iterator<Item = String> {
 fn cannot_start(error: io::Error) -> Failure {
     Failure::new(
         Exit::Unforeseen,
-        format_args!("a server cannot be started: {error}"),
+        format_args!("cannot start a server: {error}"),
     )
 }
 

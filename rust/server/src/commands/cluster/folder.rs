@@ -58,7 +58,8 @@ impl ClusterFolder {
         let file = path.join(CLUSTER_FILE);
         let text = fs::read_to_string(&file).map_err(|error| {
             Failure::configuration(format_args!(
-                "{}: cannot be read: {error}; name the folder of a cluster with --directory, or make one with `synced cluster init`",
+                "cannot read {}: {error}; pass the cluster's folder with --directory, or create \
+                 a cluster with `synced cluster init`",
                 file.display()
             ))
         })?;
@@ -133,9 +134,9 @@ impl ClusterFile {
             servers,
         } = self;
         format!(
-            "# A cluster as its operator knows it: `synced cluster` and `synced status` read this, and keep the list of servers.\n\
+            "# Read by the admin commands. `synced cluster` keeps the server list up to date.\n\
              id = {}\ngame = {}\ngame_version = {}\ndurability = \"{durability}\"\n\
-             # Number, where the other servers reach it, where players do.\nservers = {}\n",
+             # Each entry: id, peer address, address for players.\nservers = {}\n",
             quoted(id.0.as_str()),
             quoted(game),
             quoted(game_version),

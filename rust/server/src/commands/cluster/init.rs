@@ -53,7 +53,7 @@ pub(crate) fn init(path: &Path, new_cluster: &NewCluster) -> Result<ClusterFolde
 fn draft_folder(path: &Path) -> Result<PathBuf, Failure> {
     let name = path.file_name().ok_or_else(|| {
         Failure::configuration(format_args!(
-            "--directory {}: must end in the name of a folder",
+            "--directory {}: must end in a folder name",
             path.display()
         ))
     })?;
@@ -104,8 +104,8 @@ fn cluster_file(new_cluster: &NewCluster) -> Result<ClusterFile, Failure> {
 fn no_game() -> Failure {
     let variable = variable_of("game");
     Failure::configuration(format_args!(
-        "--game is not given, and clients of another game are refused, so the servers must know it; write for example --game \
-         \"My Game\" (the variable {variable} counts for `synced serve` alone)"
+        "--game is required, since servers reject clients of other games; for example, pass \
+         --game \"My Game\" ({variable} applies only to `synced serve`)"
     ))
 }
 
@@ -117,12 +117,12 @@ fn refuse_taken(path: &Path) -> Result<(), Failure> {
         return Ok(());
     }
     let what = if ClusterFolder::is_at(path) {
-        "holds a cluster already: run it with `synced cluster up`"
+        "already contains a cluster, which you can run with `synced cluster up`"
     } else {
         "is not empty"
     };
     Err(Failure::storage(format_args!(
-        "{} {what}; name another folder with --directory",
+        "{} {what}; choose another folder with --directory",
         path.display()
     )))
 }

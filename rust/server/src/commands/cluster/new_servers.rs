@@ -51,7 +51,8 @@ fn wanted(known: &[MemberAddress], options: &Add) -> Result<Vec<ServerId>, Failu
     let addresses = [options.peer.len(), options.players.len()];
     if addresses != [0, 0] && addresses != [servers.len(); 2] {
         return Err(Failure::configuration(format_args!(
-            "--peer and --players name {} and {} addresses for {} servers: write one for each, in the order of --server, or none",
+            "--peer has {} and --players has {} addresses for {} servers; pass one of each per \
+             server in the order of --server, or omit both flags",
             addresses[0],
             addresses[1],
             servers.len()
@@ -61,8 +62,12 @@ fn wanted(known: &[MemberAddress], options: &Add) -> Result<Vec<ServerId>, Failu
         .iter()
         .filter(|member| !servers.contains(&member.peer.server));
     let count = others.count() + servers.len();
-    checks::number(count)
-        .map_err(|what| Failure::configuration(format_args!("--server: {what} in all")))?;
+    checks::number(count).map_err(|what| {
+        Failure::configuration(format_args!(
+            "--server would leave an invalid \
+            cluster size: {what}"
+        ))
+    })?;
     Ok(servers)
 }
 
@@ -78,7 +83,8 @@ fn existing_or_created(
         return match given {
             Some(given) if place(server, given.clone()) != there => {
                 Err(Failure::configuration(format_args!(
-                    "{} says that {server} is reached at {} and by players at {}: leave out --peer and --players, or change the file",
+                    "{} gives {server} the peer address {} and the address {} for players; omit \
+                     --peer and --players, or edit the file",
                     config.display(),
                     there.peer.address,
                     there.players
@@ -109,7 +115,7 @@ fn addresses_in(
     let listed = listed.or_else(|| founding?.of(server)).cloned();
     own.map(|own| place(server, own)).or(listed).ok_or_else(|| {
         Failure::configuration(format_args!(
-            "{} does not say where {server} is reached: write peer_address and players_address",
+            "{} has no addresses for {server}; set peer_address and players_address",
             folder.server_config(server).display()
         ))
     })
@@ -156,5 +162,10 @@ fn beside(known: &[MemberAddress]) -> Result<(HostPort, HostPort), Failure> {
         )))
     };
     let both = next(|member| &member.peer.address).zip(next(|member| &member.players));
-    both.ok_or_else(|| Failure::configuration("no port is left beside the first server: say with --peer and --players where it is reached"))
+    both.ok_or_else(|| {
+        Failure::configuration(
+            "no ports are left on the first server's host; \
+        pass --peer and --players",
+        )
+    })
 }

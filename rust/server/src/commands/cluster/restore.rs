@@ -25,7 +25,8 @@ pub(crate) fn restore_cluster(
         let group = found.groups.first().filter(|_| !found.has_data());
         let group = group.ok_or_else(|| {
             storage(&format_args!(
-                "{} has a world already: make a new cluster with `synced cluster init`, and restore before it is started",
+                "{} already has a world; create a new cluster with `synced cluster init`, and \
+                 restore before starting it",
                 data.display()
             ))
         })?;

@@ -15,9 +15,11 @@ pub(crate) fn server_toml(file: &ClusterFile, member: &MemberAddress, is_origina
         own_addresses(member)
     };
     format!(
-        "# One server of a cluster; `synced serve --print-default` tells of every key that can stand here. Paths lead from this folder.\n\
-             game = {}\ngame_version = {}\nlisten = \"{}\"\ndata_dir = \"{DATA_DIR}\"\nstats_file = \"{STATS_FILE}\"\n\n\
-             [cluster]\nid = \"{}\"\nserver = {}\nservers = {}\n{own}peer_listen = \"{}\"\nidentity_dir = \".\"\ndurability = \"{}\"\n",
+        "# One server of a cluster. Paths are relative to this folder.\n# `synced serve \
+         --print-default` documents all keys.\ngame = {}\ngame_version = {}\nlisten = \"{}\"\n\
+         data_dir = \"{DATA_DIR}\"\nstats_file = \"{STATS_FILE}\"\n\n[cluster]\nid = \"{}\"\n\
+         server = {}\nservers = {}\n{own}peer_listen = \"{}\"\nidentity_dir = \".\"\ndurability \
+         = \"{}\"\n",
         quoted(&file.game),
         quoted(&file.game_version),
         listen_for(&member.players),

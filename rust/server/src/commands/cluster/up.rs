@@ -55,7 +55,7 @@ fn folder(options: &Up) -> Result<ClusterFolder, Failure> {
     if !ClusterFolder::is_at(path) {
         let folder = init::init(path, &options.new_cluster)?;
         eprintln!(
-            "made {} with {} servers",
+            "created {} with {} servers",
             path.display(),
             folder.servers().len()
         );
@@ -66,8 +66,8 @@ fn folder(options: &Up) -> Result<ClusterFolder, Failure> {
     let there = folder.servers().len();
     match options.new_cluster.servers {
         Some(wanted) if usize::from(wanted) != there => Err(Failure::configuration(format_args!(
-            "--servers {wanted}: the cluster in {} has {there} servers; leave the flag out, or change the cluster while it runs, with \
-             `synced cluster add` and `synced cluster remove`",
+            "--servers {wanted}: the cluster in {} has {there} servers; omit the flag, or \
+             resize the running cluster with `synced cluster add` and `synced cluster remove`",
             path.display()
         ))),
         _ => {
@@ -92,8 +92,8 @@ fn check_game(folder: &ClusterFolder, wanted: &NewCluster) -> Result<(), Failure
             && wanted != there
         {
             return Err(Failure::configuration(format_args!(
-                "--{} {wanted:?}: the cluster in {path} serves {there:?}; leave the flag out, or change `{key}` in {path}/cluster.toml and in the \
-                 server.toml of each server",
+                "--{} {wanted:?}: the cluster in {path} serves {there:?}; omit the flag, or \
+                 change `{key}` in {path}/cluster.toml and in the server.toml of each server",
                 key.replace('_', "-"),
                 path = folder.path().display()
             )));
@@ -120,7 +120,7 @@ impl SupervisedServers {
                 children.push(ServerChild::start(&folder, server)?);
             } else {
                 eprintln!(
-                    "{server} is not run here: it has no folder in {}",
+                    "skipping {server}, which has no folder in {}",
                     folder.path().display()
                 );
             }
@@ -150,7 +150,7 @@ impl SupervisedServers {
         for child in &mut self.children {
             match child.poll(self.restarts)? {
                 Some(ChildEvent::Ended(status)) => eprintln!("{}", end_message(child, status)),
-                Some(ChildEvent::Restarted) => eprintln!("{} is started again", child.server()),
+                Some(ChildEvent::Restarted) => eprintln!("{} was restarted", child.server()),
                 None => {}
             }
         }
@@ -161,7 +161,7 @@ impl SupervisedServers {
         {
             return Err(Failure::new(
                 Exit::ServerEnded,
-                "all servers ended by themselves: their logs say why",
+                "all servers exited unexpectedly; see their logs",
             ));
         }
         self.tell()
@@ -190,7 +190,7 @@ impl SupervisedServers {
             if !child.wait(STOP_TIME_MAX) {
                 let seconds = STOP_TIME_MAX.as_secs();
                 eprintln!(
-                    "{} was ended, since it did not stop within {seconds} s",
+                    "{} was killed, since it did not stop within {seconds} s",
                     child.server()
                 );
             }
@@ -218,12 +218,12 @@ impl SupervisedServers {
 
 fn end_message(child: &ServerChild, status: std::process::ExitStatus) -> String {
     let then = if child.is_coming_back() {
-        "it will be started again".to_owned()
+        "it will be restarted".to_owned()
     } else {
-        format!("start it again with `{}`", child.command_line())
+        format!("restart it with `{}`", child.command_line())
     };
     format!(
-        "{} ended by itself ({status}); {} says why; {then}",
+        "{} exited unexpectedly ({status}); see {}; {then}",
         child.server(),
         child.log()
     )

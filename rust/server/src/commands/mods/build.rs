@@ -26,7 +26,7 @@ pub(super) fn build(source: &Path, output: Option<PathBuf>) -> Result<PathBuf, F
     if !source.is_file() {
         return Err(Failure::in_mod(
             source,
-            "there is no such file; synced mod new makes one",
+            "no such file; create it with `synced mod new`",
         ));
     }
     write_interface(source, language)?;
@@ -72,9 +72,14 @@ fn compile(
         .status()
         .map_err(|error| Failure::in_mod(source, error))?;
     if !status.success() {
-        return Err(Failure::in_mod(source, "cannot be compiled, see above"));
+        return Err(Failure::in_mod(source, "compilation failed, see above"));
     }
     let file = fs::read(target).map_err(|error| Failure::in_mod(target, error))?;
     let loaded = Mod::load(&file).map(drop);
-    loaded.map_err(|error| Failure::in_mod(source, format_args!("makes no mod: {error}")))
+    loaded.map_err(|error| {
+        Failure::in_mod(
+            source,
+            format_args!("the compiled file is not a valid mod: {error}"),
+        )
+    })
 }

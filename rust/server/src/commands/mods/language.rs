@@ -50,9 +50,7 @@ impl Language {
     pub(super) fn of(source: &Path) -> Result<&'static Self, Failure> {
         let ending = source.extension().unwrap_or_default();
         let found = LANGUAGES.iter().find(|language| ending == language.ending);
-        found.ok_or_else(|| {
-            Failure::in_mod(source, "a mod's source ends with .c, or with .rs for Rust")
-        })
+        found.ok_or_else(|| Failure::in_mod(source, "a mod's source file must end in .c or .rs"))
     }
 }
 
@@ -89,7 +87,8 @@ fn zig() -> Result<Command, Failure> {
     let program = found.ok_or_else(|| {
         Failure::new(
             Exit::Mod,
-            "zig is missing, which compiles mods in C: run pip install ziglang, or put the program of https://ziglang.org/download on your PATH",
+            "zig is missing, and is needed to compile C mods; run `pip install ziglang`, or \
+             download it from https://ziglang.org/download and add it to your PATH",
         )
     })?;
     Ok(command(program, &C_FLAGS))
@@ -121,7 +120,8 @@ fn rustc() -> Result<Command, Failure> {
     let missing = |what: &str| Err(Failure::new(Exit::Mod, what));
     if !answers(&["rustc"], &["--version"]) {
         return missing(
-            "rustc is missing, which compiles mods in Rust: install it from https://rustup.rs",
+            "rustc is missing, and is needed to compile Rust mods; install it from \
+             https://rustup.rs",
         );
     }
     let mut folder = command(
@@ -132,7 +132,8 @@ fn rustc() -> Result<Command, Failure> {
     let folder = String::from_utf8_lossy(&folder.stdout).into_owned();
     if !Path::new(folder.trim_end()).is_dir() {
         return missing(
-            "Rust's core library for mods is missing: run rustup target add riscv64imac-unknown-none-elf",
+            "the Rust target for mods is missing; run `rustup target add \
+             riscv64imac-unknown-none-elf`",
         );
     }
     Ok(command(&["rustc"], &RUST_FLAGS))

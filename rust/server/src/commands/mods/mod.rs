@@ -35,7 +35,7 @@ fn print_written(file: &Path) -> Result<(), Failure> {
 fn begin(file: &Path) -> Result<(), Failure> {
     let language = Language::of(file)?;
     if file.exists() {
-        return Err(Failure::in_mod(file, "is there already"));
+        return Err(Failure::in_mod(file, "already exists"));
     }
     let folder = file.parent().unwrap_or(Path::new(""));
     let written = fs::create_dir_all(folder).and_then(|()| fs::write(file, language.template));

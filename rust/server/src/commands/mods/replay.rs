@@ -44,13 +44,14 @@ pub(super) fn test(file: &Path, world_dir: &Path) -> Result<(), Failure> {
     let mut game_mod = Mod::load(&bytes).map_err(|error| Failure::in_mod(file, error))?;
     let kept = Store::salvage(world_dir).map_err(|error| match error {
         StorageError::NotCreated(folder) => Failure::configuration(format_args!(
-            "--world-dir: {} has no session in it: name the folder that a server was given as --world-dir",
+            "--world-dir: {} contains no saved session; pass the folder that the server used as \
+             --world-dir",
             folder.display()
         )),
         error => Failure::storage(error),
     })?;
     if kept.groups.is_empty() {
-        return Err(damaged(world_dir, "it has no log"));
+        return Err(damaged(world_dir, "the folder has no log"));
     }
     let committed: Vec<_> = kept.groups.into_iter().map(committed).collect();
     let StoredSession { mut world, commits } =
@@ -125,7 +126,7 @@ impl Tally {
             }
             Verdict::Failed(fault) => {
                 self.failed += 1;
-                format!("\n    cannot be decided: {fault}")
+                format!("\n    the mod failed: {fault}")
             }
         };
         for line in decision.used.printed.lines() {
@@ -140,7 +141,8 @@ impl fmt::Display for Tally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "{} changes of players: {} would be rejected, {} changed, the mod fails on {}; a decision takes at most {} instructions",
+            "{} changes by players: {} rejected, {} modified, {} failed; the most expensive \
+             decision took {} instructions",
             self.asked, self.rejected, self.changed, self.failed, self.instructions_max
         )
     }
@@ -162,7 +164,7 @@ fn describe_mutation(world: &World, mutation: &Mutation, text: &mut String) {
     let name = |id| {
         world
             .node(id)
-            .map_or("a node that is gone", |node| node.name())
+            .map_or("a despawned node", |node| node.name())
     };
     // Writing to a String does not fail.
     let _ = match mutation {

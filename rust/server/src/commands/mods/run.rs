@@ -34,7 +34,7 @@ fn rebuild_forever(source: &Path, mut watched: WatchedFile) {
         if watched.has_changed()
             && let Err(failure) = build(source, None)
         {
-            tracing::warn!("{failure}; the former mod stays");
+            tracing::warn!("{failure}; keeping the previous mod");
         }
     }
 }

@@ -23,7 +23,7 @@ pub(super) fn sign(game_mod: &Path, keys: &Path) -> Result<PathBuf, Failure> {
     Mod::load(&program).map_err(|error| Failure::in_mod(game_mod, error))?;
     let key = private_key(keys, |public| {
         format!(
-            "a server that runs with --mod-key {} translates what is signed to machine code",
+            "a server with --mod-key {} JIT-compiles the signed mods",
             public.display()
         )
     })?;

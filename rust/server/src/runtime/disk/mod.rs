@@ -76,7 +76,7 @@ fn begin(mut store: Store, report: &WriteReport) -> io::Result<DiskState> {
 /// If closing fails, the next open treats the store as after a crash.
 fn close(store: Store) {
     if let Err(error) = store.close() {
-        tracing::error!("the store could not be closed in an orderly way: {error}");
+        tracing::error!("cannot close the store: {error}");
     }
 }
 

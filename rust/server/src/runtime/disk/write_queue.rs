@@ -80,7 +80,7 @@ impl WriteQueue {
         }
         self.queue.try_send(write).map_err(|error| match error {
             TrySendError::Full(_) => too_slow(),
-            TrySendError::Disconnected(_) => "a write failed before".to_owned(),
+            TrySendError::Disconnected(_) => "an earlier write failed".to_owned(),
         })
     }
 
@@ -119,8 +119,8 @@ impl SharedStore {
 
 fn too_slow() -> String {
     format!(
-        "{WAITING_WRITES_MAX} writes or {WAITING_BYTES_MAX} bytes wait for the disk: give this server a faster one, or more of a \
-         processor"
+        "the disk queue exceeded {WAITING_WRITES_MAX} writes or {WAITING_BYTES_MAX} bytes; this \
+         server needs a faster disk or more CPU time"
     )
 }
 

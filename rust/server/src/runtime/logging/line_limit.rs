@@ -54,7 +54,7 @@ pub(crate) fn tell_of_omissions() {
     let mut reports = REPORTS.lock().unwrap_or_else(PoisonError::into_inner);
     if LEFT_OUT.load(Ordering::Relaxed) > 0 && reports.allows(clock::now()) {
         let lines = LEFT_OUT.swap(0, Ordering::Relaxed);
-        tracing::warn!("{lines} lines are missing here, since too many of their kind came");
+        tracing::warn!("suppressed {lines} repeated log lines");
     }
 }
 

@@ -29,7 +29,10 @@ impl RecoveredLog {
         let groups = survey.groups();
         let best = groups.iter().max_by_key(|(_, group)| last(group));
         let (best, former) = best.ok_or_else(|| {
-            Failure::storage("no folder holds anything that could be recovered: if the world is to begin from nothing, make a new cluster with `synced cluster init`")
+            Failure::storage(
+                "no folder has data to recover; to start with an empty world, \
+                create a new cluster with `synced cluster init`",
+            )
         })?;
         let incarnation = incarnation(survey, unix_now);
         let furthest = groups
@@ -51,7 +54,10 @@ impl RecoveredLog {
         former.hard_state.committed = committed.unwrap_or_default().min(last(&former).1);
         let parts = synced_server_core::rebase_snapshot(&former.snapshot.parts, recreated.index);
         let parts = parts.map_err(|error| {
-            Failure::storage(format_args!("what {best} holds is no world: {error}; remove its data and repeat this, so that another's is taken"))
+            Failure::storage(format_args!(
+                "cannot decode the snapshot of {best}: {error}; \
+                remove its data and repeat this command to use another server's log"
+            ))
         })?;
         let group = recreated.restore_from(&former, parts);
         Ok((*best, Self { incarnation, group }))

@@ -20,11 +20,12 @@ pub(crate) fn of(
     let standings: String = survey.servers().iter().map(standing).collect();
     let at = last(&recovered.group);
     format!(
-        "{standings}\nrecovered from {best}. All servers begin anew as replicas of incarnation {}, at {} of {}.\n\
-         Lost may be what players did in the last moments before the servers went down, even if it was confirmed to them: whatever \
-         was on no disk yet, as a rule the last 100 ms or so. All that is left was kept, whether it had been confirmed or not.\n\
-         What each folder held before is in {} beside its data; remove it once the world is as it should be.\n\
-         Start all servers: `synced cluster up --directory {}`, or each with `synced serve`.\n{}",
+        "{standings}\nrecovered from {best}. All servers restart as new replicas with \
+         incarnation {}, at {} of {}.\nChanges that had not reached any disk may be lost, even \
+         if they were confirmed. That is usually the last 100 ms before the crash. All \
+         remaining changes were kept, confirmed or not.\nEach server's old data is in {}; \
+         delete it after you have checked the world.\nStart all servers: `synced cluster up \
+         --directory {}`, or each with `synced serve`.\n{}",
         recovered.incarnation,
         at.1,
         at.0,
@@ -37,8 +38,8 @@ pub(crate) fn of(
 fn standing((server, found): &(ServerId, FolderState)) -> String {
     let words = match found {
         FolderState::Here(_, Ok(salvage)) => summary_of(salvage),
-        FolderState::Here(_, Err(StorageError::NotCreated { .. })) => "holds nothing".to_owned(),
-        FolderState::Here(_, Err(error)) => format!("is left out: {error}"),
+        FolderState::Here(_, Err(StorageError::NotCreated { .. })) => "has no data".to_owned(),
+        FolderState::Here(_, Err(error)) => format!("is skipped: {error}"),
         FolderState::Elsewhere => "has no folder here".to_owned(),
     };
     format!("{server} {words}\n")
@@ -46,13 +47,13 @@ fn standing((server, found): &(ServerId, FolderState)) -> String {
 
 fn summary_of(salvage: &Salvage) -> String {
     let log = group(salvage).filter(|_| salvage.has_data());
-    log.map_or_else(|| "holds nothing".to_owned(), position_of)
+    log.map_or_else(|| "has no data".to_owned(), position_of)
 }
 
 fn position_of(group: &StoredGroup) -> String {
     let (term, index) = last(group);
     let committed = group.hard_state.committed;
-    format!("came to {index} of {term}, and knew of {committed} as committed")
+    format!("reached {index} of {term}, with {committed} known to be committed")
 }
 
 fn elsewhere(survey: &Survey) -> String {
@@ -61,7 +62,8 @@ fn elsewhere(survey: &Survey) -> String {
         return String::new();
     }
     format!(
-        "Remove the data of {} where they run: they come back as new replicas then, and get everything from the others.\n",
+        "Remove the data of {} on their hosts. They then rejoin as new replicas and copy the \
+         state from the others.\n",
         listed(&servers)
     )
 }

@@ -122,8 +122,8 @@ impl Survey {
         let elsewhere = self.remote();
         if 2 * elsewhere.len() > self.servers.len() {
             return Err(Failure::storage(format_args!(
-                "{} have no folder here, and more than half of the servers must begin anew together: copy their folders here, \
-                 stopped, and afterwards back",
+                "{} have no folder here, but a majority must be recovered together; stop those \
+                 servers, copy their folders here, and copy them back afterwards",
                 listed(&elsewhere)
             )));
         }
@@ -146,8 +146,9 @@ impl Survey {
         Failure::new(
             Exit::Declined,
             format_args!(
-                "{} of {} servers may remember everything, and are enough to lead as they are: {}; start them, with `synced cluster up` \
-                 or each with `synced serve`, and nothing is lost. If they cannot be started any more, repeat this with --force",
+                "{} of {} servers may have intact state, which is a quorum: {}; start them with \
+                 `synced cluster up` or `synced serve`, and nothing is lost. If they cannot \
+                 start, repeat this command with --force",
                 able.len(),
                 self.servers.len(),
                 listed(able)
@@ -189,7 +190,7 @@ fn servers(folder: &ClusterFolder) -> impl Iterator<Item = ServerId> {
 fn look(folder: &ClusterFolder, place: DataFolder) -> Result<FolderState, Failure> {
     match Store::salvage(&place.data) {
         Err(error @ StorageError::InUse { .. }) => Err(Failure::storage(format_args!(
-            "{} runs: {error}; all servers must be stopped first",
+            "{} is running: {error}; all servers must be stopped first",
             place.server
         ))),
         Ok(salvage) => {
@@ -206,7 +207,8 @@ fn is_of(folder: &ClusterFolder, place: &DataFolder, salvage: &Salvage) -> Resul
         return Ok(());
     }
     Err(Failure::storage(format_args!(
-        "{} belongs to {} of cluster {}, and not to {} of cluster {id}: put the right folder there, or remove it",
+        "{} belongs to {} of cluster {}, not to {} of cluster {id}; replace it with the correct \
+         folder, or remove it",
         place.data.display(),
         identity.server,
         identity.cluster,
