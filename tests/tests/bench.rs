@@ -93,7 +93,7 @@ fn every_stage_is_measured_and_every_write_arrives_in_order() {
         (&Value::Null, &Value::Null)
     );
     traffic_adds_up(&figures["traffic"]);
-    memory_is_told(&figures["memory"]);
+    memory_is_reported(&figures["memory"]);
 }
 
 /// The servers send about what the players receive; the time spans are not quite the same.
@@ -113,7 +113,7 @@ fn traffic_adds_up(traffic: &Value) {
     assert!(rate(traffic, "join_s") > 0.0);
 }
 
-fn memory_is_told(memory: &Value) {
+fn memory_is_reported(memory: &Value) {
     for who in ["leader_bytes", "follower_bytes", "players_bytes"] {
         assert!(
             bytes(&memory["before"][who]) > 1_000_000,
@@ -159,10 +159,10 @@ fn external_servers_are_measured_and_the_static_world_is_removed() {
     ];
     let output = run(&mut bench(&folder, &flags));
     assert!(output.status.success(), "{}", error_text(&output));
-    let told = String::from_utf8(output.stdout).unwrap();
+    let text = String::from_utf8(output.stdout).unwrap();
     let heading = "5 players and 70 static nodes with 1 property each, 2 s: ";
-    assert!(told.starts_with(heading), "{told}");
-    assert!(!told.contains("replication"), "{told}");
+    assert!(text.starts_with(heading), "{text}");
+    assert!(!text.contains("replication"), "{text}");
     let stats = server.stop_with_stats().unwrap();
     assert_eq!(stats["node"]["nodes"], 0, "{stats}");
 }
@@ -186,10 +186,10 @@ fn a_soak_reports_the_memory_of_each_process_over_time() {
         assert!(samples.iter().all(|sample| bytes(&sample[1]) > 1_000_000));
         assert!(process["trend"]["bytes_per_s"].is_f64(), "{process}");
     }
-    let told = error_text(&output);
+    let text = error_text(&output);
     assert!(
-        told.contains("0 of 0 min") && told.contains("leads"),
-        "{told}"
+        text.contains("0 of 0 min") && text.contains("leads"),
+        "{text}"
     );
 }
 

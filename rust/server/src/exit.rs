@@ -7,7 +7,7 @@ use synced_transport::TransportError;
 /// The exit codes. They are documented in [`HELP`], and their meanings never change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Exit {
-    Unforeseen = 1,
+    Internal = 1,
     Configuration = 3,
     Address = 4,
     Identity = 5,
@@ -71,8 +71,8 @@ impl Failure {
         self.exit
     }
 
-    pub(crate) fn unforeseen(error: impl fmt::Display) -> Self {
-        Self::new(Exit::Unforeseen, error)
+    pub(crate) fn internal(error: impl fmt::Display) -> Self {
+        Self::new(Exit::Internal, error)
     }
 }
 
@@ -87,7 +87,7 @@ impl From<TransportError> for Failure {
         let exit = match error {
             TransportError::Bind { .. } => Exit::Address,
             TransportError::File { .. } | TransportError::NotAServer => Exit::Identity,
-            _ => Exit::Unforeseen,
+            _ => Exit::Internal,
         };
         Self::new(exit, error)
     }

@@ -26,7 +26,7 @@ fn main() -> ExitCode {
         Command::Cluster(command) => cluster::run(command),
         Command::Status(options) => status::show(&options),
         Command::Kick(options) => players::kick(&options),
-        Command::Pardon(options) => players::pardon(&options),
+        Command::Unban(options) => players::unban(&options),
         Command::Respawn(options) => repair::respawn(&options),
         Command::Despawn(options) => repair::despawn(&options),
         Command::Backup(options) => backup::back_up(&options),

@@ -8,5 +8,5 @@ use crate::exit::{Exit, Failure};
 pub(crate) fn print(text: &str) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     let written = out.write_all(text.as_bytes()).and_then(|()| out.flush());
-    written.map_err(|error| Failure::new(Exit::Unforeseen, format!("standard output: {error}")))
+    written.map_err(|error| Failure::new(Exit::Internal, format!("standard output: {error}")))
 }

@@ -43,7 +43,7 @@ pub(crate) fn private_key(
 }
 
 fn create_keys(folder: &Path) -> Result<(), Failure> {
-    let keys = KeyPair::generate_for(&PKCS_ED25519).map_err(Failure::unforeseen)?;
+    let keys = KeyPair::generate_for(&PKCS_ED25519).map_err(Failure::internal)?;
     let written = fs::create_dir_all(folder)
         .and_then(|()| fs::write(folder.join(PUBLIC_FILE), keys.public_key_pem()))
         .and_then(|()| write_private(&folder.join(PRIVATE_FILE), keys.serialize_pem().as_bytes()));

@@ -14,7 +14,7 @@ use synced_transport::crypto_provider;
 use ureq::tls::{Certificate, RootCerts, TlsConfig, TlsProvider};
 
 use super::keys::{self, PublicKey};
-use crate::{config::values::KeyPlace, exit::Failure};
+use crate::{config::values::KeyLocation, exit::Failure};
 
 /// The minimum interval between reloads triggered by players.
 const READ_INTERVAL_MIN: Duration = Duration::from_secs(10);
@@ -26,10 +26,10 @@ const KEYS_AGE_MAX: Duration = Duration::from_secs(600);
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(3);
 const KEYS_BYTES_MAX: u64 = 1 << 20;
 
-fn read_keys(place: &KeyPlace) -> Result<Vec<PublicKey>, String> {
-    let text = match place {
-        KeyPlace::File(path) => read_file(path).map_err(|error| error.to_string()),
-        KeyPlace::Address(address) => download(address).map_err(|error| error.to_string()),
+fn read_keys(location: &KeyLocation) -> Result<Vec<PublicKey>, String> {
+    let text = match location {
+        KeyLocation::File(path) => read_file(path).map_err(|error| error.to_string()),
+        KeyLocation::Address(address) => download(address).map_err(|error| error.to_string()),
     };
     keys::parse(&text?)
 }
@@ -65,7 +65,7 @@ fn download(address: &str) -> Result<String, ureq::Error> {
 /// The most recently loaded keys.
 #[derive(Debug)]
 pub(super) struct KeySource {
-    place: KeyPlace,
+    location: KeyLocation,
     keys: Vec<PublicKey>,
     /// Receives the result of the reload in progress.
     reading: Option<Receiver<Result<Vec<PublicKey>, String>>>,
@@ -78,16 +78,16 @@ impl KeySource {
     ///
     /// # Errors
     /// Fails if the file contains no usable key.
-    pub(super) fn open(place: KeyPlace) -> Result<Self, Failure> {
+    pub(super) fn open(location: KeyLocation) -> Result<Self, Failure> {
         let mut source = Self {
             keys: Vec::new(),
             reading: None,
             read_at: Instant::now(),
-            place,
+            location,
         };
-        match &source.place {
-            KeyPlace::File(path) => {
-                source.keys = read_keys(&source.place).map_err(|error| {
+        match &source.location {
+            KeyLocation::File(path) => {
+                source.keys = read_keys(&source.location).map_err(|error| {
                     Failure::configuration(format_args!(
                         "tokens: {}: {error}; `synced token --player NAME` generates keys for \
                          testing",
@@ -95,7 +95,7 @@ impl KeySource {
                     ))
                 })?;
             }
-            KeyPlace::Address(_) => source.start_reading(),
+            KeyLocation::Address(_) => source.start_reading(),
         }
         Ok(source)
     }
@@ -109,7 +109,11 @@ impl KeySource {
         match self.reading.as_ref().map(Receiver::try_recv) {
             None | Some(Err(TryRecvError::Empty)) => {}
             Some(Ok(Ok(keys))) => {
-                tracing::info!(keys = keys.len(), "loaded token keys from {}", self.place);
+                tracing::info!(
+                    keys = keys.len(),
+                    "loaded token keys from {}",
+                    self.location
+                );
                 self.keys = keys;
                 self.reading = None;
             }
@@ -136,15 +140,19 @@ impl KeySource {
 
     fn keep_keys(&mut self, error: &str) {
         let kept = self.keys.len();
-        tracing::warn!(kept, "cannot load token keys from {}: {error}", self.place);
+        tracing::warn!(
+            kept,
+            "cannot load token keys from {}: {error}",
+            self.location
+        );
         self.reading = None;
     }
 
     fn start_reading(&mut self) {
         self.read_at = Instant::now();
         let (sender, receiver) = mpsc::channel();
-        let place = self.place.clone();
-        let read = move || drop(sender.send(read_keys(&place)));
+        let location = self.location.clone();
+        let read = move || drop(sender.send(read_keys(&location)));
         let thread = thread::Builder::new()
             .name("synced-keys".to_owned())
             .spawn(read);

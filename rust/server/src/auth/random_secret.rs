@@ -7,6 +7,6 @@ use crate::exit::Failure;
 pub(crate) fn random_secret() -> Result<[u8; 32], Failure> {
     let mut secret = [0; 32];
     let filled = SystemRandom::new().fill(&mut secret);
-    filled.map_err(|_| Failure::unforeseen("the system's random number generator failed"))?;
+    filled.map_err(|_| Failure::internal("the system's random number generator failed"))?;
     Ok(secret)
 }

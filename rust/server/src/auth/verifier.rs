@@ -44,7 +44,7 @@ struct TokenError {
     fault: TokenFault,
     detail: String,
     /// Whether the token might be valid with newer keys.
-    is_of_keys: bool,
+    may_need_new_keys: bool,
 }
 
 impl JwtVerifier {
@@ -74,14 +74,14 @@ impl JwtVerifier {
                 "the key id is {:?}",
                 header.kid.as_deref().unwrap_or_default()
             ),
-            is_of_keys: true,
+            may_need_new_keys: true,
         };
         for key in self.keys.keys().iter().filter(is_named) {
             match decode::<Claims>(token, &key.key, &self.validation(key)) {
                 Ok(token) => return self.grant(token.claims),
                 Err(wrong) => {
                     error = wrong.into();
-                    error.is_of_keys &= key.id.is_none();
+                    error.may_need_new_keys &= key.id.is_none();
                 }
             }
             // The signature is valid but a claim is not, so other keys cannot help.
@@ -152,7 +152,9 @@ impl TokenVerifier for JwtVerifier {
         self.keys.update();
         match self.check(token) {
             Ok(grant) => TokenVerdict::Valid(Box::new(grant)),
-            Err(error) if error.is_of_keys && self.keys.read_again() => TokenVerdict::Undecided,
+            Err(error) if error.may_need_new_keys && self.keys.read_again() => {
+                TokenVerdict::Undecided
+            }
             Err(TokenError { fault, detail, .. }) => TokenVerdict::Refused { fault, detail },
         }
     }
@@ -163,7 +165,7 @@ impl TokenError {
         Self {
             fault: TokenFault::Invalid,
             detail: detail.to_string(),
-            is_of_keys: false,
+            may_need_new_keys: false,
         }
     }
 }
@@ -180,7 +182,7 @@ impl From<Error> for TokenError {
         Self {
             fault,
             detail: error.to_string(),
-            is_of_keys: matches!(error.kind(), ErrorKind::InvalidSignature),
+            may_need_new_keys: matches!(error.kind(), ErrorKind::InvalidSignature),
         }
     }
 }

@@ -8,7 +8,7 @@ use synced_protocol::limits::MAX_REASON_BYTES;
 use crate::config::values::{HumanDuration, Text};
 
 #[derive(Debug, Args)]
-pub(crate) struct Place {
+pub(crate) struct TargetDirectory {
     /// The cluster's folder, or the data_dir of a standalone server; defaults to synced-data or
     /// synced-cluster
     #[arg(long, value_name = "FOLDER")]
@@ -18,7 +18,7 @@ pub(crate) struct Place {
 #[derive(Debug, Args)]
 pub(crate) struct Status {
     #[command(flatten)]
-    pub(crate) place: Place,
+    pub(crate) target_dir: TargetDirectory,
     /// Also list each player's id, name and address
     #[arg(long)]
     pub(crate) players: bool,
@@ -29,7 +29,7 @@ pub(crate) struct Status {
 
 /// Selects the players that a command applies to.
 #[derive(Debug, Args)]
-pub(crate) struct Whom {
+pub(crate) struct PlayerSelector {
     /// The player's id, as shown by `synced status --players`, or the player's name
     #[arg(value_name = "PLAYER", required_unless_present_any = ["account", "address"], conflicts_with_all = ["account", "address"])]
     pub(crate) player: Option<String>,
@@ -44,7 +44,7 @@ pub(crate) struct Whom {
 #[derive(Debug, Args)]
 pub(crate) struct Kick {
     #[command(flatten)]
-    pub(crate) whom: Whom,
+    pub(crate) selector: PlayerSelector,
     /// Also ban the players for this long, such as 30m, 12h or 7d. Bans apply to the account, or to
     /// the IP address if there is no account
     #[arg(long, value_name = "TIME")]
@@ -53,16 +53,16 @@ pub(crate) struct Kick {
     #[arg(long, value_name = "TEXT", default_value = "")]
     pub(crate) reason: Text<MAX_REASON_BYTES>,
     #[command(flatten)]
-    pub(crate) place: Place,
+    pub(crate) target_dir: TargetDirectory,
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct Pardon {
+pub(crate) struct Unban {
     /// The banned account or address, as shown by `synced status`
     #[arg(value_name = "WHO")]
     pub(crate) who: String,
     #[command(flatten)]
-    pub(crate) place: Place,
+    pub(crate) target_dir: TargetDirectory,
 }
 
 #[derive(Debug, Args)]
@@ -72,15 +72,15 @@ pub(crate) struct Respawn {
     #[arg(value_name = "PATH")]
     pub(crate) path: Option<String>,
     #[command(flatten)]
-    pub(crate) place: Place,
+    pub(crate) target_dir: TargetDirectory,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Despawn {
     #[command(flatten)]
-    pub(crate) whom: Whom,
+    pub(crate) selector: PlayerSelector,
     #[command(flatten)]
-    pub(crate) place: Place,
+    pub(crate) target_dir: TargetDirectory,
 }
 
 #[derive(Debug, Args)]
@@ -89,7 +89,7 @@ pub(crate) struct Backup {
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
     #[command(flatten)]
-    pub(crate) place: Place,
+    pub(crate) target_dir: TargetDirectory,
 }
 
 #[derive(Debug, Args)]

@@ -10,7 +10,9 @@ use clap::{Args, Parser, Subcommand};
 use synced_protocol::limits::{MAX_NAME_BYTES, MAX_ROLE_BYTES};
 
 pub(crate) use self::{
-    admin::{Backup, Despawn, Kick, Pardon, Place, Respawn, Restore, Status, Whom},
+    admin::{
+        Backup, Despawn, Kick, PlayerSelector, Respawn, Restore, Status, TargetDirectory, Unban,
+    },
     cluster::{Add, ClusterCommand, Drain, NewCluster, Recover, Remove, Transfer, Up},
     serve::Serve,
 };
@@ -54,7 +56,7 @@ pub(crate) enum Command {
     Kick(Kick),
     /// Lift a ban.
     #[command(after_help = exit::HELP, alias = "pardon")]
-    Pardon(Pardon),
+    Unban(Unban),
     /// Restore despawned scene nodes to their initial state, while the session continues.
     ///
     /// On a dedicated server, a despawned scene node stays despawned, no matter which player

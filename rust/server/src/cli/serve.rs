@@ -7,7 +7,7 @@ use serde::Serialize;
 use synced_protocol::limits::MAX_GAME_BYTES;
 
 use crate::config::values::{
-    BoundedInt, FilePath, KeyPlace, ListenAddress, LogFilter, LogFormat, Text,
+    BoundedInt, FilePath, KeyLocation, ListenAddress, LogFilter, LogFormat, Text,
 };
 
 #[derive(Debug, Args)]
@@ -59,7 +59,7 @@ pub(crate) struct SettingFlags {
     scene_rules_file: Option<FilePath>,
     /// Accept only players whose token is signed by a key in this file or at this HTTPS URL
     #[arg(long, value_name = "FILE-OR-URL")]
-    tokens: Option<KeyPlace>,
+    tokens: Option<KeyLocation>,
     /// Write statistics to this file as JSON, every second and on exit
     #[arg(long, value_name = "FILE")]
     stats_file: Option<FilePath>,

@@ -35,7 +35,7 @@ impl AdminClient {
         Ok(Self {
             credentials,
             servers,
-            runtime: runtime.map_err(Failure::unforeseen)?,
+            runtime: runtime.map_err(Failure::internal)?,
         })
     }
 
@@ -43,8 +43,8 @@ impl AdminClient {
     ///
     /// # Errors
     /// Returns the connection error, or the server's error message.
-    pub(crate) fn ask(&self, address: &str, question: &Value) -> Result<Value, String> {
-        let mut answers = self.ask_all(&[address.to_owned()], question);
+    pub(crate) fn ask(&self, address: &str, request: &Value) -> Result<Value, String> {
+        let mut answers = self.ask_all(&[address.to_owned()], request);
         answers
             .pop()
             .unwrap_or_else(|| Err("no server is known".to_owned()))
@@ -55,9 +55,9 @@ impl AdminClient {
     pub(crate) fn ask_all(
         &self,
         addresses: &[String],
-        question: &Value,
+        request: &Value,
     ) -> Vec<Result<Value, String>> {
-        self.raw_all(addresses, question)
+        self.raw_all(addresses, request)
             .into_iter()
             .map(|answer| answer.and_then(ok))
             .collect()
@@ -67,8 +67,8 @@ impl AdminClient {
     ///
     /// # Errors
     /// Fails if no leader responds in time, or if the leader rejects the request.
-    pub(crate) fn ask_leader(&self, order: &Value) -> Result<Value, Failure> {
-        if order.to_string().len() > OPERATOR_REQUEST_BYTES_MAX {
+    pub(crate) fn ask_leader(&self, request: &Value) -> Result<Value, Failure> {
+        if request.to_string().len() > OPERATOR_REQUEST_BYTES_MAX {
             return Err(Failure::configuration(format_args!(
                 "the request is too long: the limit is {OPERATOR_REQUEST_BYTES_MAX} bytes"
             )));
@@ -80,17 +80,17 @@ impl AdminClient {
         loop {
             let is_redirected = redirect.is_some();
             let address = redirect.take().or_else(|| addresses.next());
-            match CommandReply::of(self.raw_all(address.as_slice(), order).pop()) {
+            match CommandReply::of(self.raw_all(address.as_slice(), request).pop()) {
                 CommandReply::Done(answer) => return Ok(answer),
                 CommandReply::Declined(why) => return Err(Failure::new(Exit::Declined, why)),
-                CommandReply::Elsewhere(leader, why) => {
+                CommandReply::Redirect(leader, why) => {
                     redirect = Some(leader);
                     problem.get_or_insert(why);
                 }
-                CommandReply::Nowhere(why) if is_redirected || problem.is_none() => {
+                CommandReply::Unavailable(why) if is_redirected || problem.is_none() => {
                     problem = Some(why)
                 }
-                CommandReply::Nowhere(_) => {}
+                CommandReply::Unavailable(_) => {}
             }
             if Instant::now() > deadline {
                 return Err(Failure::new(
@@ -121,15 +121,15 @@ impl AdminClient {
         self.servers.iter().map(|it| it.address.clone()).collect()
     }
 
-    fn raw_all(&self, addresses: &[String], question: &Value) -> Vec<Result<Value, String>> {
-        let question = question.to_string();
+    fn raw_all(&self, addresses: &[String], request: &Value) -> Vec<Result<Value, String>> {
+        let request = request.to_string();
         self.runtime.block_on(async {
             let asked: Vec<_> = addresses
                 .iter()
                 .map(|address| {
-                    let (credentials, address, question) =
-                        (self.credentials.clone(), address.clone(), question.clone());
-                    tokio::spawn(async move { one(&credentials, &address, question).await })
+                    let (credentials, address, request) =
+                        (self.credentials.clone(), address.clone(), request.clone());
+                    tokio::spawn(async move { send(&credentials, &address, request).await })
                 })
                 .collect();
             let mut answers = Vec::new();
@@ -148,32 +148,32 @@ enum CommandReply {
     /// The request was rejected for this reason.
     Declined(String),
     /// The leader's address, and the error message.
-    Elsewhere(String, String),
+    Redirect(String, String),
     /// The server is unreachable or knows no leader.
-    Nowhere(String),
+    Unavailable(String),
 }
 
 impl CommandReply {
     fn of(answer: Option<Result<Value, String>>) -> Self {
         let mut answer = match answer {
             Some(Ok(answer)) => answer,
-            Some(Err(error)) => return Self::Nowhere(error),
-            None => return Self::Nowhere("no server is known".to_owned()),
+            Some(Err(error)) => return Self::Unavailable(error),
+            None => return Self::Unavailable("no server is known".to_owned()),
         };
         if let Some(ok) = answer.get_mut("ok") {
             return Self::Done(ok.take());
         }
         let why = text_of(&answer);
         match (answer.get("leader"), answer["leader_address"].as_str()) {
-            (_, Some(address)) => Self::Elsewhere(address.to_owned(), why),
-            (Some(_), None) => Self::Nowhere(why),
+            (_, Some(address)) => Self::Redirect(address.to_owned(), why),
+            (Some(_), None) => Self::Unavailable(why),
             (None, None) => Self::Declined(why),
         }
     }
 }
 
-async fn one(credentials: &Credentials, address: &str, question: String) -> Result<Value, String> {
-    let answer = operator::ask(address, credentials, question.as_bytes(), ANSWER_TIME_MAX).await;
+async fn send(credentials: &Credentials, address: &str, request: String) -> Result<Value, String> {
+    let answer = operator::ask(address, credentials, request.as_bytes(), ANSWER_TIME_MAX).await;
     let bytes = answer.map_err(|error| error.to_string())?;
     serde_json::from_slice(&bytes).map_err(|error| {
         format!(
@@ -211,16 +211,16 @@ mod tests {
         let elsewhere = json!({"error": "ask there", "leader": 3, "leader_address": "c:1"});
         assert_eq!(
             reply(elsewhere),
-            CommandReply::Elsewhere("c:1".to_owned(), "ask there".to_owned())
+            CommandReply::Redirect("c:1".to_owned(), "ask there".to_owned())
         );
         let nobody = json!({"error": "nobody leads", "leader": null});
         assert_eq!(
             reply(nobody),
-            CommandReply::Nowhere("nobody leads".to_owned())
+            CommandReply::Unavailable("nobody leads".to_owned())
         );
         assert_eq!(
             CommandReply::of(Some(Err("gone".to_owned()))),
-            CommandReply::Nowhere("gone".to_owned())
+            CommandReply::Unavailable("gone".to_owned())
         );
     }
 }

@@ -45,19 +45,19 @@ struct Answer {
 /// # Errors
 /// Fails if there is no leader, or if the file cannot be written.
 pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
-    let target = Target::find(&options.place)?;
+    let target = Target::find(&options.target_dir)?;
     let mut parts = Vec::new();
     let file = loop {
         let answer = target
             .client()
             .ask_leader(&json!({"do": "backup", "from": parts.len()}))?;
-        let Answer { file, whole } = serde_json::from_value(answer).map_err(Failure::unforeseen)?;
+        let Answer { file, whole } = serde_json::from_value(answer).map_err(Failure::internal)?;
         parts.extend(file.parts);
         if whole {
             break BackupFile { parts, ..file };
         }
     };
-    let text = serde_json::to_string(&file).map_err(Failure::unforeseen)?;
+    let text = serde_json::to_string(&file).map_err(Failure::internal)?;
     let path = &options.file;
     replace_file(path, &text)?;
     output::print(&format!(

@@ -11,7 +11,7 @@ use super::{
     target::{NamedAnswer, Target},
 };
 use crate::{
-    cli::{Kick, Pardon, Whom},
+    cli::{Kick, PlayerSelector, Unban},
     exit::{Exit, Failure},
     output,
 };
@@ -30,10 +30,10 @@ pub(crate) struct ListedPlayer {
 /// # Errors
 /// Fails if no player matches, or if a server does not respond.
 pub(crate) fn kick(options: &Kick) -> Result<(), Failure> {
-    let who = described(&options.whom);
+    let who = described(&options.selector);
     let ban_s = options.ban.map_or(0, |ban| ban.0.as_secs());
     let request = json!({"do": "kick", "who": who, "ban_s": ban_s, "reason": options.reason.0});
-    let answers = Target::find(&options.place)?.ask_all(&request)?;
+    let answers = Target::find(&options.target_dir)?.ask_all(&request)?;
     // Every server knows all players, but disconnects only its own.
     let removed = answers
         .iter()
@@ -54,8 +54,8 @@ pub(crate) fn kick(options: &Kick) -> Result<(), Failure> {
 }
 
 /// Encodes a player selection for a request.
-pub(super) fn described(whom: &Whom) -> Value {
-    match (&whom.player, &whom.account, whom.address) {
+pub(super) fn described(selector: &PlayerSelector) -> Value {
+    match (&selector.player, &selector.account, selector.address) {
         (Some(player), ..) => match player.parse::<u32>() {
             Ok(number) => json!({ "player": number }),
             Err(_) => json!({ "name": player }),
@@ -69,9 +69,9 @@ pub(super) fn described(whom: &Whom) -> Value {
 ///
 /// # Errors
 /// Fails if there is no such ban, or if a server does not respond.
-pub(crate) fn pardon(options: &Pardon) -> Result<(), Failure> {
+pub(crate) fn unban(options: &Unban) -> Result<(), Failure> {
     let request = json!({"do": "pardon", "who": options.who});
-    check(&Target::find(&options.place)?.ask_all(&request)?)?;
+    check(&Target::find(&options.target_dir)?.ask_all(&request)?)?;
     output::print(&format!("{} is no longer banned\n", options.who))
 }
 

@@ -5,7 +5,7 @@ use synced_server_core::ServerStats;
 
 use super::{players, target::Target};
 use crate::{
-    cli::{Despawn, Place, Respawn},
+    cli::{Despawn, Respawn, TargetDirectory},
     exit::Failure,
     output,
 };
@@ -16,7 +16,7 @@ use crate::{
 /// Fails if no node is despawned, or if there is no leader.
 pub(crate) fn respawn(options: &Respawn) -> Result<(), Failure> {
     let request = json!({"do": "respawn", "below": options.path});
-    let nodes = ask(&options.place, &request)?;
+    let nodes = ask(&options.target_dir, &request)?;
     output::print(&format!("restored {}\n", counted(nodes, "scene node")))
 }
 
@@ -25,8 +25,8 @@ pub(crate) fn respawn(options: &Respawn) -> Result<(), Failure> {
 /// # Errors
 /// Fails if there are no such nodes, or if there is no leader.
 pub(crate) fn despawn(options: &Despawn) -> Result<(), Failure> {
-    let request = json!({"do": "despawn", "who": players::described(&options.whom)});
-    let nodes = ask(&options.place, &request)?;
+    let request = json!({"do": "despawn", "who": players::described(&options.selector)});
+    let nodes = ask(&options.target_dir, &request)?;
     output::print(&format!("despawned {}\n", counted(nodes, "node")))
 }
 
@@ -41,8 +41,8 @@ pub(super) fn remark(server: &ServerStats) -> String {
     }
 }
 
-fn ask(place: &Place, request: &Value) -> Result<u64, Failure> {
-    let answer = Target::find(place)?.client().ask_leader(request)?;
+fn ask(target_dir: &TargetDirectory, request: &Value) -> Result<u64, Failure> {
+    let answer = Target::find(target_dir)?.client().ask_leader(request)?;
     Ok(answer["nodes"].as_u64().unwrap_or_default())
 }
 

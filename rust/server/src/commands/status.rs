@@ -37,12 +37,12 @@ pub(crate) struct ServerReply {
 /// Fails if no server responds, there is no leader, a server is unhealthy, or a standalone server
 /// cannot write its log.
 pub(crate) fn show(options: &Status) -> Result<(), Failure> {
-    let target = Target::find(&options.place)?;
+    let target = Target::find(&options.target_dir)?;
     let (json, text, checked) = match target.cluster() {
         None => {
             let answer = target.client().ask_leader(&json!({"do": "status"}))?;
-            let status = ServerStatus::deserialize(&answer).map_err(Failure::unforeseen)?;
-            (answer, alone(&status), check_alone(&status))
+            let status = ServerStatus::deserialize(&answer).map_err(Failure::internal)?;
+            (answer, standalone(&status), check_standalone(&status))
         }
         Some(folder) => {
             let replies = replies(target.client(), folder.servers().to_vec());
@@ -74,7 +74,7 @@ fn print(options: &Status, servers: &Target, mut json: Value, text: &str) -> Res
 }
 
 /// Formats the status of a standalone server.
-fn alone(status: &ServerStatus) -> String {
+fn standalone(status: &ServerStatus) -> String {
     let ServerStats {
         players,
         nodes,
@@ -90,7 +90,7 @@ fn alone(status: &ServerStatus) -> String {
     )
 }
 
-fn check_alone(status: &ServerStatus) -> Result<(), Failure> {
+fn check_standalone(status: &ServerStatus) -> Result<(), Failure> {
     let Some(failure) = &status.server.failure else {
         return Ok(());
     };
@@ -105,13 +105,13 @@ pub(crate) fn replies(operator: &AdminClient, known: Vec<MemberAddress>) -> Vec<
     let mut replies = ask(operator, known);
     let answers = replies.iter().filter_map(|reply| reply.answer.as_ref());
     let newest = answers.max_by_key(|answer| (answer.term(), answer.server.log_index));
-    let told: Vec<_> = newest.into_iter().flat_map(ServerStatus::others).collect();
+    let text: Vec<_> = newest.into_iter().flat_map(ServerStatus::others).collect();
     let is_new = |member: &MemberAddress| {
         replies
             .iter()
             .all(|reply| reply.member.peer.server != member.peer.server)
     };
-    let further: Vec<_> = told.into_iter().filter(is_new).collect();
+    let further: Vec<_> = text.into_iter().filter(is_new).collect();
     replies.extend(ask(operator, further));
     replies.sort_by_key(|reply| reply.member.peer.server);
     replies

@@ -6,7 +6,7 @@ use serde_json::Value;
 use synced_protocol::{id::ServerId, peer::PeerAddress};
 
 use super::{admin_client::AdminClient, cluster::folder::ClusterFolder};
-use crate::{cli::Place, exit::Failure, runtime::admin_file};
+use crate::{cli::TargetDirectory, exit::Failure, runtime::admin_file};
 
 const CLUSTER_DIR: &str = "synced-cluster";
 const DATA_DIR: &str = "synced-data";
@@ -24,8 +24,8 @@ impl Target {
     ///
     /// # Errors
     /// Fails if there is no such folder, or if its standalone server is not running.
-    pub(crate) fn find(place: &Place) -> Result<Self, Failure> {
-        let given = place.directory.as_deref();
+    pub(crate) fn find(target_dir: &TargetDirectory) -> Result<Self, Failure> {
+        let given = target_dir.directory.as_deref();
         let cluster_dir = given.unwrap_or(Path::new(CLUSTER_DIR));
         let data_dir = given.unwrap_or(Path::new(DATA_DIR));
         if admin_file::exists_in(data_dir) {

@@ -29,6 +29,6 @@ pub(crate) fn run(options: &TokenOptions) -> Result<(), Failure> {
         claims["aud"] = audience.0.clone().into();
     }
     let token = encode(&Header::new(Algorithm::EdDSA), &claims, &key);
-    let token = token.map_err(Failure::unforeseen)?;
+    let token = token.map_err(Failure::internal)?;
     output::print(&format!("{token}\n"))
 }

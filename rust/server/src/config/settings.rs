@@ -13,7 +13,7 @@ use super::{
     layers::{self, Layer, variable_of},
     server_list::{ClusterName, HostPort, ServerList},
     values::{
-        BoundedInt, DurabilitySetting, FilePath, KeyPlace, ListenAddress, LogFilter, LogFormat,
+        BoundedInt, DurabilitySetting, FilePath, KeyLocation, ListenAddress, LogFilter, LogFormat,
         Millis, Text,
     },
 };
@@ -37,7 +37,7 @@ pub(crate) struct Settings {
     pub(crate) mods: Vec<FilePath>,
     pub(crate) mod_key_file: Option<FilePath>,
     pub(crate) scene_rules_file: Option<FilePath>,
-    tokens: Option<KeyPlace>,
+    tokens: Option<KeyLocation>,
     token_audience: Option<Text<255>>,
     token_resume_s_max: BoundedInt<0, YEAR_S>,
     pub(crate) stats_file: Option<FilePath>,
@@ -86,7 +86,7 @@ pub(crate) struct ClusterSettings {
 /// The requirements for players' tokens.
 #[derive(Debug, Clone)]
 pub(crate) struct TokenRules {
-    pub(crate) keys: KeyPlace,
+    pub(crate) keys: KeyLocation,
     /// The required `aud` claim.
     pub(crate) audience: Option<String>,
     /// How long after its token has expired a player may resume the session.

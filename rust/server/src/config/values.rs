@@ -226,14 +226,14 @@ impl fmt::Display for DurabilitySetting {
 /// A file with public keys, or the URL of a JSON Web Key Set.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
-pub(crate) enum KeyPlace {
+pub(crate) enum KeyLocation {
     File(PathBuf),
     Address(String),
 }
 
-deserialize_from_text!([] KeyPlace);
+deserialize_from_text!([] KeyLocation);
 
-impl FromStr for KeyPlace {
+impl FromStr for KeyLocation {
     type Err = InvalidValue;
 
     fn from_str(text: &str) -> Result<Self, InvalidValue> {
@@ -250,7 +250,7 @@ impl FromStr for KeyPlace {
     }
 }
 
-impl fmt::Display for KeyPlace {
+impl fmt::Display for KeyLocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::File(path) => path.display().fmt(f),

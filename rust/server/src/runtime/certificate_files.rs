@@ -39,7 +39,7 @@ impl CertificateFiles {
     /// # Errors
     /// Fails once per file change if the files are unusable, for example when the certificate was
     /// replaced before its key.
-    pub(crate) fn take_new(&mut self) -> Result<bool, TransportError> {
+    pub(crate) fn reload(&mut self) -> Result<bool, TransportError> {
         let has_changed = self.chain.has_changed() | self.key.has_changed();
         if has_changed {
             let identity = ServerIdentity::load(self.chain.path(), self.key.path())?;

@@ -76,20 +76,20 @@ impl Deployment for ClusterMember {
     fn on_started(&self, peer_addr: SocketAddr) -> Result<(), Failure> {
         let (server, id) = (self.cluster.me.peer.server, &self.cluster.id);
         tracing::info!("{server} of cluster {id} listens for peers at {peer_addr}");
-        look_names_up(&self.cluster)
+        resolve_peer_names(&self.cluster)
     }
 }
 
 /// Logs peer host names that do not resolve. Uses a separate thread, since a lookup can be slow.
-fn look_names_up(cluster: &ClusterConfig) -> Result<(), Failure> {
+fn resolve_peer_names(cluster: &ClusterConfig) -> Result<(), Failure> {
     let others: Vec<_> = cluster.others().cloned().collect();
     let look_up = move || {
-        for complaint in name_lookup::unresolved(others.iter()) {
-            tracing::error!("cluster.servers: {complaint}");
+        for message in name_lookup::unresolved(others.iter()) {
+            tracing::error!("cluster.servers: {message}");
         }
     };
     let thread = thread::Builder::new().name("synced-names".to_owned());
-    thread.spawn(look_up).map(drop).map_err(Failure::unforeseen)
+    thread.spawn(look_up).map(drop).map_err(Failure::internal)
 }
 
 fn credentials(cluster: &ClusterConfig) -> Result<Credentials, Failure> {

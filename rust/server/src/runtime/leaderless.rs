@@ -43,7 +43,7 @@ fn advice(status: &ClusterStats) -> &'static str {
 mod tests {
     use super::*;
 
-    fn said(
+    fn text(
         leaderless: &mut LeaderlessWarning,
         status: &ClusterStats,
         checks: u32,
@@ -60,9 +60,9 @@ mod tests {
             leader: Some(1),
             ..ClusterStats::default()
         };
-        assert!(said(&mut leaderless, &nobody, CHECKS_FIRST - 1).is_empty());
-        assert!(said(&mut leaderless, &somebody, 1_000).is_empty());
-        let twice = said(&mut leaderless, &nobody, CHECKS_FIRST + CHECKS_BETWEEN);
+        assert!(text(&mut leaderless, &nobody, CHECKS_FIRST - 1).is_empty());
+        assert!(text(&mut leaderless, &somebody, 1_000).is_empty());
+        let twice = text(&mut leaderless, &nobody, CHECKS_FIRST + CHECKS_BETWEEN);
         assert_eq!(twice.len(), 2);
         assert!(twice[0].contains("synced cluster recover"));
     }
@@ -73,7 +73,7 @@ mod tests {
             clock_trouble: Some("its clock is slow".to_owned()),
             ..ClusterStats::default()
         };
-        assert!(said(&mut LeaderlessWarning::default(), &wrong, 1_000).is_empty());
+        assert!(text(&mut LeaderlessWarning::default(), &wrong, 1_000).is_empty());
     }
 
     #[test]
@@ -83,7 +83,7 @@ mod tests {
             ..ClusterStats::default()
         };
         let texts = [voter, ClusterStats::default()]
-            .map(|status| said(&mut LeaderlessWarning::default(), &status, CHECKS_FIRST));
+            .map(|status| text(&mut LeaderlessWarning::default(), &status, CHECKS_FIRST));
         assert_ne!(texts[0], texts[1]);
     }
 }

@@ -45,7 +45,7 @@ impl ModFiles {
             files: files.collect(),
             keys: keys.transpose()?,
         };
-        if let Some(rules) = files.load_new()? {
+        if let Some(rules) = files.reload()? {
             server.set_rules(rules);
         }
         Ok(files)
@@ -55,7 +55,7 @@ impl ModFiles {
     ///
     /// # Errors
     /// Fails once per file change if a mod cannot be loaded.
-    pub(crate) fn load_new(&mut self) -> Result<Option<RuleSet>, Failure> {
+    pub(crate) fn reload(&mut self) -> Result<Option<RuleSet>, Failure> {
         let mut has_changed = false;
         for file in &mut self.files {
             has_changed |= file.program.has_changed();

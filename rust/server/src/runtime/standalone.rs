@@ -22,7 +22,7 @@ use super::{
     admin_file,
     deployment::{Deployment, OpenedServer},
     disk::StoreDisk,
-    world_dir::KeptWorld,
+    world_dir::SavedWorld,
 };
 use crate::{auth::random_secret::random_secret, config::settings::Settings, exit::Failure};
 
@@ -79,12 +79,12 @@ impl Deployment for Standalone {
             );
             let secret = random_secret()?;
             return Ok(OpenedServer {
-                server: Server::new(config, secret).map_err(Failure::unforeseen)?,
+                server: Server::new(config, secret).map_err(Failure::internal)?,
                 disk: StoreDisk::in_memory(),
                 secret,
             });
         };
-        let KeptWorld { opened, resume_key } = KeptWorld::open(folder, &config.game.name)?;
+        let SavedWorld { opened, resume_key } = SavedWorld::open(folder, &config.game.name)?;
         let raft = RaftConfig {
             durability: opened.identity.durability,
             ..RaftConfig::new(opened.identity.replica())

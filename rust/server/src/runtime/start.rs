@@ -26,11 +26,11 @@ use crate::{
 /// Runs a server until a signal or, with `until_input_ends`, the end of standard input.
 pub(crate) fn run(config: Config, until_input_ends: bool) -> Result<(), Failure> {
     let runtime = runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.map_err(Failure::unforeseen)?;
+    let runtime = runtime.map_err(Failure::internal)?;
     // Listen before anything is printed, so that no early signal is missed.
     let stops = {
         let _guard = runtime.enter();
-        StopRequests::listen(until_input_ends).map_err(Failure::unforeseen)?
+        StopRequests::listen(until_input_ends).map_err(Failure::internal)?
     };
     let deployment: Box<dyn Deployment> = match &config.cluster {
         Some(cluster) => Box::new(ClusterMember::load(cluster.clone())?),

@@ -87,8 +87,8 @@ impl Supervisor {
     }
 
     /// Reloads changed mods. If loading fails, the previous mods stay active.
-    fn take_new_mod(&mut self) {
-        match self.files.mods.load_new() {
+    fn reload_mods(&mut self) {
+        match self.files.mods.reload() {
             Ok(Some(rules)) => {
                 self.control.replace_rules(rules);
                 self.waker.wake();
@@ -100,12 +100,12 @@ impl Supervisor {
     }
 
     /// Reloads a changed certificate. If loading fails, the previous certificate stays active.
-    fn take_new_certificate(&mut self) {
+    fn reload_certificate(&mut self) {
         match self
             .files
             .certificate
             .as_mut()
-            .map(CertificateFiles::take_new)
+            .map(CertificateFiles::reload)
         {
             Some(Ok(true)) => tracing::info!("the certificate was replaced"),
             Some(Err(error)) => tracing::warn!("{error}; keeping the previous certificate"),
@@ -124,9 +124,9 @@ impl Supervisor {
                 }
                 _ = ticks.tick() => {}
             }
-            logging::tell_of_omissions();
-            self.take_new_mod();
-            self.take_new_certificate();
+            logging::report_suppressed_lines();
+            self.reload_mods();
+            self.reload_certificate();
             let report = self.control.read();
             self.files.bans.keep(report.bans.clone());
             let status = report.server.cluster.as_ref();

@@ -15,13 +15,13 @@ use crate::{
 
 /// A saved world, either resumed or newly created.
 #[derive(Debug)]
-pub(crate) struct KeptWorld {
+pub(crate) struct SavedWorld {
     pub(crate) opened: OpenedStore,
     /// The key for resume tokens, which lets players resume after a restart.
     pub(crate) resume_key: [u8; 32],
 }
 
-impl KeptWorld {
+impl SavedWorld {
     /// Opens the world of a game, or creates it.
     ///
     /// # Errors

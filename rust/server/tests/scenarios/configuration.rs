@@ -58,13 +58,13 @@ fn the_default_file_is_printed_and_can_be_used() {
 #[test]
 fn an_invalid_file_reports_the_key_and_allowed_values() {
     let folder = folder("a_wrong_file");
-    let says = |text: &str| {
+    let message = |text: &str| {
         fs::write(folder.join("synced.toml"), text).unwrap();
         fails(&folder, &basic_and(&["--config", "synced.toml"]), 3)
     };
-    let unknown = says("player_max = 3");
-    let wrong = says("players_max = 0");
-    let broken = says("players_max =");
+    let unknown = message("player_max = 3");
+    let wrong = message("players_max = 0");
+    let broken = message("players_max =");
     for text in [&unknown, &wrong, &broken] {
         assert!(
             text.contains("synced.toml") && text.contains("line 1"),

@@ -31,12 +31,12 @@ fn files(folder: &Path) -> Vec<String> {
 #[test]
 fn a_cluster_has_an_authority_an_operator_and_a_folder_for_each_server() {
     let folder = folder("a_cluster_has");
-    let said = init(&folder, &["--servers", "3"]);
-    let lines: Vec<_> = said.lines().collect();
+    let text = init(&folder, &["--servers", "3"]);
+    let lines: Vec<_> = text.lines().collect();
     assert_eq!(lines.len(), 4);
     assert_eq!(lines[1], "synced serve --config cups/server-2/server.toml");
     let hosts = "invite synced://127.0.0.1:4870,127.0.0.1:4871,127.0.0.1:4872#sha256=";
-    assert!(lines[3].starts_with(hosts), "{said}");
+    assert!(lines[3].starts_with(hosts), "{text}");
     let cups = folder.join("cups");
     let of_operator = [
         "ca-key.pem",
@@ -82,13 +82,13 @@ fn secrets_are_readable_only_by_their_owner() {
 #[test]
 fn remote_servers_advertise_their_host_and_listen_on_all_addresses() {
     let folder = folder("servers_on_hosts");
-    let said = init(
+    let text = init(
         &folder,
         &["--servers", "3", "--hosts", "a.example,b.example,10.0.0.3"],
     );
     assert!(
-        said.contains("synced://a.example:4870,b.example:4870,10.0.0.3:4870#"),
-        "{said}"
+        text.contains("synced://a.example:4870,b.example:4870,10.0.0.3:4870#"),
+        "{text}"
     );
     let server = fs::read_to_string(folder.join("cups/server-2/server.toml")).unwrap();
     for line in [
@@ -106,9 +106,9 @@ fn an_existing_cluster_does_not_start_for_another_game() {
     init(&folder, &["--servers", "1", "--game-version", "1.0"]);
     for (flag, other, there) in [("--game", "Mugs", "Cups"), ("--game-version", "1.1", "1.0")] {
         let up = ["cluster", "up", "--directory", "cups", flag, other];
-        let told = fails(&folder, &up, 3);
+        let text = fails(&folder, &up, 3);
         let names_all = [flag, other, there, "cups/cluster.toml"];
-        assert!(names_all.iter().all(|part| told.contains(part)), "{told}");
+        assert!(names_all.iter().all(|part| text.contains(part)), "{text}");
     }
 }
 

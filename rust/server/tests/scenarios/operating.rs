@@ -11,7 +11,7 @@ use synced_protocol::{
 use crate::{
     support::{
         Server, error_text, folder,
-        player::{Heard, connect},
+        player::{PlayerEvent, connect},
         run, synced,
     },
     tokens::token,
@@ -35,8 +35,8 @@ fn a_ban_reports_its_reason_and_survives_a_restart_until_lifted() {
         "world",
     ];
     let server = Server::start(&folder, &flags);
-    let (_player, hears) = connect(&server.invitation, "", &anna);
-    assert_eq!(hears.recv(), Ok(Heard::Welcome));
+    let (_player, events) = connect(&server.invitation, "", &anna);
+    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
     let (status, code) = ask(&folder, &["status", "--players"]);
     assert!(
         status.contains("players: 1;") && status.contains("1       anna  127.0.0.1  guest"),
@@ -45,26 +45,26 @@ fn a_ban_reports_its_reason_and_survives_a_restart_until_lifted() {
     assert_eq!(code, Some(0));
 
     let kick = ["kick", "anna", "--ban", "30m", "--reason", "Be kind."];
-    let (told, _) = ask(&folder, &kick);
-    assert_eq!(told, "kicked and banned: player 1 (anna)\n");
+    let (text, _) = ask(&folder, &kick);
+    assert_eq!(text, "kicked and banned: player 1 (anna)\n");
     let removed = || {
-        Heard::Refused(Refusal::Removed {
+        PlayerEvent::Refused(Refusal::Removed {
             reason: Reason::new("Be kind."),
             minutes: 30,
         })
     };
-    let closed = Heard::Closed(CloseReason::ByPeer(CloseCode::Refused));
-    assert_eq!([hears.recv(), hears.recv()], [Ok(removed()), Ok(closed)]);
+    let closed = PlayerEvent::Closed(CloseReason::ByPeer(CloseCode::Refused));
+    assert_eq!([events.recv(), events.recv()], [Ok(removed()), Ok(closed)]);
     server.stop();
 
     let server = Server::start(&folder, &flags);
-    let (_player, hears) = connect(&server.invitation, "", &anna);
-    assert_eq!(hears.recv(), Ok(removed()));
+    let (_player, events) = connect(&server.invitation, "", &anna);
+    assert_eq!(events.recv(), Ok(removed()));
     let (status, _) = ask(&folder, &["status"]);
     assert!(status.contains("anna         30  Be kind."), "{status}");
     ask(&folder, &["unban", "anna"]);
-    let (_player, hears) = connect(&server.invitation, "", &anna);
-    assert_eq!(hears.recv(), Ok(Heard::Welcome));
+    let (_player, events) = connect(&server.invitation, "", &anna);
+    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
     server.stop();
 }
 
@@ -75,8 +75,8 @@ fn failed_admin_commands_explain_the_reason() {
     assert!(text.contains("synced cluster init"), "{text}");
     assert_eq!(code, Some(3));
     let server = Server::start(&folder, &[]);
-    let (_player, hears) = connect(&server.invitation, "", "");
-    assert_eq!(hears.recv(), Ok(Heard::Welcome));
+    let (_player, events) = connect(&server.invitation, "", "");
+    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
     for (arguments, reason) in [
         (&["kick", "Ben"][..], "Ben is not in the session"),
         (&["kick", "Ann", "--ban", "1h"], "leave out --ban"),
@@ -112,8 +112,8 @@ fn the_status_of_a_server_that_cannot_write_its_world_is_an_error_with_the_reaso
     // With SIGXFSZ ignored, a write beyond the file size limit fails as on a full disk.
     let shell = ["sh", "-c", "trap '' XFSZ; exec \"$@\"", "sh"];
     let server = Server::listening(crate::support::wrapped(&shell, &synced(&folder, &serve)));
-    let (_player, hears) = connect(&server.invitation, "", "");
-    assert_eq!(hears.recv(), Ok(Heard::Welcome));
+    let (_player, events) = connect(&server.invitation, "", "");
+    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
     assert_eq!(ask(&folder, &["status"]).1, Some(0));
     let nothing = Rlimit {
         current: Some(0),
@@ -149,8 +149,8 @@ fn admin_requests_need_the_private_credentials_of_the_current_run() {
     let (address, _) = current.split_once('\n').unwrap();
     assert!(address.starts_with("127.0.0.1:"), "{address}");
     assert!(UdpSocket::bind(address).is_err(), "the endpoint uses UDP");
-    let (_player, hears) = connect(&server.invitation, "", "");
-    assert_eq!(hears.recv(), Ok(Heard::Welcome));
+    let (_player, events) = connect(&server.invitation, "", "");
+    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
 
     let (_, stale_credentials) = earlier.split_once('\n').unwrap();
     fs::create_dir(folder.join("stranger")).unwrap();

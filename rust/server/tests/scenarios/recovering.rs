@@ -41,12 +41,12 @@ fn data(folder: &Path, server: u16) -> PathBuf {
 
 /// A log with entries of these terms, each with its index and term as content.
 fn log(terms: &[u64], committed: u64) -> StoredGroup {
-    let founders = (1..=5).map(|server| ReplicaId::new(ServerId(server), 0));
+    let voters = (1..=5).map(|server| ReplicaId::new(ServerId(server), 0));
     let snapshot = LogSnapshot {
         index: LogIndex(1),
         term: Term(1),
         members: Members {
-            voters: founders.collect(),
+            voters: voters.collect(),
             ..Members::default()
         },
         parts: Vec::new(),
@@ -120,13 +120,13 @@ fn recovery_chooses_the_latest_term_and_then_the_longest_log() {
     holds(&folder, 1, 0, &log(&[1, 1, 1, 1, 1, 1], 5));
     holds(&folder, 2, 0, &log(&[1, 1, 3], 3));
     holds(&folder, 3, 7, &log(&[1, 1, 3, 3], 2));
-    let said = recover(&folder);
+    let text = recover(&folder);
     for part in [
         "server 1 reached log index 7 of term 1, with log index 5 known to be committed",
         "server 4 has no data",
         "recovered from server 3",
     ] {
-        assert!(said.contains(part), "{part} is not in\n{said}");
+        assert!(text.contains(part), "{part} is not in\n{text}");
     }
     let (incarnation, group) = held_by_all(&folder);
     assert!(incarnation > 7);
@@ -161,11 +161,11 @@ fn a_corrupt_folder_is_skipped_reported_and_kept() {
     let mut bytes = fs::read(data(&folder, 2).join(file)).unwrap();
     bytes[10..].fill(0x5a);
     fs::write(data(&folder, 2).join(file), &bytes).unwrap();
-    let said = recover(&folder);
-    assert!(said.contains("server 2 is skipped"), "{said}");
+    let text = recover(&folder);
+    assert!(text.contains("server 2 is skipped"), "{text}");
     let damaged = format!("server-2/data/{file} is damaged");
-    assert!(said.contains(&damaged), "{said}");
-    assert!(said.contains("recovered from server 1"), "{said}");
+    assert!(text.contains(&damaged), "{text}");
+    assert!(text.contains("recovered from server 1"), "{text}");
     assert_eq!(held_by_all(&folder).1.entries.len(), 2);
     let kept = folder.join("cups/server-2/data.before-recover-1");
     assert_eq!(fs::read(kept.join(file)).unwrap(), bytes);
@@ -181,8 +181,8 @@ fn a_recovered_cluster_can_be_recovered_again() {
         first.0, 4_000_000_001,
         "a slow clock must not reuse an incarnation"
     );
-    let said = recover(&folder);
-    assert!(said.contains("data.before-recover-2"), "{said}");
+    let text = recover(&folder);
+    assert!(text.contains("data.before-recover-2"), "{text}");
     let second = held_by_all(&folder);
     assert!(second.0 > first.0);
     assert!(second.1.snapshot.index > first.1.snapshot.index);
@@ -193,10 +193,10 @@ fn a_recovered_cluster_can_be_recovered_again() {
 #[test]
 fn a_cluster_with_an_intact_quorum_is_not_modified() {
     let folder = cluster("not-needed");
-    let said = fails(&folder, &[], 9);
+    let text = fails(&folder, &[], 9);
     assert!(
-        said.contains("5 of 5 servers") && said.contains("--force"),
-        "{said}"
+        text.contains("5 of 5 servers") && text.contains("--force"),
+        "{text}"
     );
     for server in 1..=2 {
         fs::remove_dir_all(data(&folder, server)).unwrap();
@@ -214,17 +214,17 @@ fn recovery_needs_the_folders_of_more_than_half_of_the_servers() {
     for server in 4..=5 {
         fs::remove_dir_all(folder.join(format!("cups/server-{server}"))).unwrap();
     }
-    let said = recover(&folder);
-    assert!(said.contains("server 5 has no folder here"), "{said}");
+    let text = recover(&folder);
+    assert!(text.contains("server 5 has no folder here"), "{text}");
     assert!(
-        said.contains("Remove the data of server 4, server 5 on their hosts"),
-        "{said}"
+        text.contains("Remove the data of server 4, server 5 on their hosts"),
+        "{text}"
     );
     fs::remove_dir_all(folder.join("cups/server-3")).unwrap();
-    let said = fails(&folder, &["--force"], 7);
+    let text = fails(&folder, &["--force"], 7);
     assert!(
-        said.contains("server 3, server 4, server 5 have no folder here"),
-        "{said}"
+        text.contains("server 3, server 4, server 5 have no folder here"),
+        "{text}"
     );
 }
 
@@ -233,18 +233,18 @@ fn recovery_rejects_folders_in_use_or_of_another_server() {
     let folder = cluster("in-use");
     holds(&folder, 1, 0, &log(&[1, 1], 3));
     let opened = Store::open(&data(&folder, 1)).unwrap();
-    let said = fails(&folder, &["--force"], 7);
+    let text = fails(&folder, &["--force"], 7);
     assert!(
-        said.contains("server 1 is running") && said.contains("must be stopped"),
-        "{said}"
+        text.contains("server 1 is running") && text.contains("must be stopped"),
+        "{text}"
     );
     drop(opened);
     fs::remove_dir_all(data(&folder, 2)).unwrap();
     fs::rename(data(&folder, 1), data(&folder, 2)).unwrap();
-    let said = fails(&folder, &["--force"], 7);
+    let text = fails(&folder, &["--force"], 7);
     assert!(
-        said.contains("belongs to server 1 of cluster cups"),
-        "{said}"
+        text.contains("belongs to server 1 of cluster cups"),
+        "{text}"
     );
 }
 
@@ -258,8 +258,8 @@ fn an_interrupted_recovery_is_completed_by_the_next() {
         let data = data(&folder, server);
         fs::rename(&data, data.with_extension("recovered")).unwrap();
     }
-    let said = fails(&folder, &[], 9);
-    assert!(said.contains("5 of 5 servers"), "{said}");
+    let text = fails(&folder, &[], 9);
+    assert!(text.contains("5 of 5 servers"), "{text}");
     let (_, group) = held_by_all(&folder);
     assert!(group.snapshot.index.0 > FAR);
 }

@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use crate::support::{
     Server, error_text, folder,
-    player::{Heard, connect},
+    player::{PlayerEvent, connect},
     run, synced,
 };
 use rustix::process::Signal;
@@ -23,11 +23,11 @@ fn stats(file: &Path) -> Value {
 fn a_player_joins_by_the_invitation_and_learns_when_the_server_stops() {
     let folder = folder("a_player_joins");
     let server = Server::start(&folder, &["--stats-file", "stats.json"]);
-    let (_player, hears) = connect(&server.invitation, "", "");
-    assert_eq!(hears.recv(), Ok(Heard::Welcome));
+    let (_player, events) = connect(&server.invitation, "", "");
+    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
     server.stop();
     let stopping = CloseReason::ByPeer(CloseCode::ServerStopping);
-    assert_eq!(hears.recv(), Ok(Heard::Closed(stopping)));
+    assert_eq!(events.recv(), Ok(PlayerEvent::Closed(stopping)));
     let stats = stats(&folder.join("stats.json"));
     assert_eq!(stats["node"]["counters"]["players_joined"], 1);
     assert!(stats["node"]["log_index"].as_u64() >= Some(1));
@@ -41,7 +41,7 @@ fn a_player_joins_by_the_invitation_and_learns_when_the_server_stops() {
 fn players_must_match_the_configured_game() {
     let folder = folder("the_game_given");
     let server = Server::start(&folder, &["--game-version", "2"]);
-    let (_player, hears) = connect(&server.invitation, "1", "");
+    let (_player, events) = connect(&server.invitation, "1", "");
     let game = |version: &str| Game {
         name: "cups".to_owned(),
         version: version.to_owned(),
@@ -50,9 +50,9 @@ fn players_must_match_the_configured_game() {
         server: game("2"),
         client: game("1"),
     };
-    assert_eq!(hears.recv(), Ok(Heard::Refused(refusal)));
+    assert_eq!(events.recv(), Ok(PlayerEvent::Refused(refusal)));
     let refused = CloseReason::ByPeer(CloseCode::Refused);
-    assert_eq!(hears.recv(), Ok(Heard::Closed(refused)));
+    assert_eq!(events.recv(), Ok(PlayerEvent::Closed(refused)));
     server.stop();
 }
 
@@ -144,8 +144,8 @@ fn a_renewed_certificate_is_presented_without_a_restart() {
         format!("certificate_file = \"{CERTIFICATE_FILE}\"\nkey_file = \"{KEY_FILE}\"\n");
     fs::write(folder.join("server.toml"), settings).unwrap();
     let server = Server::start(&folder, &["--config", "server.toml"]);
-    let (_player, hears) = connect(&server.invitation, "", "");
-    assert_eq!(hears.recv(), Ok(Heard::Welcome));
+    let (_player, events) = connect(&server.invitation, "", "");
+    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
 
     install(&new);
     server.signal(Signal::HUP);
@@ -153,13 +153,13 @@ fn a_renewed_certificate_is_presented_without_a_restart() {
     // The server rejects this game version, which proves that the TLS handshake succeeded.
     while !matches!(
         connect(&renewed, "other", "").1.recv(),
-        Ok(Heard::Refused(_))
+        Ok(PlayerEvent::Refused(_))
     ) {}
     server.stop();
     let stopping = CloseReason::ByPeer(CloseCode::ServerStopping);
     assert_eq!(
-        hears.recv(),
-        Ok(Heard::Closed(stopping)),
+        events.recv(),
+        Ok(PlayerEvent::Closed(stopping)),
         "the player stayed"
     );
 }

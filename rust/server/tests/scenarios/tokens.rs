@@ -19,7 +19,7 @@ use synced_transport::crypto_provider;
 
 use crate::support::{
     Server, error_text, folder,
-    player::{Heard, connect},
+    player::{PlayerEvent, connect},
     run, synced,
 };
 
@@ -36,8 +36,8 @@ pub(crate) fn token(folder: &Path, arguments: &[&str]) -> String {
         .to_owned()
 }
 
-fn refused(fault: TokenFault) -> Heard {
-    Heard::Refused(Refusal::Token(fault))
+fn refused(fault: TokenFault) -> PlayerEvent {
+    PlayerEvent::Refused(Refusal::Token(fault))
 }
 
 #[test]
@@ -54,14 +54,14 @@ fn only_tokens_signed_by_the_servers_key_are_accepted() {
     command.args(["--tokens", "synced-tokens/public.pem"]);
     command.stderr(fs::File::create(&log).unwrap());
     let server = Server::listening(command);
-    for (token, heard) in [
+    for (token, event) in [
         ("", refused(TokenFault::Missing)),
         (&stranger, refused(TokenFault::Invalid)),
         (&for_lobby, refused(TokenFault::OtherSession)),
-        (&anna, Heard::Welcome),
+        (&anna, PlayerEvent::Welcome),
     ] {
-        let (_player, hears) = connect(&server.invitation, "", token);
-        assert_eq!(hears.recv(), Ok(heard));
+        let (_player, events) = connect(&server.invitation, "", token);
+        assert_eq!(events.recv(), Ok(event));
     }
     server.stop();
     let log = fs::read_to_string(log).unwrap();
@@ -85,25 +85,25 @@ fn keys_are_fetched_from_an_address_while_the_first_player_waits() {
         .env("SSL_CERT_FILE", folder.join("roots.pem"));
     let server = Server::listening(command);
     let keys: Value = serde_json::from_str(KEYS).unwrap();
-    let (_player, hears) = connect(
+    let (_player, events) = connect(
         &server.invitation,
         "",
         keys["tokens"]["RS256"].as_str().unwrap(),
     );
-    assert_eq!(hears.recv(), Ok(Heard::Welcome));
+    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
     server.stop();
 }
 
 #[test]
 fn a_server_without_tokens_warns_unless_it_listens_on_loopback() {
     let folder = folder("a_server_for_everybody");
-    for (listen, says) in [("0.0.0.0:0", true), ("127.0.0.1:0", false)] {
+    for (listen, message) in [("0.0.0.0:0", true), ("127.0.0.1:0", false)] {
         let log = folder.join("log");
         let mut command = synced(&folder, &["serve", "--game", "cups", "--listen", listen]);
         command.stderr(fs::File::create(&log).unwrap());
         Server::listening(command).stop();
         let log = fs::read_to_string(log).unwrap();
-        assert_eq!(log.contains("can join under any name"), says, "{log}");
+        assert_eq!(log.contains("can join under any name"), message, "{log}");
     }
 }
 

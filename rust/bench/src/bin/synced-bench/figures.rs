@@ -27,7 +27,7 @@ pub(crate) struct Figures {
     /// `None` without `--soak`.
     pub(crate) soak: Option<SoakFigures>,
     /// The failure, or `None` if the measurement succeeded.
-    pub(crate) broken: Option<BrokenOff>,
+    pub(crate) broken: Option<MeasurementFailure>,
 }
 
 #[derive(Debug, Clone, Copy, Serialize)]
@@ -69,7 +69,7 @@ pub(crate) struct TrafficFigures {
 
 /// The reason why a measurement failed.
 #[derive(Debug, Clone, Serialize)]
-pub(crate) struct BrokenOff {
+pub(crate) struct MeasurementFailure {
     pub(crate) reason: String,
     /// The players' progress at that point.
     pub(crate) reached: Progress,
@@ -97,7 +97,7 @@ impl Figures {
     pub(crate) fn judge(&mut self, reached: Progress) {
         if self.broken.is_none() {
             let reason = self.fault();
-            self.broken = reason.map(|reason| BrokenOff { reason, reached });
+            self.broken = reason.map(|reason| MeasurementFailure { reason, reached });
         }
     }
 
@@ -121,7 +121,7 @@ impl Figures {
     /// # Errors
     /// Returns the reason for the failure.
     pub(crate) fn check(&self) -> BenchResult {
-        let Some(BrokenOff { reason, reached }) = &self.broken else {
+        let Some(MeasurementFailure { reason, reached }) = &self.broken else {
             return Ok(());
         };
         let players = self.players;
@@ -187,7 +187,7 @@ mod tests {
     fn an_aborted_measurement_reports_its_progress() {
         let mut figures = judged(with_times_of(5));
         figures.crowd = None;
-        figures.broken = Some(BrokenOff {
+        figures.broken = Some(MeasurementFailure {
             reason: "no room".to_owned(),
             reached: Progress {
                 joined: 3,

@@ -6,7 +6,7 @@ use synced_transport::{ServerAddress, clock};
 
 use crate::{
     crowd::PlayerProcesses,
-    figures::{BrokenOff, Figures, MemoryFigures, TrafficFigures},
+    figures::{Figures, MeasurementFailure, MemoryFigures, TrafficFigures},
     options::Options,
     servers::Servers,
     soak::Soak,
@@ -61,7 +61,7 @@ impl<'a> Measurement<'a> {
         let mut reached = Progress::default();
         if let Err(failure) = self.play(&mut figures, &mut reached) {
             let reason = failure.to_string();
-            figures.broken = Some(BrokenOff { reason, reached });
+            figures.broken = Some(MeasurementFailure { reason, reached });
         }
         figures.soak = self.soak.take().map(Soak::end);
         self.end_servers(&mut figures);

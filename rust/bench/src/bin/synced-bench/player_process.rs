@@ -38,8 +38,8 @@ impl ProcessMessage {
 /// A child process that is killed on drop. Its output goes to files, so that it never blocks.
 pub(crate) struct PlayerProcess {
     process: Child,
-    said: File,
-    complaints: PathBuf,
+    stdout: File,
+    stderr_path: PathBuf,
     /// The beginning of a line that is not complete yet.
     rest: String,
     progress: Progress,
@@ -54,17 +54,17 @@ impl PlayerProcess {
         temp_folder: &TempFolder,
     ) -> BenchResult<Self> {
         let program = env::current_exe().map_err(BenchError::new)?;
-        let place = temp_folder.path().join(format!("players-{number}.json"));
-        let complaints = temp_folder.path().join(format!("players-{number}.log"));
+        let stdout_path = temp_folder.path().join(format!("players-{number}.json"));
+        let stderr_path = temp_folder.path().join(format!("players-{number}.log"));
         let process = Command::new(program)
             .args(arguments)
-            .stdout(File::create(&place).map_err(BenchError::new)?)
-            .stderr(File::create(&complaints).map_err(BenchError::new)?)
+            .stdout(File::create(&stdout_path).map_err(BenchError::new)?)
+            .stderr(File::create(&stderr_path).map_err(BenchError::new)?)
             .spawn();
         Ok(Self {
             process: process.map_err(BenchError::new)?,
-            said: File::open(&place).map_err(BenchError::new)?,
-            complaints,
+            stdout: File::open(&stdout_path).map_err(BenchError::new)?,
+            stderr_path,
             rest: String::new(),
             progress: Progress::default(),
             result: None,
@@ -85,7 +85,7 @@ impl PlayerProcess {
         match ended {
             None => Ok(true),
             Some(status) if status.success() => Ok(false),
-            Some(status) => Err(BenchError::new(self.complaint(status))),
+            Some(status) => Err(BenchError::new(self.error_message(status))),
         }
     }
 
@@ -99,7 +99,7 @@ impl PlayerProcess {
     }
 
     fn read(&mut self) -> BenchResult {
-        self.said
+        self.stdout
             .read_to_string(&mut self.rest)
             .map_err(BenchError::new)?;
         while let Some((line, rest)) = self.rest.split_once('\n') {
@@ -112,8 +112,8 @@ impl PlayerProcess {
         Ok(())
     }
 
-    fn complaint(&self, status: ExitStatus) -> String {
-        let text = fs::read_to_string(&self.complaints).unwrap_or_default();
+    fn error_message(&self, status: ExitStatus) -> String {
+        let text = fs::read_to_string(&self.stderr_path).unwrap_or_default();
         let text = text.trim().trim_start_matches("synced-bench: ");
         if text.is_empty() {
             format!("a player process exited: {status}")

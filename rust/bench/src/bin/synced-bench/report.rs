@@ -226,8 +226,8 @@ fn stage_row([name, mean, p50, p99, count, what]: [impl Display; 6]) -> String {
 
 fn soak_row(process: &ProcessFigures) -> [String; 5] {
     let samples = &process.curve.samples;
-    let at = |place: usize| {
-        let bytes = samples.get(place).map_or(0, |sample| sample.1);
+    let at = |index: usize| {
+        let bytes = samples.get(index).map_or(0, |sample| sample.1);
         format!("{:.1}", megabytes(bytes as f64))
     };
     let trend = process.trend.map(|trend| {

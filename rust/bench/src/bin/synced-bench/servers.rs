@@ -31,10 +31,10 @@ const STATS_AGE_MAX: Duration = Duration::from_millis(1_500);
 /// The largest allowed `players_max`.
 const PLAYERS_MAX: usize = 10_000;
 /// Seats per player, and spare seats: an aborted join keeps its seat for a while.
-const PLACES_OF_A_PLAYER: usize = 2;
-const PLACES_MORE: usize = 64;
+const SEATS_PER_PLAYER: usize = 2;
+const SPARE_SEATS: usize = 64;
 /// Connections per player: a player may reconnect before the old connection times out.
-const CONNECTIONS_OF_A_PLAYER: usize = 2;
+const CONNECTIONS_PER_PLAYER: usize = 2;
 const FOLDER: &str = "servers";
 
 pub(crate) struct Servers {
@@ -72,7 +72,7 @@ impl Servers {
     ) -> BenchResult<Self> {
         let (program, folder) = (server_program(options)?, temp_folder.path().join(FOLDER));
         let url = init_cluster(&program, &folder, options)?;
-        let variables = room_for(players);
+        let variables = limits_for(players);
         let start = |server| ServerProcess::start(&program, &folder, ServerId(server), &variables);
         let mut servers = Self {
             processes: (1..=options.servers).map(start).collect::<Result<_, _>>()?,
@@ -206,11 +206,11 @@ fn init_cluster(program: &Path, folder: &Path, options: &Options) -> BenchResult
 }
 
 /// Returns the server limits for `players` players and the client that builds the world.
-fn room_for(players: usize) -> [(&'static str, String); 2] {
-    let places = (players * PLACES_OF_A_PLAYER + PLACES_MORE).min(PLAYERS_MAX);
-    let connections = (players * CONNECTIONS_OF_A_PLAYER).max(CONNECTIONS_MAX);
+fn limits_for(players: usize) -> [(&'static str, String); 2] {
+    let seats = (players * SEATS_PER_PLAYER + SPARE_SEATS).min(PLAYERS_MAX);
+    let connections = (players * CONNECTIONS_PER_PLAYER).max(CONNECTIONS_MAX);
     [
-        ("SYNCED_PLAYERS_MAX", places.to_string()),
+        ("SYNCED_PLAYERS_MAX", seats.to_string()),
         ("SYNCED_CONNECTIONS_MAX", connections.to_string()),
     ]
 }
@@ -226,7 +226,7 @@ mod tests {
             (800, ["1664", "1600"]),
             (10_000, ["10000", "20000"]),
         ] {
-            assert_eq!(room_for(players).map(|(_, value)| value), limits);
+            assert_eq!(limits_for(players).map(|(_, value)| value), limits);
         }
     }
 }

@@ -17,7 +17,7 @@ const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 /// The maximum number of samples per process, so that a day needs no more memory than two hours.
 const SAMPLES_MAX: u32 = 7_200;
 /// How often a progress line is printed.
-const TELL_INTERVAL: Micros = Micros::from_secs(60);
+const PROGRESS_INTERVAL: Micros = Micros::from_secs(60);
 /// The tolerated growth of a process in the second half, by linear regression. Allocator caches
 /// cause less. The servers' bounded buffers (about 40 MB of log, recent frames and caches) must be
 /// full by then, which takes about 60 MB of writes.
@@ -29,7 +29,7 @@ pub(crate) struct Soak {
     span: Duration,
     began_at: Option<Micros>,
     samples_at: Micros,
-    tells_at: Micros,
+    next_progress_at: Micros,
     curves: Vec<MemoryCurve>,
 }
 
@@ -55,7 +55,7 @@ impl Soak {
             span,
             began_at: None,
             samples_at: Micros::ZERO,
-            tells_at: Micros::ZERO,
+            next_progress_at: Micros::ZERO,
             curves: Vec::new(),
         }
     }
@@ -79,8 +79,8 @@ impl Soak {
                 self.sample(name, at_s, bytes);
             }
         }
-        if now >= self.tells_at {
-            self.tells_at = now + TELL_INTERVAL;
+        if now >= self.next_progress_at {
+            self.next_progress_at = now + PROGRESS_INTERVAL;
             eprintln!("{}", self.line(now.since(began_at), servers, &progress));
         }
     }
@@ -100,11 +100,11 @@ impl Soak {
 
     fn sample(&mut self, name: String, at_s: f64, bytes: u64) {
         let known = self.curves.iter().position(|curve| curve.name == name);
-        let place = known.unwrap_or(self.curves.len());
+        let index = known.unwrap_or(self.curves.len());
         if known.is_none() {
             self.curves.push(MemoryCurve::new(name));
         }
-        self.curves[place].samples.push((at_s, bytes));
+        self.curves[index].samples.push((at_s, bytes));
     }
 
     fn line(&self, since: Micros, servers: Option<&ServerSample>, progress: &Progress) -> String {

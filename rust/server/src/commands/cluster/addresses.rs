@@ -41,9 +41,9 @@ pub(crate) fn assign(hosts: &[String], count: u16, base_port: u16) -> Result<Ser
         Ok(MemberAddress {
             peer: PeerAddress {
                 server: ServerId(number),
-                address: reached(host, peers)?,
+                address: public_address(host, peers)?,
             },
-            players: reached(host, players)?,
+            players: public_address(host, players)?,
         })
     });
     members.collect::<Result<_, _>>().map(ServerList)
@@ -64,9 +64,9 @@ impl Ports {
     fn next(&mut self, host: &str) -> Result<(u16, u16), Failure> {
         match self {
             Self::From { base, on_host } => {
-                let place = on_host.entry(host.to_owned()).or_default();
-                let ports = beginning_at(*base, *place)?;
-                *place += 1;
+                let offset = on_host.entry(host.to_owned()).or_default();
+                let ports = beginning_at(*base, *offset)?;
+                *offset += 1;
                 Ok(ports)
             }
             Self::Free(ports) => ports
@@ -77,13 +77,13 @@ impl Ports {
     }
 }
 
-fn beginning_at(base: u16, place: u16) -> Result<(u16, u16), Failure> {
-    let players = base.checked_add(place);
+fn beginning_at(base: u16, offset: u16) -> Result<(u16, u16), Failure> {
+    let players = base.checked_add(offset);
     let peers = players.and_then(|players| players.checked_add(PEER_PORT_OFFSET));
     peers.zip(players).ok_or_else(|| {
         Failure::configuration(format_args!(
             "--base-port {base} leaves too few ports; use at most {}",
-            u16::MAX - PEER_PORT_OFFSET - place
+            u16::MAX - PEER_PORT_OFFSET - offset
         ))
     })
 }
@@ -96,26 +96,28 @@ fn free_ports() -> Result<impl Iterator<Item = u16>, Failure> {
     Ok(ports.filter(|port| UdpSocket::bind(("127.0.0.1", *port)).is_ok()))
 }
 
-fn reached(host: &str, port: u16) -> Result<String, Failure> {
+fn public_address(host: &str, port: u16) -> Result<String, Failure> {
     let text = match host.parse::<Ipv6Addr>() {
         Ok(_) => format!("[{host}]:{port}"),
         Err(_) => format!("{host}:{port}"),
     };
-    let reached = text.parse().map(|HostPort(address)| address);
-    reached.map_err(|error| Failure::configuration(format_args!("--hosts: {error}")))
+    let public_address = text.parse().map(|HostPort(address)| address);
+    public_address.map_err(|error| Failure::configuration(format_args!("--hosts: {error}")))
 }
 
 /// Returns the listen address for a server reachable at `reached`: the same address for loopback,
 /// and otherwise the wildcard address.
-pub(crate) fn listen_for(reached: &str) -> String {
-    if let Ok(address) = reached.parse::<SocketAddr>() {
+pub(crate) fn listen_for(public_address: &str) -> String {
+    if let Ok(address) = public_address.parse::<SocketAddr>() {
         return match address {
             address if address.ip().is_loopback() => address.to_string(),
             SocketAddr::V6(address) => format!("[::]:{}", address.port()),
             SocketAddr::V4(address) => format!("0.0.0.0:{}", address.port()),
         };
     }
-    let (host, port) = reached.rsplit_once(':').unwrap_or((reached, "0"));
+    let (host, port) = public_address
+        .rsplit_once(':')
+        .unwrap_or((public_address, "0"));
     if host == "localhost" {
         format!("127.0.0.1:{port}")
     } else {
@@ -166,7 +168,7 @@ mod tests {
 
     #[test]
     fn a_server_listens_on_loopback_or_on_the_wildcard_address() {
-        for (reached, listens) in [
+        for (public_address, listens) in [
             ("127.0.0.1:1", "127.0.0.1:1"),
             ("[::1]:1", "[::1]:1"),
             ("localhost:1", "127.0.0.1:1"),
@@ -174,7 +176,7 @@ mod tests {
             ("[2001:db8::1]:1", "[::]:1"),
             ("one.example.org:1", "0.0.0.0:1"),
         ] {
-            assert_eq!(listen_for(reached), listens);
+            assert_eq!(listen_for(public_address), listens);
         }
     }
 }

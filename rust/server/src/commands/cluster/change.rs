@@ -29,7 +29,7 @@ const TRANSFER_TIME_MAX: Duration = Duration::from_secs(1);
 /// briefly unreachable.
 const DECLINED_MAX: u32 = 3;
 /// An incomplete change is requested again after this time.
-const CHANGE_ASKED_AGAIN_AFTER: Duration = Duration::from_secs(3);
+const CHANGE_RETRY_INTERVAL: Duration = Duration::from_secs(3);
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Adds servers to the cluster.
@@ -42,16 +42,16 @@ pub(crate) fn add(options: &Add) -> Result<(), Failure> {
     let new_servers = new_servers(&folder, options)?;
     let operator = folder.admin_client()?;
     for member in &new_servers {
-        must_run(&folder, &operator, member)?;
+        check_running(&folder, &operator, member)?;
     }
     let entries: Vec<_> = new_servers.iter().map(entry).collect();
-    let order = json!({"do": "add", "servers": entries});
+    let request = json!({"do": "add", "servers": entries});
     let numbers: Vec<_> = new_servers
         .iter()
         .map(|member| member.peer.server.0)
         .collect();
     let all_vote = |voters: &[u16]| numbers.iter().all(|number| voters.contains(number));
-    let voters = change(&operator, &order, all_vote)?;
+    let voters = change(&operator, &request, all_vote)?;
     let mut servers = folder.file().servers.without(&numbers);
     servers.0.extend(new_servers);
     folder.save_servers(servers)?;
@@ -80,9 +80,9 @@ pub(crate) fn remove(options: &Remove) -> Result<(), Failure> {
         ))
     })?;
     let operator = folder.admin_client()?;
-    let order = json!({"do": "remove", "servers": numbers});
+    let request = json!({"do": "remove", "servers": numbers});
     let none_votes = |voters: &[u16]| numbers.iter().all(|number| !voters.contains(number));
-    let voters = change(&operator, &order, none_votes)?;
+    let voters = change(&operator, &request, none_votes)?;
     folder.save_servers(stay)?;
     let numbers = in_words(&numbers);
     output::print(&format!(
@@ -94,7 +94,7 @@ pub(crate) fn remove(options: &Remove) -> Result<(), Failure> {
 pub(crate) fn transfer(options: &Transfer) -> Result<(), Failure> {
     let folder = ClusterFolder::open(&options.directory.directory)?;
     let operator = folder.admin_client()?;
-    let order = match options.to {
+    let request = match options.to {
         Some(to) => json!({"do": "transfer", "to": server_id(to)}),
         None => json!({"do": "transfer"}),
     };
@@ -102,7 +102,7 @@ pub(crate) fn transfer(options: &Transfer) -> Result<(), Failure> {
     let deadline = Instant::now() + CHANGE_TIME_MAX;
     let mut tries = 0;
     while Instant::now() < deadline {
-        let to = match (operator.ask_leader(&order), wanted) {
+        let to = match (operator.ask_leader(&request), wanted) {
             (Ok(answer), _) => serde_json::from_value(answer["to"].clone()).unwrap_or_default(),
             // The target is already the leader, or is unreachable at the moment.
             (Err(_), Some(wanted)) if tries < DECLINED_MAX => wanted,
@@ -113,7 +113,7 @@ pub(crate) fn transfer(options: &Transfer) -> Result<(), Failure> {
             return output::print(&format!("{to} is the leader\n"));
         }
     }
-    Err(too_late())
+    Err(timed_out())
 }
 
 /// Moves a server's players to the other servers.
@@ -130,7 +130,7 @@ pub(crate) fn drain(options: &Drain) -> Result<(), Failure> {
     let deadline = Instant::now() + CHANGE_TIME_MAX;
     while ask("status")?["node"]["served"] != json!(0) {
         if Instant::now() > deadline {
-            return Err(too_late());
+            return Err(timed_out());
         }
         thread::sleep(CHECK_INTERVAL);
     }
@@ -165,7 +165,7 @@ fn leads_within(operator: &AdminClient, server: ServerId, time_max: Duration) ->
     }
 }
 
-fn must_run(
+fn check_running(
     folder: &ClusterFolder,
     operator: &AdminClient,
     member: &MemberAddress,
@@ -189,28 +189,28 @@ fn must_run(
 /// request is repeated, since a leader change can drop it.
 fn change(
     operator: &AdminClient,
-    order: &Value,
-    is_so: impl Fn(&[u16]) -> bool,
+    request: &Value,
+    is_complete: impl Fn(&[u16]) -> bool,
 ) -> Result<usize, Failure> {
-    operator.ask_leader(order)?;
+    operator.ask_leader(request)?;
     let deadline = Instant::now() + CHANGE_TIME_MAX;
     let mut asked_at = Instant::now();
     while Instant::now() < deadline {
         let leader = operator.leader();
         if let Some(cluster) = leader.as_ref().and_then(|(_, answer)| answer.cluster())
             && !cluster.changing
-            && is_so(&cluster.voters)
+            && is_complete(&cluster.voters)
         {
             return Ok(cluster.voters.len());
         }
-        if asked_at.elapsed() > CHANGE_ASKED_AGAIN_AFTER {
+        if asked_at.elapsed() > CHANGE_RETRY_INTERVAL {
             asked_at = Instant::now();
             // The leader rejects this request while the change is in progress.
-            let _ = operator.ask_leader(order);
+            let _ = operator.ask_leader(request);
         }
         thread::sleep(CHECK_INTERVAL);
     }
-    Err(too_late())
+    Err(timed_out())
 }
 
 fn entry(member: &MemberAddress) -> Value {
@@ -222,7 +222,7 @@ fn in_words(numbers: &[u16]) -> String {
     format!("servers {}", numbers.join(", "))
 }
 
-fn too_late() -> Failure {
+fn timed_out() -> Failure {
     Failure::new(
         Exit::Unanswered,
         format_args!(

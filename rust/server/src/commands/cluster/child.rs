@@ -92,7 +92,7 @@ impl ServerChild {
     }
 
     /// Returns whether a restart is scheduled.
-    pub(crate) const fn is_coming_back(&self) -> bool {
+    pub(crate) const fn will_restart(&self) -> bool {
         self.restart_at.is_some()
     }
 
@@ -200,7 +200,7 @@ fn own_variables() -> impl Iterator<Item = String> {
 
 fn cannot_start(error: io::Error) -> Failure {
     Failure::new(
-        Exit::Unforeseen,
+        Exit::Internal,
         format_args!("cannot start a server: {error}"),
     )
 }

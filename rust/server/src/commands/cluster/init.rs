@@ -150,13 +150,13 @@ pub(crate) fn create_server_folder(
     is_original: bool,
 ) -> Result<(), Failure> {
     let server = member.peer.server;
-    let place = folder.server(server);
+    let server_dir = folder.server(server);
     let hosts = hosts_of(member);
     let certificate = authority.server(server, &hosts)?;
-    certificate.write(&place, SERVER_FILES)?;
+    certificate.write(&server_dir, SERVER_FILES)?;
     let key = folder.path().join(RESUME_KEY_FILE);
     let key = fs::read(&key).map_err(|error| cannot_write(&key, error))?;
-    write_resume_key(&place, &key)?;
+    write_resume_key(&server_dir, &key)?;
     let text = server_toml(folder.file(), member, is_original);
     replace_file(&folder.server_config(server), &text)
 }
@@ -170,7 +170,7 @@ fn create_store(folder: &ClusterFolder, server: ServerId) -> Result<(), Failure>
     };
     let group = StoredGroup::new(GroupId(0), original_members(folder.servers()));
     let data = folder.server(server).join(DATA_DIR);
-    Store::create(&data, &identity, &[group]).map_err(|error| Failure::storage(error))
+    Store::create(&data, &identity, &[group]).map_err(Failure::storage)
 }
 
 fn original_members(servers: &[MemberAddress]) -> Members {

@@ -19,8 +19,8 @@ pub(crate) fn run(command: ClusterCommand) -> Result<(), Failure> {
     match command {
         ClusterCommand::Init(options) => {
             let folder = init::init(&options.directory.directory, &options.new_cluster)?;
-            for complaint in name_lookup::unresolved(folder.servers().iter()) {
-                eprintln!("warning: {complaint}");
+            for message in name_lookup::unresolved(folder.servers().iter()) {
+                eprintln!("warning: {message}");
             }
             output::print(&init::instructions(&folder)?)
         }

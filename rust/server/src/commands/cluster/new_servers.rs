@@ -22,12 +22,12 @@ pub(crate) fn new_servers(
     let mut known = folder.servers().to_vec();
     let servers = wanted(&known, options)?;
     let mut new_servers = Vec::new();
-    for (place, server) in servers.into_iter().enumerate() {
+    for (index, server) in servers.into_iter().enumerate() {
         let given = options
             .peer
-            .get(place)
+            .get(index)
             .cloned()
-            .zip(options.players.get(place).cloned());
+            .zip(options.players.get(index).cloned());
         let member = existing_or_created(folder, server, given, &known)?;
         known.retain(|other| other.peer.server != server);
         known.push(member.clone());
@@ -79,18 +79,18 @@ fn existing_or_created(
 ) -> Result<MemberAddress, Failure> {
     let config = folder.server_config(server);
     if config.exists() {
-        let there = addresses_in(&Settings::from_file(&config)?, server, folder)?;
+        let configured = addresses_in(&Settings::from_file(&config)?, server, folder)?;
         return match given {
-            Some(given) if place(server, given.clone()) != there => {
+            Some(given) if member_address(server, given.clone()) != configured => {
                 Err(Failure::configuration(format_args!(
                     "{} gives {server} the peer address {} and the address {} for players; omit \
                      --peer and --players, or edit the file",
                     config.display(),
-                    there.peer.address,
-                    there.players
+                    configured.peer.address,
+                    configured.players
                 )))
             }
-            _ => Ok(there),
+            _ => Ok(configured),
         };
     }
     let member = member(server, given, known)?;
@@ -110,15 +110,17 @@ fn addresses_in(
         .clone()
         .zip(settings.cluster.players_address.clone());
     // An initial server that was removed is still listed in its own configuration.
-    let founding = settings.cluster.servers.as_ref();
+    let initial = settings.cluster.servers.as_ref();
     let listed = folder.file().servers.of(server);
-    let listed = listed.or_else(|| founding?.of(server)).cloned();
-    own.map(|own| place(server, own)).or(listed).ok_or_else(|| {
-        Failure::configuration(format_args!(
-            "{} has no addresses for {server}; set peer_address and players_address",
-            folder.server_config(server).display()
-        ))
-    })
+    let listed = listed.or_else(|| initial?.of(server)).cloned();
+    own.map(|own| member_address(server, own))
+        .or(listed)
+        .ok_or_else(|| {
+            Failure::configuration(format_args!(
+                "{} has no addresses for {server}; set peer_address and players_address",
+                folder.server_config(server).display()
+            ))
+        })
 }
 
 /// Returns the given addresses of a new server, or else the next ports on the first server's host.
@@ -129,9 +131,9 @@ fn member(
 ) -> Result<MemberAddress, Failure> {
     let given = match given {
         Some(given) => given,
-        None => beside(known)?,
+        None => next_addresses(known)?,
     };
-    let member = place(server, given);
+    let member = member_address(server, given);
     let others = known.iter().filter(|other| other.peer.server != server);
     let all: Vec<_> = others.chain([&member]).cloned().collect();
     checks::entries(&all)
@@ -139,7 +141,7 @@ fn member(
     Ok(member)
 }
 
-fn place(server: ServerId, (peer, players): (HostPort, HostPort)) -> MemberAddress {
+fn member_address(server: ServerId, (peer, players): (HostPort, HostPort)) -> MemberAddress {
     MemberAddress {
         peer: PeerAddress {
             server,
@@ -149,7 +151,7 @@ fn place(server: ServerId, (peer, players): (HostPort, HostPort)) -> MemberAddre
     }
 }
 
-fn beside(known: &[MemberAddress]) -> Result<(HostPort, HostPort), Failure> {
+fn next_addresses(known: &[MemberAddress]) -> Result<(HostPort, HostPort), Failure> {
     let next = |address: fn(&MemberAddress) -> &str| {
         let first = address(known.first()?).rsplit_once(':')?.0;
         let ports = known.iter().filter_map(|member| {

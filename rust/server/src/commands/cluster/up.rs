@@ -36,10 +36,10 @@ const STOP_TIME_MAX: Duration = Duration::from_secs(10);
 pub(crate) fn up(options: &Up) -> Result<(), Failure> {
     let folder = folder(options)?;
     let runtime = runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.map_err(Failure::unforeseen)?;
+    let runtime = runtime.map_err(Failure::internal)?;
     runtime.block_on(async {
         // Listen before the first child starts, so that an early signal leaves no orphan.
-        let mut signals = Signals::listen().map_err(Failure::unforeseen)?;
+        let mut signals = Signals::listen().map_err(Failure::internal)?;
         let mut all = SupervisedServers::start(folder, options.restart)?;
         let watched = all.watch(&mut signals).await;
         if let Ok(signal) = &watched {
@@ -157,14 +157,14 @@ impl SupervisedServers {
         if !self
             .children
             .iter()
-            .any(|child| child.is_running() || child.is_coming_back())
+            .any(|child| child.is_running() || child.will_restart())
         {
             return Err(Failure::new(
                 Exit::ServerEnded,
                 "all servers exited unexpectedly; see their logs",
             ));
         }
-        self.tell()
+        self.print_status()
     }
 
     /// Reads the statistics file of each running server.
@@ -197,7 +197,7 @@ impl SupervisedServers {
         }
     }
 
-    fn tell(&mut self) -> Result<(), Failure> {
+    fn print_status(&mut self) -> Result<(), Failure> {
         let last_statuses = self.last_statuses();
         if !self.invited && status_line::leader(&last_statuses).is_some() {
             self.invited = true;
@@ -217,7 +217,7 @@ impl SupervisedServers {
 }
 
 fn end_message(child: &ServerChild, status: std::process::ExitStatus) -> String {
-    let then = if child.is_coming_back() {
+    let then = if child.will_restart() {
         "it will be restarted".to_owned()
     } else {
         format!("restart it with `{}`", child.command_line())

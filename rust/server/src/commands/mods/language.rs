@@ -128,7 +128,7 @@ fn rustc() -> Result<Command, Failure> {
         &["rustc"],
         &["--print", "target-libdir", "--target", RUST_TARGET],
     );
-    let folder = folder.output().map_err(Failure::unforeseen)?;
+    let folder = folder.output().map_err(Failure::internal)?;
     let folder = String::from_utf8_lossy(&folder.stdout).into_owned();
     if !Path::new(folder.trim_end()).is_dir() {
         return missing(

@@ -65,13 +65,13 @@ pub(super) fn test(file: &Path, world_dir: &Path) -> Result<(), Failure> {
         } = &entry.change
             && *player != PlayerId::SERVER
         {
-            let said = tally.ask(&mut game_mod, &world, *player, transaction);
-            if !said.is_empty() {
+            let text = tally.ask(&mut game_mod, &world, *player, transaction);
+            if !text.is_empty() {
                 let name = world
                     .player(*player)
                     .map_or("somebody", |player| player.name());
                 output::print(&format!(
-                    "{log_index}, {name}: {}{said}\n",
+                    "{log_index}, {name}: {}{text}\n",
                     describe(&world, transaction)
                 ))?;
             }
@@ -114,7 +114,7 @@ impl Tally {
         let decision = game_mod.decide(world, player, &mut decided);
         self.asked += 1;
         self.instructions_max = self.instructions_max.max(decision.used.instructions);
-        let mut said = match decision.verdict {
+        let mut text = match decision.verdict {
             Verdict::Allowed if decided == *transaction => String::new(),
             Verdict::Allowed => {
                 self.changed += 1;
@@ -130,10 +130,10 @@ impl Tally {
             }
         };
         for line in decision.used.printed.lines() {
-            said.push_str("\n    prints: ");
-            said.push_str(line);
+            text.push_str("\n    prints: ");
+            text.push_str(line);
         }
-        said
+        text
     }
 }
 

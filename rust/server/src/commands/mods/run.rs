@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// The interval between checks of the source file.
-const LOOK_INTERVAL: Duration = Duration::from_millis(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// Compiles a mod, and runs a server with it until a signal arrives.
 ///
@@ -30,7 +30,7 @@ pub(super) fn run(source: PathBuf, mut flags: Serve) -> Result<(), Failure> {
 
 fn rebuild_forever(source: &Path, mut watched: WatchedFile) {
     loop {
-        thread::sleep(LOOK_INTERVAL);
+        thread::sleep(POLL_INTERVAL);
         if watched.has_changed()
             && let Err(failure) = build(source, None)
         {

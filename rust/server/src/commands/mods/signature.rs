@@ -27,7 +27,7 @@ pub(super) fn sign(game_mod: &Path, keys: &Path) -> Result<PathBuf, Failure> {
             public.display()
         )
     })?;
-    let signature = crypto::sign(&program, &key, Algorithm::EdDSA).map_err(Failure::unforeseen)?;
+    let signature = crypto::sign(&program, &key, Algorithm::EdDSA).map_err(Failure::internal)?;
     let file = signature_file(game_mod);
     fs::write(&file, signature + "\n").map_err(|error| Failure::in_mod(&file, error))?;
     Ok(file)

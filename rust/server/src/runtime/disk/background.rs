@@ -46,11 +46,11 @@ mod tests {
     fn only_the_background_thread_has_low_priority() {
         const LAST: i32 = 19;
         let own = niceness();
-        let made_way = thread::spawn(|| {
+        let lowered = thread::spawn(|| {
             lower_priority();
             niceness()
         });
-        assert_eq!(made_way.join().unwrap(), (own + NICENESS).min(LAST));
+        assert_eq!(lowered.join().unwrap(), (own + NICENESS).min(LAST));
         assert_eq!(niceness(), own);
     }
 }

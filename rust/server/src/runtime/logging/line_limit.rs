@@ -15,7 +15,7 @@ const LINE_BURST: u64 = 1_000;
 /// After its burst, a call site may log one line per interval.
 const LINE_INTERVAL: Micros = Micros::from_secs(1);
 
-static LEFT_OUT: AtomicU64 = AtomicU64::new(0);
+static SUPPRESSED: AtomicU64 = AtomicU64::new(0);
 static REPORTS: Mutex<LogThrottle> = Mutex::new(LogThrottle::new(1));
 
 /// Throttles log lines per call site. Debug and trace lines are not throttled.
@@ -43,17 +43,17 @@ impl<S: Subscriber> Layer<S> for LineLimit {
         let is_allowed =
             *metadata.level() > Level::INFO || self.allows(clock::now(), metadata.callsite());
         if !is_allowed {
-            LEFT_OUT.fetch_add(1, Ordering::Relaxed);
+            SUPPRESSED.fetch_add(1, Ordering::Relaxed);
         }
         is_allowed
     }
 }
 
 /// Logs the number of lines suppressed since the last report, at most once per minute.
-pub(crate) fn tell_of_omissions() {
+pub(crate) fn report_suppressed_lines() {
     let mut reports = REPORTS.lock().unwrap_or_else(PoisonError::into_inner);
-    if LEFT_OUT.load(Ordering::Relaxed) > 0 && reports.allows(clock::now()) {
-        let lines = LEFT_OUT.swap(0, Ordering::Relaxed);
+    if SUPPRESSED.load(Ordering::Relaxed) > 0 && reports.allows(clock::now()) {
+        let lines = SUPPRESSED.swap(0, Ordering::Relaxed);
         tracing::warn!("suppressed {lines} repeated log lines");
     }
 }

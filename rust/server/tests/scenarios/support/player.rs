@@ -14,12 +14,12 @@ pub struct Player {
     outputs: VecDeque<Output>,
     game: Game,
     token: SignedToken,
-    heard: mpsc::Sender<Heard>,
+    sender: mpsc::Sender<PlayerEvent>,
     first: bool,
 }
 
 #[derive(Debug, PartialEq)]
-pub enum Heard {
+pub enum PlayerEvent {
     Welcome,
     Refused(Refusal),
     Closed(CloseReason),
@@ -54,9 +54,9 @@ impl Logic for Player {
                     control::decode(&bytes).unwrap()
                 };
                 match message {
-                    ServerMessage::Welcome(_) => self.heard.send(Heard::Welcome).unwrap(),
+                    ServerMessage::Welcome(_) => self.sender.send(PlayerEvent::Welcome).unwrap(),
                     ServerMessage::Refused(refusal) => {
-                        self.heard.send(Heard::Refused(refusal)).unwrap();
+                        self.sender.send(PlayerEvent::Refused(refusal)).unwrap();
                     }
                     // The server was not ready for the first hello, so send it again.
                     ServerMessage::Leader(leader) if leader.serves => {
@@ -67,7 +67,7 @@ impl Logic for Player {
                 }
             }
             Event::Closed { reason, .. } => {
-                let _ = self.heard.send(Heard::Closed(reason));
+                let _ = self.sender.send(PlayerEvent::Closed(reason));
             }
             _ => {}
         }
@@ -91,8 +91,8 @@ pub fn connect(
     invitation: &str,
     version: &str,
     token: &str,
-) -> (DriverHandle<Player>, mpsc::Receiver<Heard>) {
-    let (heard, hears) = mpsc::channel();
+) -> (DriverHandle<Player>, mpsc::Receiver<PlayerEvent>) {
+    let (sender, events) = mpsc::channel();
     let player = Player {
         outputs: [Output::Connect {
             connection: ConnectionId(1),
@@ -104,10 +104,10 @@ pub fn connect(
             version: version.to_owned(),
         },
         token: SignedToken(token.to_owned()),
-        heard,
+        sender,
         first: true,
     };
     let config = ClientEndpointConfig::new(invitation.parse().unwrap());
     let endpoint = ClientEndpoint::new(config).unwrap();
-    (endpoint.spawn(player, Waker::new()).unwrap(), hears)
+    (endpoint.spawn(player, Waker::new()).unwrap(), events)
 }

@@ -31,8 +31,8 @@ impl FolderExchange {
     /// Chooses a suffix that no folder has yet.
     pub(crate) fn new(survey: &Survey) -> Self {
         let is_free = |ending: &String| {
-            let mut places = survey.here();
-            places.all(|place| !with_suffix(&place.data, ending).exists())
+            let mut data_folders = survey.here();
+            data_folders.all(|data_folder| !with_suffix(&data_folder.data, ending).exists())
         };
         let mut endings = (1..=u32::MAX).map(|number| format!("{PREVIOUS_SUFFIX}{number}"));
         let previous_suffix = endings.find(is_free);
@@ -66,22 +66,22 @@ impl FolderExchange {
     /// # Errors
     /// Fails if a folder cannot be renamed. Either nothing has changed, or the next call completes
     /// the exchange.
-    pub(crate) fn exchange(&self, places: &[PathBuf]) -> Result<(), Failure> {
+    pub(crate) fn exchange(&self, data_folders: &[PathBuf]) -> Result<(), Failure> {
         let kept = |data: &Path| with_suffix(data, &self.previous_suffix);
-        let drafted: Vec<_> = places
+        let drafted: Vec<_> = data_folders
             .iter()
             .filter(|data| with_suffix(data, RECOVERED_SUFFIX).exists())
             .collect();
         let mut moves = drafted.iter();
-        if let Err(failure) = moves.try_for_each(|data| move_if_there(data, &kept(data))) {
+        if let Err(failure) = moves.try_for_each(|data| rename_if_exists(data, &kept(data))) {
             for data in drafted {
                 // If the rollback also fails, the folder keeps its new name.
-                let _ = move_if_there(&kept(data), data);
+                let _ = rename_if_exists(&kept(data), data);
             }
             return Err(failure);
         }
         let mut moves = drafted.iter();
-        moves.try_for_each(|data| move_if_there(&with_suffix(data, RECOVERED_SUFFIX), data))
+        moves.try_for_each(|data| rename_if_exists(&with_suffix(data, RECOVERED_SUFFIX), data))
     }
 }
 
@@ -90,25 +90,31 @@ impl FolderExchange {
 /// # Errors
 /// Fails if a server is running, or if a folder cannot be renamed.
 pub(crate) fn complete(folder: &ClusterFolder) -> Result<(), Failure> {
-    let places = DataFolder::all(folder)?.into_iter().map(|place| place.data);
-    let places: Vec<_> = places.collect();
+    let data_folders = DataFolder::all(folder)?
+        .into_iter()
+        .map(|data_folder| data_folder.data);
+    let data_folders: Vec<_> = data_folders.collect();
     let endings = (1..=u32::MAX).map(|number| format!("{PREVIOUS_SUFFIX}{number}"));
-    let was_used = |ending: &String| places.iter().any(|data| with_suffix(data, ending).exists());
+    let was_used = |ending: &String| {
+        data_folders
+            .iter()
+            .any(|data| with_suffix(data, ending).exists())
+    };
     let Some(previous_suffix) = endings.take_while(was_used).last() else {
         return Ok(());
     };
     let is_away = |data: &PathBuf| {
         is_recovery_interrupted(data) && with_suffix(data, &previous_suffix).exists()
     };
-    if !places.iter().any(is_away) {
+    if !data_folders.iter().any(is_away) {
         return Ok(());
     }
     // Fails if a server runs.
     drop(Survey::of(folder)?);
-    FolderExchange { previous_suffix }.exchange(&places)
+    FolderExchange { previous_suffix }.exchange(&data_folders)
 }
 
-fn move_if_there(from: &Path, to: &Path) -> Result<(), Failure> {
+fn rename_if_exists(from: &Path, to: &Path) -> Result<(), Failure> {
     match fs::rename(from, to) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         result => result.map_err(|error| cannot_write(to, error)),
@@ -133,8 +139,8 @@ mod tests {
     fn interrupted(old_moved: usize, new_moved: usize) -> (Folder, Vec<PathBuf>) {
         let name = format!("synced-swap-{old_moved}-{new_moved}-{}", std::process::id());
         let folder = Folder(env::temp_dir().join(name));
-        let places: Vec<_> = (0..3).map(|n| folder.0.join(format!("{n}/data"))).collect();
-        for (number, data) in places.iter().enumerate() {
+        let data_folders: Vec<_> = (0..3).map(|n| folder.0.join(format!("{n}/data"))).collect();
+        for (number, data) in data_folders.iter().enumerate() {
             let put = |path: PathBuf, content: &str| {
                 fs::create_dir_all(&path).unwrap();
                 fs::write(path.join("content"), content).unwrap();
@@ -152,7 +158,7 @@ mod tests {
             put(with_suffix(data, &old), "old");
             put(with_suffix(data, new), "new");
         }
-        (folder, places)
+        (folder, data_folders)
     }
 
     fn content(data: &Path, ending: &str) -> String {
@@ -162,12 +168,12 @@ mod tests {
     #[test]
     fn an_interrupted_exchange_is_completed() {
         for (old_moved, new_moved) in [(0, 0), (1, 0), (2, 0), (3, 0), (3, 1), (3, 2), (3, 3)] {
-            let (_folder, places) = interrupted(old_moved, new_moved);
+            let (_folder, data_folders) = interrupted(old_moved, new_moved);
             let previous_suffix = format!("{PREVIOUS_SUFFIX}1");
             FolderExchange { previous_suffix }
-                .exchange(&places)
+                .exchange(&data_folders)
                 .unwrap();
-            for data in &places {
+            for data in &data_folders {
                 assert_eq!(
                     content(data, ""),
                     "new",

@@ -29,21 +29,24 @@ pub(crate) fn recover(options: &Recover) -> Result<(), Failure> {
     survey.check(options.force)?;
     let (best, recovered) = RecoveredLog::of(folder.servers(), &survey, clock::unix_now())?;
     let swap = FolderExchange::new(&survey);
-    for place in survey.here() {
+    for data_folder in survey.here() {
         let identity = StoreIdentity {
             cluster: folder.file().id.0.to_string(),
-            server: place.server,
+            server: data_folder.server,
             incarnation: recovered.incarnation,
-            durability: place.durability,
+            durability: data_folder.durability,
         };
-        swap.draft(&place.data, |draft| {
+        swap.draft(&data_folder.data, |draft| {
             Store::create(draft, &identity, std::slice::from_ref(&recovered.group))
         })?;
     }
     let report = report::of(&folder, &survey, best, &recovered, &swap);
     // Some systems cannot rename a folder with open files.
-    let places: Vec<_> = survey.here().map(|place| place.data.clone()).collect();
+    let data_folders: Vec<_> = survey
+        .here()
+        .map(|data_folder| data_folder.data.clone())
+        .collect();
     drop(survey);
-    swap.exchange(&places)?;
+    swap.exchange(&data_folders)?;
     output::print(&report)
 }

@@ -17,10 +17,10 @@ pub(crate) fn of(
     recovered: &RecoveredLog,
     swap: &FolderExchange,
 ) -> String {
-    let standings: String = survey.servers().iter().map(standing).collect();
+    let summaries: String = survey.servers().iter().map(server_line).collect();
     let at = last(&recovered.group);
     format!(
-        "{standings}\nrecovered from {best}. All servers restart as new replicas with \
+        "{summaries}\nrecovered from {best}. All servers restart as new replicas with \
          incarnation {}, at {} of {}.\nChanges that had not reached any disk may be lost, even \
          if they were confirmed. That is usually the last 100 ms before the crash. All \
          remaining changes were kept, confirmed or not.\nEach server's old data is in {}; \
@@ -35,7 +35,7 @@ pub(crate) fn of(
     )
 }
 
-fn standing((server, found): &(ServerId, FolderState)) -> String {
+fn server_line((server, found): &(ServerId, FolderState)) -> String {
     let words = match found {
         FolderState::Here(_, Ok(salvage)) => summary_of(salvage),
         FolderState::Here(_, Err(StorageError::NotCreated { .. })) => "has no data".to_owned(),

@@ -40,8 +40,8 @@ impl DataFolder {
     /// # Errors
     /// Fails if a server's configuration cannot be read.
     pub(crate) fn all(folder: &ClusterFolder) -> Result<Vec<Self>, Failure> {
-        let places = servers(folder).map(|server| Self::of(folder, server));
-        places.filter_map(Result::transpose).collect()
+        let data_folders = servers(folder).map(|server| Self::of(folder, server));
+        data_folders.filter_map(Result::transpose).collect()
     }
 
     fn of(folder: &ClusterFolder, server: ServerId) -> Result<Option<Self>, Failure> {
@@ -63,7 +63,7 @@ impl Survey {
     pub(crate) fn of(folder: &ClusterFolder) -> Result<Self, Failure> {
         let servers = servers(folder).map(|server| {
             let found = match DataFolder::of(folder, server)? {
-                Some(place) => look(folder, place)?,
+                Some(data_folder) => read_folder(folder, data_folder)?,
                 None => FolderState::Elsewhere,
             };
             Ok((server, found))
@@ -88,7 +88,7 @@ impl Survey {
     /// The folders on this machine.
     pub(crate) fn here(&self) -> impl Iterator<Item = &DataFolder> {
         self.servers.iter().filter_map(|(_, found)| match found {
-            FolderState::Here(place, _) => Some(place),
+            FolderState::Here(data_folder, _) => Some(data_folder),
             FolderState::Elsewhere => None,
         })
     }
@@ -187,31 +187,35 @@ fn servers(folder: &ClusterFolder) -> impl Iterator<Item = ServerId> {
     servers.map(|member| member.peer.server)
 }
 
-fn look(folder: &ClusterFolder, place: DataFolder) -> Result<FolderState, Failure> {
-    match Store::salvage(&place.data) {
+fn read_folder(folder: &ClusterFolder, data_folder: DataFolder) -> Result<FolderState, Failure> {
+    match Store::salvage(&data_folder.data) {
         Err(error @ StorageError::InUse { .. }) => Err(Failure::storage(format_args!(
             "{} is running: {error}; all servers must be stopped first",
-            place.server
+            data_folder.server
         ))),
         Ok(salvage) => {
-            is_of(folder, &place, &salvage)?;
-            Ok(FolderState::Here(place, Ok(salvage)))
+            check_owner(folder, &data_folder, &salvage)?;
+            Ok(FolderState::Here(data_folder, Ok(salvage)))
         }
-        Err(error) => Ok(FolderState::Here(place, Err(error))),
+        Err(error) => Ok(FolderState::Here(data_folder, Err(error))),
     }
 }
 
-fn is_of(folder: &ClusterFolder, place: &DataFolder, salvage: &Salvage) -> Result<(), Failure> {
+fn check_owner(
+    folder: &ClusterFolder,
+    data_folder: &DataFolder,
+    salvage: &Salvage,
+) -> Result<(), Failure> {
     let (identity, id) = (&salvage.identity, folder.file().id.0.as_str());
-    if identity.server == place.server && identity.cluster == id {
+    if identity.server == data_folder.server && identity.cluster == id {
         return Ok(());
     }
     Err(Failure::storage(format_args!(
         "{} belongs to {} of cluster {}, not to {} of cluster {id}; replace it with the correct \
          folder, or remove it",
-        place.data.display(),
+        data_folder.data.display(),
         identity.server,
         identity.cluster,
-        place.server
+        data_folder.server
     )))
 }
