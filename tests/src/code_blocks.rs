@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn blocks_of_pages_and_of_doc_comments_are_found_without_their_margin() {
+    fn blocks_are_extracted_from_pages_and_doc_comments() {
         let text = "1. So:\n   ```gdscript\n   func a():\n       b()\n\n   ```\n/// ```gdscript\n/// c()\n/// ```\n";
         let blocks = in_text("page", text, "gdscript");
         let found: Vec<_> = blocks

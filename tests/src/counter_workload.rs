@@ -157,7 +157,7 @@ impl CounterHistory {
     /// The time without a confirmation after a server was killed at `at`: from its last confirmation to the next leader's first.
     #[must_use]
     pub fn gap_at(&self, at: Micros) -> Option<Micros> {
-        self.gap_between(at, at + LAST_WORDS)
+        self.gap_between(at, at + IN_FLIGHT_TIME_MAX)
     }
 
     /// The longest time without a confirmation that ended after `since`: from the last one before it to the first one after.
@@ -185,7 +185,7 @@ impl CounterHistory {
 }
 
 /// How long after a server's end its last packets may still arrive.
-const LAST_WORDS: Micros = Micros::from_millis(50);
+const IN_FLIGHT_TIME_MAX: Micros = Micros::from_millis(50);
 
 struct Players {
     writer: HeadlessPlayer,
@@ -318,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_repeated_and_reordered_numbers_are_found() {
+    fn missing_repeated_and_reordered_numbers_are_detected() {
         assert!(history(3, &[1, 2, 3]).check().is_ok());
         for seen in [
             &[1, 2][..],
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn the_gap_at_a_servers_end_is_not_a_later_one() {
+    fn the_gap_at_a_kill_ignores_later_gaps() {
         let mut history = history(0, &[]);
         history.confirmed_at = [0, 90, 100, 130, 200, 400]
             .map(Micros::from_millis)

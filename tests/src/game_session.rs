@@ -280,7 +280,7 @@ pub fn open_players(
 /// # Errors
 /// When they do not in time, with the differences.
 pub fn wait_for_same_tree(players: &mut [Player]) -> Outcome<String> {
-    match look_until_alike(players, "digest()")? {
+    match poll_until_equal(players, "digest()")? {
         Ok(digest) => Ok(digest),
         Err(seen) => {
             let differences = differences(players)?;
@@ -294,14 +294,14 @@ pub fn wait_for_same_tree(players: &mut [Player]) -> Outcome<String> {
 ///
 /// # Errors
 /// When it does not in time, with what each has.
-pub fn wait_until_alike(players: &mut [Player], expression: &str) -> Outcome<String> {
-    look_until_alike(players, expression)?.map_err(|seen| {
+pub fn wait_until_equal(players: &mut [Player], expression: &str) -> Outcome<String> {
+    poll_until_equal(players, expression)?.map_err(|seen| {
         Failure::new("the players see different things").with(expression, &seen.join("\n"))
     })
 }
 
 /// The last values where they differ to the end.
-fn look_until_alike(
+fn poll_until_equal(
     players: &mut [Player],
     expression: &str,
 ) -> Outcome<Result<String, Vec<String>>> {

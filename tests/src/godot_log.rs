@@ -79,7 +79,7 @@ the ERROR: of somebody else";
     }
 
     #[test]
-    fn an_expected_error_is_none_and_its_absence_is_one() {
+    fn an_expected_error_is_required_and_not_reported() {
         assert_eq!(faults("ERROR: refused", &["refused"]), Vec::<String>::new());
         assert_eq!(faults("", &["refused"]), ["(no error tells of: refused)"]);
         let endless = "ERROR: refused\n".repeat(REPEATS_MAX + 1);

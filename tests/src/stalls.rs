@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_watch_notes_every_oversleep() {
+    fn every_late_wake_up_is_recorded() {
         let stalls = Stalls::watch(Duration::ZERO);
         thread::sleep(20 * SLEEP);
         assert!(!stalls.end().is_empty());

@@ -38,7 +38,7 @@ const STALL_MIN: Duration = Duration::from_millis(20);
 struct Shown(i64, [f64; 3], IgnoredAny);
 
 #[test]
-fn games_go_on_without_loss_or_leaps_when_servers_are_killed() -> Outcome {
+fn games_continue_without_loss_or_jumps_when_servers_are_killed() -> Outcome {
     let folder = folder::fresh("cluster-godot")?;
     let options = ClusterOptions::new(GAME_NAME, GAME_VERSION).set("resume_grace_ms", 60_000);
     let mut cluster = SyncedCluster::start(&folder, &options)?;
@@ -68,7 +68,7 @@ fn games_go_on_without_loss_or_leaps_when_servers_are_killed() -> Outcome {
     let digest = wait_for_same_tree(&mut players)?;
     let mut losses = 0;
     for player in &mut players {
-        losses += told_losses(player)?;
+        losses += reported_losses(player)?;
         assert_every_proposal_was_decided_once(player)?;
     }
     let is_judged = stall <= STALL_JUDGED_MAX && losses == 0;
@@ -127,7 +127,7 @@ fn start_playing(players: &mut [Player]) -> Outcome {
 }
 
 /// How often the session was lost during a failover. Asserts that the player resumed after every loss.
-fn told_losses(player: &mut Player) -> Outcome<u32> {
+fn reported_losses(player: &mut Player) -> Outcome<u32> {
     let changes: Vec<(u16,)> = player.get("journal.all(\"server_changed\")")?;
     let are_changes = changes.windows(2).all(|pair| pair[0] != pair[1]);
     assert!(are_changes, "{changes:?}");

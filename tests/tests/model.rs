@@ -81,7 +81,7 @@ fn functions_and_definitions_in_the_models_readme_exist() {
 }
 
 #[test]
-fn missing_functions_and_definitions_are_found() {
+fn missing_functions_and_definitions_are_reported() {
     let row = |line| ModelRow::parse(line).unwrap().missing();
     assert_eq!(
         row("| Hlc: Hear | rust/protocol/src/hlc.rs | observe |"),

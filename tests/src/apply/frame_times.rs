@@ -3,7 +3,7 @@
 use crate::{Failure, Outcome};
 
 /// The numbers in a row of `gauge.gd`: events, microseconds.
-const NUMBERS_A_ROW: usize = 2;
+const NUMBERS_PER_ROW: usize = 2;
 /// This many events besides the load may come in a frame: clocks, statistics.
 const STRAY_UPDATES_MAX: u64 = 8;
 /// The least percentage of a load that counts as about all of it.
@@ -15,7 +15,7 @@ const ABOUT_MAX: u64 = 110;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GaugeFrames {
     frames: Vec<GaugeFrame>,
-    events_a_load: u64,
+    events_per_load: u64,
     counted: CountedFrames,
 }
 
@@ -76,18 +76,18 @@ impl GaugeFrames {
     ///
     /// # Errors
     /// When the last row is incomplete.
-    pub fn new(numbers: &[f64], events_a_load: u64, counted: CountedFrames) -> Outcome<Self> {
-        let (rows, rest) = numbers.as_chunks::<NUMBERS_A_ROW>();
+    pub fn new(numbers: &[f64], events_per_load: u64, counted: CountedFrames) -> Outcome<Self> {
+        let (rows, rest) = numbers.as_chunks::<NUMBERS_PER_ROW>();
         if !rest.is_empty() {
             return Err(Failure::new("the last frame is not whole"));
         }
-        let frame = |[updates, spent_us]: &[f64; NUMBERS_A_ROW]| GaugeFrame {
+        let frame = |[updates, spent_us]: &[f64; NUMBERS_PER_ROW]| GaugeFrame {
             updates: *updates as u64,
             spent_us: spent_us.round() as u64,
         };
         Ok(Self {
             frames: rows.iter().map(frame).collect(),
-            events_a_load,
+            events_per_load,
             counted,
         })
     }
@@ -104,7 +104,7 @@ impl GaugeFrames {
             Failure::new(format!(
                 "none of {} frames applied a load of {} updates; the most of one is {}",
                 self.frames.len(),
-                self.events_a_load,
+                self.events_per_load,
                 most.unwrap_or_default()
             ))
         })
@@ -112,7 +112,7 @@ impl GaugeFrames {
 
     /// The number of consecutive frames in which a load was applied, on average and at most. There must be pauses between the loads.
     #[must_use]
-    pub fn frames_a_load(&self) -> (f64, usize) {
+    pub fn frames_per_load(&self) -> (f64, usize) {
         let loads = self.frames.split(|frame| !is_busy(frame));
         let lengths: Vec<_> = loads
             .map(<[GaugeFrame]>::len)
@@ -124,13 +124,13 @@ impl GaugeFrames {
     }
 
     fn counts(&self, frame: &GaugeFrame) -> bool {
-        let events_a_load = self.events_a_load;
+        let events_per_load = self.events_per_load;
         match self.counted {
             CountedFrames::All => {
-                (events_a_load..=events_a_load + STRAY_UPDATES_MAX).contains(&frame.updates)
+                (events_per_load..=events_per_load + STRAY_UPDATES_MAX).contains(&frame.updates)
             }
-            CountedFrames::About => (events_a_load * ABOUT_MIN / 100
-                ..=events_a_load * ABOUT_MAX / 100)
+            CountedFrames::About => (events_per_load * ABOUT_MIN / 100
+                ..=events_per_load * ABOUT_MAX / 100)
                 .contains(&frame.updates),
             CountedFrames::Some => is_busy(frame),
         }
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn of_live_values_about_a_load_is_one() {
+    fn roughly_one_load_of_live_values_counts_as_a_load() {
         let frames = [(180, 1), (179, 2), (220, 3), (221, 4)];
         assert_eq!(
             rows(&frames, CountedFrames::About).times().unwrap().frames,
@@ -183,13 +183,16 @@ mod tests {
     }
 
     #[test]
-    fn a_load_took_as_many_frames_as_applied_something_of_it() {
+    fn a_load_spans_every_frame_that_applied_part_of_it() {
         let frames = [(0, 1), (200, 1), (2, 1), (120, 1), (60, 1), (20, 1), (0, 1)];
-        assert_eq!(rows(&frames, CountedFrames::All).frames_a_load(), (2.0, 3));
+        assert_eq!(
+            rows(&frames, CountedFrames::All).frames_per_load(),
+            (2.0, 3)
+        );
     }
 
     #[test]
-    fn the_99th_of_a_hundred_is_the_p99() {
+    fn the_p99_of_100_frames_is_the_99th_value() {
         let frames: Vec<_> = (1..=100).map(|us| (200, us * 1_000)).collect();
         let times = rows(&frames, CountedFrames::All).times().unwrap();
         assert_eq!(

@@ -44,11 +44,11 @@ pub struct ApplyFigures {
     /// The frames that applied a whole load; with a small budget, those that applied any part of one.
     pub times: FrameTimes,
     /// In how many frames a load was applied, on average, and at most.
-    pub frames_a_load: (f64, usize),
+    pub frames_per_load: (f64, usize),
     /// In how many frames the budget was used up before everything was applied.
     pub frames_over_budget: u64,
     /// Heap allocations of the extension on the main thread, in each of all frames, on average.
-    pub allocations_a_frame: f64,
+    pub allocations_per_frame: f64,
     /// What a script takes to set the same number of properties in each frame.
     pub by_script: FrameTimes,
     /// How busy the machine was during a measurement.
@@ -70,7 +70,7 @@ pub fn measure(load: &ApplyLoad, span: Duration) -> Outcome<ApplyFigures> {
     let session = GameSession::begin(&format!("apply-{:?}-{}", load.lane, load.updates))?;
     let mut godot = onlooker(&session, load)?;
     let writers = Writers::join(&session.server().url(), load)?;
-    let events_a_load = load.event_count(writers.count());
+    let events_per_load = load.event_count(writers.count());
     godot.until_within(
         GATHER_TIME_MAX,
         "synced_nodes().all(func(node): return node.get_owner_id() != 0)",
@@ -88,13 +88,13 @@ pub fn measure(load: &ApplyLoad, span: Duration) -> Outcome<ApplyFigures> {
     let by_script = by_script(&mut godot, load)?;
     session.end([godot])?;
 
-    let rows = GaugeFrames::new(&numbers, events_a_load, load.counted())?;
+    let rows = GaugeFrames::new(&numbers, events_per_load, load.counted())?;
     Ok(ApplyFigures {
         load: *load,
         times: rows.times()?,
-        frames_a_load: rows.frames_a_load(),
+        frames_per_load: rows.frames_per_load(),
         frames_over_budget: after.frames_over_budget - before.frames_over_budget,
-        allocations_a_frame: (after.allocations - before.allocations) as f64
+        allocations_per_frame: (after.allocations - before.allocations) as f64
             / (after.frames - before.frames).max(1) as f64,
         by_script,
         surroundings,

@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn the_best_lag_is_the_one_by_which_everything_is_late() {
+    fn the_best_lag_equals_the_constant_delay() {
         let (errors, lag) = best_errors(&frames(70_000.0), &truths());
         assert!(
             is_near(lag, 70.0) && is_near(errors.p99_mm, 1.0),
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn the_99th_of_a_hundred_is_the_largest_but_one() {
+    fn the_p99_of_100_values_is_the_second_largest() {
         let (mean, p99) = mean_and_p99((1..=100).map(f64::from).collect());
         assert!(is_near(mean, 50.5) && is_near(p99, 99.0));
         assert!(is_near(mean_and_p99(vec![7.0]).1, 7.0));

@@ -8,7 +8,7 @@ use super::HANDS;
 
 /// The numbers in a row of `frame_recorder.gd` before the hands.
 const NUMBERS_BEFORE: usize = 2;
-const NUMBERS_A_HAND: usize = 8;
+const NUMBERS_PER_HAND: usize = 8;
 
 /// A longer pause at sixty frames a second is due to the machine, not to the game.
 pub const PAUSE_MSEC_MAX: f64 = 60.0;
@@ -41,11 +41,11 @@ impl HandsFrame {
     /// # Errors
     /// When it has not as many numbers as it should.
     pub fn from_row(row: &[f64]) -> Outcome<Self> {
-        if row.len() != NUMBERS_BEFORE + HANDS.len() * NUMBERS_A_HAND {
+        if row.len() != NUMBERS_BEFORE + HANDS.len() * NUMBERS_PER_HAND {
             return Err(Failure::new(format!("a row of {} numbers", row.len())));
         }
         let hand = |index: usize| {
-            let n = &row[NUMBERS_BEFORE + index * NUMBERS_A_HAND..][..NUMBERS_A_HAND];
+            let n = &row[NUMBERS_BEFORE + index * NUMBERS_PER_HAND..][..NUMBERS_PER_HAND];
             ShownHand {
                 at_usec: n[0],
                 position: DVec3::new(n[1], n[2], n[3]),
@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_row_has_two_times_and_eight_numbers_a_hand() {
+    fn a_row_has_two_times_and_eight_numbers_per_hand() {
         let row: Vec<f64> = (0..18).map(f64::from).collect();
         let frame = HandsFrame::from_row(&row).unwrap();
         assert_eq!((frame.unix_usec, frame.session_usec), (0.0, 1.0));

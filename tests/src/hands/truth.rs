@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn samples_of_another_motion_are_not_found() {
+    fn samples_of_another_motion_do_not_fit() {
         let (one, other) = (
             Motion::circles(RIGHT_HOME, 2.0),
             Motion::circles(LEFT_HOME, 2.0),

@@ -323,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn the_search_decides_as_trying_every_order_does() {
+    fn the_search_agrees_with_brute_force() {
         let mut counts = [0; 2];
         for seed in 1..20_000_u64 {
             let history = any_history(seed);
@@ -336,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_write_is_found() {
+    fn a_lost_write_is_detected() {
         let history = vec![
             operation(0, Write, Some((1, Written(1)))),
             operation(2, Write, Some((3, Written(2)))),

@@ -323,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn a_throw_lets_go_forwards_at_its_fastest() {
+    fn a_throw_releases_forwards_at_top_speed() {
         let throw = Motion::throw(RIGHT_HOME);
         let [release] = throw.releases()[..] else {
             panic!("{:?}", throw.releases())
@@ -347,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn a_programme_has_everything_and_knows_when() {
+    fn a_programme_reports_its_hits_and_releases() {
         let programme = Motion::programme(RIGHT_HOME, 20.0, 1);
         assert!(
             programme.length() >= 20.0
@@ -361,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sensor_trembles_where_the_hand_rests_and_nowhere_else() {
+    fn sensor_noise_is_added_only_at_rest() {
         let programme = Motion::programme(RIGHT_HOME, 5.0, 1);
         let is_noisy = |t| programme.sensed_at(t) != programme.at(t);
         assert!(is_noisy(0.25) && is_noisy(programme.length() - 0.5));

@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn noise_is_as_large_as_it_is_said_to_be() {
+    fn noise_has_the_documented_magnitude() {
         let position = rms(|truth, sensed| truth.position.distance(sensed.position));
         assert!(
             (position / NOISE_POSITION_M - 1.0).abs() < 0.03,
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn noise_is_the_same_for_a_seed_and_another_for_another() {
+    fn noise_is_determined_by_the_seed() {
         let sensed = |seed, t| Motion::rest(RIGHT_HOME, 1.0, seed).sensed_at(t);
         assert_eq!(sensed(1, 0.5), sensed(1, 0.5));
         assert_ne!(sensed(1, 0.5), sensed(2, 0.5));

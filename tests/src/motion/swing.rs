@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_strike_is_at_its_fastest_where_it_stops() {
+    fn a_strike_reaches_top_speed_just_before_it_stops() {
         let swing = Swing::new().ease_to(1.0, 1.0).strike_to(0.0, 0.5).wait(1.0);
         let (angle, rate) = swing.at(1.5 - 1e-9);
         assert!(angle.abs() < 1e-6 && (rate + 4.0).abs() < 1e-6);

@@ -9,8 +9,8 @@ use crate::{Failure, Outcome};
 /// Physics ticks in a second.
 pub const TICKS_HZ: f32 = 60.0;
 /// A touch is three numbers, a frame two.
-const NUMBERS_A_TOUCH: usize = 3;
-const NUMBERS_A_FRAME: usize = 2;
+const NUMBERS_PER_TOUCH: usize = 3;
+const NUMBERS_PER_FRAME: usize = 2;
 
 /// What one player recorded. Times are in microseconds since 1970.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -79,7 +79,7 @@ impl Recording {
             .map(|(&position, &velocity)| BodyMotion { position, velocity })
             .collect();
         let ticks = times.iter().zip(motions.chunks(bodies.max(1)));
-        let touch = |numbers: &[i32; NUMBERS_A_TOUCH]| Touch {
+        let touch = |numbers: &[i32; NUMBERS_PER_TOUCH]| Touch {
             tick: numbers[0] as usize,
             body: numbers[1] as usize,
             is_by_hand: numbers[2] == 0,
@@ -92,7 +92,7 @@ impl Recording {
                 })
                 .collect(),
             touches: touches.as_chunks().0.iter().map(touch).collect(),
-            frames: (frames.as_chunks::<NUMBERS_A_FRAME>().0.iter())
+            frames: (frames.as_chunks::<NUMBERS_PER_FRAME>().0.iter())
                 .map(|&[at_usec, taken_usec]| (at_usec, taken_usec))
                 .collect(),
         })
@@ -158,7 +158,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_file_has_counts_and_then_what_they_count() {
+    fn a_file_has_counts_followed_by_the_records() {
         let mut file = Vec::new();
         for count in [1_u32, 2, 3, 2] {
             file.extend(count.to_le_bytes());

@@ -135,14 +135,14 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_in_the_step_of_the_touch_took_no_tick() {
+    fn a_reaction_in_the_step_of_the_touch_takes_zero_ticks() {
         let mut found = recording(&[&heights(40, 0), &heights(40, 6), &heights(0, 0)]);
         found.touches = vec![touch(40, 0), touch(41, 0), touch(40, 1), touch(40, 2)];
         assert_eq!(answers(&found), [0.0, 6.0]);
     }
 
     #[test]
-    fn what_velocity_does_not_explain_is_a_jump() {
+    fn movement_not_explained_by_velocity_is_a_jump() {
         let smooth = heights(40, 0);
         let mut jumping = smooth.clone();
         jumping[50..].iter_mut().for_each(|height| *height -= 0.03);

@@ -98,7 +98,7 @@ mod tests {
         (0..20_000).map(|_| fates.next(network)).collect()
     }
 
-    fn lost_of_a_thousand(fates: &[Option<Duration>]) -> usize {
+    fn lost_per_mille(fates: &[Option<Duration>]) -> usize {
         fates.iter().filter(|fate| fate.is_none()).count() * 1_000 / fates.len()
     }
 
@@ -106,14 +106,11 @@ mod tests {
     fn the_loss_rate_is_as_configured_and_repeats_for_a_seed() {
         let network = Network::losing(50);
         let first = fates(1, &network);
-        assert!((40..60).contains(&lost_of_a_thousand(&first)));
+        assert!((40..60).contains(&lost_per_mille(&first)));
         assert_eq!(first, fates(1, &network));
         assert_ne!(first, fates(2, &network));
-        assert_eq!(lost_of_a_thousand(&fates(1, &Network::default())), 0);
-        assert_eq!(
-            lost_of_a_thousand(&fates(1, &Network::losing(1_000))),
-            1_000
-        );
+        assert_eq!(lost_per_mille(&fates(1, &Network::default())), 0);
+        assert_eq!(lost_per_mille(&fates(1, &Network::losing(1_000))), 1_000);
     }
 
     #[test]
@@ -126,11 +123,11 @@ mod tests {
             ..Network::default()
         };
         let fates = fates(1, &network);
-        assert!((80..120).contains(&lost_of_a_thousand(&fates)));
+        assert!((80..120).contains(&lost_per_mille(&fates)));
         let begins = fates
             .windows(2)
             .filter(|pair| pair[0].is_some() && pair[1].is_none());
-        let length = lost_of_a_thousand(&fates) * fates.len() / 1_000 / begins.count();
+        let length = lost_per_mille(&fates) * fates.len() / 1_000 / begins.count();
         assert!((4..=6).contains(&length), "{length}");
     }
 

@@ -12,7 +12,7 @@ use synced_tests::{
 use crate::{WRITES, options, start_workload};
 
 #[test]
-fn a_new_cluster_goes_on_with_the_backup_of_another() -> Outcome {
+fn a_new_cluster_continues_from_the_backup_of_another() -> Outcome {
     let folder = folder::fresh("cluster-backup")?;
     let file = folder.join("backup").display().to_string();
     let options = options().servers(3).set("resume_grace_ms", 0);

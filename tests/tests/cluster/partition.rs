@@ -96,14 +96,14 @@ fn assert_leader_is_replaced(
 }
 
 #[test]
-fn a_leader_that_only_players_reach_is_replaced() -> Outcome {
+fn a_leader_reachable_only_by_players_is_replaced() -> Outcome {
     assert_leader_is_replaced("leader-cut-off", |lan, leader, others| {
         lan.partition(&[&[leader], others])
     })
 }
 
 #[test]
-fn a_leader_that_nobody_reaches_is_replaced() -> Outcome {
+fn an_unreachable_leader_is_replaced() -> Outcome {
     assert_leader_is_replaced("leader-gone", |lan, leader, others| {
         lan.partition(&[&[leader], &[others, &[HERE]].concat()])
     })
@@ -124,7 +124,7 @@ fn a_leader_whose_messages_reach_no_server_is_replaced() -> Outcome {
 }
 
 #[test]
-fn three_of_five_servers_go_on_despite_packet_loss_among_them() -> Outcome {
+fn three_of_five_servers_make_progress_despite_packet_loss() -> Outcome {
     let mut partitioned = PartitionedCluster::begin("minority-and-loss")?;
     let minority = [partitioned.leader, partitioned.others()[0]];
     let majority = all_but(&minority);

@@ -78,7 +78,7 @@ fn rolling_restart(name: &str, options: synced_tests::cluster::ClusterOptions) -
 }
 
 #[test]
-fn a_cluster_whose_servers_were_all_killed_keeps_what_was_confirmed() -> Outcome {
+fn confirmed_writes_survive_killing_all_servers() -> Outcome {
     let mut cluster = start_five("all-killed")?;
     let workload = start_workload(&cluster)?;
     workload.wait_for_more(WRITES)?;

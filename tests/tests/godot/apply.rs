@@ -35,7 +35,7 @@ fn a_thousand_changes_are_spread_over_frames_within_the_budget() -> Outcome {
     let load = ApplyLoad::transactions(1_000).within(Duration::from_micros(100));
     let figures = measure(&load, SPAN)?;
     print_uncaptured(&format!("{figures:?}"))?;
-    let (mean, _) = figures.frames_a_load;
+    let (mean, _) = figures.frames_per_load;
     assert!(mean > 1.5, "{figures:?}");
     assert!(figures.frames_over_budget > 0, "{figures:?}");
     Ok(())

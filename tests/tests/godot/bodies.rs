@@ -8,7 +8,7 @@ use synced_tests::{
 const ALL_REST: &str = "[\"Body1\", \"Body2\", \"Body3\"].all(func(name): return thing(name).sleeping and thing(name).position.y < 0.5)";
 
 #[test]
-fn bodies_that_nobody_owns_fall_and_rest_alike_for_everyone() -> Outcome {
+fn unowned_bodies_fall_and_rest_identically_for_everyone() -> Outcome {
     let session = GameSession::begin("bodies")?;
     let mut both = session.join_all(["ann", "ben"], "bodies")?;
     for player in &mut both {

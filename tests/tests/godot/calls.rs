@@ -3,7 +3,7 @@
 use synced_tests::{Outcome, game_session::GameSession};
 
 #[test]
-fn a_call_to_one_player_reaches_that_player_alone_and_in_order() -> Outcome {
+fn a_call_to_one_player_reaches_only_that_player_and_in_order() -> Outcome {
     let session = GameSession::begin("call-to-one")?;
     let [mut ann, mut ben, mut cleo] = session.join_all(["ann", "ben", "cleo"], "things")?;
     ann.run(
@@ -28,7 +28,7 @@ fn a_call_to_one_player_reaches_that_player_alone_and_in_order() -> Outcome {
 }
 
 #[test]
-fn an_immediate_call_runs_here_at_once_and_only_once() -> Outcome {
+fn an_immediate_call_runs_locally_without_delay_and_only_once() -> Outcome {
     let session = GameSession::begin("call-immediate")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     let at_once: bool = ann.get(

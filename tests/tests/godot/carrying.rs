@@ -29,7 +29,7 @@ fn load(player: &mut Player, label: &str, parent: &str, height: u32) -> Outcome 
 }
 
 #[test]
-fn a_guest_who_may_not_despawn_a_node_of_the_scene_is_told_what_to_set() -> Outcome {
+fn a_denied_despawn_of_a_scene_node_names_the_setting_to_change() -> Outcome {
     let session = GameSession::begin("protected")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cargo")?;
     ben.run("for name in [\"Key\", \"Note\", \"Coin\"]: synced(name).request_ownership()")?;

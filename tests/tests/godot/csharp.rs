@@ -7,7 +7,7 @@ use synced_tests::{Failure, Outcome, folder, game_session::open_players, godot::
 const CLASSES: &str = "addons/synced_node/csharp/SyncedNode.cs";
 
 #[test]
-fn the_classes_for_csharp_have_just_what_the_extension_has() -> Outcome {
+fn the_csharp_classes_match_the_extension() -> Outcome {
     let folder = folder::fresh("csharp")?;
     let mut players = open_players(&Godot::find()?, &folder, &["reader"], "nothing")?;
     let mut reader = players.remove(0);

@@ -40,7 +40,7 @@ fn every_mouse_movement_is_a_sample_of_the_hand_that_others_see() -> Outcome {
 }
 
 #[test]
-fn half_a_gamepad_is_a_hand_in_front_of_the_camera() -> Outcome {
+fn each_side_of_a_gamepad_moves_a_hand_in_front_of_the_camera() -> Outcome {
     let session = GameSession::begin("gamepad-hand")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "hands")?;
     ann.run("var camera := Camera3D.new(); world.add_child(camera); camera.position = Vector3(1, 2, 3); camera.make_current()")?;

@@ -59,7 +59,7 @@ fn the_cup_of_the_guide_is_thrown_in_either_window() -> Outcome {
 }
 
 #[test]
-fn levels_come_and_go_for_everybody_and_a_guest_gets_a_rematch() -> Outcome {
+fn levels_change_for_everyone_and_a_guest_can_request_a_rematch() -> Outcome {
     let build = "var spawner := SyncedSpawner.new()
         spawner.name = \"SyncedSpawner\"
         spawner.spawnable_scenes = [\"res://things/level.tscn\", \"res://things/thing.tscn\"]
@@ -137,7 +137,7 @@ fn a_platform_moves_by_the_session_time_and_a_lift_comes_for_everybody() -> Outc
 }
 
 #[test]
-fn who_comes_from_another_library_finds_the_same_things() -> Outcome {
+fn the_examples_for_migrating_from_other_libraries_work() -> Outcome {
     let page = "addons/synced_node/docs/coming_from_netfox.md";
     let build = "add_synced(\"Avatar\", scripted(CharacterBody3D.new(), code), {live_properties = [\"position\"]})";
     let [mut ann, mut ben] = play("netfox", &code(page, "move_and_slide")?, build)?;
@@ -165,7 +165,7 @@ fn who_comes_from_another_library_finds_the_same_things() -> Outcome {
 }
 
 #[test]
-fn a_wall_that_a_script_builds_stands_for_everybody() -> Outcome {
+fn a_wall_built_by_a_script_appears_for_everyone() -> Outcome {
     let page = "addons/synced_node/docs/coming_from_multiplayer_synchronizer.md";
     let build = "var spawner := SyncedSpawner.new()
         spawner.name = \"SyncedSpawner\"
@@ -192,7 +192,7 @@ func drop() -> void:
 ";
 
 #[test]
-fn what_the_hands_of_another_toolkit_hold_is_shared() -> Outcome {
+fn objects_held_with_another_toolkit_are_replicated() -> Outcome {
     let page = "addons/synced_node/docs/xr_tools.md";
     let grabbable = literal(GRABBABLE);
     let body = format!(

@@ -39,7 +39,7 @@ fn the_plugin_loads_its_pickers_work_and_misuse_gives_warnings() -> Outcome {
 }
 
 #[test]
-fn an_addon_without_its_library_says_which_one_is_missing() -> Outcome {
+fn an_addon_without_its_library_names_the_missing_file() -> Outcome {
     let folder = folder::fresh("editor-without-library")?;
     let addon = folder.join("addons/synced_node");
     folder::make(&addon)?;

@@ -11,7 +11,7 @@ use synced_tests::{
 const TIME_MAX: Duration = Duration::from_secs(240);
 
 #[test]
-fn who_follows_the_first_guide_drags_an_icon_in_either_of_two_windows() -> Outcome {
+fn following_the_first_guide_gives_an_icon_that_both_windows_can_drag() -> Outcome {
     let display = display::find()?;
     let folder = folder::fresh("first-guide")?;
     let project = folder.join("project");

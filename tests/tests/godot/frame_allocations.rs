@@ -51,7 +51,7 @@ fn receiving_a_hundred_moving_nodes_allocates_nothing() -> Outcome {
     ben.until("things().all(func(thing): return thing.position.x > 0.0)")?;
 
     ben.run(&format!("await seconds({WARM_UP_SEC})"))?;
-    let windows = (0..WINDOWS).map(|_| allocations_a_frame(&mut ben, &mut ann));
+    let windows = (0..WINDOWS).map(|_| allocations_per_frame(&mut ben, &mut ann));
     let mut allocations = windows.collect::<Outcome<Vec<_>>>()?;
     allocations.sort_by(f64::total_cmp);
     let moved: bool = ben.get("things().all(func(thing): return thing.position.x > 1.0)")?;
@@ -64,7 +64,7 @@ fn receiving_a_hundred_moving_nodes_allocates_nothing() -> Outcome {
 }
 
 /// Measures the receiver's allocations for one window.
-fn allocations_a_frame(receiver: &mut Player, sender: &mut Player) -> Outcome<f64> {
+fn allocations_per_frame(receiver: &mut Player, sender: &mut Player) -> Outcome<f64> {
     let (before, sent) = (frames(receiver)?, frames(sender)?);
     receiver.run(&format!("await seconds({STEADY_SEC})"))?;
     let (after, sent_after) = (frames(receiver)?, frames(sender)?);

@@ -33,7 +33,7 @@ fn check_board(players: &mut [Player; 2]) -> Outcome {
 }
 
 #[test]
-fn a_body_can_be_freed_while_its_synced_node_stays() -> Outcome {
+fn a_body_can_be_freed_while_its_synced_node_remains() -> Outcome {
     let session = GameSession::begin("freed-root")?;
     let mut players = session.join_all(["ann", "ben"], "stages")?;
     players[0].run("await seconds(0.2); world.get_node(\"Ball\").free(); await seconds(0.5)")?;
@@ -47,7 +47,7 @@ fn a_body_can_be_freed_while_its_synced_node_stays() -> Outcome {
 }
 
 #[test]
-fn a_spawned_scene_can_free_what_it_needs() -> Outcome {
+fn a_spawned_scene_can_free_nodes_that_the_spawn_is_using() -> Outcome {
     let session = GameSession::begin("freed-while-spawned")?;
     let mut players = session.join_all(["ann", "ben"], "stages")?;
     let freed = [
@@ -82,7 +82,7 @@ fn a_spawned_scene_can_free_what_it_needs() -> Outcome {
 }
 
 #[test]
-fn a_scene_of_another_player_can_free_what_it_needs() -> Outcome {
+fn a_remotely_spawned_scene_can_free_nodes_that_the_spawn_is_using() -> Outcome {
     let session = GameSession::begin("freed-while-added")?;
     let mut players = session.join_all(["ann", "ben"], "stages")?;
     let freed = [
@@ -107,7 +107,7 @@ fn a_scene_of_another_player_can_free_what_it_needs() -> Outcome {
 }
 
 #[test]
-fn a_getter_can_free_nodes_that_change_hands_or_parents() -> Outcome {
+fn a_getter_can_free_nodes_that_change_owner_or_parent() -> Outcome {
     let session = GameSession::begin("freed-by-getter")?;
     let mut players = session.join_all(["ann", "ben"], "stages")?;
     let board = "thing(\"Board\")";
@@ -143,7 +143,7 @@ fn a_getter_can_free_nodes_that_change_hands_or_parents() -> Outcome {
 }
 
 #[test]
-fn what_is_freed_while_it_is_reparented_is_forgotten() -> Outcome {
+fn a_node_freed_during_reparenting_is_forgotten() -> Outcome {
     let session = GameSession::begin("freed-while-moved")?;
     let mut players = session.join_all(["ann", "ben"], "stages")?;
     let spawn = format!("for number in 2: spawner.spawn({TRAP}, {{}}, false)");

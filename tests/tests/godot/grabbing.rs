@@ -22,7 +22,7 @@ const SEEN_METERS: f64 = 0.1;
 const CONTESTS: usize = 6;
 
 #[test]
-fn a_cup_is_grabbed_at_once_thrown_like_the_hand_and_free_at_rest() -> Outcome {
+fn a_cup_is_grabbed_instantly_thrown_with_the_hands_velocity_and_unowned_at_rest() -> Outcome {
     let session = GameSession::begin("grab")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     spawn_hand(&mut ann)?;
@@ -45,8 +45,7 @@ fn a_cup_is_grabbed_at_once_thrown_like_the_hand_and_free_at_rest() -> Outcome {
 }
 
 #[test]
-fn what_is_held_still_stays_in_the_air_for_a_late_joiner_and_is_free_when_its_owners_scene_ends()
--> Outcome {
+fn a_held_body_stays_in_the_air_for_late_joiners_until_its_owners_scene_ends() -> Outcome {
     let session = GameSession::begin_dedicated("grab-late")?;
     let mut ann = session.join("ann", "tower")?;
     ann.run("synced(\"Ball\").request_ownership(); thing(\"Ball\").freeze = true; thing(\"Ball\").position.y = 3.0; await seconds(1)")?;
@@ -265,7 +264,7 @@ fn closing_the_grip_near_a_cup_grabs_it_and_opening_it_throws() -> Outcome {
 }
 
 #[test]
-fn the_other_hand_can_take_a_held_cup_which_falls_when_the_hand_goes() -> Outcome {
+fn the_other_hand_can_take_a_held_cup_which_falls_when_that_hand_is_removed() -> Outcome {
     let session = GameSession::begin("grab-passed-over")?;
     let mut ann = session.join("ann", "cups")?;
     for _ in 0..2 {

@@ -13,7 +13,7 @@ const LEVEL: &str = r#"var level := func(level_name: String, change: Callable) -
 "#;
 
 #[test]
-fn a_guest_who_opens_a_level_first_decides_nothing_about_its_protected_nodes() -> Outcome {
+fn a_guest_who_opens_a_level_first_cannot_alter_its_protected_nodes() -> Outcome {
     let session = GameSession::begin_hosted("guest-declares")?;
     let [mut host, mut guest] = session.join_all(["host", "guest"], "nothing")?;
     guest.run(&format!(
@@ -63,7 +63,7 @@ spawner().spawn("res://things/thing.tscn", {label = "forged"})"#,
 }
 
 #[test]
-fn a_guest_cannot_become_the_authority_of_a_node_of_the_server() -> Outcome {
+fn a_guest_cannot_become_the_authority_of_a_server_owned_node() -> Outcome {
     let session = GameSession::begin_hosted("guest-authority")?;
     let [mut host, mut guest] = session.join_all(["host", "guest"], "things")?;
     guest.run(

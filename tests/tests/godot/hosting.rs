@@ -70,7 +70,7 @@ fn quick_start_hosts_in_the_first_game_and_joins_it_in_the_next() -> Outcome {
 }
 
 #[test]
-fn when_the_host_quits_the_session_is_over_for_the_guest_who_keeps_its_scene() -> Outcome {
+fn when_the_host_quits_the_guests_session_ends_and_its_scene_remains() -> Outcome {
     let [ann, mut ben] = host_and_guest("host-quits")?;
     ann.quit()?;
     ben.until("journal.count(\"session_failed\") == 1")?;
@@ -83,7 +83,7 @@ fn when_the_host_quits_the_session_is_over_for_the_guest_who_keeps_its_scene() -
 }
 
 #[test]
-fn when_the_host_crashes_the_guest_gives_up_long_before_it_would_with_a_server() -> Outcome {
+fn a_guest_gives_up_on_a_crashed_host_sooner_than_on_a_dedicated_server() -> Outcome {
     let [ann, mut ben] = host_and_guest("host-crashes")?;
     ann.kill()?;
     ben.until("journal.count(\"session_failed\") == 1")?;
@@ -93,7 +93,7 @@ fn when_the_host_crashes_the_guest_gives_up_long_before_it_would_with_a_server()
 }
 
 #[test]
-fn a_scene_that_the_host_opens_again_begins_anew_for_everyone() -> Outcome {
+fn a_scene_that_the_host_reloads_is_reset_for_everyone() -> Outcome {
     let [mut ann, mut ben] = host_and_guest("host-reopens")?;
     let spawn = |label: &str| {
         format!("spawner().spawn(\"res://things/thing.tscn\", {{label = \"{label}\"}})")
@@ -119,7 +119,7 @@ fn a_scene_that_the_host_opens_again_begins_anew_for_everyone() -> Outcome {
 }
 
 #[test]
-fn a_spawner_takes_away_all_that_it_has_spawned() -> Outcome {
+fn a_spawner_can_despawn_all_of_its_nodes() -> Outcome {
     let [mut ann, mut ben] = host_and_guest("despawn-all")?;
     for player in [&mut ann, &mut ben] {
         player.run(
@@ -139,7 +139,7 @@ fn a_spawner_takes_away_all_that_it_has_spawned() -> Outcome {
 }
 
 #[test]
-fn the_host_begins_the_whole_world_anew_for_everyone() -> Outcome {
+fn the_host_can_reset_the_world_for_everyone() -> Outcome {
     let folder = folder::fresh("reset-world")?;
     let mut players = two(open_players(
         &Godot::find()?,
@@ -197,7 +197,7 @@ fn the_host_begins_the_whole_world_anew_for_everyone() -> Outcome {
 }
 
 #[test]
-fn the_host_says_how_long_a_lost_player_is_kept() -> Outcome {
+fn the_host_sets_the_resume_grace_period() -> Outcome {
     let folder = folder::fresh("host-reconnect")?;
     let mut players = open_players(&Godot::find()?, &folder, &["ann", "ben"], "things")?;
     host_with(&mut players[0], "reconnect_msec = 0")?;

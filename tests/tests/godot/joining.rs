@@ -80,7 +80,7 @@ fn a_retry_finds_a_server_that_starts_later() -> Outcome {
 }
 
 #[test]
-fn a_wrong_fingerprint_is_refused_and_the_right_one_named() -> Outcome {
+fn a_wrong_fingerprint_is_refused_and_the_error_names_the_right_one() -> Outcome {
     let session = GameSession::begin("fingerprint")?;
     let mut ann = session.open("ann", "things")?;
     let wrong = format!(
@@ -115,7 +115,7 @@ fn a_player_can_rejoin_and_sees_the_same_world() -> Outcome {
 }
 
 #[test]
-fn who_joins_a_world_with_other_settings_is_warned_once() -> Outcome {
+fn joining_a_world_with_different_node_settings_warns_once() -> Outcome {
     let session = GameSession::begin("other-settings")?;
     let mut ann = session.join("ann", "things")?;
     ann.until("is_settled()")?;

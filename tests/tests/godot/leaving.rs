@@ -32,7 +32,7 @@ fn a_player_who_joins_late_sees_what_the_others_see() -> Outcome {
 }
 
 #[test]
-fn a_leaving_players_avatar_goes_and_its_other_nodes_become_free() -> Outcome {
+fn leaving_despawns_a_players_avatar_and_releases_its_other_nodes() -> Outcome {
     let session = GameSession::begin("leaving")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     settle_in(&mut ben, &mut ann)?;
@@ -43,7 +43,7 @@ fn a_leaving_players_avatar_goes_and_its_other_nodes_become_free() -> Outcome {
 }
 
 #[test]
-fn a_killed_players_avatar_goes_and_its_other_nodes_become_free() -> Outcome {
+fn a_crash_despawns_a_players_avatar_and_releases_its_other_nodes() -> Outcome {
     let server = game_server().set("resume_grace_ms", RESUME_GRACE_MSEC);
     let session = GameSession::begin_with("killed", &server)?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
@@ -67,7 +67,7 @@ fn a_killed_players_avatar_goes_and_its_other_nodes_become_free() -> Outcome {
 }
 
 #[test]
-fn a_kept_world_goes_on_after_its_server_was_killed() -> Outcome {
+fn a_persistent_world_survives_killing_its_server() -> Outcome {
     let world = folder::fresh("kept-world-server")?;
     let options = game_server().set("world_dir", world.display());
     let session = GameSession::begin_with("kept-world", &options)?;
@@ -114,7 +114,7 @@ fn a_player_whose_process_was_frozen_resumes_its_session() -> Outcome {
 }
 
 #[test]
-fn who_resumes_after_more_than_the_server_keeps_is_told_so() -> Outcome {
+fn resuming_beyond_the_resume_buffer_signals_skipped_changes() -> Outcome {
     let options = game_server().set("resume_grace_ms", 120_000);
     let session = GameSession::begin_with("skipped", &options)?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;

@@ -133,7 +133,7 @@ fn despite_packet_loss_streams_heal_and_nothing_confirmed_is_missing() -> Outcom
 }
 
 #[test]
-fn a_teleport_is_not_seen_on_its_way() -> Outcome {
+fn a_teleport_shows_no_intermediate_positions() -> Outcome {
     let session = GameSession::begin("live-teleport")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("synced(\"Cup1\").request_ownership()")?;

@@ -42,7 +42,7 @@ fn four_players_who_change_everything_at_random_see_the_same_tree() -> Outcome {
 }
 
 #[test]
-fn far_players_who_keep_rebuilding_the_tree_see_the_same_one() -> Outcome {
+fn high_latency_players_who_keep_rebuilding_the_tree_converge() -> Outcome {
     let session = GameSession::begin("many-builders")?;
     let network = Network {
         delay: Duration::from_millis(40),

@@ -41,7 +41,7 @@ void tick(uint64_t session_time_usec) {
 ";
 
 #[test]
-fn the_rules_of_the_guide_hold_until_others_take_their_place() -> Outcome {
+fn the_guides_mod_is_enforced_until_it_is_replaced() -> Outcome {
     let zig = setup::path("setup-mods")?;
     let folder = folder::fresh("mods-in-c")?;
     let rules = build(&zig, &folder.join("rules.c"), &code("c", "on_propose")?)?;
@@ -70,7 +70,7 @@ fn the_same_rules_hold_in_rust() -> Outcome {
 }
 
 #[test]
-fn a_game_that_hosts_runs_mods_one_after_the_other_and_prints_what_they_print() -> Outcome {
+fn a_hosting_game_runs_mods_in_order_and_prints_their_output() -> Outcome {
     let zig = setup::path("setup-mods")?;
     let folder = folder::fresh("mods-hosted")?;
     let rules = build(&zig, &folder.join("rules.c"), &code("c", "on_propose")?)?;
@@ -131,7 +131,7 @@ fn a_player_with_the_same_mod_need_not_wait_for_the_server() -> Outcome {
 }
 
 #[test]
-fn the_mods_of_the_demo_are_those_of_their_sources() -> Outcome {
+fn the_demos_compiled_mods_match_their_sources() -> Outcome {
     let zig = setup::path("setup-mods")?;
     let project = folder::repository().join("godot_project/mods");
     let folder = folder::fresh("mods-of-the-demo")?;
@@ -169,7 +169,7 @@ fn a_mod_celebrates_and_dims_the_lamp_on_its_own() -> Outcome {
 }
 
 #[test]
-fn a_tick_that_fails_each_time_is_told_once() -> Outcome {
+fn a_tick_that_always_fails_is_logged_once() -> Outcome {
     let zig = setup::path("setup-mods")?;
     let folder = folder::fresh("mods-without-end")?;
     let rules = build(&zig, &folder.join("rules.c"), ENDLESS_TICK)?;
@@ -186,7 +186,7 @@ fn a_tick_that_fails_each_time_is_told_once() -> Outcome {
 }
 
 #[test]
-fn a_mod_is_tested_with_what_players_did_in_a_session_that_was_kept() -> Outcome {
+fn a_mod_can_be_tested_against_a_stored_session() -> Outcome {
     let zig = setup::path("setup-mods")?;
     let folder = folder::fresh("mods-tested")?;
     let world = folder.join("world");
@@ -223,7 +223,7 @@ fn a_mod_is_tested_with_what_players_did_in_a_session_that_was_kept() -> Outcome
 }
 
 #[test]
-fn a_mod_that_runs_is_compiled_again_when_its_source_changes() -> Outcome {
+fn a_running_mod_is_recompiled_when_its_source_changes() -> Outcome {
     let zig = setup::path("setup-mods")?;
     let folder = folder::fresh("mods-running")?;
     let source = folder.join("rules.c");

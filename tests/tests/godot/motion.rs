@@ -16,7 +16,7 @@ const HEADSET: &str = "Engine.max_fps = 72; player.get_tree().physics_interpolat
 type Seen = BTreeMap<String, Vec<f64>>;
 
 #[test]
-fn a_teleport_by_half_a_metre_is_never_drawn_on_its_way() -> Outcome {
+fn a_teleport_by_half_a_meter_is_never_interpolated() -> Outcome {
     let session = GameSession::begin("motion-teleport")?;
     let [mut ann, mut ben] = stage(
         &session,
@@ -140,7 +140,7 @@ world.watch("Model", func(): return model.process_priority * 20 - model.global_p
 }
 
 #[test]
-fn a_body_that_its_owner_freezes_and_moves_just_after_its_rest_stays_there() -> Outcome {
+fn a_body_frozen_and_moved_by_its_owner_just_after_resting_stays_there() -> Outcome {
     let session = GameSession::begin("motion-freeze")?;
     let [mut ann, mut ben] = stage(
         &session,

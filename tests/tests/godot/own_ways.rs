@@ -6,7 +6,7 @@ use synced_tests::{
 };
 
 #[test]
-fn a_node_of_the_scene_is_freed_for_everyone_unless_another_player_owns_it() -> Outcome {
+fn a_scene_node_is_freed_for_everyone_unless_another_player_owns_it() -> Outcome {
     let session = GameSession::begin("own-free")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("synced(\"Cup1\").request_ownership(); thing(\"Cup1\").queue_free()")?;
@@ -29,7 +29,7 @@ fn a_node_of_the_scene_is_freed_for_everyone_unless_another_player_owns_it() -> 
 }
 
 #[test]
-fn a_node_that_is_moved_by_reparent_goes_back_and_the_game_is_told_how() -> Outcome {
+fn a_plain_reparent_is_reverted_and_the_error_names_the_alternative() -> Outcome {
     let session = GameSession::begin("own-reparent")?;
     let [mut ann, ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run(
@@ -64,7 +64,7 @@ fn a_spawn_sets_the_transform_exported_variables_and_listed_properties() -> Outc
 }
 
 #[test]
-fn a_misspelt_property_is_told_of_once() -> Outcome {
+fn a_misspelled_property_is_reported_once() -> Outcome {
     let session = GameSession::begin("own-misspelt")?;
     let [mut ann] = session.join_all(["ann"], "things")?;
     ann.run(
@@ -90,7 +90,7 @@ fn a_subproperty_without_its_node_gets_the_right_path_as_a_hint() -> Outcome {
 }
 
 #[test]
-fn a_spawnable_scene_that_is_added_by_add_child_is_told_of() -> Outcome {
+fn adding_a_spawnable_scene_with_add_child_is_reported() -> Outcome {
     let session = GameSession::begin("own-add")?;
     let [mut ann, ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run(
@@ -102,7 +102,7 @@ fn a_spawnable_scene_that_is_added_by_add_child_is_told_of() -> Outcome {
 }
 
 #[test]
-fn who_moves_a_live_node_without_owning_it_is_told_and_it_goes_back() -> Outcome {
+fn moving_a_live_node_without_owning_it_is_reported_and_reverted() -> Outcome {
     let session = GameSession::begin("own-move")?;
     let [mut ann, ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("await seconds(0.5); thing(\"Cup1\").position = Vector3(5, 5, 5)")?;

@@ -108,7 +108,7 @@ var label := \"\"
 ";
 
 #[test]
-fn a_property_that_cannot_be_synced_does_not_keep_the_others_from_it() -> Outcome {
+fn an_unsupported_property_does_not_stop_the_others_from_syncing() -> Outcome {
     let session = GameSession::begin("odd-properties")?;
     let mut players = session.join_all(["ann", "ben"], "things")?;
     let script = serde_json::Value::from(ODD);
@@ -147,7 +147,7 @@ fn a_property_that_cannot_be_synced_does_not_keep_the_others_from_it() -> Outcom
 }
 
 #[test]
-fn a_transaction_past_its_size_is_rejected_as_too_large() -> Outcome {
+fn an_oversized_transaction_is_rejected_as_too_large() -> Outcome {
     let session = GameSession::begin("too-large")?;
     let mut ann = session.join("ann", "things")?;
     let before = wait_for_same_tree(std::slice::from_mut(&mut ann))?;

@@ -19,7 +19,7 @@ fn command(session: &GameSession, text: &str) -> Outcome<String> {
 }
 
 #[test]
-fn what_was_despawned_of_the_scene_comes_back_as_it_was_in_the_beginning() -> Outcome {
+fn a_despawned_scene_node_is_respawned_in_its_initial_state() -> Outcome {
     let session = GameSession::begin("respawn")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "belfry")?;
     ann.run("world.get_node(\"Bell\").label = \"cracked\"")?;
@@ -65,7 +65,7 @@ fn what_was_despawned_of_the_scene_comes_back_as_it_was_in_the_beginning() -> Ou
 }
 
 #[test]
-fn what_a_player_has_spawned_is_gone_for_everybody() -> Outcome {
+fn an_operator_can_despawn_all_nodes_that_a_player_spawned() -> Outcome {
     let session = GameSession::begin("despawn-of-a-player")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "belfry")?;
     let spawn = "spawner().spawn(\"res://things/thing.tscn\", {label = player_name()}, false)";
@@ -87,7 +87,7 @@ fn what_a_player_has_spawned_is_gone_for_everybody() -> Outcome {
 }
 
 #[test]
-fn a_whole_scene_comes_back_whose_root_was_despawned() -> Outcome {
+fn a_scene_whose_root_was_despawned_is_respawned_completely() -> Outcome {
     let session = GameSession::begin("respawn-of-a-scene")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "press")?;
     ann.run("player.get_node(\"World/SyncedNode\").request_ownership()")?;

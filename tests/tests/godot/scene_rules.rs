@@ -41,18 +41,18 @@ fn the_exported_rules_hold_whatever_the_first_player_declares() -> Outcome {
     let mut ben = session.open("ben", "nothing")?;
     ben.run(VAULT)?;
     session.connect(&mut ben)?;
-    assert_vault_is_as_the_scene_says(&mut ann, &mut ben)?;
+    assert_vault_follows_the_scene_rules(&mut ann, &mut ben)?;
     session
         .server_mut()
         .wait_for_log("was declared with other rules")?;
     assert_minting_is_rejected(&mut ann)?;
-    assert_what_a_press_makes_is_its_owners(&mut ann, &mut ben)?;
+    assert_only_the_owner_writes_nested_spawns(&mut ann, &mut ben)?;
     ann.quit_expecting(&[MINTING_REFUSED])?;
     session.end([ben])
 }
 
 #[test]
-fn the_scene_of_the_player_who_hosts_has_the_last_word() -> Outcome {
+fn the_hosts_scene_determines_the_rules() -> Outcome {
     let folder = folder::fresh("scene-rules-hosted")?;
     let players = open_players(&Godot::find()?, &folder, &["host", "guest"], "nothing")?;
     let [mut host, mut guest]: [Player; 2] = players
@@ -71,7 +71,7 @@ fn the_scene_of_the_player_who_hosts_has_the_last_word() -> Outcome {
     guest.until("is_settled() and labelled(\"early\").size() == 1")?;
     host.run(VAULT)?;
     guest.until("labelled(\"early\").is_empty()")?;
-    assert_vault_is_as_the_scene_says(&mut guest, &mut host)?;
+    assert_vault_follows_the_scene_rules(&mut guest, &mut host)?;
     assert_minting_is_rejected(&mut guest)?;
     host.run(&mint("official"))?;
     guest.until("labelled(\"official\").size() == 1")?;
@@ -81,7 +81,7 @@ fn the_scene_of_the_player_who_hosts_has_the_last_word() -> Outcome {
 }
 
 /// Has the one whose game was changed try what only that allows.
-fn assert_vault_is_as_the_scene_says(changed: &mut Player, honest: &mut Player) -> Outcome {
+fn assert_vault_follows_the_scene_rules(changed: &mut Player, honest: &mut Player) -> Outcome {
     let (door, bell) = (
         "player.get_node(\"Vault/Door\")",
         "player.get_node(\"Vault/Bell\")",
@@ -121,7 +121,10 @@ fn assert_minting_is_rejected(player: &mut Player) -> Outcome {
 }
 
 /// Has somebody whose game was changed spawn from within a spawned scene, what everybody may write.
-fn assert_what_a_press_makes_is_its_owners(changed: &mut Player, honest: &mut Player) -> Outcome {
+fn assert_only_the_owner_writes_nested_spawns(
+    changed: &mut Player,
+    honest: &mut Player,
+) -> Outcome {
     changed.run(&unindented(
         "var press: Node = player.get_node(\"Vault/Presses\").spawn(\"res://things/press.tscn\")
         press.get_node(\"Tray\").spawnable_scenes = [\"res://things/open_thing.tscn\"]

@@ -32,7 +32,7 @@ fn one_scene_instanced_twice_gives_nodes_that_do_not_collide() -> Outcome {
 }
 
 #[test]
-fn a_spawned_node_shows_at_once_here_and_then_for_everyone() -> Outcome {
+fn a_spawned_node_appears_locally_at_once_and_then_for_everyone() -> Outcome {
     let session = GameSession::begin("spawning")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("for number in 3: spawner().spawn(\"res://things/thing.tscn\", {label = \"new %d\" % number})")?;
@@ -79,7 +79,7 @@ const BUILD_WALL: &str = "spawner().spawn_function = func(data: Dictionary) -> N
 \treturn wall";
 
 #[test]
-fn a_function_builds_what_is_spawned_for_everyone_also_for_who_joins_later() -> Outcome {
+fn a_spawn_function_builds_the_node_for_everyone_including_late_joiners() -> Outcome {
     let session = GameSession::begin("spawn-function")?;
     let mut players = Vec::new();
     for name in ["ann", "ben", "late"] {
@@ -114,7 +114,7 @@ fn a_function_builds_what_is_spawned_for_everyone_also_for_who_joins_later() -> 
 }
 
 #[test]
-fn a_large_scene_is_spawned_whose_ready_spawns_another() -> Outcome {
+fn a_large_spawned_scene_can_spawn_another_in_ready() -> Outcome {
     let session = GameSession::begin("spawn-within")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     for player in [&mut ann, &mut ben] {

@@ -5,7 +5,7 @@ use synced_tests::{Outcome, game_session::GameSession};
 const WEAPON: &str = "world.get_node(\"Weapon\")";
 
 #[test]
-fn what_a_setter_writes_while_the_session_sets_its_property_is_not_sent_back() -> Outcome {
+fn writes_by_a_setter_during_replication_are_not_sent_back() -> Outcome {
     let session = GameSession::begin("setters")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "weapons")?;
     ann.run(&format!("{WEAPON}.kind = 2; {WEAPON}.shots = 5"))?;
@@ -26,7 +26,7 @@ fn what_a_setter_writes_while_the_session_sets_its_property_is_not_sent_back() -
 }
 
 #[test]
-fn a_part_of_a_property_of_the_root_can_be_synced() -> Outcome {
+fn a_subproperty_of_the_root_can_be_synced() -> Outcome {
     let session = GameSession::begin("sub-property")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "weapons")?;
     ann.run(&format!("{WEAPON}.position = Vector3(1, 2, 3)"))?;

@@ -3,7 +3,7 @@
 use synced_tests::{
     Outcome,
     conditions::Conditions,
-    game_session::{GameSession, game_server, wait_for_same_tree, wait_until_alike},
+    game_session::{GameSession, game_server, wait_for_same_tree, wait_until_equal},
     player::Player,
 };
 
@@ -21,13 +21,13 @@ const STOP_TICKS_MAX: u32 = 2;
 const TURN_MAX: f64 = 0.3;
 
 #[test]
-fn a_crate_in_the_level_falls_for_everyone_and_rests_alike() -> Outcome {
+fn a_crate_in_the_level_falls_and_rests_identically_for_everyone() -> Outcome {
     let session = GameSession::begin("physics-crate")?;
     let mut players = session.join_all(["ann", "ben", "cid"], "tower")?;
     for player in &mut players {
         player.until("thing(\"Crate\").position.y < 0.2")?;
     }
-    rest_alike(&mut players)?;
+    wait_for_identical_rest(&mut players)?;
     session.end(players)
 }
 
@@ -50,16 +50,16 @@ fn the_cup_of_the_guide_flies_when_it_is_thrown_and_falls_when_let_go() -> Outco
     for player in &mut both {
         player.until("thing(\"Cup\").position.y < 0.2")?;
     }
-    rest_alike(&mut both)?;
+    wait_for_identical_rest(&mut both)?;
     session.end(both)
 }
 
 #[test]
-fn a_body_that_a_script_pushes_flies_for_everyone_whoever_did_it() -> Outcome {
+fn a_body_pushed_by_any_players_script_flies_for_everyone() -> Outcome {
     let session = GameSession::begin("physics-push")?;
     let mut players = session.join_all(["ann", "ben", "cid"], "tower")?;
     for pusher in [2, 1, 0] {
-        rest_alike(&mut players)?;
+        wait_for_identical_rest(&mut players)?;
         players[pusher]
             .run("thing(\"Cup\").apply_central_impulse(Vector3.UP * 8.0 * thing(\"Cup\").mass)")?;
         for player in &mut players {
@@ -70,7 +70,7 @@ fn a_body_that_a_script_pushes_flies_for_everyone_whoever_did_it() -> Outcome {
 }
 
 #[test]
-fn a_body_whose_position_and_rotation_are_listed_turns_evenly_when_it_is_thrown() -> Outcome {
+fn a_thrown_body_with_synced_position_and_rotation_rotates_smoothly() -> Outcome {
     let session = GameSession::begin("physics-turning")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
     ann.run("synced(\"Cup\").request_ownership(); thing(\"Cup\").freeze = true; thing(\"Cup\").rotation.y = 1.0")?;
@@ -91,7 +91,7 @@ fn a_body_whose_position_and_rotation_are_listed_turns_evenly_when_it_is_thrown(
 fn a_tower_that_a_ball_hits_falls_for_everyone_and_for_late_joiners() -> Outcome {
     let session = GameSession::begin("physics-tower")?;
     let mut both = session.join_all(["ann", "ben"], "tower")?;
-    rest_alike(&mut both)?;
+    wait_for_identical_rest(&mut both)?;
     assert!(!both[1].get::<bool>(TOWER_HAS_FALLEN)?);
     throw(&mut both[1], "Vector3(-2, 1, 0)", "Vector3(12, 1, 0)")?;
     for player in &mut both {
@@ -99,7 +99,7 @@ fn a_tower_that_a_ball_hits_falls_for_everyone_and_for_late_joiners() -> Outcome
     }
     let [ann, ben] = both;
     let mut all = [ann, ben, session.join("cid", "tower")?];
-    rest_alike(&mut all)?;
+    wait_for_identical_rest(&mut all)?;
     assert!(all[2].get::<bool>(TOWER_HAS_FALLEN)?);
     session.end(all)
 }
@@ -123,12 +123,12 @@ fn a_tall_tower_stands_still_for_everyone() -> Outcome {
         player.until("range(10).all(func(storey): return thing(\"Tall%d\" % storey).sleeping)")?;
         player.until("thing(\"Tall9\").position.distance_to(Vector3(20, 9.5, 0)) < 0.1")?;
     }
-    rest_alike(&mut both)?;
+    wait_for_identical_rest(&mut both)?;
     session.end(both)
 }
 
 #[test]
-fn who_joins_while_a_ball_flies_sees_it_fly() -> Outcome {
+fn a_late_joiner_sees_a_ball_in_flight() -> Outcome {
     let session = GameSession::begin("physics-joining")?;
     let mut ann = session.join("ann", "tower")?;
     let mut ben = session.open("ben", "tower")?;
@@ -136,22 +136,22 @@ fn who_joins_while_a_ball_flies_sees_it_fly() -> Outcome {
     session.connect(&mut ben)?;
     ben.until("thing(\"Ball\").position.y > 10.0")?;
     let mut both = [ann, ben];
-    rest_alike(&mut both)?;
+    wait_for_identical_rest(&mut both)?;
     session.end(both)
 }
 
 #[test]
-fn a_thrown_ball_flies_on_when_its_thrower_leaves() -> Outcome {
-    flies_on_without("physics-leaving", Player::quit)
+fn a_thrown_ball_keeps_flying_when_its_thrower_leaves() -> Outcome {
+    assert_ball_outlives_thrower("physics-leaving", Player::quit)
 }
 
 #[test]
-fn a_thrown_ball_flies_on_when_its_thrower_is_killed() -> Outcome {
-    flies_on_without("physics-killed", Player::kill)
+fn a_thrown_ball_keeps_flying_when_its_thrower_is_killed() -> Outcome {
+    assert_ball_outlives_thrower("physics-killed", Player::kill)
 }
 
 #[test]
-fn a_thrown_ball_falls_whoever_pauses_the_game() -> Outcome {
+fn a_thrown_ball_falls_no_matter_which_player_pauses() -> Outcome {
     let session = GameSession::begin("physics-paused")?;
     let mut both = session.join_all(["ann", "ben"], "tower")?;
     for player in &mut both {
@@ -175,7 +175,7 @@ fn a_thrown_ball_falls_whoever_pauses_the_game() -> Outcome {
         for player in &mut both {
             player.until("thing(\"Ball\").position.y < 0.2")?;
         }
-        rest_alike(&mut both)?;
+        wait_for_identical_rest(&mut both)?;
     }
     session.end(both)
 }
@@ -204,7 +204,7 @@ fn a_thrown_ball_is_caught_in_flight_by_another_player() -> Outcome {
 }
 
 #[test]
-fn what_a_player_holds_is_neither_taken_nor_pushed_away() -> Outcome {
+fn a_held_body_cannot_be_taken_or_pushed_away() -> Outcome {
     let session = GameSession::begin("physics-held")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
     take_hands([&mut ann, &mut ben])?;
@@ -227,7 +227,7 @@ fn what_a_player_holds_is_neither_taken_nor_pushed_away() -> Outcome {
 }
 
 #[test]
-fn a_body_whose_freezing_is_synced_is_lifted_and_falls() -> Outcome {
+fn a_body_with_synced_freeze_can_be_lifted_and_dropped() -> Outcome {
     let session = GameSession::begin("physics-freeze")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
     ann.run("synced(\"Cup\").request_ownership(); thing(\"Cup\").freeze = true; await lift(\"Cup\", 2.0)")?;
@@ -237,12 +237,12 @@ fn a_body_whose_freezing_is_synced_is_lifted_and_falls() -> Outcome {
     for player in &mut both {
         player.until("thing(\"Cup\").position.y < 0.2 and not thing(\"Cup\").freeze")?;
     }
-    rest_alike(&mut both)?;
+    wait_for_identical_rest(&mut both)?;
     session.end(both)
 }
 
 #[test]
-fn a_body_whose_freezing_is_synced_falls_when_the_player_who_holds_it_is_killed() -> Outcome {
+fn a_body_with_synced_freeze_falls_when_its_holder_is_killed() -> Outcome {
     let server = game_server().set("resume_grace_ms", 500);
     let session = GameSession::begin_with("physics-held-killed", &server)?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
@@ -279,17 +279,17 @@ world.add_child(wall)")?;
         player.until("thing(\"Ball\").freeze")?;
     }
     let mut all = [ann, ben];
-    wait_until_alike(&mut all, PLACES)?;
+    wait_until_equal(&mut all, PLACES)?;
     session.connect(&mut cid)?;
     let [ann, ben] = all;
     let mut all = [ann, ben, cid];
-    rest_alike(&mut all)?;
+    wait_for_identical_rest(&mut all)?;
     assert!(all[2].get::<bool>("thing(\"Ball\").position.y > 2.0")?);
     session.end(all)
 }
 
 #[test]
-fn a_script_that_freezes_and_moves_a_body_of_nobody_is_told_to_request_it() -> Outcome {
+fn freezing_and_moving_an_unowned_body_reports_that_ownership_is_needed() -> Outcome {
     let session = GameSession::begin("physics-unrequested")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
     // In the first tick after its rest is confirmed it is not in its exact place yet.
@@ -318,7 +318,7 @@ fn a_body_that_is_scaled_keeps_its_size_in_flight() -> Outcome {
     }
     both[0].run("synced(\"Cup\").request_ownership(); thing(\"Cup\").linear_velocity = Vector3(1, 15, 0); synced(\"Cup\").release_ownership()")?;
     both[1].until("thing(\"Cup\").position.y > 5.0")?;
-    rest_alike(&mut both)?;
+    wait_for_identical_rest(&mut both)?;
     // Godot Physics removes the scale of a moving body, also without a session.
     let size = if Conditions::current()?.has_godot_physics {
         1
@@ -334,7 +334,7 @@ fn a_body_that_is_scaled_keeps_its_size_in_flight() -> Outcome {
 }
 
 #[test]
-fn bodies_in_2d_vehicles_and_what_hangs_on_a_joint_are_shared() -> Outcome {
+fn bodies_in_2d_vehicles_and_jointed_bodies_are_replicated() -> Outcome {
     let session = GameSession::begin("physics-kinds")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "body_kinds")?;
     ann.run(
@@ -351,7 +351,7 @@ for path in [^\"Coin\", ^\"Lamp\"]: synced(path).release_ownership()",
     ann.until("world.get_node(\"Car\").position.z > 1.0")?;
     ben.run("world.get_node(\"Car\").engine_force = 0.0; world.get_node(\"Car\").brake = 2.0; synced(\"Car\").release_ownership()")?;
     let mut both = [ann, ben];
-    rest_alike(&mut both)?;
+    wait_for_identical_rest(&mut both)?;
     for player in &mut both {
         player.until("world.get_node(\"Car\").linear_velocity.length() < 0.2")?;
     }
@@ -363,12 +363,12 @@ for path in [^\"Coin\", ^\"Lamp\"]: synced(path).release_ownership()",
 }
 
 #[test]
-fn a_body_of_absurd_speed_harms_nobody_else() -> Outcome {
+fn a_body_with_an_absurd_speed_does_not_harm_other_players() -> Outcome {
     let session = GameSession::begin("physics-absurd")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
     take_hands([&mut ann, &mut ben])?;
     let mut both = [ann, ben];
-    rest_alike(&mut both)?;
+    wait_for_identical_rest(&mut both)?;
     let [mut ann, mut ben] = both;
     ben.run("grab(\"Cup\").grab(synced(\"Hand2\"))")?;
     ann.until("synced(\"Cup\").get_owner_id() == 2")?;
@@ -394,7 +394,7 @@ fn a_body_of_absurd_speed_harms_nobody_else() -> Outcome {
 }
 
 #[test]
-fn who_claims_and_lets_go_in_each_frame_keeps_nobody_from_grabbing() -> Outcome {
+fn claiming_and_releasing_every_frame_does_not_block_other_grabs() -> Outcome {
     let session = GameSession::begin("physics-flapping")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
     take_hands([&mut ann, &mut ben])?;
@@ -412,7 +412,7 @@ fn who_claims_and_lets_go_in_each_frame_keeps_nobody_from_grabbing() -> Outcome 
 }
 
 /// The first player throws a ball and goes; the two others see it fly on, and rest in the same place.
-fn flies_on_without(name: &str, go: fn(Player) -> Outcome) -> Outcome {
+fn assert_ball_outlives_thrower(name: &str, go: fn(Player) -> Outcome) -> Outcome {
     let server = game_server().set("resume_grace_ms", RESUME_GRACE_MSEC);
     let session = GameSession::begin_with(name, &server)?;
     let [mut ann, ben, cid] = session.join_all(["ann", "ben", "cid"], "tower")?;
@@ -435,7 +435,7 @@ fn flies_on_without(name: &str, go: fn(Player) -> Outcome) -> Outcome {
             "it stood still in the air for {stop} ticks"
         );
     }
-    rest_alike(&mut others)?;
+    wait_for_identical_rest(&mut others)?;
     session.end(others)
 }
 
@@ -459,7 +459,7 @@ fn take_hands(players: [&mut Player; 2]) -> Outcome {
 }
 
 /// Waits until every body has come to rest in the same place for all, to the bit.
-fn rest_alike(players: &mut [Player]) -> Outcome {
-    wait_until_alike(players, PLACES)?;
+fn wait_for_identical_rest(players: &mut [Player]) -> Outcome {
+    wait_until_equal(players, PLACES)?;
     wait_for_same_tree(players).map(drop)
 }

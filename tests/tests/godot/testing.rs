@@ -39,7 +39,7 @@ script = ExtResource("1")
 "#;
 
 #[test]
-fn the_runner_plays_a_games_tests_and_its_exit_code_tells_of_a_failure() -> Outcome {
+fn the_runner_runs_a_games_tests_and_its_exit_code_reports_failure() -> Outcome {
     let folder = folder::fresh("testing")?;
     let project = folder.join("project");
     let test = CodeBlock::find(PAGE, "_test()")?.code;

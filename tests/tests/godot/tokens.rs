@@ -71,7 +71,7 @@ impl GuardedServer {
 }
 
 #[test]
-fn who_brings_the_guides_token_joins_and_who_brings_none_is_told_why() -> Outcome {
+fn a_player_with_the_guides_token_joins_and_others_are_refused_with_a_reason() -> Outcome {
     let mut server = GuardedServer::start("tokens")?;
     let [mut ann, mut ben] = server.players()?;
     server.connect(&mut ann, &server.token)?;
@@ -110,7 +110,7 @@ fn who_brings_the_guides_token_joins_and_who_brings_none_is_told_why() -> Outcom
 }
 
 #[test]
-fn only_players_with_the_role_write_what_the_inspector_leaves_to_it() -> Outcome {
+fn only_players_with_the_required_role_can_write_a_node() -> Outcome {
     let server = GuardedServer::start("roles")?;
     let mut players = server.players()?;
     let guest = signed(&server.folder, "synced token --player ben --role guest")?;

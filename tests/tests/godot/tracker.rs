@@ -16,11 +16,11 @@ fn a_synthetic_hand_is_sampled_faster_than_frames_and_seen_by_others() -> Outcom
     spawn_hand(&mut ann, &mut ben, "hand", "Hand")?;
     let [before, after] = [0, SAMPLES].map(|more| captured(&mut ann, more));
     let ((samples_before, frames_before), (samples_after, frames_after)) = (before?, after?);
-    let samples_a_frame =
+    let samples_per_frame =
         f64::from(samples_after - samples_before) / f64::from(frames_after - frames_before);
     assert!(
-        samples_a_frame > 5.0,
-        "{samples_a_frame} samples a frame at 60 frames a second"
+        samples_per_frame > 5.0,
+        "{samples_per_frame} samples a frame at 60 frames a second"
     );
 
     // The trajectory's centre and extent, with its rounding error.

@@ -124,7 +124,7 @@ fn shown_time_never_goes_back_and_the_playout_delay_keeps_its_bounds() -> Outcom
 }
 
 #[test]
-fn the_playout_delay_follows_jitter_up_and_down_without_leaps() -> Outcome {
+fn the_playout_delay_follows_jitter_up_and_down_without_jumps() -> Outcome {
     let session = GameSession::begin("jitter")?;
     let relay = Relay::start(session.server().address(), Network::default(), 1)?;
     let mut ann = session.join("ann", "things")?;
@@ -158,7 +158,7 @@ fn the_playout_delay_follows_jitter_up_and_down_without_leaps() -> Outcome {
 }
 
 #[test]
-fn a_fitted_velocity_is_true_for_the_owner_and_for_others() -> Outcome {
+fn a_fitted_velocity_is_accurate_for_the_owner_and_for_others() -> Outcome {
     let session = GameSession::begin("fitted-velocity")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     spawn_hand(&mut ann, &mut ben, "hand")?;

@@ -72,14 +72,14 @@ fn a_reparenting_below_a_node_despawned_in_that_frame_is_rejected() -> Outcome {
 }
 
 #[test]
-fn of_two_nodes_reparented_below_each_other_the_first_counts() -> Outcome {
+fn when_two_nodes_are_reparented_to_each_other_the_first_wins() -> Outcome {
     let mut conflict = Conflict::begin("below-each-other")?;
     conflict.ben_is_first("hang(\"b\", one(\"a\"))", "hang(\"a\", one(\"b\"))")?;
     conflict.end("is_below(\"b\", one(\"a\")) and is_below(\"a\", world)")
 }
 
 #[test]
-fn a_reparenting_counts_after_a_rejected_one() -> Outcome {
+fn a_reparenting_succeeds_after_a_rejected_one() -> Outcome {
     let mut conflict = Conflict::begin("after-rejected")?;
     conflict.ben_is_first(
         "one(\"b\").synced.despawn()",
@@ -101,7 +101,7 @@ fn a_node_that_was_detached_meanwhile_can_be_moved_and_carry_another() -> Outcom
 }
 
 #[test]
-fn what_another_player_took_out_of_a_freed_node_comes_back() -> Outcome {
+fn a_child_that_another_player_moved_out_of_a_freed_node_is_restored() -> Outcome {
     let mut conflict = Conflict::begin("out-of-freed")?;
     conflict.ben.run(
         "synced(\"Cup1\").request_ownership(); thing(\"Cup1\").label = \"cup\"; \

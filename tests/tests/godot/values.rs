@@ -30,7 +30,7 @@ fn every_supported_value_arrives_unchanged_by_property_and_by_call() -> Outcome 
 }
 
 #[test]
-fn what_is_written_just_before_a_node_is_given_away_reaches_everyone() -> Outcome {
+fn a_write_just_before_an_ownership_transfer_reaches_everyone() -> Outcome {
     let session = GameSession::begin("written-last")?;
     let mut both = session.join_all(["ann", "ben"], "things")?;
     both[0].run("synced(\"Cup1\").request_ownership(); thing(\"Cup1\").label = \"first\"; synced(\"Cup1\").release_ownership()")?;

@@ -24,10 +24,11 @@ const BYTES_SLACK: f64 = 1.1;
 /// Twice its precision: once for rounding, once for omitted samples.
 const GOOD_P99_MM_MAX: f64 = 2.0;
 /// The least frame rate for a fair comparison.
-const FRAMES_A_SECOND_MIN: f64 = 20.0;
+const FRAMES_PER_SECOND_MIN: f64 = 20.0;
 
 #[test]
-fn with_packet_loss_hands_are_ten_times_truer_than_by_godots_own_means() -> Outcome {
+fn with_packet_loss_hands_are_ten_times_more_accurate_than_with_multiplayer_synchronizer() -> Outcome
+{
     let mut comparison = HandsComparison::begin("hands", &Tuning::THRIFTY, SECONDS, 1)?;
     let good = comparison.measure(Network::default(), SETTLING, 1)?;
     let mut all = vec![good];
@@ -74,7 +75,7 @@ fn assert_comparable(measurement: &Measurement) {
     let Measurement {
         synced, built_in, ..
     } = measurement;
-    let frames_min = measurement.seconds * FRAMES_A_SECOND_MIN;
+    let frames_min = measurement.seconds * FRAMES_PER_SECOND_MIN;
     for frames in [synced.frames, built_in.frames] {
         assert!(frames as f64 >= frames_min, "{frames} frames");
     }

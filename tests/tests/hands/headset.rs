@@ -28,7 +28,7 @@ const MEAN_MM_MAX: f64 = 4.0;
 const FRAMES_MIN: usize = 100;
 
 #[test]
-fn a_headsets_hands_are_seen_where_they_truly_are_despite_packet_loss() -> Outcome {
+fn a_headsets_hands_are_displayed_accurately_despite_packet_loss() -> Outcome {
     let runtime = MonadoRuntime::find()?;
     let folder = folder::fresh("hands-headset")?;
     let godot = Godot::find()?;

@@ -13,7 +13,7 @@ const UDP_PAYLOAD_BYTES_MAX: usize = synced_protocol::limits::MAX_UDP_PAYLOAD_BY
 const SECONDS: f64 = 30.0;
 const SPAN: Duration = Duration::from_secs(5);
 /// 250 datagrams a second up and as many down would be twice that.
-const PACKETS_A_SECOND_MIN: usize = 200;
+const PACKETS_PER_SECOND_MIN: usize = 200;
 
 #[test]
 fn no_packet_of_a_session_of_two_hands_is_too_large_or_fragmented() -> Outcome {
@@ -24,7 +24,7 @@ fn no_packet_of_a_session_of_two_hands_is_too_large_or_fragmented() -> Outcome {
     comparison.end()?;
     let packets = capture.end(port);
     assert!(
-        packets.len() > SPAN.as_secs() as usize * PACKETS_A_SECOND_MIN,
+        packets.len() > SPAN.as_secs() as usize * PACKETS_PER_SECOND_MIN,
         "only {} packets were captured",
         packets.len()
     );

@@ -54,7 +54,7 @@ async fn misbehaving_clients_are_disconnected_and_players_notice_nothing() -> Ou
     throw_junk_at_the_port(adversary.address)?;
     assert_eq!(adversary.says_nothing().await?, CloseCode::HandshakeTimeout);
     assert_eq!(
-        adversary.speaks_another_language().await?,
+        adversary.speaks_another_protocol().await?,
         CloseCode::Malformed
     );
     assert_eq!(
@@ -113,7 +113,7 @@ impl Adversary {
         self.connect().await?.close_code().await
     }
 
-    async fn speaks_another_language(&self) -> Outcome<CloseCode> {
+    async fn speaks_another_protocol(&self) -> Outcome<CloseCode> {
         let mut raw = self.connect().await?;
         raw.write(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
             .await?;

@@ -15,7 +15,7 @@ const NODES: usize = 60;
 const NODE_BYTES: usize = 10_000;
 
 #[test]
-fn all_that_was_confirmed_before_a_backup_is_in_the_restored_world() -> Outcome {
+fn a_restored_world_has_every_write_confirmed_before_the_backup() -> Outcome {
     let folder = folder::fresh("backup")?;
     let (file, world) = (folder.join("backup"), folder.join("world"));
     let first = SyncedServer::start(&folder, &server())?;

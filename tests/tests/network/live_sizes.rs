@@ -30,8 +30,8 @@ const OBJECTS: usize = 100;
 const STEP_M: f32 = 0.02;
 
 #[test]
-fn a_pose_of_100_objects_takes_at_most_23_bytes_of_ip_each_way() -> Outcome {
-    let each_way = bytes_of_an_update(OBJECTS)?;
+fn with_100_objects_a_pose_takes_at_most_23_ip_bytes_each_way() -> Outcome {
+    let each_way = bytes_per_update(OBJECTS)?;
     let [up, down] = each_way;
     println!("{up:.1} bytes up, {down:.1} bytes down for an update");
     assert!(
@@ -42,7 +42,7 @@ fn a_pose_of_100_objects_takes_at_most_23_bytes_of_ip_each_way() -> Outcome {
 }
 
 /// The bytes from the owner to the server, and from there to another player, all other traffic included.
-fn bytes_of_an_update(objects: usize) -> Outcome<[f64; 2]> {
+fn bytes_per_update(objects: usize) -> Outcome<[f64; 2]> {
     let folder = folder::fresh("live-sizes")?;
     let server = SyncedServer::start(&folder, &server().set("segmentation_offload", false))?;
     let mut ann = ScriptedPlayer::join(&server, "Ann")?;

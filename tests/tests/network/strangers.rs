@@ -30,7 +30,7 @@ const NODE_BYTES: usize = 30_000;
 const PLAY: Duration = Duration::from_secs(3);
 
 #[tokio::test]
-async fn strangers_fill_what_they_can_and_newcomers_play_undisturbed() -> Outcome {
+async fn attackers_exhaust_their_quota_and_new_players_are_unaffected() -> Outcome {
     let folder = folder::fresh("strangers")?;
     let server = SyncedServer::start(&folder, &server().set("players_max", SEATS))?;
     let (address, identity) = (server.address(), folder.join("server"));

@@ -43,7 +43,7 @@ fn uninitializing_the_interface_ends_sampling_but_not_the_session() -> Outcome {
         "the thread outlives what it samples"
     );
     ann.until("journal.count(&\"capture_lost\") == 1")?;
-    goes_on(&mut ann)?;
+    assert_session_continues(&mut ann)?;
     ann.quit()
 }
 
@@ -54,16 +54,16 @@ fn the_runtimes_death_ends_sampling_but_not_the_session() -> Outcome {
     fixture.monado.kill()?;
     ann.until("journal.count(&\"capture_lost\") == 1")?;
     until_no_thread(&mut ann)?;
-    goes_on(&mut ann)?;
+    assert_session_continues(&mut ann)?;
     // Sampling does not restart by itself with the old XR session.
     fixture.monado.restart()?;
-    goes_on(&mut ann)?;
+    assert_session_continues(&mut ann)?;
     assert_eq!(ann.get::<u32>("journal.count(&\"capture_started\")")?, 1);
     ann.quit_expecting(&FAULTS_OF_A_LOST_SESSION)
 }
 
 #[test]
-fn a_game_that_ends_while_it_samples_ends_well() -> Outcome {
+fn a_game_that_quits_while_sampling_exits_cleanly() -> Outcome {
     let fixture = XrFixture::begin("xr-quit", Motions::circles(600.0))?;
     let mut ann = fixture.host("ann")?;
     ann.until("SyncedSession.get_stats().capture.ticks > 1000")?;
@@ -72,14 +72,14 @@ fn a_game_that_ends_while_it_samples_ends_well() -> Outcome {
 
 /// As the editor does with its stop button.
 #[test]
-fn a_game_killed_while_sampling_leaves_the_runtime_to_the_next() -> Outcome {
+fn the_runtime_remains_usable_after_a_sampling_game_is_killed() -> Outcome {
     let fixture = XrFixture::begin("xr-killed", Motions::circles(600.0))?;
     fixture.host("ann")?.kill()?;
     fixture.host("ben")?.quit()
 }
 
 /// Checks that proposals are still confirmed.
-fn goes_on(player: &mut Player) -> Outcome {
+fn assert_session_continues(player: &mut Player) -> Outcome {
     let confirmed: u32 = player.get("journal.count(&\"mutation_confirmed\")")?;
     player.run("synced_nodes()[0].release_ownership(); synced_nodes()[0].request_ownership()")?;
     player.until(&format!(

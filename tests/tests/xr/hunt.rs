@@ -20,7 +20,7 @@ const RESTARTS: usize = 4;
 /// The growth that is allowed in any case, since heap sizes vary.
 const GROWTH_KB_MAX: u64 = 2 * 1024;
 /// The growth that is allowed for each restart: the session's log and the test's journal grow by about 7 kB.
-const GROWTH_KB_A_RESTART_MAX: u64 = 32;
+const GROWTH_KB_PER_RESTART_MAX: u64 = 32;
 
 /// How a player's sampling ends in a round.
 #[derive(Debug, Clone, Copy)]
@@ -58,7 +58,7 @@ fn restarting_sampling_leaks_no_thread_file_or_memory() -> Outcome {
     let mut ann = fixture.host("ann")?;
     // Excludes what is allocated only once.
     restart(&mut ann)?;
-    let growth_kb_max = GROWTH_KB_MAX + GROWTH_KB_A_RESTART_MAX * restarts as u64;
+    let growth_kb_max = GROWTH_KB_MAX + GROWTH_KB_PER_RESTART_MAX * restarts as u64;
     let before = ProcessResources::by(ann.process_id())?;
     (0..restarts).try_for_each(|_| restart(&mut ann))?;
     let after = ProcessResources::by(ann.process_id())?;

@@ -12,7 +12,7 @@ const REST_M: f64 = 3e-3;
 const MOVED_M: f64 = 0.3;
 
 #[test]
-fn recentring_moves_a_hand_at_once_for_others_too() -> Outcome {
+fn recentering_moves_a_hand_instantly_for_other_players_too() -> Outcome {
     let fixture = XrFixture::begin("xr-recentre", Motions::at_rest(600.0))?;
     let mut ann = fixture.host("ann")?;
     let mut ben = fixture.start_onlooker("ben", &mut ann)?;

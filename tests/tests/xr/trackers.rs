@@ -19,7 +19,7 @@ const DISTANCE_M_MAX: f64 = 1e-5;
 const ANGLE_RAD_MAX: f64 = 0.02;
 
 #[test]
-fn godot_shows_the_head_and_both_hands_where_they_are_moved_to() -> Outcome {
+fn godots_trackers_have_the_poses_sent_to_the_runtime() -> Outcome {
     let fixture = XrFixture::begin("xr-trackers", Motions::circles(600.0))?;
     let mut ann = fixture.player("ann")?;
     ann.run("Witness.begin(player)")?;

@@ -27,7 +27,7 @@ fn a_ball_that_one_player_throws_is_caught_in_flight_by_another() -> Outcome {
 
 #[test]
 #[ignore = "needs GODOT_XR_TOOLS"]
-fn of_two_hands_that_take_one_ball_one_keeps_it_and_the_other_lets_go() -> Outcome {
+fn when_two_hands_grab_one_ball_one_keeps_it_and_the_other_lets_go() -> Outcome {
     let room = Room::open("contest")?;
     let mut both = [room.join("ann")?, room.join("ben")?];
     all_run(&mut both, "await world.reach(\"Ball\")")?;
@@ -54,7 +54,7 @@ fn of_two_hands_that_take_one_ball_one_keeps_it_and_the_other_lets_go() -> Outco
 
 #[test]
 #[ignore = "needs GODOT_XR_TOOLS"]
-fn what_a_hand_holds_stays_in_it_for_a_player_who_joins_later_and_reaches_for_it() -> Outcome {
+fn a_late_joiner_cannot_take_an_object_that_a_hand_holds() -> Outcome {
     let room = Room::open("held")?;
     let mut ann = room.join("ann")?;
     ann.run("await world.take(\"Ball\"); await world.move_to(Vector3(0.3, 1.8, 0.8))")?;
@@ -77,7 +77,7 @@ fn what_a_hand_holds_stays_in_it_for_a_player_who_joins_later_and_reaches_for_it
 
 #[test]
 #[ignore = "needs GODOT_XR_TOOLS"]
-fn what_is_picked_up_from_afar_comes_to_the_hand_for_everyone() -> Outcome {
+fn a_ranged_pickup_moves_to_the_hand_for_everyone() -> Outcome {
     let room = Room::open("afar")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ann.run("await world.move_to(Vector3(0, 1.4, -1.2)); await world.point_at(\"FarBall\"); await world.press_grip()")?;
@@ -92,7 +92,7 @@ fn what_is_picked_up_from_afar_comes_to_the_hand_for_everyone() -> Outcome {
 
 #[test]
 #[ignore = "needs GODOT_XR_TOOLS"]
-fn of_two_hands_that_pull_one_ball_from_afar_one_gets_it() -> Outcome {
+fn when_two_hands_pull_one_ball_from_afar_exactly_one_gets_it() -> Outcome {
     let room = Room::open("afar-contest")?;
     let mut both = [room.join("ann")?, room.join("ben")?];
     all_run(

@@ -15,8 +15,7 @@ fn is_free_on_the_floor(player: &mut Player) -> Outcome {
 
 #[test]
 #[ignore = "needs GODOT_XR_TOOLS"]
-fn without_a_session_everything_can_be_held_and_what_is_held_when_one_begins_is_its_players()
--> Outcome {
+fn an_object_held_before_joining_becomes_owned_by_its_holder() -> Outcome {
     let room = Room::open("alone")?;
     let mut ann = room.play_alone("ann")?;
     ann.run("await world.take(\"Ball\"); await world.move_to(Vector3(0.8, 1.6, 0.2)); await world.release_grip()")?;
@@ -35,7 +34,7 @@ fn without_a_session_everything_can_be_held_and_what_is_held_when_one_begins_is_
 
 #[test]
 #[ignore = "needs GODOT_XR_TOOLS"]
-fn what_a_player_held_whose_scene_has_ended_is_free_and_the_next_scene_goes_on() -> Outcome {
+fn ending_a_scene_releases_held_objects_and_the_next_scene_works() -> Outcome {
     let room = Room::open("scene")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ann.run("await world.take(\"Ball\"); await world.move_to(Vector3(0.3, 1.8, 0.8))")?;
@@ -55,7 +54,7 @@ fn what_a_player_held_whose_scene_has_ended_is_free_and_the_next_scene_goes_on()
 
 #[test]
 #[ignore = "needs GODOT_XR_TOOLS"]
-fn what_a_freed_hand_held_falls_for_everyone() -> Outcome {
+fn an_object_falls_for_everyone_when_the_hand_holding_it_is_freed() -> Outcome {
     let room = Room::open("freed-hand")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ann.run("await world.take(\"Ball\"); await world.move_to(Vector3(0.3, 1.8, 0.8))")?;

@@ -6,7 +6,7 @@ use crate::room::Room;
 
 #[test]
 #[ignore = "needs GODOT_XR_TOOLS"]
-fn what_snaps_into_a_zone_is_in_it_for_everyone_who_joins_later_too() -> Outcome {
+fn a_snapped_object_is_snapped_for_everyone_including_late_joiners() -> Outcome {
     let room = Room::open("zone")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ann.run("await world.take(\"Ball\"); await world.move_to(Vector3(0.8, 1.6, 0.2)); await world.release_grip()")?;
@@ -32,7 +32,7 @@ fn what_snaps_into_a_zone_is_in_it_for_everyone_who_joins_later_too() -> Outcome
 
 #[test]
 #[ignore = "needs GODOT_XR_TOOLS"]
-fn what_lay_in_a_zone_at_first_is_not_in_it_again_for_who_joins_later() -> Outcome {
+fn an_object_removed_from_its_initial_zone_stays_out_for_late_joiners() -> Outcome {
     let room = Room::open("first")?;
     let mut ann = room.join("ann")?;
     ann.until("world.has_snapped(\"Store\", \"StoredBall\")")?;
@@ -49,7 +49,7 @@ fn what_lay_in_a_zone_at_first_is_not_in_it_again_for_who_joins_later() -> Outco
 
 #[test]
 #[ignore = "needs GODOT_XR_TOOLS"]
-fn what_lies_on_a_tray_goes_with_it_and_what_hangs_on_a_belt_stays_there() -> Outcome {
+fn objects_follow_the_tray_or_belt_that_they_are_snapped_to() -> Outcome {
     let room = Room::open("tray")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ben.run("await world.take(\"Ball\"); await world.move_to(Vector3(-0.7, 1.3, 0.15)); await world.release_grip()")?;

@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn a_digest_is_shown_as_it_is_elsewhere() {
+    fn a_digest_is_shown_in_hexadecimal() {
         assert_eq!(short_digest("-1"), "ffffffffffffffff");
         assert_eq!(short_digest("255"), "00000000000000ff");
     }

@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn an_ownership_change_by_a_non_owner_is_found() {
+    fn an_ownership_change_by_a_non_owner_is_detected() {
         assert_eq!(agreed_chain(&[&[(0, 1), (2, 0)]]), None);
     }
 }

@@ -15,7 +15,7 @@ use synced_protocol::{
 use synced_tests::{Failure, Outcome};
 use tokio::time::{Instant, sleep};
 
-use super::stranger::{ADDRESS, FORGED_LINE, Stranger, Talker, below, spawn, try_out};
+use super::stranger::{ADDRESS, FORGED_LINE, Stranger, Talker, below, run_attack, spawn};
 use crate::{raw::hello, scripted::failure};
 
 /// More than there are.
@@ -29,19 +29,19 @@ const LARGE_BYTES: usize = 15_000;
 const TREE: u32 = 5_000;
 
 pub(super) async fn try_all(stranger: &Stranger) {
-    try_out("junk at the port", throw_junk(stranger)).await;
-    try_out("changed bytes in messages", change_bytes(stranger)).await;
-    try_out("joining and leaving", join_and_leave(stranger)).await;
-    try_out("refusals", be_refused(stranger)).await;
-    try_out("hellos", repeat_hello(stranger)).await;
-    try_out("a tree that moves", move_tree(stranger)).await;
-    try_out("spawning and despawning", use_up_ids(stranger)).await;
-    try_out("nodes of scenes", take_scene(stranger)).await;
-    try_out("a full world", fill_world(stranger)).await;
-    try_out("streams", stream(stranger, 0)).await;
-    try_out("streams of another time", stream(stranger, 400_000)).await;
-    try_out("players who do not read", never_read(stranger)).await;
-    try_out("connections that watch", watch(stranger)).await;
+    run_attack("junk at the port", throw_junk(stranger)).await;
+    run_attack("changed bytes in messages", change_bytes(stranger)).await;
+    run_attack("joining and leaving", join_and_leave(stranger)).await;
+    run_attack("refusals", be_refused(stranger)).await;
+    run_attack("hellos", repeat_hello(stranger)).await;
+    run_attack("a tree that moves", move_tree(stranger)).await;
+    run_attack("spawning and despawning", use_up_ids(stranger)).await;
+    run_attack("nodes of scenes", take_scene(stranger)).await;
+    run_attack("a full world", fill_world(stranger)).await;
+    run_attack("streams", stream(stranger, 0)).await;
+    run_attack("streams of another time", stream(stranger, 400_000)).await;
+    run_attack("players who do not read", never_read(stranger)).await;
+    run_attack("connections that watch", watch(stranger)).await;
 }
 
 /// Random datagrams, half of them with the header of an Initial packet of QUIC.

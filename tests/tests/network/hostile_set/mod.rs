@@ -20,7 +20,7 @@ const LOG_LINES_MAX: usize = 1_500;
 /// Everybody shares this machine's processor. So latencies are compared with those while the same strangers attack another server, and are
 /// counted in the players' frames.
 #[test]
-fn honest_players_beside_the_hostile_set_stay_and_are_soon_as_fast_as_before() -> Outcome {
+fn honest_players_stay_connected_under_attack_and_their_latency_recovers() -> Outcome {
     let folder = folder::fresh("hostile-set")?;
     let start = |name: &str| {
         folder::make(&folder.join(name))?;

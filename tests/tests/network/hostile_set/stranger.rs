@@ -44,7 +44,7 @@ pub(super) struct Talker {
 }
 
 /// Goes on with an attack until it ends by itself, as by being cut off, or its time is over.
-pub(super) async fn try_out(name: &str, attack: impl Future<Output = Outcome>) {
+pub(super) async fn run_attack(name: &str, attack: impl Future<Output = Outcome>) {
     let ended = match timeout(ATTACK_TIME, attack).await {
         Ok(Ok(())) => "all was done".to_owned(),
         Ok(Err(error)) => error.to_string(),
