@@ -20,29 +20,29 @@ const ETHERNET_HEADER_BYTES: usize = 14;
 const IP_PROTOCOL_UDP: u8 = 17;
 const UDP_HEADER_BYTES: usize = 8;
 const IP_DONT_FRAGMENT: u16 = 0x4000;
-/// More fragments follow, or this is not the first.
+/// The bits of the IP header that mark a fragment: the More Fragments flag and the offset.
 const IP_FRAGMENT: u16 = 0x3fff;
-/// The largest packet that the kernel can hand out.
+/// The largest packet that the kernel can deliver.
 const PACKET_BYTES_MAX: usize = 128 * 1024;
 const BUFFER_BYTES: usize = 16 * 1024 * 1024;
 const POLL: Duration = Duration::from_millis(50);
 
-/// A UDP packet that was seen.
+/// A captured UDP packet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CapturedPacket {
-    /// The port that it came from.
+    /// The source port.
     pub from: u16,
-    /// The port that it went to.
+    /// The destination port.
     pub to: u16,
-    /// The bytes in it, without the headers of IP and UDP.
+    /// The payload size, without IP and UDP headers.
     pub payload_bytes: usize,
-    /// Whether it is a fragment.
+    /// Whether the packet is an IP fragment.
     pub is_fragment: bool,
     /// Whether the Don't Fragment flag is missing.
     pub may_be_fragmented: bool,
 }
 
-/// A capture that runs.
+/// A running packet capture.
 #[derive(Debug)]
 pub struct PacketCapture {
     stop: Arc<AtomicBool>,
@@ -50,10 +50,10 @@ pub struct PacketCapture {
 }
 
 impl PacketCapture {
-    /// Starts capturing before it returns.
+    /// Starts capturing. The capture is active when this returns.
     ///
     /// # Errors
-    /// When the system gives no packet socket, which needs `CAP_NET_RAW`.
+    /// Fails if a packet socket cannot be opened, which requires `CAP_NET_RAW`.
     pub fn begin() -> Outcome<Self> {
         Self::start().map_err(Failure::of("cannot capture packets (needs CAP_NET_RAW)"))
     }
@@ -62,7 +62,8 @@ impl PacketCapture {
         let protocol = Protocol::from(i32::from(ETHERTYPE_IPV4.to_be()));
         let socket = Socket::new(Domain::PACKET, Type::RAW, Some(protocol))?;
         socket.set_read_timeout(Some(POLL))?;
-        // The system may grant less; nothing is lost unless the reader falls behind by that much.
+        // The kernel may grant a smaller buffer. Packets are lost only if the reader falls behind
+        // by a full buffer.
         socket.set_recv_buffer_size(BUFFER_BYTES)?;
         let stop = Arc::<AtomicBool>::default();
         let thread = thread::spawn({
@@ -72,7 +73,7 @@ impl PacketCapture {
         Ok(Self { stop, thread })
     }
 
-    /// Ends, and returns the packets to and from `port`.
+    /// Stops capturing and returns the packets to and from `port`.
     #[must_use]
     pub fn end(self, port: u16) -> Vec<CapturedPacket> {
         self.stop.store(true, Ordering::Relaxed);
@@ -95,7 +96,8 @@ fn collect(mut socket: &Socket, stop: &AtomicBool) -> Vec<CapturedPacket> {
     packets
 }
 
-/// The UDP packet in an Ethernet frame. Of a later fragment the ports are not known, and stand as they would be read.
+/// Parses the UDP packet in an Ethernet frame. Fragments after the first have no UDP header, so
+/// their ports are meaningless.
 fn udp(frame: &[u8]) -> Option<CapturedPacket> {
     let ip = frame.get(ETHERNET_HEADER_BYTES..)?;
     let u16_at = |at: usize| Some(u16::from_be_bytes([*ip.get(at)?, *ip.get(at + 1)?]));

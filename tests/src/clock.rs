@@ -17,20 +17,20 @@ const A_SECOND: u64 = 1_000_000_000;
 pub struct Nanos(pub u64);
 
 impl Nanos {
-    /// Seconds from an earlier time to this one; 0 from a later one.
+    /// Returns the seconds since `earlier`, or 0 if `earlier` is later.
     #[must_use]
     pub const fn seconds_since(self, earlier: Self) -> f64 {
         self.0.saturating_sub(earlier.0) as f64 / A_SECOND as f64
     }
 
-    /// The time that a clock of microseconds since 1970 shows at this one, if it is not set in between: session time where the
-    /// leader is on this machine.
+    /// Converts to Unix time in microseconds, assuming that the wall clock is not adjusted. This
+    /// equals session time if the leader runs on this machine.
     #[must_use]
     pub fn unix_micros(self) -> u64 {
         unix_nanos().wrapping_add(self.0).wrapping_sub(now().0) / 1_000
     }
 
-    /// The time at which a clock of microseconds since 1970 shows `micros`, if it is not set in between.
+    /// Converts from Unix time in microseconds, assuming that the wall clock is not adjusted.
     #[must_use]
     pub fn from_unix_micros(micros: u64) -> Self {
         Self(
@@ -49,27 +49,27 @@ impl Add<Duration> for Nanos {
     }
 }
 
-/// The time now.
+/// Returns the current time.
 #[must_use]
 pub fn now() -> Nanos {
     let Timespec { tv_sec, tv_nsec } = clock_gettime(ClockId::Monotonic);
     Nanos(tv_sec.cast_unsigned() * A_SECOND + tv_nsec.cast_unsigned())
 }
 
-/// The first deadline after now in a row that `deadline` belongs to: those that have passed are skipped.
+/// Returns the first future time that is a whole number of intervals after `deadline`.
 #[must_use]
 pub fn next_deadline(deadline: Nanos, interval: Nanos) -> Nanos {
     let missed = now().0.saturating_sub(deadline.0) / interval.0;
     Nanos(deadline.0 + (missed + 1) * interval.0)
 }
 
-/// Sleeps until a time, or not at all if it has passed.
+/// Sleeps until `deadline`. Returns immediately if it has passed.
 pub fn sleep_until(deadline: Nanos) {
     let until = Timespec {
         tv_sec: (deadline.0 / A_SECOND).cast_signed(),
         tv_nsec: (deadline.0 % A_SECOND).cast_signed(),
     };
-    // A signal in between: the next deadline is as good.
+    // If a signal interrupts the sleep, the caller simply continues with its next deadline.
     let _ = clock_nanosleep_absolute(ClockId::Monotonic, &until);
 }
 

@@ -17,11 +17,11 @@ use crate::{
     server::{program, read_stats},
 };
 
-/// Timeout until a server listens.
+/// The timeout for a server to start listening.
 const START_TIME_MAX: Duration = Duration::from_secs(30);
-/// Timeout for an election, or for another state of the cluster, on a busy machine.
+/// The timeout for an election or another change of the cluster's state. Allows for a busy machine.
 pub const CLUSTER_TIME_MAX: Duration = Duration::from_secs(30);
-/// Timeout until a server has stopped.
+/// The timeout for a server to stop.
 const STOP_TIME_MAX: Duration = Duration::from_secs(20);
 const POLL: Duration = Duration::from_millis(100);
 
@@ -38,7 +38,7 @@ pub struct ClusterOptions {
 }
 
 impl ClusterOptions {
-    /// Five servers of this game and version, at free ports of this machine.
+    /// Five servers for this game and version, on free local ports.
     #[must_use]
     pub fn new(game: &str, version: &str) -> Self {
         Self {
@@ -65,7 +65,7 @@ impl ClusterOptions {
         self.servers
     }
 
-    /// Puts one server on each of these hosts, with `port` for players.
+    /// Runs one server on each of these hosts, with `port` as the client port.
     #[must_use]
     pub fn on_hosts(mut self, hosts: Vec<String>, port: u16) -> Self {
         self.hosts = hosts;
@@ -80,14 +80,15 @@ impl ClusterOptions {
         self
     }
 
-    /// Commits wait for more than half of the disks (`quorum-disk`).
+    /// Makes commits wait until a majority of the servers has written them to disk (`quorum-disk`).
     #[must_use]
     pub const fn on_disk(mut self) -> Self {
         self.durability = "quorum-disk";
         self
     }
 
-    /// Sets a configuration key for every server; keys of the section `cluster` begin with `cluster_`.
+    /// Sets a configuration key for every server; keys of the section `cluster` begin with
+    /// `cluster_`.
     #[must_use]
     pub fn set(mut self, key: &str, value: impl ToString) -> Self {
         self.settings.push((key.to_owned(), value.to_string()));
@@ -95,7 +96,7 @@ impl ClusterOptions {
     }
 }
 
-/// A cluster whose servers can run or not. Running ones are killed when it is dropped.
+/// A cluster of server processes. Dropping it kills the running servers.
 #[derive(Debug)]
 pub struct SyncedCluster {
     directory: PathBuf,
@@ -110,7 +111,7 @@ impl SyncedCluster {
     /// Creates a cluster in `folder`, starts all servers and waits for a leader.
     ///
     /// # Errors
-    /// When the program is not built, or the cluster does not come up.
+    /// Fails if `synced` is not built or the cluster does not start.
     pub fn start(folder: &Path, options: &ClusterOptions) -> Outcome<Self> {
         let mut cluster = Self::create(folder, options)?;
         for server in 1..=options.servers {
@@ -123,7 +124,7 @@ impl SyncedCluster {
     /// Creates a cluster without starting a server.
     ///
     /// # Errors
-    /// When the program is not built, or fails.
+    /// Fails if `synced` is not built or `synced cluster init` fails.
     pub fn create(folder: &Path, options: &ClusterOptions) -> Outcome<Self> {
         let directory = folder.join("cluster");
         let mut cluster = Self {
@@ -147,7 +148,7 @@ impl SyncedCluster {
         let output = cluster.run_command(&arguments)?;
         let invite = output.lines().find_map(|line| line.strip_prefix("invite "));
         cluster.invite = invite
-            .ok_or_else(|| Failure::new(format!("no invitation in {output:?}")))?
+            .ok_or_else(|| Failure::new(format!("no invite URL in {output:?}")))?
             .to_owned();
         Ok(cluster)
     }
@@ -155,16 +156,16 @@ impl SyncedCluster {
     /// Starts a server and waits until it listens.
     ///
     /// # Errors
-    /// When it runs already, or does not come up.
+    /// Fails if the server is already running or does not start.
     pub fn run(&mut self, server: u16) -> Outcome {
         let command = self.serve(server)?;
         self.run_with(server, command)
     }
 
-    /// As [`run`](Self::run), by a command that was made from [`serve`](Self::serve).
+    /// Like [`run`](Self::run), with a command derived from [`serve`](Self::serve).
     ///
     /// # Errors
-    /// As there.
+    /// See [`run`](Self::run).
     pub fn run_with(&mut self, server: u16, mut command: Command) -> Outcome {
         self.check_stopped(server)?;
         self.starts += 1;
@@ -179,10 +180,10 @@ impl SyncedCluster {
         Ok(())
     }
 
-    /// The command that runs a server.
+    /// Returns the command that runs a server.
     ///
     /// # Errors
-    /// When the program is not built.
+    /// Fails if the program is not built.
     pub fn serve(&self, server: u16) -> Outcome<Command> {
         let mut command = Command::new(program()?);
         command
@@ -195,10 +196,10 @@ impl SyncedCluster {
         Ok(command)
     }
 
-    /// Kills a server (SIGKILL), and returns the time just before.
+    /// Kills a server (SIGKILL) and returns the time just before the signal.
     ///
     /// # Errors
-    /// When it does not run, or the system refuses.
+    /// Fails if the server is not running or cannot be killed.
     pub fn kill(&mut self, server: u16) -> Outcome<Instant> {
         let mut process = self.take_process(server)?;
         let before = Instant::now();
@@ -206,10 +207,10 @@ impl SyncedCluster {
         Ok(before)
     }
 
-    /// Stops a server (SIGTERM), and waits for its end.
+    /// Stops a server (SIGTERM) and waits for it to exit.
     ///
     /// # Errors
-    /// When it does not run, or does not end well in time.
+    /// Fails if the server is not running or does not exit cleanly in time.
     pub fn stop(&mut self, server: u16) -> Outcome {
         self.take_process(server)?.stop(STOP_TIME_MAX)
     }
@@ -217,9 +218,9 @@ impl SyncedCluster {
     /// The process of a running server.
     ///
     /// # Errors
-    /// When it does not run.
+    /// Fails if the server is not running.
     pub fn process(&mut self, server: u16) -> Outcome<&mut Process> {
-        let missing = || Failure::new(format!("server {server} does not run"));
+        let missing = || Failure::new(format!("server {server} is not running"));
         self.running.get_mut(&server).ok_or_else(missing)
     }
 
@@ -229,27 +230,28 @@ impl SyncedCluster {
         self.running.keys().copied().collect()
     }
 
-    /// Removes the data of a stopped server, as if its disk was replaced.
+    /// Deletes the data of a stopped server, as if its disk had been replaced.
     ///
     /// # Errors
-    /// When it runs, or the system refuses.
+    /// Fails if the server is running or its data cannot be deleted.
     pub fn lose_disk(&self, server: u16) -> Outcome {
         self.check_stopped(server)?;
         let data = self.folder(server).join("data");
         fs::remove_dir_all(&data).map_err(Failure::of(format!("cannot remove {}", data.display())))
     }
 
-    /// Makes the data of a stopped server look as if its machine had lost power: changes the boot's id in the mark beside the data.
+    /// Simulates a power loss of a stopped server by changing the boot id in its `mark` file.
     ///
     /// # Errors
-    /// When it runs, or the file is no mark.
+    /// Fails if the server is running or the `mark` file has unexpected contents.
     pub fn lose_power(&self, server: u16) -> Outcome {
         self.check_stopped(server)?;
         let file = self.replica(server)?.join("mark");
         let mut mark = fs::read(&file).map_err(Failure::of(format!("{}", file.display())))?;
         let state = b"opened in boot ";
         let found = mark.windows(state.len()).position(|part| part == state);
-        let found = found.ok_or_else(|| Failure::new(format!("{} is no mark", file.display())))?;
+        let found =
+            found.ok_or_else(|| Failure::new(format!("{} is not a mark file", file.display())))?;
         mark[found + state.len()..].fill(b'x');
         let checksum = crc32fast::hash(&mark[4..]);
         mark[..4].copy_from_slice(&checksum.to_le_bytes());
@@ -259,7 +261,7 @@ impl SyncedCluster {
     /// The folder of a server's latest replica.
     ///
     /// # Errors
-    /// When there is none.
+    /// Fails if the server has no replica.
     pub fn replica(&self, server: u16) -> Outcome<PathBuf> {
         let data = self.folder(server).join("data");
         let files = fs::read_dir(&data).map_err(Failure::of(format!("{}", data.display())))?;
@@ -290,10 +292,10 @@ impl SyncedCluster {
         &self.invite
     }
 
-    /// An invite URL with one server only.
+    /// Returns an invite URL that lists only one server.
     ///
     /// # Errors
-    /// When the invitation does not name it.
+    /// Fails if the invite URL does not list that server.
     pub fn url_of(&self, server: u16) -> Outcome<String> {
         let index = usize::from(server).checked_sub(1);
         let parts = self
@@ -302,7 +304,7 @@ impl SyncedCluster {
             .and_then(|rest| rest.split_once('#'));
         let address = parts.and_then(|(hosts, pin)| Some((hosts.split(',').nth(index?)?, pin)));
         let (address, pin) = address.ok_or_else(|| {
-            Failure::new(format!("{} does not name server {server}", self.invite))
+            Failure::new(format!("{} does not list server {server}", self.invite))
         })?;
         Ok(format!("synced://{address}#{pin}"))
     }
@@ -310,15 +312,15 @@ impl SyncedCluster {
     /// Waits for a leader that serves players, and returns its number.
     ///
     /// # Errors
-    /// When there is none in time, with the status and logs of all servers.
+    /// Fails on timeout. The error includes the status and the logs of all servers.
     pub fn leader(&mut self) -> Outcome<u16> {
-        self.until("one leads", Self::leader_of)
+        self.until("a leader is elected", Self::leader_of)
     }
 
-    /// Waits until `find` finds something in what `synced status --json` prints.
+    /// Polls `synced status --json` until `find` returns a value for its output.
     ///
     /// # Errors
-    /// When it does not in time, with the last of it; when a server ended by itself.
+    /// Fails on timeout, with the last status, or if a server exits unexpectedly.
     pub fn until<T>(&mut self, what: &str, find: impl Fn(&Value) -> Option<T>) -> Outcome<T> {
         let deadline = Instant::now() + CLUSTER_TIME_MAX;
         loop {
@@ -335,38 +337,40 @@ impl SyncedCluster {
         }
     }
 
-    /// What `synced status --json` prints.
+    /// Returns the output of `synced status --json`.
     ///
     /// # Errors
-    /// When it prints no JSON.
+    /// Fails if the output is not JSON.
     pub fn status(&self) -> Outcome<Value> {
         let output = self.command(&["status", "--json"])?.output();
         let output = output.map_err(Failure::of("synced status"))?;
         serde_json::from_slice(&output.stdout).map_err(|error| {
             let stderr = String::from_utf8_lossy(&output.stderr);
-            Failure::new(format!("synced status prints no JSON: {error}")).with("it says", &stderr)
+            Failure::new(format!("the output of synced status is not JSON: {error}"))
+                .with("output", &stderr)
         })
     }
 
-    /// The state of one server in the cluster, from a status; null when it did not answer.
+    /// Returns one server's cluster state from a status, or null if the server did not respond.
     #[must_use]
     pub fn answer(status: &Value, server: u16) -> &Value {
         &server_stats(status, server)["cluster"]
     }
 
-    /// The last change in the world of a server, from a status.
+    /// Returns the log index of a server's world from a status.
     #[must_use]
     pub fn log_index(status: &Value, server: u16) -> Option<u64> {
         server_stats(status, server)["log_index"].as_u64()
     }
 
-    /// The leader that serves players, by a status.
+    /// Returns the serving leader from a status.
     #[must_use]
     pub fn leader_of(status: &Value) -> Option<u16> {
         u16::try_from(status["leader"].as_u64()?).ok()
     }
 
-    /// Whether a server follows or leads in this term or a later one. On a busy machine it may lead again.
+    /// Returns whether a server is follower or leader in term `since` or later. On a busy machine a
+    /// former leader may be elected again.
     #[must_use]
     pub fn takes_part(status: &Value, server: u16, since: u64) -> bool {
         let answer = Self::answer(status, server);
@@ -377,7 +381,7 @@ impl SyncedCluster {
     /// The latest statistics file of a server.
     ///
     /// # Errors
-    /// When the file cannot be read.
+    /// Fails if the file cannot be read.
     pub fn stats(&self, server: u16) -> Outcome<Value> {
         read_stats(&self.folder(server).join("stats.json"))
     }
@@ -385,7 +389,7 @@ impl SyncedCluster {
     /// Runs `synced` with these arguments for this cluster, and returns its output.
     ///
     /// # Errors
-    /// When it ends with an error, with its standard error.
+    /// Fails if the command exits with an error. The error includes its standard error.
     pub fn run_command(&self, arguments: &[&str]) -> Outcome<String> {
         let output = self.command(arguments)?.output();
         let output = output.map_err(Failure::of(format!("synced {}", arguments.join(" "))))?;
@@ -398,13 +402,13 @@ impl SyncedCluster {
             arguments.join(" "),
             output.status
         );
-        Err(Failure::new(text).with("it says", &stderr))
+        Err(Failure::new(text).with("output", &stderr))
     }
 
     /// A `synced` command for this cluster, not started yet.
     ///
     /// # Errors
-    /// When the program is not built.
+    /// Fails if the program is not built.
     pub fn command(&self, arguments: &[&str]) -> Outcome<Command> {
         let mut command = Command::new(program()?);
         command
@@ -417,7 +421,7 @@ impl SyncedCluster {
     /// Stops all running servers, the leader last.
     ///
     /// # Errors
-    /// When one does not end well.
+    /// Fails if a process does not exit cleanly.
     pub fn end(mut self) -> Outcome {
         let leader = Self::leader_of(&self.status()?);
         let mut all = self.running();
@@ -433,14 +437,14 @@ impl SyncedCluster {
     }
 
     fn take_process(&mut self, server: u16) -> Outcome<Process> {
-        let missing = || Failure::new(format!("server {server} does not run"));
+        let missing = || Failure::new(format!("server {server} is not running"));
         self.running.remove(&server).ok_or_else(missing)
     }
 
     fn all_run(&mut self) -> Outcome {
         for process in self.running.values_mut() {
             if let Some(status) = process.try_wait()? {
-                return Err(process.failure(&format!("ended by itself ({status})")));
+                return Err(process.failure(&format!("exited unexpectedly ({status})")));
             }
         }
         Ok(())

@@ -1,4 +1,5 @@
-//! The code in the documentation: pages of the addon, and the class help in the extension's doc comments.
+//! Extracts code blocks from the addon's guides and from the class reference in the extension's doc
+//! comments.
 
 use std::{
     fs,
@@ -14,17 +15,17 @@ const CLASS_FOLDER: &str = "rust/godot/src/classes";
 /// A code block.
 #[derive(Debug)]
 pub struct CodeBlock {
-    /// The file in the repository, and the line before the code.
+    /// The file's path in the repository and the number of the line before the code.
     pub origin: String,
-    /// Without the margin that it has in the file.
+    /// The code, without indentation or comment markers.
     pub code: String,
 }
 
 impl CodeBlock {
-    /// All GDScript of the documentation.
+    /// Returns every GDScript block in the documentation.
     ///
     /// # Errors
-    /// When a file cannot be read.
+    /// Fails if a file cannot be read.
     pub fn all() -> Outcome<Vec<Self>> {
         let mut files = PAGES.map(PathBuf::from).to_vec();
         list_files(Path::new(PAGE_FOLDER), "md", &mut files)?;
@@ -42,10 +43,10 @@ impl CodeBlock {
         Ok(blocks)
     }
 
-    /// The first one of a page that contains a text.
+    /// Returns the first block on `page` that contains `text`.
     ///
     /// # Errors
-    /// When there is none.
+    /// Fails if there is no such block.
     pub fn find(page: &str, text: &str) -> Outcome<Self> {
         let mut blocks = Self::all()?.into_iter();
         blocks
@@ -53,10 +54,10 @@ impl CodeBlock {
             .ok_or_else(|| Failure::new(format!("{page} has no code with \"{text}\"")))
     }
 
-    /// The first one of a page in another language, as the page calls it, that contains a text.
+    /// Returns the first block on `page` that is tagged with `language` and contains `content`.
     ///
     /// # Errors
-    /// When there is none.
+    /// Fails if there is no such block.
     pub fn in_language(page: &str, language: &str, content: &str) -> Outcome<Self> {
         let text =
             fs::read_to_string(folder::repository().join(page)).map_err(Failure::of(page))?;
@@ -65,7 +66,8 @@ impl CodeBlock {
         found.ok_or_else(|| Failure::new(format!("{page} has no {language} with {content}")))
     }
 
-    /// A whole script. What is only a part of one is completed: it can use what `base` has.
+    /// Returns the block as a complete script. A fragment is wrapped in a script that extends
+    /// `base`.
     #[must_use]
     pub fn script(&self, base: &str) -> String {
         let has = |start: &str| self.code.lines().any(|line| line.starts_with(start));
@@ -104,7 +106,7 @@ fn in_text(file: &str, text: &str, language: &str) -> Vec<CodeBlock> {
         if start.strip_prefix("```") != Some(language) {
             continue;
         }
-        // As far as the line that opens the block is indented, with what marks a comment.
+        // The indentation of the opening line, including any comment marker.
         let margin = line.len() - start.len();
         let inside = lines.by_ref().map(|(_, line)| line);
         let inside = inside.take_while(|line| !line.ends_with("```"));

@@ -1,7 +1,7 @@
-//! The TCP connection by which a test controls a Godot player.
+//! The TCP connection through which a test controls a Godot player.
 //!
-//! The player connects to a port of this machine. A request is one line of JSON with a piece of GDScript; the response is one line
-//! of JSON: `{"value": ...}` or `{"error": "..."}`.
+//! The player connects to a local port. A request is one line of JSON that contains GDScript. The
+//! response is one line of JSON: `{"value": ...}` or `{"error": "..."}`.
 
 use std::{
     io::{self, BufRead, BufReader, Write},
@@ -14,29 +14,29 @@ use serde_json::{Value, json};
 
 use crate::{Failure, Outcome, process::Process};
 
-/// Timeout of a response, beyond the time that the request itself may take.
+/// The timeout for a response, in addition to the time that the request itself may take.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(20);
 const POLL: Duration = Duration::from_millis(10);
 
-/// What a player does with a piece of GDScript.
+/// How a player executes a piece of GDScript.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ScriptRequest {
     /// Runs statements, which may await.
     Run,
     /// Returns the value of an expression.
     Get,
-    /// Evaluates an expression once a frame until it is true.
+    /// Evaluates an expression once per frame until it is true.
     Until {
         /// The timeout.
         time_max: Duration,
     },
 }
 
-/// The test's side before the player has connected.
+/// Listens for a player's control connection.
 #[derive(Debug)]
 pub struct ControlListener(TcpListener);
 
-/// The test's side.
+/// The test's end of a control connection.
 #[derive(Debug)]
 pub struct ControlConnection {
     requests: TcpStream,
@@ -44,10 +44,10 @@ pub struct ControlConnection {
 }
 
 impl ControlListener {
-    /// Listens on a free port of this machine.
+    /// Listens on a free local port.
     ///
     /// # Errors
-    /// When the system gives none.
+    /// Fails if no port can be bound.
     pub fn bind() -> Outcome<Self> {
         let bound = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|listener| {
             listener.set_nonblocking(true)?;
@@ -55,24 +55,24 @@ impl ControlListener {
         });
         bound
             .map(Self)
-            .map_err(Failure::of("a port for a player's control"))
+            .map_err(Failure::of("cannot bind the control port"))
     }
 
-    /// The port.
+    /// Returns the port that the listener is bound to.
     ///
     /// # Errors
-    /// When the system does not know.
+    /// Fails if the socket's address cannot be read.
     pub fn port(&self) -> Outcome<u16> {
         self.0
             .local_addr()
             .map(|address| address.port())
-            .map_err(Failure::of("the port of a player's control"))
+            .map_err(Failure::of("cannot read the control port"))
     }
 
     /// Waits until the player connects.
     ///
     /// # Errors
-    /// When the player ends before, or the time is over.
+    /// Fails on timeout or if the player exits first.
     pub fn accept(self, player: &mut Process, time_max: Duration) -> Outcome<ControlConnection> {
         let deadline = Instant::now() + time_max;
         loop {
@@ -82,16 +82,18 @@ impl ControlListener {
                         .map_err(Failure::of("a player's control"));
                 }
                 Err(error) if error.kind() != io::ErrorKind::WouldBlock => {
-                    return Err(player.failure(&format!("cannot be controlled: {error}")));
+                    return Err(player.failure(&format!("control connection failed: {error}")));
                 }
                 Err(_) => {}
             }
             if let Some(status) = player.try_wait()? {
-                return Err(player.failure(&format!("ended ({status}) before it asked what to do")));
+                return Err(player.failure(&format!(
+                    "exited ({status}) before it opened the control connection"
+                )));
             }
             if Instant::now() > deadline {
                 return Err(player.failure(&format!(
-                    "did not ask what to do within {} s",
+                    "did not open the control connection within {} s",
                     time_max.as_secs()
                 )));
             }
@@ -110,10 +112,10 @@ impl ControlConnection {
         })
     }
 
-    /// Sends a request. Each wants its [`receive`](Self::receive) before the next.
+    /// Sends a request. Call [`receive`](Self::receive) before sending the next one.
     ///
     /// # Errors
-    /// When the player is gone.
+    /// Fails if the connection is closed.
     pub fn send(&mut self, request: ScriptRequest, script: &str) -> io::Result<()> {
         let (name, time_max) = match request {
             ScriptRequest::Run => ("run", Duration::ZERO),
@@ -129,7 +131,7 @@ impl ControlConnection {
     /// Waits for the response to the last request: a value, or the player's error.
     ///
     /// # Errors
-    /// When the player is gone or does not respond in time.
+    /// Fails if the connection is closed or the player does not respond in time.
     pub fn receive(&mut self) -> io::Result<Result<Value, String>> {
         let mut line = String::new();
         if self.answers.read_line(&mut line)? == 0 {

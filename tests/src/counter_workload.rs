@@ -1,4 +1,5 @@
-//! A workload for clusters: one player writes numbers that count up, another checks that each arrives once and in order.
+//! A workload for clusters: one player writes increasing numbers, and another checks that each
+//! arrives exactly once and in order.
 
 use std::{
     sync::{
@@ -24,11 +25,11 @@ use synced_protocol::{
 
 use crate::{Failure, Outcome, headless::HeadlessPlayer};
 
-/// Timeout for the last confirmations, on a busy machine.
+/// The timeout for the last confirmations. Allows for a busy machine.
 const SETTLE_TIME_MAX: Duration = Duration::from_secs(30);
 /// How often the players poll for events.
 const POLL: Duration = Duration::from_millis(1);
-/// The one property of a node that [`spawn`] makes.
+/// The only property of a node created by [`spawn`].
 pub const NUMBER: PropertyId = PropertyId(0);
 
 /// Two players who write and read until the workload ends.
@@ -38,7 +39,7 @@ pub struct CounterWorkload {
     thread: JoinHandle<Outcome<CounterHistory>>,
 }
 
-/// What the two players saw.
+/// The events that the two players observed.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct CounterHistory {
     /// When each number was confirmed to its writer, in local time; the first number is 1.
@@ -47,21 +48,23 @@ pub struct CounterHistory {
     pub seen: Vec<u64>,
     /// Every event of either player that a game would show as an error.
     pub errors: Vec<String>,
-    /// The `ServerChanged` events of both players.
+    /// The number of `ServerChanged` events of both players.
     pub server_changes: usize,
     /// How often either player lost its connection and reconnected.
     pub reconnects: usize,
 }
 
 impl CounterWorkload {
-    /// Joins with the writer at the first URL and the watcher at the second, and writes a number every `interval`.
+    /// Joins with the writer at the first URL and the watcher at the second, and writes a number
+    /// every `interval`.
     ///
     /// # Errors
-    /// When either cannot join, or when the interval exceeds the client's proposal rate, whose queue would add latency.
+    /// Fails if a player cannot join, or if `interval` exceeds the client's proposal rate limit,
+    /// because queuing would add latency.
     pub fn begin(urls: [&str; 2], game: (&str, &str), interval: Duration) -> Outcome<Self> {
         if interval * PROPOSALS_PER_SECOND_MAX < Duration::from_secs(1) {
             return Err(Failure::new(format!(
-                "a write each {interval:?} is more than {PROPOSALS_PER_SECOND_MAX} a second"
+                "one write every {interval:?} exceeds {PROPOSALS_PER_SECOND_MAX} proposals per second"
             )));
         }
         let join = |url, name| HeadlessPlayer::join(url, config(game, name));
@@ -83,7 +86,7 @@ impl CounterWorkload {
         })
     }
 
-    /// The count of confirmed numbers.
+    /// Returns how many numbers have been confirmed.
     #[must_use]
     pub fn confirmed(&self) -> u64 {
         self.confirmed.load(Ordering::Relaxed)
@@ -92,7 +95,7 @@ impl CounterWorkload {
     /// Waits until this many more numbers are confirmed.
     ///
     /// # Errors
-    /// When they are not in time.
+    /// Fails on timeout or if the workload has stopped.
     pub fn wait_for_more(&self, more: u64) -> Outcome {
         let goal = self.confirmed() + more;
         let deadline = Instant::now() + SETTLE_TIME_MAX;
@@ -103,7 +106,7 @@ impl CounterWorkload {
             if Instant::now() > deadline {
                 let confirmed = self.confirmed();
                 return Err(Failure::new(format!(
-                    "{confirmed} confirmed, and not {goal} within {} s",
+                    "only {confirmed} of {goal} writes were confirmed within {} s",
                     SETTLE_TIME_MAX.as_secs()
                 )));
             }
@@ -115,7 +118,7 @@ impl CounterWorkload {
     /// Stops writing, and waits until every number is confirmed and seen.
     ///
     /// # Errors
-    /// When a player's session has ended.
+    /// Fails if a player's session has ended.
     pub fn end(self) -> Outcome<CounterHistory> {
         self.stop.store(true, Ordering::Relaxed);
         let ended = self.thread.join();
@@ -124,10 +127,11 @@ impl CounterWorkload {
 }
 
 impl CounterHistory {
-    /// Checks that each number was confirmed, and seen once and in order, and that there was no error.
+    /// Checks that each number was confirmed, and seen once and in order, and that there was no
+    /// error.
     ///
     /// # Errors
-    /// What was not so.
+    /// Describes the first violated condition.
     pub fn check(&self) -> Outcome {
         if !self.errors.is_empty() {
             return Err(
@@ -141,39 +145,38 @@ impl CounterHistory {
             .zip(1..)
             .find(|(seen, number)| *seen != number);
         match wrong {
-            Some((seen, number)) => Err(Failure::new(format!(
-                "{seen} was seen where {number} was due"
-            ))),
+            Some((seen, number)) => Err(Failure::new(format!("expected {number}, but saw {seen}"))),
             None if self.seen.len() as u64 != written => {
                 let seen = self.seen.len();
                 Err(Failure::new(format!(
-                    "{written} were confirmed and {seen} seen"
+                    "{written} writes were confirmed, but {seen} were seen"
                 )))
             }
             None => Ok(()),
         }
     }
 
-    /// The time without a confirmation after a server was killed at `at`: from its last confirmation to the next leader's first.
+    /// Returns the time from the last confirmation of a server killed at `at` to the first
+    /// confirmation of the next leader.
     #[must_use]
     pub fn gap_at(&self, at: Micros) -> Option<Micros> {
         self.gap_between(at, at + IN_FLIGHT_TIME_MAX)
     }
 
-    /// The longest time without a confirmation that ended after `since`: from the last one before it to the first one after.
+    /// Returns the longest gap between two confirmations that ends after `since`.
     #[must_use]
     pub fn gap_after(&self, since: Micros) -> Option<Micros> {
         self.gap_between(since, Micros(u64::MAX))
     }
 
-    /// When the first confirmation came after a moment.
+    /// Returns the time of the first confirmation after `since`.
     #[must_use]
     pub fn first_after(&self, since: Micros) -> Option<Micros> {
         let index = self.confirmed_at.partition_point(|at| *at <= since);
         self.confirmed_at.get(index).copied()
     }
 
-    /// As [`gap_after`](Self::gap_after), of those that began before `until`.
+    /// Like [`gap_after`](Self::gap_after), but only for gaps that begin before `until`.
     #[must_use]
     pub fn gap_between(&self, since: Micros, until: Micros) -> Option<Micros> {
         let pairs = self.confirmed_at.windows(2);
@@ -184,7 +187,7 @@ impl CounterHistory {
     }
 }
 
-/// How long after a server's end its last packets may still arrive.
+/// How long packets may still arrive from a server after it was killed.
 const IN_FLIGHT_TIME_MAX: Micros = Micros::from_millis(50);
 
 struct Players {
@@ -238,7 +241,7 @@ impl Players {
     fn listen(&mut self, node: NodeId) -> Outcome {
         while let Some(event) = self.writer.next_event() {
             match event {
-                // The first is that the node is there.
+                // The first commit is the node's spawn.
                 SessionEvent::CommitEnd(end) if end.own.is_some_and(|seq| seq.0 > 1) => {
                     self.history.confirmed_at.push(end.received_at);
                 }
@@ -272,18 +275,20 @@ impl CounterHistory {
         match event {
             SessionEvent::Ended(EndReason::Left) => {}
             SessionEvent::Ended(reason) => {
-                return Err(Failure::new(format!("{who} was thrown out: {reason:?}")));
+                return Err(Failure::new(format!("{who} was disconnected: {reason:?}")));
             }
             SessionEvent::Rejected { seq, reason } => self
                 .errors
                 .push(format!("{who}: {seq} rejected: {reason:?}")),
             SessionEvent::OutcomeUnknown { seq } => self
                 .errors
-                .push(format!("{who}: what became of {seq} is not known")),
+                .push(format!("{who}: the outcome of {seq} is unknown")),
             SessionEvent::ServerChanged { .. } => self.server_changes += 1,
             SessionEvent::Reconnecting { attempt: 1, .. } => self.reconnects += 1,
             SessionEvent::Joined(joined) if joined.resumed => {}
-            SessionEvent::Joined(_) => self.errors.push(format!("{who}: had to join anew")),
+            SessionEvent::Joined(_) => self
+                .errors
+                .push(format!("{who}: had to rejoin instead of resuming")),
             _ => {}
         }
         Ok(())

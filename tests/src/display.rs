@@ -1,18 +1,19 @@
-//! A display without a screen, with a hand for its mouse.
+//! A virtual X display, and a tool that moves its mouse.
 
 use std::path::{Path, PathBuf};
 
 use crate::{Outcome, setup};
 
-/// Fetches what `scripts/setup-display` tells of if it is not there, and returns its folder.
+/// Runs `scripts/setup-display`, which downloads the display if necessary, and returns its folder.
 ///
 /// # Errors
-/// When it cannot be fetched.
+/// Fails if the download fails.
 pub fn find() -> Outcome<PathBuf> {
     setup::path("setup-display")
 }
 
-/// The program that moves the mouse of a display, in the folder that [`find`] returns.
+/// Returns the path of the tool that moves the mouse. `display` is the folder that [`find`]
+/// returns.
 #[must_use]
 pub fn mouse(display: &Path) -> PathBuf {
     display.join("programs/xdotool")

@@ -1,8 +1,8 @@
-//! Repeated values: median, quantiles and range.
+//! The median, quantiles and range of repeated measurements.
 
 use std::fmt;
 
-/// The values of one figure, sorted.
+/// The sorted values of one metric.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Distribution(Vec<f64>);
 
@@ -21,7 +21,7 @@ impl Distribution {
         self.0.insert(index, value);
     }
 
-    /// The value that this share of all values (0 to 1) does not exceed; NaN without any.
+    /// Returns the quantile for `share` (0 to 1), or NaN if there are no values.
     #[must_use]
     pub fn quantile(&self, share: f64) -> f64 {
         let last = self.0.len().saturating_sub(1);
@@ -29,32 +29,32 @@ impl Distribution {
         self.0.get(index).copied().unwrap_or(f64::NAN)
     }
 
-    /// The middle value.
+    /// Returns the median.
     #[must_use]
     pub fn median(&self) -> f64 {
         self.quantile(0.5)
     }
 
-    /// The mean; NaN without any.
+    /// Returns the mean, or NaN if there are no values.
     #[must_use]
     pub fn mean(&self) -> f64 {
         self.0.iter().sum::<f64>() / self.0.len() as f64
     }
 
-    /// How many values are larger than this one.
+    /// Returns the number of values greater than `value`.
     #[must_use]
     pub fn count_above(&self, value: f64) -> usize {
         self.0.len() - self.0.partition_point(|other| *other <= value)
     }
 
-    /// How many values there are.
+    /// Returns the number of values.
     #[must_use]
     pub const fn count(&self) -> usize {
         self.0.len()
     }
 }
 
-/// The median and, of several values, the range.
+/// Shows the median, and the range if there are several values.
 impl fmt::Display for Distribution {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [min, median, max] = [0.0, 0.5, 1.0].map(|share| self.quantile(share));

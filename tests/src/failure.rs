@@ -1,4 +1,4 @@
-//! The error type of the tests and the demo: text for people.
+//! The error type of the tests and the demo: a human-readable message.
 
 use std::{
     fmt,
@@ -8,14 +8,14 @@ use std::{
 
 use synced_bench::BenchError;
 
-/// An error as text of one or more lines.
+/// An error message of one or more lines.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Failure(String);
 
-/// A result that fails with a text.
+/// A result whose error is a [`Failure`].
 pub type Outcome<T = ()> = Result<T, Failure>;
 
-/// The exit code of a program, after printing the error.
+/// Prints the error, if any, and returns the program's exit code.
 pub fn exit_code(outcome: Outcome) -> ExitCode {
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
@@ -26,22 +26,23 @@ pub fn exit_code(outcome: Outcome) -> ExitCode {
     }
 }
 
-/// Prints a line although the test harness captures what tests print.
+/// Prints a line, bypassing the test harness's output capture.
 ///
 /// # Errors
-/// When standard error is closed.
+/// Fails if standard error is closed.
 pub fn print_uncaptured(text: &str) -> Outcome {
     writeln!(io::stderr(), "{text}").map_err(Failure::of("standard error"))
 }
 
 impl Failure {
-    /// A failure with this text.
+    /// Creates a failure with this message.
     pub fn new(text: impl Into<String>) -> Self {
         Self(text.into())
     }
 
-    /// A measurement that the machine disturbed too much to be judged. The test does not pass;
-    /// `scripts/test` reports it as skipped if `scripts/lib/suites.sh` lists it as a measurement.
+    /// Creates the failure for a measurement that machine load has invalidated. The test does not
+    /// pass. `scripts/test` reports it as skipped if `scripts/lib/suites.sh` lists it as a
+    /// measurement.
     pub fn inconclusive(reason: impl fmt::Display) -> Self {
         Self(format!("INCONCLUSIVE: {reason}"))
     }
@@ -51,7 +52,7 @@ impl Failure {
         move |error| Self(format!("{action}: {error}"))
     }
 
-    /// The same failure with lines below it that help to understand it.
+    /// Appends a section with diagnostic details to the message.
     #[must_use]
     pub fn with(self, heading: &str, lines: &str) -> Self {
         Self(format!("{self}\n--- {heading} ---\n{}", lines.trim_end()))
@@ -64,7 +65,7 @@ impl fmt::Display for Failure {
     }
 }
 
-/// The plain text, since a test that returns a failure prints it with `Debug`.
+/// Shows the plain message, because the test harness prints a returned error with `Debug`.
 impl fmt::Debug for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)

@@ -8,7 +8,7 @@ use std::{
 
 use crate::{Failure, Outcome};
 
-/// The repository's own folder.
+/// Returns the root of the repository.
 #[must_use]
 pub fn repository() -> PathBuf {
     let tests = Path::new(env!("CARGO_MANIFEST_DIR"));
@@ -18,17 +18,17 @@ pub fn repository() -> PathBuf {
 /// Cargo's target folder.
 ///
 /// # Errors
-/// As [`profile`].
+/// See [`profile`].
 pub fn target() -> Outcome<PathBuf> {
     let mut folder = profile()?;
     folder.pop();
     Ok(folder)
 }
 
-/// The folder of the profile that the running program was built with, `TARGET/PROFILE`: the program lies there or below.
+/// Returns `TARGET/PROFILE`, the build folder that contains the running program.
 ///
 /// # Errors
-/// When it lies elsewhere.
+/// Fails if the program is not in such a folder.
 pub fn profile() -> Outcome<PathBuf> {
     let program = env::current_exe().map_err(Failure::of("the running program"))?;
     let profile = program.ancestors().skip(1).find(|folder| {
@@ -38,16 +38,17 @@ pub fn profile() -> Outcome<PathBuf> {
     });
     profile.map(Path::to_path_buf).ok_or_else(|| {
         Failure::new(format!(
-            "{} is not in a target folder of cargo",
+            "{} is not in cargo's target folder",
             program.display()
         ))
     })
 }
 
-/// An empty folder for one test. It stays until the test's next run, so that a failure can be examined.
+/// Creates an empty folder for one test. The folder is kept until the test's next run, so that a
+/// failure can be examined.
 ///
 /// # Errors
-/// When the folder cannot be emptied or made.
+/// Fails if the folder cannot be emptied or created.
 pub fn fresh(name: &str) -> Outcome<PathBuf> {
     let folder = target()?.join("runs").join(name);
     if folder.exists() {
@@ -58,19 +59,19 @@ pub fn fresh(name: &str) -> Outcome<PathBuf> {
     Ok(folder)
 }
 
-/// Makes a folder and those above it.
+/// Creates a folder and its parents.
 ///
 /// # Errors
-/// When the system refuses.
+/// Fails if the folder cannot be created.
 pub fn make(folder: &Path) -> Outcome {
-    fs::create_dir_all(folder).map_err(Failure::of(format!("cannot make {}", folder.display())))
+    fs::create_dir_all(folder).map_err(Failure::of(format!("cannot create {}", folder.display())))
 }
 
-/// Copies the files of a folder that are missing in another, or older there. Links to folders stay links, to where they lead now: the
-/// repository may have been moved or copied, with the folders of its tests.
+/// Copies the files in `from` that are missing or older in `to`. Symbolic links to folders are
+/// recreated with their current targets, because the repository may have been moved or copied.
 ///
 /// # Errors
-/// When the system refuses.
+/// Returns the first I/O error.
 pub fn copy_changed(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {

@@ -17,9 +17,9 @@ use crate::{
     server::{ServerOptions, SyncedServer},
 };
 
-/// The name of the players' project.
+/// The name of the players' Godot project.
 pub const GAME_NAME: &str = "SyncedNode end-to-end tests";
-/// Its version.
+/// The version of the players' Godot project.
 pub const GAME_VERSION: &str = "1";
 
 /// The options of a server for the players' game.
@@ -37,24 +37,24 @@ pub struct GameSession {
     conditions: Conditions,
     /// The address and certificate fingerprint of the hosting player, in a hosted session.
     host: OnceLock<(SocketAddr, String)>,
-    /// One for each connection with an emulated network.
+    /// One relay for each connection with emulated network conditions.
     relays: Mutex<Vec<Relay>>,
 }
 
 impl GameSession {
-    /// Starts a session for a test of this name. Under hosted conditions the first player to join
-    /// is its host, and the dedicated server stays unused.
+    /// Starts a session for the test called `name`. Under hosted conditions, the first player to
+    /// join is the host, and the dedicated server is unused.
     ///
     /// # Errors
-    /// When there is no Godot, no extension or no server, or the server does not come up.
+    /// Fails if Godot, the extension or `synced` is missing, or if the server does not start.
     pub fn begin(name: &str) -> Outcome<Self> {
         Self::start(name, &game_server(), Conditions::current()?)
     }
 
-    /// As [`begin`](Self::begin), but always hosted.
+    /// Like [`begin`](Self::begin), but always hosted.
     ///
     /// # Errors
-    /// As there.
+    /// See [`begin`](Self::begin).
     pub fn begin_hosted(name: &str) -> Outcome<Self> {
         let conditions = Conditions {
             is_hosted: true,
@@ -63,19 +63,19 @@ impl GameSession {
         Self::start(name, &game_server(), conditions)
     }
 
-    /// As [`begin`](Self::begin), but never hosted. For scenarios that use the
-    /// [`server`](Self::server), or that go on after their first player has left.
+    /// Like [`begin`](Self::begin), but never hosted. For scenarios that use the
+    /// [`server`](Self::server) or continue after their first player has left.
     ///
     /// # Errors
-    /// As there.
+    /// See [`begin`](Self::begin).
     pub fn begin_dedicated(name: &str) -> Outcome<Self> {
         Self::begin_with(name, &game_server())
     }
 
-    /// As [`begin_dedicated`](Self::begin_dedicated), with other server options.
+    /// Like [`begin_dedicated`](Self::begin_dedicated), with custom server options.
     ///
     /// # Errors
-    /// As there.
+    /// See [`begin`](Self::begin).
     pub fn begin_with(name: &str, options: &ServerOptions) -> Outcome<Self> {
         let conditions = Conditions {
             is_hosted: false,
@@ -102,10 +102,10 @@ impl GameSession {
         })
     }
 
-    /// Kills the server, and starts it again at the same address.
+    /// Kills the server and restarts it at the same address.
     ///
     /// # Errors
-    /// When it does not come up.
+    /// Fails if the server does not start.
     pub fn restart_server(mut self, options: &ServerOptions) -> Outcome<Self> {
         let options = options.clone().at(self.server.address());
         drop(self.server);
@@ -131,7 +131,7 @@ impl GameSession {
         &self.server
     }
 
-    /// The server, to wait for what its log tells.
+    /// Returns the server mutably, for example to wait for a line in its log.
     pub const fn server_mut(&mut self) -> &mut SyncedServer {
         &mut self.server
     }
@@ -142,10 +142,10 @@ impl GameSession {
         &self.folder
     }
 
-    /// Starts a player who opens a scene and is in no session yet.
+    /// Starts a player that opens a scene but does not join a session.
     ///
     /// # Errors
-    /// When it does not start.
+    /// Fails if the player does not start.
     pub fn open(&self, name: &str, scene: &str) -> Outcome<Player> {
         open_players(&self.godot, &self.folder, &[name], scene)?
             .pop()
@@ -155,17 +155,17 @@ impl GameSession {
     /// Starts a player who opens a scene and joins the server.
     ///
     /// # Errors
-    /// When it does not start or cannot join.
+    /// Fails if the player does not start or cannot join.
     pub fn join(&self, name: &str, scene: &str) -> Outcome<Player> {
         let mut player = self.open(name, scene)?;
         self.connect(&mut player)?;
         Ok(player)
     }
 
-    /// Starts several players at once, who open a scene and then join one by one.
+    /// Starts several players in parallel. They open a scene and then join one at a time.
     ///
     /// # Errors
-    /// As [`join`](Self::join).
+    /// See [`join`](Self::join).
     pub fn join_all<const N: usize>(&self, names: [&str; N], scene: &str) -> Outcome<[Player; N]> {
         let mut players = open_players(&self.godot, &self.folder, &names, scene)?;
         players
@@ -173,13 +173,13 @@ impl GameSession {
             .try_for_each(|player| self.connect(player))?;
         players
             .try_into()
-            .map_err(|_| Failure::new("not as many players as names"))
+            .map_err(|_| Failure::new("the number of players does not match the number of names"))
     }
 
-    /// Joins the server with a player who has opened a scene.
+    /// Connects a player that has opened a scene to the server.
     ///
     /// # Errors
-    /// When it cannot join.
+    /// Fails if the player cannot join.
     pub fn connect(&self, player: &mut Player) -> Outcome {
         if !self.is_hosted() {
             return self.connect_by(self.server.address(), player);
@@ -191,10 +191,11 @@ impl GameSession {
         join_url(player, &format!("synced://{address}#{fingerprint}"))
     }
 
-    /// As [`connect`](Self::connect), by another address that leads to the dedicated server.
+    /// Like [`connect`](Self::connect), through another address of the dedicated server, such as a
+    /// relay.
     ///
     /// # Errors
-    /// As there, and in a hosted session.
+    /// Fails if the player cannot join or the session is hosted.
     pub fn connect_by(&self, address: SocketAddr, player: &mut Player) -> Outcome {
         if self.is_hosted() {
             return Err(Failure::new(
@@ -216,7 +217,8 @@ impl GameSession {
         Ok(())
     }
 
-    /// The address that leads one player to `server` through the network of the conditions.
+    /// Returns an address through which one player reaches `server` under the current network
+    /// conditions.
     fn behind_network(&self, server: SocketAddr) -> Outcome<SocketAddr> {
         let Some(network) = self.conditions.network() else {
             return Ok(server);
@@ -228,10 +230,10 @@ impl GameSession {
         Ok(address)
     }
 
-    /// Ends all players in order, a host last, then the server.
+    /// Quits all players in order, with a host last, and then stops the server.
     ///
     /// # Errors
-    /// When one does not end well: see [`Player::quit`] and [`SyncedServer::stop`].
+    /// Fails if a process does not exit cleanly. See [`Player::quit`] and [`SyncedServer::stop`].
     pub fn end(self, players: impl IntoIterator<Item = Player>) -> Outcome {
         let mut host = None;
         for mut player in players {
@@ -251,10 +253,10 @@ fn join_url(player: &mut Player, url: &str) -> Outcome {
     player.until("SyncedSession.is_joined()")
 }
 
-/// Starts players in parallel, who open a scene.
+/// Starts players in parallel and opens a scene in each.
 ///
 /// # Errors
-/// When one does not start or cannot open the scene.
+/// Fails if a player does not start or cannot open the scene.
 pub fn open_players(
     godot: &Godot,
     folder: &Path,
@@ -275,10 +277,11 @@ pub fn open_players(
         .collect()
 }
 
-/// Waits until all proposals of `players` are resolved and all see the same tree; returns its digest.
+/// Waits until all proposals of `players` are resolved and all see the same tree; returns its
+/// digest.
 ///
 /// # Errors
-/// When they do not in time, with the differences.
+/// Fails on timeout. The error lists the differences.
 pub fn wait_for_same_tree(players: &mut [Player]) -> Outcome<String> {
     match poll_until_equal(players, "digest()")? {
         Ok(digest) => Ok(digest),
@@ -290,17 +293,18 @@ pub fn wait_for_same_tree(players: &mut [Player]) -> Outcome<String> {
     }
 }
 
-/// Waits until all proposals of `players` are resolved and a GDScript expression, which has to be text, is the same for all and stays it.
+/// Waits until all proposals of `players` are resolved and a GDScript string expression has the
+/// same stable value for all of them.
 ///
 /// # Errors
-/// When it does not in time, with what each has.
+/// Fails on timeout. The error lists each player's value.
 pub fn wait_until_equal(players: &mut [Player], expression: &str) -> Outcome<String> {
     poll_until_equal(players, expression)?.map_err(|seen| {
-        Failure::new("the players see different things").with(expression, &seen.join("\n"))
+        Failure::new("the players see different values").with(expression, &seen.join("\n"))
     })
 }
 
-/// The last values where they differ to the end.
+/// Returns the common value, or each player's last value on timeout.
 fn poll_until_equal(
     players: &mut [Player],
     expression: &str,
@@ -322,7 +326,7 @@ fn poll_until_equal(
     Ok(Err(seen))
 }
 
-/// The nodes that differ between players, as each player has them.
+/// Describes the nodes that differ between the players.
 fn differences(players: &mut [Player]) -> Outcome<String> {
     let trees: Vec<BTreeMap<String, String>> = players
         .iter_mut()

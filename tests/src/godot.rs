@@ -11,35 +11,37 @@ use std::{
 
 use crate::{Failure, Outcome, folder, process::Process};
 
-/// The environment variable with the program that starts Godot.
+/// The environment variable that holds the path of the Godot executable.
 pub const LAUNCHER_VARIABLE: &str = "GODOT4_BIN";
-/// Where the extension has to lie in this repository.
+/// The path of the built extension in the repository.
 const EXTENSION: &str = "addons/synced_node/bin/linux.x86_64/libsynced_node.so";
-/// Timeout of a project's import; the first one also fills Godot's caches.
+/// The timeout for importing a project. The first import also fills Godot's caches.
 const IMPORT_TIME_MAX: Duration = Duration::from_secs(180);
 
-/// A Godot that can be started.
+/// A Godot executable.
 #[derive(Debug, Clone)]
 pub struct Godot {
     launcher: PathBuf,
 }
 
 impl Godot {
-    /// The Godot that [`LAUNCHER_VARIABLE`] names.
+    /// Finds Godot through [`LAUNCHER_VARIABLE`].
     ///
     /// # Errors
-    /// When it names none, or the extension is not installed: what to do about it.
+    /// Fails if the variable is not set or the extension is not built.
     pub fn find() -> Outcome<Self> {
         let launcher = env::var_os(LAUNCHER_VARIABLE).ok_or_else(|| {
-            Failure::new(format!("{LAUNCHER_VARIABLE} does not name a Godot: run scripts/test, which finds or fetches one"))
+            Failure::new(format!(
+                "{LAUNCHER_VARIABLE} is not set: run scripts/test, which finds or downloads Godot"
+            ))
         })?;
         Self::at(launcher.into())
     }
 
-    /// The Godot that `launcher` starts.
+    /// Uses the executable at `launcher`.
     ///
     /// # Errors
-    /// When the extension is not installed.
+    /// Fails if the extension is not built.
     pub fn at(launcher: PathBuf) -> Outcome<Self> {
         let extension = folder::repository().join(EXTENSION);
         if !extension.is_file() {
@@ -50,10 +52,11 @@ impl Godot {
         Ok(Self { launcher })
     }
 
-    /// A command that runs a project without a display. Godot's user data goes below `home`.
+    /// Returns a command that runs a project without a display. Godot's user data is stored under
+    /// `home`.
     ///
     /// # Errors
-    /// When the project cannot be imported, or `home` not be made.
+    /// Fails if the project cannot be imported or `home` cannot be created.
     pub fn headless(&self, project: &Path, home: &Path) -> Outcome<Command> {
         self.import(project)?;
         let mut command = Command::new(&self.launcher);
@@ -64,19 +67,20 @@ impl Godot {
         Ok(command)
     }
 
-    /// A command that runs the project in `project` and draws it: on the display that `wrapper` provides for the command behind
-    /// it, else on this machine's own.
+    /// Returns a command that runs and renders a project. If given, `wrapper` is a script that
+    /// provides the display. Otherwise the machine's display is used.
     ///
     /// # Errors
-    /// As [`headless`](Self::headless).
+    /// See [`headless`](Self::headless).
     pub fn drawing(&self, wrapper: Option<&Path>, project: &Path, home: &Path) -> Outcome<Command> {
         self.drawn(wrapper, "off", project, home)
     }
 
-    /// As [`drawing`](Self::drawing), to the headset of the OpenXR runtime that the environment names.
+    /// Like [`drawing`](Self::drawing), but renders to the OpenXR runtime selected by the
+    /// environment.
     ///
     /// # Errors
-    /// As there.
+    /// See [`headless`](Self::headless).
     pub fn with_headset(
         &self,
         wrapper: Option<&Path>,
@@ -113,7 +117,7 @@ impl Godot {
         Ok(command)
     }
 
-    /// The cache folder stays as it is: a wrapper finds its display there.
+    /// The cache folder is not redirected, because a wrapper finds its display there.
     fn keep_below(&self, command: &mut Command, home: &Path) -> Outcome {
         folder::make(home)?;
         command
@@ -142,7 +146,8 @@ impl Godot {
             .unwrap_or_default()
             .to_string_lossy()
             .into_owned();
-        // Not emptied: another test process may import it at the same time.
+        // The folder is not emptied, because another test process may be importing at the same
+        // time.
         let folder = folder::target()?
             .join("runs")
             .join(format!("import-{name}"));

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-/// Prefixes of lines that report a fault.
+/// Prefixes of lines that report an error.
 const FAULT_PREFIXES: [&str; 4] = [
     "ERROR:",
     "SCRIPT ERROR:",
     "USER ERROR:",
     "USER SCRIPT ERROR:",
 ];
-/// Texts within lines that report a fault.
+/// Substrings of lines that report a panic or a leak.
 const FAULT_TEXTS: [&str; 5] = [
     "panicked at",
     "ObjectDB instances leaked",
@@ -18,17 +18,17 @@ const FAULT_TEXTS: [&str; 5] = [
     "still in use at exit",
 ];
 
-/// Texts in lines about Godot 4.6's own faults, which appear whenever OpenXR was on.
+/// Substrings of errors that Godot 4.6 itself prints whenever OpenXR was enabled.
 const ENGINE_FAULTS: [&str; 2] = [
     "<OpenXRSpatialEntityExtension#",
     "allocations of type 'N9OpenXRAPI18InteractionProfileE'",
 ];
 
-/// An error that comes more often comes with every frame.
+/// An error that repeats more often than this is probably logged every frame.
 const REPEATS_MAX: usize = 100;
 
-/// The lines of a log that report a fault and contain none of the `expected` texts, each once; a line for each expected text that is
-/// missing; and one for each error that is repeated without end.
+/// Returns the problems in a log: each distinct error that contains none of the `expected` strings,
+/// each expected string that is missing, and each error that repeats endlessly.
 #[must_use]
 pub fn faults(log: &str, expected: &[&str]) -> Vec<String> {
     let reported: Vec<_> = log.lines().filter(|line| is_fault(line)).collect();
@@ -38,11 +38,11 @@ pub fn faults(log: &str, expected: &[&str]) -> Vec<String> {
     let missing = expected
         .iter()
         .filter(|text| !reported.iter().any(|line| line.contains(**text)));
-    let missing = missing.map(|text| format!("(no error tells of: {text})"));
+    let missing = missing.map(|text| format!("(expected error is missing: {text})"));
     let repeated = reported
         .iter()
         .filter(|line| reported.iter().filter(|other| other == line).count() > REPEATS_MAX);
-    let repeated = repeated.map(|line| format!("(again and again: {line})"));
+    let repeated = repeated.map(|line| format!("(repeated endlessly: {line})"));
     let mut seen = BTreeSet::new();
     let all = unexpected.map(|line| (*line).to_owned());
     let all = all.chain(missing).chain(repeated);
@@ -81,11 +81,14 @@ the ERROR: of somebody else";
     #[test]
     fn an_expected_error_is_required_and_not_reported() {
         assert_eq!(faults("ERROR: refused", &["refused"]), Vec::<String>::new());
-        assert_eq!(faults("", &["refused"]), ["(no error tells of: refused)"]);
+        assert_eq!(
+            faults("", &["refused"]),
+            ["(expected error is missing: refused)"]
+        );
         let endless = "ERROR: refused\n".repeat(REPEATS_MAX + 1);
         assert_eq!(
             faults(&endless, &["refused"]),
-            ["(again and again: ERROR: refused)"]
+            ["(repeated endlessly: ERROR: refused)"]
         );
     }
 }

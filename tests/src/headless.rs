@@ -1,4 +1,4 @@
-//! A player without an engine: the addon's own client and transport, driven by a test.
+//! A player without the engine: the addon's client and transport, driven by a test.
 
 use std::{
     thread,
@@ -20,7 +20,7 @@ use crate::{Failure, Outcome};
 /// The polling interval.
 const POLL: Duration = Duration::from_micros(200);
 
-/// A player whose network runs in a thread of its own, as in a game. It leaves when dropped.
+/// A client with its own network thread, as in a game. Dropping it leaves the session.
 pub struct HeadlessPlayer {
     name: String,
     network: HeadlessClient,
@@ -28,18 +28,18 @@ pub struct HeadlessPlayer {
 }
 
 impl HeadlessPlayer {
-    /// Connects and waits until the session is up.
+    /// Connects and waits until the player has joined.
     ///
     /// # Errors
-    /// When the address is none, or the session does not come up.
+    /// Fails if the URL is invalid or the player cannot join.
     pub fn join(url: &str, config: SessionConfig) -> Outcome<Self> {
         Self::join_with_events(url, config, drop)
     }
 
-    /// As [`join`](Self::join), with the events that come before the session is up: the world's snapshot.
+    /// Like [`join`](Self::join), but passes the events of the initial snapshot to `on_event`.
     ///
     /// # Errors
-    /// As there.
+    /// See [`join`](Self::join).
     pub fn join_with_events(
         url: &str,
         config: SessionConfig,
@@ -48,10 +48,10 @@ impl HeadlessPlayer {
         Self::join_by(url, config, on_event, HeadlessClient::start)
     }
 
-    /// As [`join`](Self::join), in a thread that many players share.
+    /// Like [`join`](Self::join), on a network thread that many players share.
     ///
     /// # Errors
-    /// As there.
+    /// See [`join`](Self::join).
     pub fn join_in(thread: &ClientThread, url: &str, config: SessionConfig) -> Outcome<Self> {
         let begin =
             |address: &ServerAddress, config| HeadlessClient::start_in(thread, address, config);
@@ -77,7 +77,7 @@ impl HeadlessPlayer {
         })
     }
 
-    /// A configuration for [`join`](Self::join), with every default.
+    /// Returns a default configuration for [`join`](Self::join).
     #[must_use]
     pub fn config(game: &str, version: &str, name: &str) -> SessionConfig {
         let game = Game {
@@ -100,7 +100,8 @@ impl HeadlessPlayer {
         seq
     }
 
-    /// Sets a live value of a property that this player owns. It is sent with the next [`flush`](Self::flush).
+    /// Sets a live value of a property that this player owns. It is sent with the next
+    /// [`flush`](Self::flush).
     pub fn set_live(&mut self, node: NodeId, property: PropertyId, value: Value) {
         self.network.set_live(node, property, clock::now(), value);
     }
@@ -115,10 +116,10 @@ impl HeadlessPlayer {
         self.network.next_event()
     }
 
-    /// Reads events until `find` returns something; earlier events are dropped.
+    /// Reads events until `find` returns a value. Earlier events are dropped.
     ///
     /// # Errors
-    /// When the session ends before, or the time is over.
+    /// Fails on timeout or if the session ends first.
     pub fn wait_for<T>(
         &mut self,
         what: &str,
@@ -149,10 +150,10 @@ impl HeadlessPlayer {
         }
     }
 
-    /// Leaves, and returns the session as it was at its end.
+    /// Leaves the session and returns its final state.
     ///
     /// # Errors
-    /// When that takes too long, or the network's thread panicked.
+    /// Fails on timeout or if the network thread panicked.
     pub fn leave(self) -> Outcome<NetworkSession> {
         Ok(self.network.leave()?)
     }

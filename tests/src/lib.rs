@@ -1,28 +1,29 @@
-//! What the end-to-end tests share: real server processes, real Godots, emulated networks.
+//! Shared code of the end-to-end tests: real server processes, real Godot processes and emulated
+//! networks.
 //!
-//! | module | does |
+//! | Module | Role |
 //! |---|---|
 //! | [`process`] | a child process with a log file, with a timeout on every wait |
-//! | [`ports`], [`folder`] | free ports; each test's files, which stay after a failure |
+//! | [`ports`], [`folder`] | free ports; each test's files, which are kept after a failure |
 //! | [`terminal`] | runs the shell commands of the documentation |
-//! | [`setup`] | runs the scripts that fetch what a test needs |
+//! | [`setup`] | runs the scripts that download the tests' prerequisites |
 //! | [`server`], [`cluster`] | a `synced serve` process; five of them as a cluster |
 //! | [`relay`] | a UDP relay that emulates a bad network |
 //! | [`lan`] | a network of several hosts on this machine, with partitions |
 //! | [`headless`] | a player without an engine |
-//! | [`counter_workload`], [`linearizability`] | workloads that check what a cluster confirms |
+//! | [`counter_workload`], [`linearizability`] | workloads that verify a cluster's confirmations |
 //! | [`godot`], [`player`], [`control`] | a Godot process, and a player in it that a test controls |
 //! | [`game_session`] | a server and its Godot players |
 //! | [`conditions`] | the network, frame rate, physics settings and hosting of a scenario |
-//! | [`godot_log`] | finds errors and leaks in a Godot's log |
+//! | [`godot_log`] | finds errors and leaks in Godot's log |
 //! | [`motion`] | synthetic hand motions with exact poses |
-//! | [`monado`], [`feeder`] | an OpenXR runtime without a headset, and what moves its head and hands |
-//! | [`hands`] | compares shared hands with `MultiplayerSynchronizer` |
-//! | [`physics`] | compares shared physics with `MultiplayerSynchronizer` |
-//! | [`apply`] | measures what a main thread spends on applying changes |
+//! | [`monado`], [`feeder`] | a simulated OpenXR runtime and its input |
+//! | [`hands`] | compares hand replication with `MultiplayerSynchronizer` |
+//! | [`physics`] | compares physics replication with `MultiplayerSynchronizer` |
+//! | [`apply`] | measures the main-thread time for applying changes |
 //! | [`distribution`] | medians and quantiles |
 //! | [`capture`] | captures the packets of a port |
-//! | [`meter`], [`stalls`], [`clock`] | processor time, load and stalls; the clock for both |
+//! | [`meter`], [`stalls`], [`clock`] | CPU time, load, stalls and the monotonic clock |
 
 pub mod apply;
 pub mod capture;

@@ -1,4 +1,4 @@
-//! Measures processor time, and how busy the machine was meanwhile.
+//! Measures CPU time and machine load.
 
 use std::{
     fs, io,
@@ -11,66 +11,66 @@ use crate::{
     stalls::{Stall, Stalls},
 };
 
-/// Stalls shorter than this are not noted.
+/// Shorter stalls are not recorded.
 const STALL_MIN: Duration = Duration::from_millis(1);
 
-/// The processor time of a process or thread.
+/// The CPU time of a process or thread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct CpuTime(pub Duration);
 
 impl CpuTime {
-    /// Of all threads that a process has now.
+    /// Returns the total CPU time of a process's current threads.
     ///
     /// # Errors
-    /// When there is no such process.
+    /// Fails if there is no such process.
     pub fn of_process(process: u32) -> Outcome<Self> {
         let folder = PathBuf::from(format!("/proc/{process}/task"));
         let failed = || Failure::of(format!("the threads of process {process}"));
         let mut sum = Duration::ZERO;
         for thread in fs::read_dir(&folder).map_err(failed())? {
-            // A thread may end meanwhile.
+            // A thread may have exited since the folder was listed.
             sum += run_time(&thread.map_err(failed())?.path()).unwrap_or_default();
         }
         Ok(Self(sum))
     }
 
-    /// Of one thread, by its folder in `/proc`.
+    /// Returns the CPU time of the thread with this folder in `/proc`.
     ///
     /// # Errors
-    /// When there is no such thread.
+    /// Fails if there is no such thread.
     pub fn of_task(task: &Path) -> Outcome<Self> {
         let time = run_time(task).map(Self);
         time.map_err(Failure::of(task.display()))
     }
 
-    /// Of one thread of this process.
+    /// Returns the CPU time of a thread of this process.
     ///
     /// # Errors
-    /// When there is no such thread.
+    /// Fails if there is no such thread.
     pub fn of_thread(thread: u32) -> Outcome<Self> {
         run_time(&PathBuf::from(format!("/proc/self/task/{thread}")))
             .map(Self)
             .map_err(Failure::of(format!("thread {thread}")))
     }
 
-    /// Of the calling thread.
+    /// Returns the CPU time of the calling thread.
     ///
     /// # Errors
-    /// When the system does not tell.
+    /// Fails if `/proc` cannot be read.
     pub fn of_this_thread() -> Outcome<Self> {
         run_time(Path::new("/proc/thread-self"))
             .map(Self)
             .map_err(Failure::of("the processor time of a thread"))
     }
 
-    /// The share of one core since an earlier measurement, in percent.
+    /// Returns the CPU usage since `earlier`, as a percentage of one core.
     #[must_use]
     pub fn percent_since(self, earlier: Self, span: Duration) -> f64 {
         100.0 * self.0.saturating_sub(earlier.0).as_secs_f64() / span.as_secs_f64()
     }
 }
 
-/// The time on a processor, from `schedstat` (`proc_pid_schedstat(5)`).
+/// Reads the CPU time from `schedstat` (`proc_pid_schedstat(5)`).
 fn run_time(task: &Path) -> io::Result<Duration> {
     let text = fs::read_to_string(task.join("schedstat"))?;
     let nanos = text.split(' ').next().and_then(|word| word.parse().ok());
@@ -79,7 +79,7 @@ fn run_time(task: &Path) -> io::Result<Duration> {
         .ok_or_else(|| io::Error::other(format!("no schedstat: {text}")))
 }
 
-/// Watches the machine while something is measured.
+/// Monitors machine load during a measurement.
 #[derive(Debug)]
 pub struct Watch {
     stalls: Stalls,
@@ -90,16 +90,16 @@ pub struct Watch {
 /// How busy the machine was during a measurement.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Surroundings {
-    /// The load average of the last minute; NaN where the system does not give it.
+    /// The one-minute load average, or NaN if it is unavailable.
     pub load: f64,
     /// The longest scheduling stall of an idle thread, in milliseconds.
     pub stall_ms_max: f64,
-    /// By how much the wall clock was adjusted meanwhile, in milliseconds.
+    /// The adjustment of the wall clock during the measurement, in milliseconds.
     pub clock_set_ms: f64,
 }
 
 impl Watch {
-    /// Begins.
+    /// Starts monitoring.
     #[must_use]
     pub fn begin() -> Self {
         Self {
@@ -109,7 +109,7 @@ impl Watch {
         }
     }
 
-    /// Ends, and returns the result.
+    /// Stops monitoring and returns the result.
     #[must_use]
     pub fn end(self) -> Surroundings {
         let (monotonic, unix) = (
@@ -130,7 +130,7 @@ fn unix_time() -> Duration {
     SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default()
 }
 
-/// The load average of the last minute; `None` where the system does not give it.
+/// Returns the one-minute load average, or `None` if it is unavailable.
 #[must_use]
 pub fn load_average() -> Option<f64> {
     let text = fs::read_to_string("/proc/loadavg").ok()?;

@@ -1,4 +1,4 @@
-//! Runs Monado, an OpenXR runtime, without a headset, and players that use it.
+//! Runs the Monado OpenXR runtime without a headset, and starts players that use it.
 
 use std::{
     env,
@@ -20,11 +20,11 @@ use crate::{
     process::Process,
 };
 
-/// The project of players who wear a headset.
+/// The Godot project for players with a headset.
 const PROJECT: &str = "tests/godot/xr";
-/// Timeout until it listens.
+/// The timeout for Monado to start listening.
 const START_TIME_MAX: Duration = Duration::from_secs(30);
-/// The number of ports that are tried, since another process may take one.
+/// The number of ports to try, because another process may take a port first.
 const TRIES: u32 = 5;
 /// The only failure after which another port is tried.
 const PORT_TAKEN: &str = "could not listen at port";
@@ -39,9 +39,10 @@ pub struct MonadoRuntime {
 #[derive(Debug)]
 pub struct Monado {
     runtime: MonadoRuntime,
-    /// Where its logs go.
+    /// The folder for the service's logs.
     folder: PathBuf,
-    /// The folder of its socket; short, since a socket's path has a length limit.
+    /// The folder of the service's socket. The path is short because socket paths have a length
+    /// limit.
     home: PathBuf,
     port: u16,
     starts: u32,
@@ -49,10 +50,10 @@ pub struct Monado {
 }
 
 impl MonadoRuntime {
-    /// Fetches Monado if it is not there.
+    /// Downloads Monado if necessary.
     ///
     /// # Errors
-    /// When it cannot be fetched.
+    /// Fails if the download fails.
     pub fn find() -> Outcome<Self> {
         display::find().map(|folder| Self { folder })
     }
@@ -60,7 +61,7 @@ impl MonadoRuntime {
     /// Starts a service whose logs go to `folder`.
     ///
     /// # Errors
-    /// When it does not come up.
+    /// Fails if the service does not start.
     pub fn start(&self, folder: &Path) -> Outcome<Monado> {
         let home = fresh_home()?;
         let mut failure = Failure::new("no port");
@@ -86,18 +87,19 @@ impl MonadoRuntime {
 }
 
 impl Monado {
-    /// Starts to send poses of its head and hands, `rate_hz` times a second.
+    /// Starts sending head and hand poses, `rate_hz` times per second.
     ///
     /// # Errors
-    /// When it is not there.
+    /// Fails if the service's remote driver cannot be reached.
     pub fn feed(&self, motions: Motions, rate_hz: u32) -> Outcome<Feeder> {
         Feeder::start(self.port, motions, rate_hz)
     }
 
-    /// Starts a player who wears its headset. Its files go below `folder`.
+    /// Starts a player that uses this runtime's headset. The player's files are stored under
+    /// `folder`.
     ///
     /// # Errors
-    /// When it cannot be started.
+    /// Fails if Godot cannot be started.
     pub fn player(&self, godot: &Godot, name: &str, folder: &Path) -> Outcome<StartingPlayer> {
         let wrapper = folder::repository().join("scripts/with-display");
         let project = folder::repository().join(PROJECT);
@@ -112,15 +114,15 @@ impl Monado {
     /// Kills the service, as a crash would.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the signal cannot be sent.
     pub fn kill(&mut self) -> Outcome {
         self.service.kill()
     }
 
-    /// Restarts the service at the same port and for the same players.
+    /// Restarts the service with the same port and socket.
     ///
     /// # Errors
-    /// When it does not come up.
+    /// Fails if the service does not start.
     pub fn restart(&mut self) -> Outcome {
         self.service.kill()?;
         self.starts += 1;
@@ -140,7 +142,7 @@ impl Drop for Monado {
 /// Starts a headless player of the same project, without a headset.
 ///
 /// # Errors
-/// When it cannot be started.
+/// Fails if Godot cannot be started.
 pub fn start_onlooker(godot: &Godot, name: &str, folder: &Path) -> Outcome<StartingPlayer> {
     let mut command = godot.headless(&folder::repository().join(PROJECT), &folder.join(name))?;
     command.args(["--xr-mode", "off"]);
@@ -167,6 +169,6 @@ fn fresh_home() -> Outcome<PathBuf> {
     let count = COUNT.fetch_add(1, Ordering::Relaxed);
     let home = env::temp_dir().join(format!("synced-node-xr.{}.{count}", std::process::id()));
     let made = DirBuilder::new().mode(0o700).create(&home);
-    made.map_err(Failure::of(format!("cannot make {}", home.display())))?;
+    made.map_err(Failure::of(format!("cannot create {}", home.display())))?;
     Ok(home)
 }

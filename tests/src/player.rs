@@ -17,11 +17,11 @@ use crate::{
 
 /// The project that players run.
 const PROJECT: &str = "tests/godot/e2e";
-/// Timeout until a player connects. A busy machine needs some of it.
+/// The timeout for a player to connect. Allows for a busy machine.
 const START_TIME_MAX: Duration = Duration::from_secs(60);
-/// Default timeout of a condition. A busy machine needs some of it.
+/// The default timeout for a condition. Allows for a busy machine.
 const UNTIL_TIME_MAX: Duration = Duration::from_secs(60);
-/// Timeout until a player has left and ended.
+/// The timeout for a player to leave and exit.
 const QUIT_TIME_MAX: Duration = Duration::from_secs(30);
 
 /// A player whose process has started.
@@ -41,20 +41,21 @@ pub struct Player {
 }
 
 impl Player {
-    /// Starts a Godot whose files go below `folder`. It runs the players' project, in no session yet.
+    /// Starts Godot with the players' project, without joining a session. The player's files are
+    /// stored under `folder`.
     ///
     /// # Errors
-    /// When it cannot be started.
+    /// Fails if Godot cannot be started.
     pub fn start(godot: &Godot, name: &str, folder: &Path) -> Outcome<StartingPlayer> {
         let command = godot.headless(&folder::repository().join(PROJECT), &folder.join(name))?;
         Self::start_by(command, name, folder)
     }
 
-    /// Starts a Godot by a command that sets the project and the display, under the current
-    /// [`Conditions`].
+    /// Starts Godot under the current [`Conditions`], with a command that selects the project and
+    /// the display.
     ///
     /// # Errors
-    /// When it cannot be started.
+    /// Fails if Godot cannot be started.
     pub fn start_by(mut command: Command, name: &str, folder: &Path) -> Outcome<StartingPlayer> {
         let listener = ControlListener::bind()?;
         Conditions::current()?.configure(&mut command);
@@ -68,7 +69,8 @@ impl Player {
     /// Runs GDScript statements.
     ///
     /// # Errors
-    /// When the script cannot be compiled. What goes wrong while it runs stands in the player's log, and [`quit`](Self::quit) finds it.
+    /// Fails if the script does not compile. Runtime errors go to the player's log, which
+    /// [`quit`](Self::quit) checks.
     pub fn run(&mut self, statements: &str) -> Outcome {
         self.send(ScriptRequest::Run, statements)?;
         self.receive(statements).map(drop)
@@ -77,7 +79,7 @@ impl Player {
     /// Returns the value of a GDScript expression.
     ///
     /// # Errors
-    /// When the script cannot be compiled, or its value is of another type.
+    /// Fails if the script does not compile or the value has a different type.
     pub fn get<T: DeserializeOwned>(&mut self, expression: &str) -> Outcome<T> {
         self.send(ScriptRequest::Get, expression)?;
         let value = self.receive(expression)?;
@@ -88,25 +90,25 @@ impl Player {
     /// Waits until a GDScript expression is true.
     ///
     /// # Errors
-    /// When it is not in time, or the script cannot be compiled.
+    /// Fails on timeout or if the script does not compile.
     pub fn until(&mut self, condition: &str) -> Outcome {
         self.until_within(UNTIL_TIME_MAX, condition)
     }
 
-    /// As [`until`](Self::until), with another timeout.
+    /// Like [`until`](Self::until), with a custom timeout.
     ///
     /// # Errors
-    /// As [`until`](Self::until).
+    /// See [`until`](Self::until).
     pub fn until_within(&mut self, time_max: Duration, condition: &str) -> Outcome {
         self.send(ScriptRequest::Until { time_max }, condition)?;
         self.receive(condition).map(drop)
     }
 
-    /// Leaves the session if there is one, ends, and looks through the log.
+    /// Leaves the session, if any, exits and checks the log.
     ///
     /// # Errors
-    /// When the player does not end well, or its log tells of an error or a leak that is not `expected` (a part of the
-    /// error's line), or not of one that is.
+    /// Fails if the player does not exit cleanly, if the log has an error or leak that contains
+    /// none of the `expected` strings, or if an expected error is missing.
     pub fn quit_expecting(mut self, expected: &[&str]) -> Outcome {
         self.is_log_checked = true;
         self.run("await quit()")?;
@@ -119,21 +121,21 @@ impl Player {
         Err(failure.with("errors and leaks in its log", &faults.join("\n")))
     }
 
-    /// As [`quit_expecting`](Self::quit_expecting) without any error.
+    /// Like [`quit_expecting`](Self::quit_expecting), with no expected errors.
     ///
     /// # Errors
-    /// As there.
+    /// See [`quit_expecting`](Self::quit_expecting).
     pub fn quit(self) -> Outcome {
         self.quit_expecting(&[])
     }
 
-    /// How often a text is in its log so far.
+    /// Returns how often `text` occurs in the player's log so far.
     #[must_use]
     pub fn count_in_log(&self, text: &str) -> usize {
         self.process.output().matches(text).count()
     }
 
-    /// Its process id.
+    /// Returns the process id.
     #[must_use]
     pub fn process_id(&self) -> u32 {
         self.process.id()
@@ -142,23 +144,23 @@ impl Player {
     /// Kills the player (SIGKILL).
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the signal cannot be sent.
     pub fn kill(mut self) -> Outcome {
         self.process.kill()
     }
 
-    /// Freezes the player's process, as on a machine that sleeps.
+    /// Freezes the player's process, as if its machine were suspended.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the signal cannot be sent.
     pub fn freeze(&mut self) -> Outcome {
         self.process.freeze()
     }
 
-    /// Continues a frozen player.
+    /// Resumes a frozen player.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the signal cannot be sent.
     pub fn unfreeze(&mut self) -> Outcome {
         self.process.unfreeze()
     }
@@ -178,7 +180,7 @@ impl Player {
     }
 }
 
-/// Fails the test for a script error or a panic in a player that is killed or never quits.
+/// Fails the test if a player that was killed or never quit logged a script error or a panic.
 impl Drop for Player {
     fn drop(&mut self) {
         if self.is_log_checked || thread::panicking() {
@@ -198,7 +200,8 @@ impl StartingPlayer {
     /// Waits until the player has connected.
     ///
     /// # Errors
-    /// When it ends before, takes too long, or does not run under the current [`Conditions`].
+    /// Fails on timeout, if the player exits first, or if it does not run under the current
+    /// [`Conditions`].
     pub fn ready(mut self) -> Outcome<Player> {
         let control = self.listener.accept(&mut self.process, START_TIME_MAX)?;
         let mut player = Player {
@@ -220,7 +223,7 @@ impl StartingPlayer {
 /// Runs the same statements in all players at nearly the same time.
 ///
 /// # Errors
-/// As [`Player::run`].
+/// See [`Player::run`].
 pub fn all_run(players: &mut [Player], statements: &str) -> Outcome {
     for player in &mut *players {
         player.send(ScriptRequest::Run, statements)?;

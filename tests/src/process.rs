@@ -1,4 +1,4 @@
-//! A child process with a log file, with a timeout on every wait.
+//! A child process with a log file. Every wait has a timeout.
 
 use std::{
     fs::{self, File},
@@ -14,7 +14,7 @@ use crate::{Failure, Outcome};
 
 /// The polling interval.
 const POLL: Duration = Duration::from_millis(20);
-/// The number of log lines in a failure.
+/// The number of log lines included in an error.
 const TAIL_LINES: usize = 40;
 
 /// A running program whose output goes to a file. It is killed when dropped.
@@ -26,13 +26,13 @@ pub struct Process {
 }
 
 impl Process {
-    /// Starts a program. Both of its outputs go to the new file `log`; it has no input.
+    /// Starts a program with no input. Standard output and standard error go to the new file `log`.
     ///
     /// # Errors
-    /// When the file cannot be made or the program cannot be started.
+    /// Fails if the file cannot be created or the program cannot be started.
     pub fn spawn(name: &str, command: &mut Command, log: &Path) -> Outcome<Self> {
         let file =
-            File::create(log).map_err(Failure::of(format!("cannot make {}", log.display())))?;
+            File::create(log).map_err(Failure::of(format!("cannot create {}", log.display())))?;
         let same = file
             .try_clone()
             .map_err(Failure::of(format!("cannot share {}", log.display())))?;
@@ -40,7 +40,7 @@ impl Process {
         let program = command.get_program().to_string_lossy().into_owned();
         let child = command
             .spawn()
-            .map_err(Failure::of(format!("{name} does not start: {program}")))?;
+            .map_err(Failure::of(format!("cannot start {name}: {program}")))?;
         Ok(Self {
             name: name.to_owned(),
             child,
@@ -48,13 +48,13 @@ impl Process {
         })
     }
 
-    /// The name in failures.
+    /// Returns the name used in error messages.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Its process id.
+    /// Returns the process id.
     #[must_use]
     pub fn id(&self) -> u32 {
         self.child.id()
@@ -68,17 +68,17 @@ impl Process {
             .unwrap_or_default()
     }
 
-    /// A failure of this program, with the end of its output.
+    /// Creates an error about this program that includes the end of its output.
     #[must_use]
     pub fn failure(&self, text: &str) -> Failure {
         let heading = format!("the end of {}", self.log.display());
         Failure::new(format!("{}: {text}", self.name)).with(&heading, &tail(&self.output()))
     }
 
-    /// Waits for the first output line for which `find` returns something.
+    /// Waits for the first output line for which `find` returns a value.
     ///
     /// # Errors
-    /// When the program ends before, or the time is over.
+    /// Fails on timeout or if the program exits first.
     pub fn wait_for_line<T>(
         &mut self,
         what: &str,
@@ -87,7 +87,8 @@ impl Process {
     ) -> Outcome<T> {
         let deadline = Instant::now() + time_max;
         loop {
-            // Before the output is read, so that the last lines of a program that ends are read too.
+            // Check for exit before reading the output, so that the program's last lines are not
+            // missed.
             let ended = self.try_wait()?;
             if let Some(found) = self.output().lines().find_map(&find) {
                 return Ok(found);
@@ -102,10 +103,10 @@ impl Process {
         }
     }
 
-    /// Waits for the program's end.
+    /// Waits for the program to exit.
     ///
     /// # Errors
-    /// When the time is over.
+    /// Fails on timeout.
     pub fn wait(&mut self, time_max: Duration) -> Outcome<ExitStatus> {
         let deadline = Instant::now() + time_max;
         loop {
@@ -113,34 +114,36 @@ impl Process {
                 return Ok(status);
             }
             if Instant::now() > deadline {
-                return Err(self.failure(&format!("still runs after {} s", time_max.as_secs())));
+                return Err(
+                    self.failure(&format!("is still running after {} s", time_max.as_secs()))
+                );
             }
             thread::sleep(POLL);
         }
     }
 
-    /// The exit status, if the program has ended.
+    /// Returns the exit status if the program has exited.
     ///
     /// # Errors
-    /// When the system does not know.
+    /// Fails if the status cannot be queried.
     pub fn try_wait(&mut self) -> Outcome<Option<ExitStatus>> {
         self.child
             .try_wait()
             .map_err(Failure::of(format!("cannot watch {}", self.name)))
     }
 
-    /// Asks the program to end (SIGTERM).
+    /// Asks the program to exit (SIGTERM).
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the signal cannot be sent.
     pub fn terminate(&mut self) -> Outcome {
         self.signal(Signal::TERM)
     }
 
-    /// Asks the program to end, and waits until it has ended with exit code 0 and without a panic.
+    /// Sends SIGTERM and waits for the program to exit.
     ///
     /// # Errors
-    /// When it does not in time.
+    /// Fails on timeout, on a nonzero exit code, or if the program panicked.
     pub fn stop(&mut self, time_max: Duration) -> Outcome {
         self.terminate()?;
         let status = self.wait(time_max)?;
@@ -150,10 +153,10 @@ impl Process {
         Ok(())
     }
 
-    /// Kills the program (SIGKILL), and waits for its end.
+    /// Kills the program (SIGKILL) and waits for it to exit.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the signal cannot be sent.
     pub fn kill(&mut self) -> Outcome {
         self.signal(Signal::KILL)?;
         self.wait(Duration::from_secs(10)).map(drop)
@@ -162,15 +165,15 @@ impl Process {
     /// Freezes the program (SIGSTOP), until [`unfreeze`](Self::unfreeze).
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the signal cannot be sent.
     pub fn freeze(&mut self) -> Outcome {
         self.signal(Signal::STOP)
     }
 
-    /// Continues a frozen program (SIGCONT).
+    /// Resumes a frozen program (SIGCONT).
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the signal cannot be sent.
     pub fn unfreeze(&mut self) -> Outcome {
         self.signal(Signal::CONT)
     }

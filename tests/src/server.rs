@@ -12,11 +12,11 @@ use serde_json::Value;
 
 use crate::{Failure, Outcome, folder, process::Process};
 
-/// How long the server may take to listen.
+/// The timeout for the server to start listening.
 const START_TIME_MAX: Duration = Duration::from_secs(30);
-/// How long something that its log is to tell of may take.
+/// The timeout for an expected log line.
 const LOG_TIME_MAX: Duration = Duration::from_secs(30);
-/// How long it may take to stop.
+/// The timeout for the server to stop.
 const STOP_TIME_MAX: Duration = Duration::from_secs(20);
 
 /// The options of `synced serve`.
@@ -28,7 +28,7 @@ pub struct ServerOptions {
 }
 
 impl ServerOptions {
-    /// A server of this game and version, at any free port of this machine.
+    /// A server for this game and version, on any free local port.
     #[must_use]
     pub fn new(game: &str, version: &str) -> Self {
         Self {
@@ -66,7 +66,7 @@ impl SyncedServer {
     /// Starts the server and waits until it listens. Its files go to `folder`.
     ///
     /// # Errors
-    /// When it is not built or does not come up.
+    /// Fails if `synced` is not built or does not start.
     pub fn start(folder: &Path, options: &ServerOptions) -> Outcome<Self> {
         let stats = folder.join("server-stats.json");
         let mut command = Command::new(program()?);
@@ -98,13 +98,13 @@ impl SyncedServer {
         })
     }
 
-    /// Its process id.
+    /// Returns the process id.
     #[must_use]
     pub fn process_id(&self) -> u32 {
         self.process.id()
     }
 
-    /// Where it listens.
+    /// Returns the address that the server listens on.
     #[must_use]
     pub const fn address(&self) -> SocketAddr {
         self.address
@@ -116,67 +116,67 @@ impl SyncedServer {
         self.url_by(self.address)
     }
 
-    /// The URL for players who reach the server by another address.
+    /// Returns the URL for players who reach the server through another address.
     #[must_use]
     pub fn url_by(&self, address: SocketAddr) -> String {
         format!("synced://{address}#sha256={}", self.fingerprint)
     }
 
-    /// Waits for a line with this text in its log.
+    /// Waits for a log line that contains `text`.
     ///
     /// # Errors
-    /// When the server ends before, or the time is over.
+    /// Fails on timeout or if the server exits first.
     pub fn wait_for_log(&mut self, text: &str) -> Outcome {
         self.process
             .wait_for_line(text, LOG_TIME_MAX, |line| line.contains(text).then_some(()))
     }
 
-    /// Freezes it, until [`unfreeze`](Self::unfreeze).
+    /// Freezes the server until [`unfreeze`](Self::unfreeze) is called.
     ///
     /// # Errors
-    /// As [`Process::freeze`].
+    /// See [`Process::freeze`].
     pub fn freeze(&mut self) -> Outcome {
         self.process.freeze()
     }
 
-    /// Lets it go on.
+    /// Resumes a frozen server.
     ///
     /// # Errors
-    /// As [`Process::unfreeze`].
+    /// See [`Process::unfreeze`].
     pub fn unfreeze(&mut self) -> Outcome {
         self.process.unfreeze()
     }
 
-    /// Its statistics, at most a second old.
+    /// Returns the server's statistics, which are at most one second old.
     ///
     /// # Errors
-    /// When the file cannot be read.
+    /// Fails if the file cannot be read.
     pub fn stats(&self) -> Outcome<Value> {
         read_stats(&self.stats)
     }
 
-    /// Stops it (SIGTERM).
+    /// Stops the server (SIGTERM).
     ///
     /// # Errors
-    /// When it does not stop in time, or not with exit code 0.
+    /// Fails on timeout or on a nonzero exit code.
     pub fn stop(self) -> Outcome {
         self.stop_with_stats().map(drop)
     }
 
-    /// As [`stop`](Self::stop), and gives its last statistics.
+    /// Like [`stop`](Self::stop), and returns the final statistics.
     ///
     /// # Errors
-    /// As there, or when it left none.
+    /// Fails like [`stop`](Self::stop), or if the server wrote no statistics.
     pub fn stop_with_stats(mut self) -> Outcome<Value> {
         self.process.stop(STOP_TIME_MAX)?;
         read_stats(&self.stats)
     }
 }
 
-/// The server's program, built with the profile that the running program was built with.
+/// Returns the path of `synced`, built with the same profile as the running program.
 ///
 /// # Errors
-/// When it is missing.
+/// Fails if the program has not been built.
 pub fn program() -> Outcome<PathBuf> {
     built("synced", "synced-server")
 }

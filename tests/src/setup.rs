@@ -1,4 +1,4 @@
-//! Runs the scripts that fetch what a test needs.
+//! Runs the scripts that download the tests' prerequisites.
 //!
 //! A test fails if a prerequisite is missing. `scripts/lib/suites.sh` lists the tests of each
 //! prerequisite, so that `scripts/test` can skip them on such a machine and report that.
@@ -13,17 +13,17 @@ use std::{
 
 use crate::{Failure, Outcome, folder, process::Process};
 
-/// Timeout for fetching it, the first time.
+/// The timeout for a script, which may have to download its prerequisite.
 const TIME_MAX: Duration = Duration::from_secs(900);
-/// How often this process has run one.
+/// The number of scripts that this process has run.
 static RUNS: AtomicU32 = AtomicU32::new(0);
 
-/// Runs a script of the repository's `scripts`, and returns the path that it prints.
+/// Runs a script from the repository's `scripts` folder and returns the path that it prints.
 ///
 /// # Errors
-/// When the script fails, also because this machine cannot provide the prerequisite.
+/// Fails if the script fails, for example because this machine cannot provide the prerequisite.
 pub fn path(script: &str) -> Outcome<PathBuf> {
-    // Tests of one process and of several look for it at once.
+    // Several threads and processes may run the same script at once.
     let number = RUNS.fetch_add(1, Ordering::Relaxed);
     let logs = folder::fresh(&format!("{script}-{}-{number}", process::id()))?;
     let mut command = Command::new(folder::repository().join("scripts").join(script));

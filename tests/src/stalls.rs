@@ -1,4 +1,5 @@
-//! Measures scheduling stalls: how late this machine wakes a sleeping thread. No program on it can be quicker.
+//! Measures scheduling stalls: how late this machine wakes a sleeping thread. A stall delays every
+//! program on the machine.
 
 use std::{
     sync::{
@@ -9,10 +10,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How long the watch sleeps at a time.
+/// The duration of each sleep.
 const SLEEP: Duration = Duration::from_millis(1);
 
-/// A thread that only sleeps, and notes how late it wakes.
+/// A thread that sleeps repeatedly and records how late it wakes.
 #[derive(Debug)]
 pub struct Stalls {
     stop: Arc<AtomicBool>,
@@ -22,14 +23,14 @@ pub struct Stalls {
 /// One late wake-up.
 #[derive(Debug, Clone, Copy)]
 pub struct Stall {
-    /// When it should have woken.
+    /// The scheduled wake-up time.
     pub at: Instant,
-    /// How late it woke.
+    /// The delay of the wake-up.
     pub late: Duration,
 }
 
 impl Stalls {
-    /// Begins to watch. Stalls shorter than `noted_min` are not noted.
+    /// Starts monitoring. Stalls shorter than `noted_min` are not recorded.
     #[must_use]
     pub fn watch(noted_min: Duration) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
@@ -49,7 +50,7 @@ impl Stalls {
         Self { stop, thread }
     }
 
-    /// Ends the watch, and tells what it noted.
+    /// Stops monitoring and returns the recorded stalls.
     #[must_use]
     pub fn end(self) -> Vec<Stall> {
         self.stop.store(true, Ordering::Relaxed);
@@ -57,7 +58,7 @@ impl Stalls {
     }
 }
 
-/// The longest stall that lies, in part at least, between two moments.
+/// Returns the longest stall that overlaps the span from `from` to `to`.
 #[must_use]
 pub fn longest_between(stalls: &[Stall], from: Instant, to: Instant) -> Duration {
     let between = stalls

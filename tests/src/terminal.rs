@@ -10,16 +10,18 @@ use std::{
 
 use crate::{Failure, Outcome, folder, godot::LAUNCHER_VARIABLE, server};
 
-/// What somebody types in a folder, who has installed `synced` and Godot.
+/// Returns a command that runs `text` in a shell in `folder`, with `synced` and Godot on the
+/// `PATH`.
 ///
 /// # Errors
-/// When the server is not built.
+/// Fails if the server is not built.
 pub fn shell(folder: &Path, text: &str) -> Outcome<Command> {
     let programs = folder.join("programs");
     folder::make(&programs)?;
     if let Ok(launcher) = env::var(LAUNCHER_VARIABLE) {
         let godot = programs.join("godot");
-        // No link: what starts Godot may look for its files beside itself.
+        // Use a script instead of a symbolic link, because the launcher may look for files next to
+        // itself.
         let script = format!("#!/bin/sh\nGODOT='{launcher}' exec '{launcher}' \"$@\"\n");
         fs::write(&godot, script)
             .and_then(|()| fs::set_permissions(&godot, Permissions::from_mode(0o755)))

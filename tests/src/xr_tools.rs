@@ -12,13 +12,13 @@ use crate::{
     player::{Player, StartingPlayer},
 };
 
-/// The environment variable with the folder of the addon, as it stands at `addons/godot-xr-tools` in a project.
+/// The environment variable that holds the path of the addon's `addons/godot-xr-tools` folder.
 pub const XR_TOOLS_VARIABLE: &str = "GODOT_XR_TOOLS";
 /// The project, without the addon.
 const PROJECT: &str = "tests/godot/xr_tools";
 const ADDON: &str = "addons/godot-xr-tools";
-/// Where the addon has the collision shapes of its hands, without which its scripts cannot be loaded. They are among its models,
-/// which may have been left out.
+/// The folder with the hands' collision shapes, which the addon's scripts need in order to load. A
+/// copy of the addon without its models lacks this folder.
 const HAND_SHAPES: &str = "hands/scenes/collision";
 
 /// A project with XR Tools.
@@ -31,7 +31,7 @@ impl XrToolsProject {
     /// Adds XR Tools to a copy of the project.
     ///
     /// # Errors
-    /// When [`XR_TOOLS_VARIABLE`] is not set, or the files cannot be copied.
+    /// Fails if [`XR_TOOLS_VARIABLE`] is not set, or the files cannot be copied.
     pub fn find() -> Outcome<Self> {
         let named = env::var_os(XR_TOOLS_VARIABLE).filter(|folder| !folder.is_empty());
         let addon = named.map(PathBuf::from).ok_or_else(|| {
@@ -41,7 +41,7 @@ impl XrToolsProject {
         })?;
         let project = folder::target()?.join("xr-tools");
         folder::make(&project)?;
-        let failed = || Failure::of(format!("cannot make {}", project.display()));
+        let failed = || Failure::of(format!("cannot create {}", project.display()));
         // Other tests make the same copy at the same time.
         let lock = File::create(project.with_extension("lock")).map_err(failed())?;
         lock.lock().map_err(failed())?;
@@ -56,10 +56,10 @@ impl XrToolsProject {
         Ok(Self { project })
     }
 
-    /// Starts a player whose files go below `folder`.
+    /// Starts a player whose files are stored under `folder`.
     ///
     /// # Errors
-    /// When it cannot be started.
+    /// Fails if Godot cannot be started.
     pub fn start(&self, godot: &Godot, name: &str, folder: &Path) -> Outcome<StartingPlayer> {
         let command = godot.headless(&self.project, &folder.join(name))?;
         Player::start_by(command, name, folder)

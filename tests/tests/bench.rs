@@ -1,6 +1,6 @@
-//! `synced-bench` with a few players and real servers.
+//! Runs `synced-bench` with a few players and real servers.
 
-#![expect(clippy::panic, clippy::unwrap_used, reason = "so a test fails")]
+#![expect(clippy::panic, clippy::unwrap_used, reason = "a panic fails the test")]
 
 use std::{
     path::{Path, PathBuf},
@@ -21,7 +21,8 @@ const SMALL: [[&str; 2]; 7] = [
     ["--bytes", "1024"],
 ];
 
-/// `synced-bench` with these flags, and those of [`SMALL`] that they do not replace.
+/// Returns a `synced-bench` command with `flags`, plus the flags of [`SMALL`] that they do not
+/// override.
 fn bench(folder: &Path, flags: &[[&str; 2]]) -> Command {
     let is_given = |flag: &str| flags.iter().any(|[given, _]| *given == flag);
     let rest = SMALL.iter().filter(|[flag, _]| !is_given(flag));
@@ -58,7 +59,7 @@ fn bytes(value: &Value) -> u64 {
     value.as_u64().unwrap_or_else(|| panic!("{value}"))
 }
 
-/// The results of a measurement that succeeds.
+/// Runs a benchmark that must succeed and returns its results.
 fn figures(folder: &Path, flags: &[[&str; 2]]) -> Value {
     let output = run(bench(folder, flags).arg("--json"));
     assert!(output.status.success(), "{}", error_text(&output));
@@ -96,7 +97,8 @@ fn every_stage_is_measured_and_every_write_arrives_in_order() {
     memory_is_reported(&figures["memory"]);
 }
 
-/// The servers send about what the players receive; the time spans are not quite the same.
+/// Checks that the servers send roughly as much as the players receive. Their measurement windows
+/// differ slightly.
 fn traffic_adds_up(traffic: &Value) {
     let (servers, players) = (&traffic["servers"], &traffic["players"]);
     let rate = |side: &Value, name: &str| side[name].as_f64().unwrap();

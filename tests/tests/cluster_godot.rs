@@ -1,7 +1,9 @@
-//! Two Godots play on a cluster of five real servers while two of them are killed: one that leads, and one that serves a player.
+//! Two Godot players use a cluster of five real servers while two servers are killed: the leader,
+//! and a server that a player is connected to.
 //!
-//! The duration of a failover is not asserted: the client's scenarios do so in virtual time. On a busy machine it may take so long that
-//! the session counts as lost, and what is shown may leap: then the test says so, and does not check for leaps.
+//! The duration of a failover is not asserted here. The client's scenarios assert it in virtual
+//! time. On a busy machine, a failover may take so long that the session is reported as lost and
+//! the displayed hand jumps. The test then prints a note and does not check for jumps.
 
 use std::time::{Duration, Instant};
 
@@ -19,21 +21,22 @@ use synced_tests::{
 };
 use synced_transport::limits::PEER_IDLE_TIMEOUT;
 
-/// How long the players play, and the time before, between and after the kills.
+/// The duration of play, and the time before, between and after the kills.
 const PLAY_SEC: u32 = 12;
 const PART: Duration = Duration::from_secs(3);
-/// A busy machine makes frames longer, and so the play.
+/// A busy machine slows down frames, which prolongs the run.
 const PLAY_TIME_MAX: Duration = Duration::from_secs(90);
 /// The synthetic hand's largest speed along an axis.
 const SPEED_M_S_MAX: f64 = 1.3;
-/// How long an election takes, with the detection of the leader's end.
+/// The duration of an election, including the detection of the leader's failure.
 const ELECTION: Duration = Duration::from_millis(50);
-/// After a longer stall of the machine leaps are not checked.
+/// Jumps are not checked if the machine stalled for longer than this.
 const STALL_JUDGED_MAX: Duration = Duration::from_millis(80);
 /// Shorter stalls are ignored.
 const STALL_MIN: Duration = Duration::from_millis(20);
 
-/// A frame in a `Recorder`: the shown time in microseconds, the hand's position, and a value that is ignored.
+/// A frame from a `Recorder`: the display time in microseconds, the hand's position, and an ignored
+/// value.
 #[derive(Debug, Deserialize)]
 struct Shown(i64, [f64; 3], IgnoredAny);
 
@@ -73,15 +76,15 @@ fn games_continue_without_loss_or_jumps_when_servers_are_killed() -> Outcome {
     }
     let is_judged = stall <= STALL_JUDGED_MAX && losses == 0;
     print_uncaptured(&format!(
-        "the machine stood still for {} ms at most{}",
+        "the longest machine stall was {} ms{}",
         stall.as_millis(),
         if is_judged {
             ""
         } else {
-            ": leaps are not judged"
+            ": jumps are not checked"
         },
     ))?;
-    // The other servers tell the players of a dead one once they miss it.
+    // The other servers notify the players of a dead server once its connection times out.
     let mut unheard = PEER_IDLE_TIMEOUT + ELECTION + stall;
     for player in &mut players {
         unheard += longest_failover(player)?;
@@ -94,7 +97,7 @@ fn games_continue_without_loss_or_jumps_when_servers_are_killed() -> Outcome {
     assert_eq!(
         wait_for_same_tree(&mut players)?,
         digest,
-        "a late joiner sees another world"
+        "a late joiner sees a different world"
     );
     players.into_iter().try_for_each(Player::quit)?;
     cluster.end()
@@ -126,7 +129,8 @@ fn start_playing(players: &mut [Player]) -> Outcome {
     Ok(())
 }
 
-/// How often the session was lost during a failover. Asserts that the player resumed after every loss.
+/// Returns how often the session was reported as lost during a failover. Asserts that the player
+/// resumed each time.
 fn reported_losses(player: &mut Player) -> Outcome<u32> {
     let changes: Vec<(u16,)> = player.get("journal.all(\"server_changed\")")?;
     let are_changes = changes.windows(2).all(|pair| pair[0] != pair[1]);
@@ -139,14 +143,15 @@ fn reported_losses(player: &mut Player) -> Outcome<u32> {
     assert_eq!(losses, returns);
     let longest = longest_failover(player)?;
     print_uncaptured(&format!(
-        "{} changes of the server, the longest {} ms, and {losses} losses told",
+        "{} server changes, the longest {} ms, and {losses} reported session losses",
         changes.len(),
         longest.as_millis(),
     ))?;
     Ok(losses)
 }
 
-/// Every request for ownership is confirmed or rejected exactly once, and none has an unknown outcome.
+/// Every request for ownership is confirmed or rejected exactly once, and none has an unknown
+/// outcome.
 fn assert_every_proposal_was_decided_once(player: &mut Player) -> Outcome {
     let requests: Vec<u64> = player.get("act(\"Churn\").requests")?;
     let confirmed: Vec<(u64,)> = player.get("journal.all(\"mutation_confirmed\")")?;
@@ -172,8 +177,9 @@ fn longest_failover(player: &mut Player) -> Outcome<Duration> {
     player.get(monitor).map(Duration::from_secs_f64)
 }
 
-/// Finds two frames between which the shown hand moved farther than it can, plus what smoothing corrects of the movement that was missed
-/// during the failover. Asserts that shown time never goes back.
+/// Finds two frames between which the displayed hand moved farther than its top speed allows, plus
+/// the correction for movement missed during the failover. Asserts that the display time never
+/// decreases.
 fn leap(player: &mut Player, unheard: Duration) -> Outcome<Option<String>> {
     let missed_m = SPEED_M_S_MAX * unheard.as_secs_f64();
     let shown: Vec<Shown> = player.get("act(\"Recorder\").shown")?;
@@ -181,7 +187,7 @@ fn leap(player: &mut Player, unheard: Duration) -> Outcome<Option<String>> {
     let goes_back = shown.windows(2).find(|pair| pair[1].0 < pair[0].0);
     assert!(
         goes_back.is_none(),
-        "the shown time went back: {goes_back:?}"
+        "the display time decreased: {goes_back:?}"
     );
     let leap = shown.windows(2).find(|pair| {
         let seconds = (pair[1].0 - pair[0].0) as f64 * 1e-6;

@@ -69,13 +69,13 @@ fn functions_and_definitions_in_the_models_readme_exist() {
     for module in ["Failover", "Hlc", "Progress", "Rounds"] {
         assert!(
             rows.iter().any(|row| row.module == module),
-            "{module} stands for nothing"
+            "the README has no row for {module}"
         );
     }
     let missing: Vec<String> = rows.iter().flat_map(ModelRow::missing).collect();
     assert!(
         missing.is_empty(),
-        "look them up in tests/model/README.md:\n{}",
+        "update these names in tests/model/README.md:\n{}",
         missing.join("\n")
     );
 }

@@ -1,17 +1,17 @@
-//! Picks the frames that applied a load, and summarizes what they took.
+//! Selects the frames that applied a load and summarizes their durations.
 
 use crate::{Failure, Outcome};
 
-/// The numbers in a row of `gauge.gd`: events, microseconds.
+/// The length of a row from `gauge.gd`: the event count and the duration in microseconds.
 const NUMBERS_PER_ROW: usize = 2;
-/// This many events besides the load may come in a frame: clocks, statistics.
+/// The number of unrelated events, such as clock updates and statistics, allowed in a frame.
 const STRAY_UPDATES_MAX: u64 = 8;
-/// The least percentage of a load that counts as about all of it.
+/// The smallest percentage of a load that counts as roughly one load.
 const ABOUT_MIN: u64 = 90;
-/// The most.
+/// The largest percentage of a load that counts as roughly one load.
 const ABOUT_MAX: u64 = 110;
 
-/// Frames, in order.
+/// The recorded frames, in order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GaugeFrames {
     frames: Vec<GaugeFrame>,
@@ -19,12 +19,13 @@ pub struct GaugeFrames {
     counted: CountedFrames,
 }
 
-/// Which frames count, by how much of a load they applied.
+/// Selects frames by how much of a load they applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CountedFrames {
     /// Exactly one whole load.
     All,
-    /// About one load: newer live values replace older ones, and datagrams are not aligned with frames.
+    /// About one load: newer live values replace older ones, and datagrams are not aligned with
+    /// frames.
     About,
     /// Any part of a load: loads are spread over frames.
     Some,
@@ -36,23 +37,23 @@ struct GaugeFrame {
     spent_us: u64,
 }
 
-/// The main thread's time in the addon, a frame, in milliseconds.
+/// The main-thread time that the addon takes per frame, in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct FrameTimes {
-    /// Of how many frames.
+    /// The number of frames measured.
     pub frames: usize,
-    /// Their mean.
+    /// The mean.
     pub mean_ms: f64,
-    /// Half took at most this.
+    /// The median.
     pub p50_ms: f64,
-    /// 99 of 100 took at most this.
+    /// The 99th percentile.
     pub p99_ms: f64,
-    /// The longest.
+    /// The maximum.
     pub max_ms: f64,
 }
 
 impl FrameTimes {
-    /// The statistics of these durations in microseconds; `None` without any.
+    /// Summarizes durations given in microseconds. Returns `None` if there are none.
     #[must_use]
     pub fn of(mut spent_us: Vec<u64>) -> Option<Self> {
         spent_us.sort_unstable();
@@ -71,15 +72,15 @@ impl FrameTimes {
 }
 
 impl GaugeFrames {
-    /// The frames that `gauge.gd` wrote down while loads came of which each is `event_count` updates; those count that applied this
-    /// part of one.
+    /// Parses the frames that `gauge.gd` recorded. `counted` selects the frames to summarize,
+    /// relative to the number of events per load.
     ///
     /// # Errors
-    /// When the last row is incomplete.
+    /// Fails if the last row is incomplete.
     pub fn new(numbers: &[f64], events_per_load: u64, counted: CountedFrames) -> Outcome<Self> {
         let (rows, rest) = numbers.as_chunks::<NUMBERS_PER_ROW>();
         if !rest.is_empty() {
-            return Err(Failure::new("the last frame is not whole"));
+            return Err(Failure::new("the last frame is incomplete"));
         }
         let frame = |[updates, spent_us]: &[f64; NUMBERS_PER_ROW]| GaugeFrame {
             updates: *updates as u64,
@@ -92,17 +93,17 @@ impl GaugeFrames {
         })
     }
 
-    /// The times of the frames that count.
+    /// Summarizes the durations of the selected frames.
     ///
     /// # Errors
-    /// When there is none.
+    /// Fails if no frame was selected.
     pub fn times(&self) -> Outcome<FrameTimes> {
         let counting = self.frames.iter().filter(|frame| self.counts(frame));
         let spent_us = counting.map(|frame| frame.spent_us).collect();
         FrameTimes::of(spent_us).ok_or_else(|| {
             let most = self.frames.iter().map(|frame| frame.updates).max();
             Failure::new(format!(
-                "none of {} frames applied a load of {} updates; the most of one is {}",
+                "none of {} frames applied a load of {} updates; the maximum in one frame is {}",
                 self.frames.len(),
                 self.events_per_load,
                 most.unwrap_or_default()
@@ -110,7 +111,8 @@ impl GaugeFrames {
         })
     }
 
-    /// The number of consecutive frames in which a load was applied, on average and at most. There must be pauses between the loads.
+    /// Returns the mean and maximum number of consecutive frames needed to apply a load. Loads must
+    /// be separated by idle frames.
     #[must_use]
     pub fn frames_per_load(&self) -> (f64, usize) {
         let loads = self.frames.split(|frame| !is_busy(frame));

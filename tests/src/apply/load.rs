@@ -7,33 +7,35 @@ use synced_protocol::{limits::MAX_TRANSACTION_STEPS, mutation::Lane};
 
 use super::frame_times::CountedFrames;
 
-/// A budget that no load uses up.
+/// An apply budget that no load can exhaust.
 const NO_BUDGET: Duration = Duration::from_secs(1);
 /// The frame rate of a game.
 const FRAMES_HZ: u32 = 90;
-/// The most commits a second that the server is given, since it shares the machine.
+/// The maximum commit rate. The server shares the machine with the measured process.
 const COMMITS_HZ_MAX: u32 = 4_500;
 
-/// The changes that a Godot has to apply.
+/// The changes that a Godot process has to apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ApplyLoad {
-    /// The lane.
+    /// The lane on which the properties are written.
     pub lane: Lane,
-    /// How many properties change at once, each of another node.
+    /// The number of properties that change at once, each on a different node.
     pub updates: u32,
-    /// How many of them are in one commit, at most [`MAX_TRANSACTION_STEPS`]. Ignored for live values.
+    /// The number of updates per commit, at most [`MAX_TRANSACTION_STEPS`]. Ignored for live
+    /// values.
     pub per_commit: u32,
-    /// Frames a second. A load arrives within one frame only if the server can process it in that time.
+    /// The frame rate. A load arrives within one frame only if the server can process it in that
+    /// time.
     pub frames_hz: u32,
-    /// Every how many frames there is a load.
+    /// The number of frames from one load to the next.
     pub every: u32,
     /// The apply budget of a frame.
     pub budget: Duration,
 }
 
 impl ApplyLoad {
-    /// Confirmed properties, each in a commit of its own: the most expensive way. Large loads come less often than every frame, or the
-    /// server would be measured.
+    /// Confirmed properties with one commit each, which is the most expensive case. Large loads are
+    /// sent less often than every frame, so that the server is not the bottleneck.
     #[must_use]
     pub const fn confirmed(updates: u32) -> Self {
         let loads_hz = COMMITS_HZ_MAX / updates;
@@ -102,7 +104,7 @@ impl ApplyLoad {
     }
 }
 
-/// The property that is written on a lane.
+/// Returns the name of the property that is written on a lane.
 pub(super) const fn written_property(lane: Lane) -> &'static str {
     match lane {
         Lane::Confirmed => "color",

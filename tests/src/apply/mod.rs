@@ -1,13 +1,14 @@
-//! Measures what a Godot's main thread spends on applying other players' changes.
+//! Measures the main-thread time that Godot spends applying other players' changes.
 //!
-//! Headless players write properties of nodes in a headless Godot's scene, so many at once that each load arrives within one of its
-//! frames. The addon's own counters say how long that frame took, including its search for changes to send.
+//! Headless clients write properties of nodes in the scene of a headless Godot process. Each load
+//! is sent at once, so it arrives within one frame. The addon's counters report the duration of
+//! that frame, including change detection.
 //!
-//! | part | does |
+//! | Part | Role |
 //! |---|---|
-//! | [`ApplyLoad`] | what is written, how often, in commits of what size |
-//! | `writers` | the players who write it |
-//! | [`frame_times`] | what the frames say |
+//! | [`ApplyLoad`] | the number, rate and commit size of the writes |
+//! | `writers` | the clients that write them |
+//! | [`frame_times`] | the statistics of the measured frames |
 
 pub mod frame_times;
 mod load;
@@ -29,27 +30,28 @@ pub use load::ApplyLoad;
 use load::written_property;
 use writers::Writers;
 
-/// The time before frames count, until every buffer has grown to its size.
+/// The time that buffers get to reach their final size before frames are measured.
 const WARM_UP: Duration = Duration::from_secs(2);
-/// Timeout until all nodes are known to all players.
+/// The timeout for every player to receive all nodes.
 const GATHER_TIME_MAX: Duration = Duration::from_secs(60);
-/// How long the script that is compared sets properties.
+/// How long the baseline script sets properties.
 const SPAN_BY_SCRIPT: Duration = Duration::from_secs(1);
 
 /// The result of a measurement.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct ApplyFigures {
-    /// The load.
+    /// The measured load.
     pub load: ApplyLoad,
-    /// The frames that applied a whole load; with a small budget, those that applied any part of one.
+    /// The durations of the frames that applied a whole load or, with a small budget, any part of a
+    /// load.
     pub times: FrameTimes,
-    /// In how many frames a load was applied, on average, and at most.
+    /// The mean and maximum number of frames needed to apply a load.
     pub frames_per_load: (f64, usize),
-    /// In how many frames the budget was used up before everything was applied.
+    /// The number of frames in which the budget ran out before all changes were applied.
     pub frames_over_budget: u64,
-    /// Heap allocations of the extension on the main thread, in each of all frames, on average.
+    /// The extension's mean number of main-thread heap allocations per frame, over all frames.
     pub allocations_per_frame: f64,
-    /// What a script takes to set the same number of properties in each frame.
+    /// The baseline: the time that a script needs to set the same number of properties each frame.
     pub by_script: FrameTimes,
     /// How busy the machine was during a measurement.
     pub surroundings: Surroundings,
@@ -62,10 +64,11 @@ struct FrameCounters {
     frames_over_budget: u64,
 }
 
-/// Measures one load for a time span, with a server of its own.
+/// Starts a server and measures one load for the duration `span`.
 ///
 /// # Errors
-/// When there is no Godot, something does not start, a write is rejected, or no load came whole.
+/// Fails if Godot is missing, a process does not start, a write is rejected, or no frame applied a
+/// whole load.
 pub fn measure(load: &ApplyLoad, span: Duration) -> Outcome<ApplyFigures> {
     let session = GameSession::begin(&format!("apply-{:?}-{}", load.lane, load.updates))?;
     let mut godot = onlooker(&session, load)?;
@@ -101,10 +104,11 @@ pub fn measure(load: &ApplyLoad, span: Duration) -> Outcome<ApplyFigures> {
     })
 }
 
-/// What the main thread spends in each frame on sending as many own nodes, which a script moves.
+/// Measures the main-thread time per frame for sending `nodes` locally owned nodes that a script
+/// moves.
 ///
 /// # Errors
-/// When there is no Godot, or something does not start.
+/// Fails if Godot is missing or a process does not start.
 pub fn measure_own(nodes: u32, span: Duration) -> Outcome<FrameTimes> {
     let session = GameSession::begin(&format!("apply-own-{nodes}"))?;
     let mut godot = onlooker(&session, &ApplyLoad::live(nodes))?;
@@ -126,7 +130,7 @@ pub fn measure_own(nodes: u32, span: Duration) -> Outcome<FrameTimes> {
     GaugeFrames::new(&numbers, 0, CountedFrames::All)?.times()
 }
 
-/// Measured outside of the session, which would undo the changes.
+/// Measures the baseline outside the session, which would revert the changes.
 fn by_script(godot: &mut Player, load: &ApplyLoad) -> Outcome<FrameTimes> {
     let property = written_property(load.lane);
     let values = match load.lane {
@@ -142,10 +146,11 @@ fn by_script(godot: &mut Player, load: &ApplyLoad) -> Outcome<FrameTimes> {
     ))?;
     thread::sleep(SPAN_BY_SCRIPT);
     let took_us: Vec<u64> = godot.get("act(\"Setter\").stop()")?;
-    FrameTimes::of(took_us).ok_or_else(|| Failure::new("a script set nothing"))
+    FrameTimes::of(took_us).ok_or_else(|| Failure::new("the baseline script measured no frames"))
 }
 
-/// A Godot with as many nodes as the load writes. Its scripts connect no signals, whose handlers would be measured too.
+/// Starts a Godot process with as many nodes as the load writes. Its scripts connect no signals,
+/// because the handlers would be measured too.
 fn onlooker(session: &GameSession, load: &ApplyLoad) -> Outcome<Player> {
     let mut godot = Player::start(session.godot(), "onlooker", session.folder())?.ready()?;
     godot.run(&format!(

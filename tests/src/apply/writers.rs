@@ -1,4 +1,4 @@
-//! Headless players that write many properties at once, again and again.
+//! Headless clients that repeatedly write many properties at once.
 
 use std::{
     sync::{
@@ -32,13 +32,13 @@ use crate::{
 
 /// How often the writers poll for events.
 const POLL: Duration = Duration::from_micros(500);
-/// How long the writers go on reading at the end.
+/// How long the writers keep reading events after the last write.
 const SETTLE: Duration = Duration::from_millis(500);
 /// The percentage of the proposal rate limit that a writer uses.
 const SHARE_OF_RATE: u32 = 75;
-/// The most live values of one writer a second.
+/// The maximum number of live values per second and writer.
 const LIVE_HZ_MAX: u32 = 45_000;
-/// The live bandwidth limit, more than they need.
+/// A live bandwidth limit that is higher than the writers need.
 const LIVE_BYTES_PER_SECOND: u32 = 8_000_000;
 /// The values repeat after this many loads.
 const VALUES: u32 = 1_000;
@@ -62,7 +62,7 @@ struct LoadWriter {
 }
 
 impl Writers {
-    /// Joins with as many players as the load needs, and requests ownership of the nodes.
+    /// Connects as many clients as the load needs and requests ownership of the nodes.
     pub(super) fn join(url: &str, load: &ApplyLoad) -> Outcome<Self> {
         let count = needed(load);
         let writers = (0..count).map(|number| {
@@ -84,7 +84,7 @@ impl Writers {
         self.writers.len() as u32
     }
 
-    /// Starts writing, in a thread.
+    /// Starts writing on a background thread.
     pub(super) fn begin(self) -> RunningWriters {
         let stop = Arc::<AtomicBool>::default();
         let should_stop = stop.clone();
@@ -123,7 +123,7 @@ impl Writers {
 }
 
 impl RunningWriters {
-    /// Stops writing, and leaves.
+    /// Stops writing and leaves the session.
     pub(super) fn end(self) -> Outcome {
         self.stop.store(true, Ordering::Relaxed);
         let ended = self.thread.join();
@@ -196,7 +196,7 @@ impl LoadWriter {
     }
 }
 
-/// The number of writers that the rate limits require.
+/// Returns the number of writers needed to stay within the rate limits.
 fn needed(load: &ApplyLoad) -> u32 {
     let loads_hz = load.frames_hz.div_ceil(load.every);
     match load.lane {
@@ -208,7 +208,7 @@ fn needed(load: &ApplyLoad) -> u32 {
     }
 }
 
-/// The property of a node that is written on a lane.
+/// Returns the node's property that is written on `lane`.
 fn written(spawned: &SpawnedNode, lane: Lane) -> Option<(NodeId, PropertyId)> {
     let wanted = written_property(lane);
     let mut numbered = (0..).map(PropertyId).zip(&spawned.spawn.properties);
@@ -234,7 +234,8 @@ fn color(number: u32) -> Value {
     Value::Color([counted, 1.0 - counted, 0.5, 1.0])
 }
 
-/// Along a line, with a turn about the vertical axis: 20 in [`VALUES`] loads.
+/// Returns a transform that moves along a line and rotates about the vertical axis 20 times in
+/// [`VALUES`] loads.
 fn transform(number: u32) -> Value {
     let counted = (number % VALUES) as f32 / VALUES as f32;
     let (sin, cos) = (20.0 * counted * std::f32::consts::TAU).sin_cos();

@@ -1,5 +1,5 @@
-//! Moves the head and hands of a Monado, to try something by hand:
-//! `scripts/with-xr sh -c 'target/debug/feeder & exec "$GODOT4_BIN" --xr-mode on ...'`.
+//! Moves the head and hands in Monado, for manual testing: `scripts/with-xr sh -c
+//! 'target/debug/feeder & exec "$GODOT4_BIN" --xr-mode on ...'`.
 
 use std::{process::ExitCode, thread, time::Duration};
 
@@ -11,28 +11,28 @@ use synced_tests::{
 
 const POLL: Duration = Duration::from_millis(200);
 
-/// Moves the head and hands of a Monado whose remote driver listens, until the motion or Monado ends.
+/// Moves the head and hands through Monado's remote driver until the motion ends or Monado exits.
 #[derive(Debug, Parser)]
 struct Arguments {
-    /// The TCP port at which the remote driver listens.
+    /// The TCP port of the remote driver.
     #[arg(long, env = "SYNCED_NODE_XR_PORT")]
     port: u16,
     /// How the hands move.
     #[arg(long, value_enum, default_value = "programme")]
     motion: MotionChoice,
-    /// For how long.
+    /// The duration in seconds.
     #[arg(long, default_value_t = 3_600.0)]
     seconds: f64,
-    /// Poses a second.
+    /// Poses per second.
     #[arg(long, default_value_t = RATE_HZ)]
     rate_hz: u32,
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
 enum MotionChoice {
-    /// Circles, throws, drumming and rest in turn.
+    /// Alternates between circles, throws, drumming and rest.
     Programme,
-    /// Round and round.
+    /// Continuous circles.
     Circles,
 }
 

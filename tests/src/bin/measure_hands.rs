@@ -1,4 +1,5 @@
-//! Compares `SyncedNode` with `MultiplayerSynchronizer` for shared hands over many networks: prints a table and writes a CSV file.
+//! Compares hand replication by `SyncedNode` and `MultiplayerSynchronizer` under several network
+//! conditions. Prints a table and writes a CSV file.
 
 use std::{fs, path::PathBuf, process::ExitCode, time::Duration};
 
@@ -9,31 +10,31 @@ use synced_tests::{
     relay::Network,
 };
 
-/// How long players get used to a network before they are looked at.
+/// The time that players get to adapt to new network conditions before the measurement.
 const SETTLING: Duration = Duration::from_secs(4);
-/// What a run takes beside what it measures, in seconds.
+/// The duration of a run outside the measurements, in seconds.
 const OVERHEAD_SECONDS: f64 = 30.0;
 
-/// Measures how far from the truth shared hands are shown, by SyncedNode and by Godot's own MultiplayerSynchronizer.
+/// Measures the error of replicated hands with SyncedNode and with Godot's MultiplayerSynchronizer.
 #[derive(Debug, Parser)]
 struct Arguments {
-    /// Of a hundred packets, how many are lost.
+    /// Packet loss in percent.
     #[arg(long, value_delimiter = ',', default_value = "0,1,5,10")]
     loss: Vec<f64>,
-    /// Up to how many milliseconds a packet takes longer than another.
+    /// Maximum jitter in milliseconds.
     #[arg(long, value_delimiter = ',', default_value = "0,20")]
     jitter: Vec<u64>,
-    /// How often the hands go through all their motions over each network.
+    /// Number of repetitions of the hand motions for each network condition.
     #[arg(long, default_value_t = 2)]
     rounds: u32,
-    /// What chance follows from.
+    /// Seed of the random number generator.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Look at SyncedNode with this alone: batch_interval_msec, tracker_redundancy, tracker_precision and
-    /// playout_delay_min_msec
+    /// Measure SyncedNode with only these settings: batch_interval_msec, tracker_redundancy,
+    /// tracker_precision and playout_delay_min_msec
     #[arg(long, value_name = "MSEC,NUMBER,NUMBER,MSEC", value_delimiter = ',')]
     tuning: Vec<u32>,
-    /// Where the values go.
+    /// Path of the CSV output file.
     #[arg(long)]
     csv: Option<PathBuf>,
 }
@@ -55,7 +56,7 @@ fn run(arguments: &Arguments) -> Outcome {
     };
     fs::write(&path, lines.join("\n") + "\n")
         .map_err(Failure::of(format!("cannot write {}", path.display())))?;
-    println!("The values are in {}.", path.display());
+    println!("Wrote the results to {}.", path.display());
     Ok(())
 }
 
@@ -74,7 +75,7 @@ fn tunings(arguments: &Arguments) -> Outcome<Vec<Tuning>> {
             precision,
             playout_delay_min_msec,
         }]),
-        _ => Err(Failure::new("a tuning is four numbers")),
+        _ => Err(Failure::new("--tuning takes four numbers")),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Compares physics shared by `SyncedNode` with `MultiplayerSynchronizer`: prints a table.
+//! Compares physics replication by `SyncedNode` and `MultiplayerSynchronizer`, and prints a table.
 
 use std::{process::ExitCode, time::Duration};
 
@@ -9,22 +9,23 @@ use synced_tests::{
     relay::Network,
 };
 
-/// Measures physics that four players share, by SyncedNode and by Godot's own MultiplayerSynchronizer.
+/// Measures physics replication among four players with SyncedNode and with Godot's
+/// MultiplayerSynchronizer.
 #[derive(Debug, Parser)]
 struct Arguments {
-    /// Of a hundred packets, how many are lost.
+    /// Packet loss in percent.
     #[arg(long, default_value_t = 5.0)]
     loss: f64,
-    /// The milliseconds from a player to the server and back.
+    /// Round-trip time between a player and the server, in milliseconds.
     #[arg(long, default_value_t = 60)]
     round_trip: u64,
-    /// For how many seconds the players push towers over.
+    /// Seconds for which the players push towers over.
     #[arg(long, default_value_t = 20)]
     seconds: u64,
-    /// What chance follows from.
+    /// Seed of the random number generator.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Measure one way alone.
+    /// Measure only one of the two.
     #[arg(long)]
     only: Option<Only>,
 }

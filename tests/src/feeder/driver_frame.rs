@@ -1,4 +1,5 @@
-//! The frames of Monado's remote driver protocol: of fixed size, all numbers little-endian.
+//! The frames of Monado's remote driver protocol. They have a fixed size, and all numbers are
+//! little-endian.
 
 use std::io::{self, Read};
 
@@ -6,9 +7,9 @@ use glam::{DQuat, DVec3};
 
 use crate::motion::HandState;
 
-/// A frame's length.
+/// The length of a frame.
 pub(super) const FRAME_BYTES: usize = 376;
-/// The protocol's third version.
+/// Identifies version 3 of the protocol.
 const MAGIC: &[u8; 8] = b"mndrmt3\0";
 /// The offset of the pose between the eyes, after the fields of view.
 const HEAD: usize = 104;
@@ -32,7 +33,7 @@ pub struct HandControls {
     pub squeeze: f32,
     /// From -1 to 1, right and up.
     pub stick: [f32; 2],
-    /// Whether the trigger is pressed to its end.
+    /// Whether the trigger is fully pressed.
     pub is_trigger_clicked: bool,
     /// The A button.
     pub is_a_pressed: bool,
@@ -41,7 +42,7 @@ pub struct HandControls {
 }
 
 impl Default for HandControls {
-    /// Tracked, and nothing pressed.
+    /// Tracked, with nothing pressed.
     fn default() -> Self {
         Self {
             is_active: true,
@@ -57,7 +58,7 @@ impl Default for HandControls {
     }
 }
 
-/// A frame that is reused. Fields that are not set here stay as the driver sent them.
+/// A reusable frame. Fields that are not set here keep the values that the driver sent.
 #[derive(Debug, Clone)]
 pub(super) struct DriverFrame([u8; FRAME_BYTES]);
 
@@ -65,7 +66,7 @@ impl DriverFrame {
     /// Reads the driver's first two frames: the initial and the current pose.
     ///
     /// # Errors
-    /// When the connection fails, or the driver speaks another version.
+    /// Fails if the connection fails, or the driver speaks another version.
     pub(super) fn greeting(connection: &mut impl Read) -> io::Result<Self> {
         let [mut before, mut now] = [[0; FRAME_BYTES]; 2];
         connection.read_exact(&mut before)?;
@@ -101,7 +102,7 @@ fn set_hand(bytes: &mut [u8], hand: &HandState, controls: &HandControls) {
     let mut writer = FloatWriter(numbers);
     writer.pose(hand);
     writer.vector(hand.linear_velocity);
-    // The driver expects it in the hand's own space.
+    // The driver expects the angular velocity in the hand's local space.
     writer.vector(hand.orientation.inverse() * hand.angular_velocity);
     writer.floats(&controls.curl);
     let force = 0.0;
@@ -120,7 +121,7 @@ fn set_hand(bytes: &mut [u8], hand: &HandState, controls: &HandControls) {
     }
 }
 
-/// Writes numbers one after the other; the caller's layout has room for them.
+/// Writes consecutive numbers. The caller ensures that the buffer is large enough.
 struct FloatWriter<'a>(&'a mut [u8]);
 
 impl FloatWriter<'_> {
@@ -179,7 +180,7 @@ mod tests {
         );
         assert!(
             frame.bytes()[8..RIGHT].iter().all(|byte| *byte == 7),
-            "something else was touched"
+            "bytes outside the hand were changed"
         );
     }
 

@@ -22,14 +22,14 @@ use driver_frame::DriverFrame;
 
 pub use driver_frame::HandControls;
 
-/// The default rate of frames.
+/// The default frame rate.
 pub const RATE_HZ: u32 = 1_000;
 /// The retry interval of a failed connection.
 const RETRY: Duration = Duration::from_millis(20);
-/// Timeout of the first connection, and of each read and write.
+/// The timeout for the first connection and for each read and write.
 const CONNECT_TIME_MAX: Duration = Duration::from_secs(10);
 
-/// How head and hands move.
+/// The motions of the head and both hands.
 #[derive(Debug, Clone)]
 pub struct Motions {
     /// The head.
@@ -41,7 +41,7 @@ pub struct Motions {
 }
 
 impl Motions {
-    /// All motions with both hands, for at least `seconds`.
+    /// Both hands perform all motions, for at least `seconds`.
     #[must_use]
     pub fn programme(seconds: f64) -> Self {
         Self {
@@ -52,7 +52,7 @@ impl Motions {
         }
     }
 
-    /// Both hands at rest, seen by a head that is not where the space begins.
+    /// Both hands are at rest, and the head is offset from the origin of the tracking space.
     #[must_use]
     pub fn at_rest(seconds: f64) -> Self {
         let aside = DVec3::new(0.5, 0.0, 0.3);
@@ -63,7 +63,7 @@ impl Motions {
         }
     }
 
-    /// Both hands in circles, for `seconds`.
+    /// Both hands move in circles for `seconds`.
     #[must_use]
     pub fn circles(seconds: f64) -> Self {
         Self {
@@ -74,25 +74,25 @@ impl Motions {
     }
 }
 
-/// One of two.
+/// The left or the right hand.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Hand {
-    /// The left one.
+    /// The left hand.
     Left,
-    /// The right one.
+    /// The right hand.
     Right,
 }
 
 /// A pose that was sent.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct FedPose {
-    /// When, on the machine's monotonic clock.
+    /// The send time on the monotonic clock.
     pub sent_at: Nanos,
-    /// The time within the motions, in seconds.
+    /// The time since the motions began, in seconds.
     pub seconds: f64,
 }
 
-/// A thread that feeds a Monado. It ends when dropped.
+/// A thread that sends poses to Monado. Dropping it stops the thread.
 #[derive(Debug)]
 pub struct Feeder {
     motions: Arc<Motions>,
@@ -130,10 +130,11 @@ struct FeederWorker {
 }
 
 impl Feeder {
-    /// Connects to a remote driver and sends `rate_hz` frames a second. The motions begin now.
+    /// Connects to a remote driver and sends `rate_hz` frames per second. The motions start
+    /// immediately.
     ///
     /// # Errors
-    /// When nobody listens at the port, or not this driver.
+    /// Fails if no compatible driver is listening on the port.
     pub fn start(port: u16, motions: Motions, rate_hz: u32) -> Outcome<Self> {
         let motions = Arc::new(motions);
         let connection = first_connection(port)
@@ -164,25 +165,25 @@ impl Feeder {
         })
     }
 
-    /// How head and hands move.
+    /// Returns the motions of the head and both hands.
     #[must_use]
     pub fn motions(&self) -> &Motions {
         &self.motions
     }
 
-    /// When the motions began.
+    /// Returns the time at which the motions began.
     #[must_use]
     pub const fn begun_at(&self) -> Nanos {
         self.begun_at
     }
 
-    /// The time within the motions, in seconds, at a time of the monotonic clock.
+    /// Converts a time of the monotonic clock to seconds since the motions began.
     #[must_use]
     pub fn seconds_at(&self, at: Nanos) -> f64 {
         at.seconds_since(self.begun_at)
     }
 
-    /// The last pose that was sent before a time.
+    /// Returns the last pose that was sent before `at`.
     #[must_use]
     pub fn fed_before(&self, at: Nanos) -> Option<FedPose> {
         let shared = self.shared();
@@ -190,7 +191,7 @@ impl Feeder {
         Some(shared.fed[after.checked_sub(1)?])
     }
 
-    /// The poses between two times within the motions, in seconds.
+    /// Returns the poses between `from` and `to`, in seconds since the motions began.
     #[must_use]
     pub fn fed_between(&self, from: f64, to: f64) -> Vec<FedPose> {
         let fed = &self.shared().fed;
@@ -209,7 +210,7 @@ impl Feeder {
         self.shared().controls[hand as usize] = controls;
     }
 
-    /// Stops sending: head and hands stay where they are, while the motions' time goes on.
+    /// Stops sending. The head and hands keep their poses, but the motions' time keeps running.
     pub fn pause(&self) {
         self.shared().command = FeederCommand::Pause;
     }
@@ -219,7 +220,7 @@ impl Feeder {
         self.shared().command = FeederCommand::Disconnect;
     }
 
-    /// Sends again, after reconnecting if necessary, with retries.
+    /// Resumes sending, and reconnects if necessary.
     pub fn resume(&self) {
         self.shared().command = FeederCommand::Feed;
     }

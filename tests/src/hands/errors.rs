@@ -1,4 +1,4 @@
-//! Position and rotation errors of what was shown, against the ground truth.
+//! Position and rotation errors of the displayed hands, relative to the ground truth.
 
 use glam::DQuat;
 
@@ -7,20 +7,21 @@ use super::{GroundTruth, HandsFrame, ShownHand};
 /// The lags that are tried to find the best one, in milliseconds.
 const LAGS_MSEC: std::ops::Range<u32> = 0..200;
 
-/// Distances and angles between what was shown and the truth, over both hands and all frames.
+/// The position and rotation errors over both hands and all frames.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub struct Errors {
-    /// Their mean, in millimetres.
+    /// The mean position error, in millimeters.
     pub mean_mm: f64,
-    /// 99 of 100 are at most so large, in millimetres.
+    /// The 99th percentile of the position error, in millimeters.
     pub p99_mm: f64,
-    /// Their mean, in degrees.
+    /// The mean rotation error, in degrees.
     pub mean_deg: f64,
-    /// 99 of 100 are at most so large, in degrees.
+    /// The 99th percentile of the rotation error, in degrees.
     pub p99_deg: f64,
 }
 
-/// The errors against the truth at the time that `at` returns for each hand and frame, in microseconds since 1970.
+/// Computes the errors against the ground truth at the time that `at` returns for each hand and
+/// frame, as Unix time in microseconds.
 #[must_use]
 pub fn errors_at(
     frames: &[HandsFrame],
@@ -44,8 +45,8 @@ pub fn errors_at(
     }
 }
 
-/// The errors with a constant lag: each number with the lag that minimizes it. Also returns the lag that minimizes the 99th percentile of
-/// distances, in milliseconds.
+/// Computes each error metric with the constant lag that minimizes it. Also returns the lag that
+/// minimizes the 99th percentile of the position error, in milliseconds.
 #[must_use]
 pub fn best_errors(frames: &[HandsFrame], truths: &[GroundTruth; 2]) -> (Errors, f64) {
     let tried = LAGS_MSEC.map(|lag| {
@@ -101,7 +102,7 @@ mod tests {
         [LEFT_HOME, RIGHT_HOME].map(|home| GroundTruth::new(Motion::circles(home, 3.0), BEGUN))
     }
 
-    /// Frames that show the truth of a while before, and claim that.
+    /// Returns frames that show the ground truth of `lag_usec` earlier and report that time.
     fn frames(lag_usec: f64) -> Vec<HandsFrame> {
         let truths = truths();
         let times = (0..200).map(|frame| BEGUN + f64::from(frame) * 16_667.0);
@@ -157,7 +158,7 @@ mod tests {
         assert!(is_near(mean_and_p99(vec![7.0]).1, 7.0));
         assert!(
             mean_and_p99(Vec::new()).1.is_infinite(),
-            "nothing shown is no success"
+            "an empty recording must not count as accurate"
         );
     }
 }

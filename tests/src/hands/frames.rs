@@ -1,4 +1,4 @@
-//! What a player showed in each frame.
+//! The hands that a player displayed in each frame.
 
 use glam::{DQuat, DVec3};
 
@@ -6,32 +6,32 @@ use crate::{Failure, Outcome};
 
 use super::HANDS;
 
-/// The numbers in a row of `frame_recorder.gd` before the hands.
+/// The number of values that precede the hands in a row from `frame_recorder.gd`.
 const NUMBERS_BEFORE: usize = 2;
 const NUMBERS_PER_HAND: usize = 8;
 
-/// A longer pause at sixty frames a second is due to the machine, not to the game.
+/// At 60 fps, a longer pause between frames is caused by machine load, not by the game.
 pub const PAUSE_MSEC_MAX: f64 = 60.0;
 
-/// One frame. Times are in microseconds since 1970.
+/// One frame. Times are Unix time in microseconds.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct HandsFrame {
-    /// When it was shown, by this machine's clock.
+    /// The display time on this machine's clock.
     pub unix_usec: f64,
-    /// The same as session time, as the player knows it; 0 without a session.
+    /// The display time in the player's estimate of session time, or 0 without a session.
     pub session_usec: f64,
-    /// What was shown of the left hand and of the right one.
+    /// The left and the right hand.
     pub hands: [ShownHand; 2],
 }
 
 /// A hand in one frame.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct ShownHand {
-    /// The session time that it claims to be shown at; 0 when it claims nothing.
+    /// The session time that the pose represents, or 0 if unknown.
     pub at_usec: f64,
-    /// Metres.
+    /// The position in meters.
     pub position: DVec3,
-    /// Of length 1, as far as single precision goes.
+    /// A unit quaternion, within single precision.
     pub orientation: DQuat,
 }
 
@@ -39,10 +39,10 @@ impl HandsFrame {
     /// Parses a row of `frame_recorder.gd`.
     ///
     /// # Errors
-    /// When it has not as many numbers as it should.
+    /// Fails if the row has the wrong length.
     pub fn from_row(row: &[f64]) -> Outcome<Self> {
         if row.len() != NUMBERS_BEFORE + HANDS.len() * NUMBERS_PER_HAND {
-            return Err(Failure::new(format!("a row of {} numbers", row.len())));
+            return Err(Failure::new(format!("unexpected row length {}", row.len())));
         }
         let hand = |index: usize| {
             let n = &row[NUMBERS_BEFORE + index * NUMBERS_PER_HAND..][..NUMBERS_PER_HAND];

@@ -1,4 +1,4 @@
-//! The result of one measurement over one network.
+//! The result of one measurement under one network condition.
 
 use crate::{
     meter::load_average,
@@ -7,65 +7,68 @@ use crate::{
 
 use super::{Errors, PAUSE_MSEC_MAX};
 
-/// Of the sixty frames a second that players should draw, and that the built-in sender should send.
+/// The minimum acceptable frame rate. Players should render, and the built-in sender should send,
+/// at 60 Hz.
 const FRAMES_HZ_MIN: f64 = 58.0;
-/// On loopback a clock estimate is off by this much only if the machine delays one direction. It
-/// shifts the fastest motion by 1 mm, which is more than the error that is being measured.
+/// On loopback, a clock estimate is off by this much only if machine load delays one direction.
+/// Such an offset shifts the fastest motion by 1 mm, which exceeds the measured error.
 const CLOCK_OFF_MSEC_MAX: f64 = 0.2;
 
-/// Both ways of sharing hands, over the same network at the same time.
+/// The results of both replication methods, measured simultaneously under the same network
+/// conditions.
 #[derive(Debug, Clone, Copy)]
 pub struct Measurement {
-    /// Over which network.
+    /// The network conditions.
     pub network: Network,
-    /// For how long, in seconds.
+    /// The duration in seconds.
     pub seconds: f64,
-    /// By `SyncedNode`.
+    /// The result of `SyncedNode`.
     pub synced: SyncedResult,
-    /// By `MultiplayerSynchronizer`.
+    /// The result of `MultiplayerSynchronizer`.
     pub built_in: BuiltInResult,
-    /// The longest that any of the players showed no frame, in milliseconds.
+    /// The longest pause between two frames of any player, in milliseconds.
     pub pause_msec: f64,
     /// How busy the machine was at the end.
     pub load: SystemLoad,
 }
 
-/// What `SyncedNode` did.
+/// The result of `SyncedNode`.
 #[derive(Debug, Clone, Copy)]
 pub struct SyncedResult {
-    /// At the session time that each frame claims to show.
+    /// The errors at the session time that each frame represents.
     pub errors: Errors,
-    /// How long before a frame the time is that it shows, on average, in milliseconds.
+    /// The mean age of the displayed pose, in milliseconds.
     pub delay_msec: f64,
-    /// How far the sender's idea of session time was off on average, in milliseconds. It is a part of the errors.
+    /// The mean error of the sender's session time estimate, in milliseconds. It contributes to
+    /// `errors`.
     pub clock_off_msec: f64,
-    /// Frames that were looked at.
+    /// The number of frames measured.
     pub frames: usize,
-    /// Between the sender and the server.
+    /// The traffic between the sender and the server.
     pub sender: Traffic,
-    /// Between the receiver and the server.
+    /// The traffic between the receiver and the server.
     pub receiver: Traffic,
 }
 
-/// What `MultiplayerSynchronizer` did.
+/// The result of `MultiplayerSynchronizer`.
 #[derive(Debug, Clone, Copy)]
 pub struct BuiltInResult {
-    /// With the lag that is best for each.
+    /// The errors, each computed with the lag that minimizes it.
     pub errors: Errors,
-    /// The lag that is best for its 99th hundredth of distances, in milliseconds.
+    /// The lag that minimizes the 99th percentile of the position error, in milliseconds.
     pub lag_msec: f64,
-    /// Frames that were looked at.
+    /// The number of frames measured.
     pub frames: usize,
-    /// Between both players.
+    /// The traffic between the two players.
     pub traffic: Traffic,
 }
 
-/// The bandwidth of a network, both directions together.
+/// The bandwidth of a link, summed over both directions.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Bandwidth {
-    /// With the headers of IP and UDP.
+    /// Bytes per second, including IP and UDP headers.
     pub bytes_per_second: f64,
-    /// Packets.
+    /// Packets per second.
     pub packets_per_second: f64,
 }
 
@@ -82,7 +85,7 @@ impl Measurement {
             || self.built_in_bandwidth().packets_per_second < FRAMES_HZ_MIN
     }
 
-    /// What the busier of `SyncedNode`'s two networks carried.
+    /// Returns the bandwidth of the busier of `SyncedNode`'s two links.
     #[must_use]
     pub fn synced_bandwidth(&self) -> Bandwidth {
         let [sender, receiver] =
@@ -94,7 +97,7 @@ impl Measurement {
         }
     }
 
-    /// What the network of Godot's own carried.
+    /// Returns the bandwidth of `MultiplayerSynchronizer`'s link.
     #[must_use]
     pub fn built_in_bandwidth(&self) -> Bandwidth {
         self.bandwidth(self.built_in.traffic)
@@ -108,17 +111,17 @@ impl Measurement {
     }
 }
 
-/// The machine's load average, and its cores.
+/// The machine's load average and core count.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct SystemLoad {
-    /// `None` where the system does not tell.
+    /// The one-minute load average, or `None` if it is unavailable.
     pub minute: Option<f64>,
-    /// Cores.
+    /// The number of cores.
     pub cores: usize,
 }
 
 impl SystemLoad {
-    /// As it is now.
+    /// Reads the current load.
     #[must_use]
     pub fn now() -> Self {
         Self {

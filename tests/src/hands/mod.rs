@@ -1,9 +1,10 @@
-//! Compares hands shared by `SyncedNode` with the same hands shared by Godot's own `MultiplayerSynchronizer`, over the same bad
-//! network: how far from the ground truth is what another player sees?
+//! Compares hand replication by `SyncedNode` and by Godot's `MultiplayerSynchronizer` under the
+//! same bad network conditions. The metric is the error of the hands that a remote player sees.
 //!
-//! Where the two setups differ, Godot's own is favoured. It uses one bad network, `SyncedNode` two, one on each side of its server.
-//! Its sender has the true pose in each frame. And its errors are computed with the constant lag that minimizes each number, while
-//! `SyncedNode`'s are computed at the session time that it claims to show.
+//! Every difference between the setups favors `MultiplayerSynchronizer`. Its packets cross one bad
+//! link, while `SyncedNode`'s cross two, one on each side of the server. Its sender has the true
+//! pose in every frame. Its errors are computed with the constant lag that minimizes each metric,
+//! while `SyncedNode`'s are computed at the session time that it reports.
 
 mod comparison;
 mod errors;
@@ -18,13 +19,13 @@ pub use frames::{HandsFrame, PAUSE_MSEC_MAX, ShownHand, longest_pause_msec};
 pub use measurement::{Bandwidth, BuiltInResult, Measurement, SyncedResult, SystemLoad};
 pub use truth::GroundTruth;
 
-/// Which of [`HandsFrame::hands`] is which.
+/// The names of the entries of [`HandsFrame::hands`].
 pub const HANDS: [&str; 2] = ["Left", "Right"];
 
-/// How `SyncedNode` is set up.
+/// The settings of `SyncedNode`.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Tuning {
-    /// What it is called in tables.
+    /// The name shown in tables.
     pub name: &'static str,
     /// `SyncedSession.batch_interval_msec`.
     pub batch_interval_msec: u32,
@@ -37,7 +38,7 @@ pub struct Tuning {
 }
 
 impl Tuning {
-    /// What a game gets that sets nothing.
+    /// The addon's default settings.
     pub const DEFAULT: Self = Self {
         name: "defaults",
         batch_interval_msec: 4,
@@ -45,7 +46,8 @@ impl Tuning {
         precision: 1,
         playout_delay_min_msec: 10,
     };
-    /// No more bytes than Godot's own takes for the same hands. Two datagrams lost in a row are waited for.
+    /// Uses no more bandwidth than `MultiplayerSynchronizer` for the same hands. The playout delay
+    /// covers two consecutive lost datagrams.
     pub const THRIFTY: Self = Self {
         name: "thrifty",
         batch_interval_msec: 33,

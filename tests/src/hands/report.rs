@@ -6,7 +6,7 @@ use crate::relay::Loss;
 
 use super::{Errors, Measurement, Tuning};
 
-/// A table in Markdown: a row for each network.
+/// Formats a Markdown table with one row per network condition.
 #[must_use]
 pub fn markdown(tuning: &Tuning, measurements: &[Measurement]) -> String {
     let mut text = format!(
@@ -25,7 +25,7 @@ pub fn markdown(tuning: &Tuning, measurements: &[Measurement]) -> String {
     text
 }
 
-/// The heading of [`csv`].
+/// The header line for [`csv`].
 pub const CSV_HEADING: &str = "tuning,loss_permille,jitter_msec,seconds,\
     synced_mean_mm,synced_p99_mm,synced_mean_deg,synced_p99_deg,synced_delay_msec,synced_clock_off_msec,synced_frames,\
     sender_up_bytes,sender_down_bytes,receiver_up_bytes,receiver_down_bytes,\

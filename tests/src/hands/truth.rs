@@ -1,4 +1,4 @@
-//! The ground truth: where a hand was at a time.
+//! The ground truth: the true pose of a hand at any time.
 
 use glam::DVec3;
 
@@ -9,14 +9,14 @@ use crate::{
 
 /// The step of the search for the start of a motion, in microseconds.
 const STEP_USEC: f64 = 1_000.0;
-/// About how many samples are compared at each step.
+/// The approximate number of samples compared at each step.
 const COARSE_SAMPLES: usize = 50;
-/// Halvings of a step: to less than a microsecond.
+/// The number of bisections, which narrow a step to less than a microsecond.
 const HALVINGS: u32 = 12;
-/// The largest root mean square error of a fit, in metres: sensor noise and the rounding of a trace.
+/// The maximum RMS error of a fit, in meters. Allows for sensor noise and the rounding in a trace.
 const RESIDUAL_M_MAX: f64 = 1e-3;
 
-/// A motion and when it began.
+/// A motion and its start time.
 #[derive(Debug, Clone)]
 pub struct GroundTruth {
     motion: Motion,
@@ -24,16 +24,16 @@ pub struct GroundTruth {
 }
 
 impl GroundTruth {
-    /// A motion that began at a time, in microseconds since 1970.
+    /// Creates the ground truth of a motion that began at `begun_usec`, in Unix time.
     #[must_use]
     pub const fn new(motion: Motion, begun_usec: f64) -> Self {
         Self { motion, begun_usec }
     }
 
-    /// Fits the start of a motion to samples of it, between `first_usec` and `last_usec`.
+    /// Finds the start time between `first_usec` and `last_usec` that best fits the samples.
     ///
     /// # Errors
-    /// When the samples are not of that motion.
+    /// Fails if the samples do not match the motion.
     pub fn fit(
         motion: Motion,
         samples: &[(f64, DVec3)],
@@ -67,13 +67,13 @@ impl GroundTruth {
         if samples.is_empty() || residual > RESIDUAL_M_MAX {
             let count = samples.len();
             return Err(Failure::new(format!(
-                "{count} samples are not of the motion: they are off by {residual:.4} m at best"
+                "{count} samples do not match the motion: the best fit is off by {residual:.4} m"
             )));
         }
         Ok(Self::new(motion, best))
     }
 
-    /// The same motion, begun so many microseconds later.
+    /// Delays the start of the motion by `usec` microseconds.
     #[must_use]
     pub fn later(self, usec: f64) -> Self {
         Self {
@@ -82,13 +82,13 @@ impl GroundTruth {
         }
     }
 
-    /// The truth at a time in microseconds since 1970.
+    /// Returns the true state at a Unix time in microseconds.
     #[must_use]
     pub fn at(&self, usec: f64) -> HandState {
         self.motion.at((usec - self.begun_usec) / 1e6)
     }
 
-    /// The time, in microseconds since 1970, of a moment in the motion's own seconds.
+    /// Converts seconds since the start of the motion to Unix time in microseconds.
     #[must_use]
     pub fn time_of(&self, seconds: f64) -> f64 {
         self.begun_usec + seconds * 1e6

@@ -1,4 +1,4 @@
-//! A cluster with each server on a host of its own.
+//! A cluster with each server on a separate emulated host.
 
 use std::path::Path;
 
@@ -8,15 +8,16 @@ use crate::{
     cluster::{ClusterOptions, SyncedCluster},
 };
 
-/// Each server's port for players; peers use another one.
+/// Each server's client port. Peers use a different port.
 const PORT: u16 = 4870;
 
-/// The cluster's server 1 is on host 1 of the network, and so on. Players are outside, and reach them all.
+/// Server N runs on host N of the emulated network. Players run outside it and can reach every
+/// host.
 #[derive(Debug)]
 pub struct LanCluster {
-    /// The servers, which end before their network does.
+    /// The servers. They are dropped before the network.
     pub cluster: SyncedCluster,
-    /// The network between them.
+    /// The network between the servers.
     pub lan: Lan,
 }
 
@@ -24,7 +25,7 @@ impl LanCluster {
     /// Creates a network and a cluster in it, starts all servers and waits for a leader.
     ///
     /// # Errors
-    /// When this machine cannot emulate a network, or the cluster does not start.
+    /// Fails if this machine cannot emulate a network, or the cluster does not start.
     pub fn start(folder: &Path, options: ClusterOptions) -> Outcome<Self> {
         let hosts = u8::try_from(options.count()).unwrap_or(HOSTS_MAX);
         let lan = Lan::new(hosts)?;

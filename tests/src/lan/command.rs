@@ -12,5 +12,5 @@ pub(super) fn run(command: &mut Command) -> Outcome {
         return Ok(());
     }
     let stderr = String::from_utf8_lossy(&output.stderr);
-    Err(Failure::new(format!("{command:?} ended with {}", output.status)).with("it says", &stderr))
+    Err(Failure::new(format!("{command:?} ended with {}", output.status)).with("output", &stderr))
 }

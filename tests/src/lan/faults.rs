@@ -11,7 +11,7 @@ use crate::{Failure, Outcome};
 const CREATE_CHAIN: &str = "add table bridge faults; add chain bridge faults drops { type filter hook forward priority 0; }";
 const FLUSH_RULES: &str = "flush chain bridge faults drops";
 const LIST_TABLES: &str = "list tables bridge";
-/// The output of [`LIST_TABLES`], after all commands before it are done.
+/// The output of [`LIST_TABLES`], which shows that all earlier commands have completed.
 const LISTED_TABLES: &str = "table bridge faults";
 
 /// An interactive `nft` process: starting one for each fault would take longer than a failover.
@@ -23,24 +23,26 @@ pub(super) struct BridgeFaults {
 }
 
 impl BridgeFaults {
-    /// Begins without faults. `nft` returns a command that runs the program.
+    /// Starts with no faults. `nft` returns a command that runs the `nft` program.
     pub(super) fn begin(nft: impl Fn() -> Command) -> Outcome<Self> {
         run(nft().arg(CREATE_CHAIN))?;
-        let (output, writer) = io::pipe().map_err(Failure::of("no pipe"))?;
-        let same = writer.try_clone().map_err(Failure::of("no pipe"))?;
+        let (output, writer) = io::pipe().map_err(Failure::of("cannot create a pipe"))?;
+        let same = writer
+            .try_clone()
+            .map_err(Failure::of("cannot create a pipe"))?;
         let mut command = nft();
         command.arg("-i").stdin(Stdio::piped());
         command.stdout(writer).stderr(same);
-        let mut nft = command.spawn().map_err(Failure::of("nft does not start"))?;
+        let mut nft = command.spawn().map_err(Failure::of("cannot start nft"))?;
         let commands = nft.stdin.take();
         Ok(Self {
             nft,
-            commands: commands.ok_or_else(|| Failure::new("nft takes no orders"))?,
+            commands: commands.ok_or_else(|| Failure::new("nft has no standard input"))?,
             output: BufReader::new(output),
         })
     }
 
-    /// Adds rules, all at one instant.
+    /// Adds rules atomically.
     pub(super) fn add(&mut self, rules: &[String]) -> Outcome {
         let commands = rules
             .iter()
@@ -48,14 +50,14 @@ impl BridgeFaults {
         self.execute(&commands.collect::<Vec<_>>().join("; "))
     }
 
-    /// Removes all rules at one instant.
+    /// Removes all rules atomically.
     pub(super) fn end_all(&mut self) -> Outcome {
         self.execute(FLUSH_RULES)
     }
 
-    /// Returns when it is done.
+    /// Runs a command and waits for it to complete.
     fn execute(&mut self, command: &str) -> Outcome {
-        let failed = |error| Failure::of(format!("nft did not do {command:?}"))(error);
+        let failed = |error| Failure::of(format!("nft failed to run {command:?}"))(error);
         writeln!(self.commands, "{command}\n{LIST_TABLES}").map_err(failed)?;
         let mut output = String::new();
         loop {
@@ -80,5 +82,5 @@ impl Drop for BridgeFaults {
 }
 
 fn refused(command: &str, output: &str) -> Failure {
-    Failure::new(format!("nft did not do {command:?}")).with("it says", output)
+    Failure::new(format!("nft failed to run {command:?}")).with("output", output)
 }

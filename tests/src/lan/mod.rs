@@ -1,7 +1,8 @@
 //! Emulates a network of several hosts on this machine, with partitions and packet loss.
 //!
-//! Each host is a network namespace. A bridge in a namespace of its own connects them to each other and to the tests. Faults are
-//! nftables rules at that bridge, so any number of them begin, or all end, at one instant. Needs root, and a kernel with both.
+//! Each host is a network namespace. A bridge in another namespace connects the hosts to each other
+//! and to the tests. Faults are nftables rules on that bridge, so several faults can start or end
+//! atomically. Requires root and kernel support for namespaces and nftables.
 
 mod cluster;
 mod command;
@@ -21,16 +22,17 @@ pub use cluster::LanCluster;
 use command::run;
 use faults::BridgeFaults;
 
-/// The most hosts of one network.
+/// The maximum number of hosts in one network.
 pub const HOSTS_MAX: u8 = 200;
-/// The tests themselves, as one host of the network.
+/// The host number of the test process.
 pub const HERE: u8 = 254;
 const SUBNETS: u32 = 250;
 
-/// The count of networks that this process has created: the kernel removes one with a delay.
+/// The number of networks that this process has created. Names are not reused, because the kernel
+/// removes a network with a delay.
 static NETWORKS_MADE: AtomicU32 = AtomicU32::new(0);
 
-/// Hosts from 1. They go when this is dropped.
+/// An emulated network of hosts numbered from 1. Dropping it removes them.
 #[derive(Debug)]
 pub struct Lan {
     faults: BridgeFaults,
@@ -42,7 +44,7 @@ impl Lan {
     /// Creates a network with this many hosts, at most [`HOSTS_MAX`].
     ///
     /// # Errors
-    /// When this machine or user cannot create network namespaces.
+    /// Fails if this machine or user cannot create network namespaces.
     pub fn new(hosts: u8) -> Outcome<Self> {
         let tools = setup::path("setup-network")?;
         let (process, made) = (process::id(), NETWORKS_MADE.fetch_add(1, Ordering::Relaxed));
@@ -61,7 +63,7 @@ impl Lan {
         })
     }
 
-    /// Where a host is.
+    /// Returns a host's IP address.
     #[must_use]
     pub const fn address(&self, host: u8) -> Ipv4Addr {
         address(self.subnet, host)
@@ -85,7 +87,7 @@ impl Lan {
     /// Drops all packets from `from` to `to`, in this direction only.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if `nft` rejects the change.
     pub fn cut(&mut self, from: &[u8], to: &[u8]) -> Outcome {
         let pairs: Vec<_> = pairs(from, to).collect();
         let rules = pairs.into_iter().map(|(from, to)| self.between(from, to));
@@ -96,7 +98,7 @@ impl Lan {
     /// Partitions the network into these groups.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if `nft` rejects the change.
     pub fn partition(&mut self, groups: &[&[u8]]) -> Outcome {
         let apart = (0..groups.len()).flat_map(|one| {
             let others = (0..groups.len()).filter(move |other| *other != one);
@@ -109,7 +111,7 @@ impl Lan {
     /// Drops this percentage of the packets to these hosts; at most 99.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if `nft` rejects the change.
     pub fn drop_packets(&mut self, hosts: &[u8], percent: u8) -> Outcome {
         let rules = hosts.iter().map(|host| {
             let to = self.address(*host);
@@ -119,10 +121,10 @@ impl Lan {
         self.faults.add(&rules)
     }
 
-    /// Ends all faults.
+    /// Removes all faults.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if `nft` rejects the change.
     pub fn heal(&mut self) -> Outcome {
         self.faults.end_all()
     }
@@ -199,7 +201,7 @@ impl Namespaces {
         self.ip(["-n", &namespace, "link", "set", "lo", "up"])
     }
 
-    /// Joins a port to the bridge.
+    /// Attaches a port to the bridge.
     fn attach(&self, port: &str) -> Outcome {
         let bridge = self.bridge();
         self.ip(["-n", &bridge, "link", "set", port, "master", "bridge", "up"])
@@ -230,7 +232,7 @@ impl Namespaces {
 
 impl Drop for Namespaces {
     fn drop(&mut self) {
-        // Deleting fails for those that were never created.
+        // Errors are ignored, because some namespaces may never have been created.
         for host in 1..=self.hosts {
             let _ = self.ip(["netns", "delete", &self.host(host)]);
         }
@@ -255,7 +257,7 @@ mod tests {
             command = lan.on(from, &command);
         }
         let output = command.output().unwrap();
-        // Nobody listens there, so a host that is reached refuses the connection.
+        // Nothing listens on that port, so a reachable host refuses the connection.
         String::from_utf8_lossy(&output.stderr).contains("refused")
     }
 

@@ -14,8 +14,8 @@ pub trait Model {
     /// The state before any operation.
     fn initial_state(&self) -> Self::State;
 
-    /// The state after an operation with this response; `None` when this response is impossible here. An operation that got no response may
-    /// have had any.
+    /// Returns the state after an operation, or `None` if the response is impossible in this state.
+    /// An operation without a response may have had any result.
     fn step(
         &self,
         state: &Self::State,
@@ -24,14 +24,15 @@ pub trait Model {
     ) -> Option<Self::State>;
 }
 
-/// An operation and its time span. All times are of one clock.
+/// An operation and its time span. All times come from the same clock.
 #[derive(Debug, Clone)]
 pub struct Operation<A, B> {
-    /// When it was invoked.
+    /// The invocation time.
     pub invoked_at: u64,
-    /// Its input.
+    /// The input of the operation.
     pub input: A,
-    /// The time and value of its response; an operation without one may take effect at any later time, or never.
+    /// The time and value of the response. An operation without a response may take effect at any
+    /// later time, or never.
     pub response: Option<(u64, B)>,
 }
 
@@ -40,9 +41,9 @@ pub struct Operation<A, B> {
 pub enum Verdict {
     /// There is a valid order.
     Linearizable,
-    /// There is none. The longest valid prefix is given by indices into the history.
+    /// There is no valid order.
     NotLinearizable {
-        /// In that order.
+        /// The longest valid prefix, as indices into the history.
         longest: Vec<usize>,
     },
     /// The search exceeded its step limit.
@@ -78,7 +79,7 @@ struct Search<'a, M: Model> {
     model: &'a M,
     history: &'a [Operation<M::Input, M::Response>],
     events: EventList,
-    /// Where the search looks next, in `events`.
+    /// The index in `events` that the search examines next.
     at: usize,
     state: M::State,
     placed: Vec<u64>,
@@ -86,7 +87,7 @@ struct Search<'a, M: Model> {
     order: Vec<(usize, M::State)>,
     seen: HashSet<(Vec<u64>, M::State)>,
     longest: Vec<usize>,
-    /// So many operations at the start of `longest` are those of `order`.
+    /// The length of the common prefix of `longest` and `order`.
     shared: usize,
 }
 
@@ -167,7 +168,8 @@ fn flip(bits: &mut [u64], index: usize) {
     bits[index / 64] ^= 1 << (index % 64);
 }
 
-/// The events of all operations that are not placed, as a circular doubly linked list; index 0 is its head.
+/// The events of all operations that are not placed, as a circular doubly linked list; index 0 is
+/// its head.
 struct EventList {
     events: Vec<HistoryEvent>,
     next: Vec<usize>,
@@ -181,7 +183,7 @@ impl EventList {
     fn new<A, B>(history: &[Operation<A, B>]) -> Self {
         let mut timed: Vec<(u64, u8, HistoryEvent)> = Vec::new();
         for (index, operation) in history.iter().enumerate() {
-            // At the same time invocations come first, so that the operations overlap.
+            // At equal times, invocations sort first, so that the operations overlap.
             timed.push((operation.invoked_at, 0, HistoryEvent::Invocation(index)));
             if let Some((at, _)) = &operation.response {
                 timed.push((*at, 1, HistoryEvent::Response(index)));
@@ -274,7 +276,7 @@ mod tests {
         check(&Register::of(0, history), history, 1 << 20)
     }
 
-    /// Tries every order, with every choice of the operations without a response.
+    /// Tries every order, with every subset of the operations that have no response.
     fn by_force(history: &Case) -> bool {
         fn go(history: &Case, placed: u32, state: RegisterVersion) -> bool {
             let left = |index: &usize| placed & (1 << index) == 0;
@@ -300,7 +302,7 @@ mod tests {
         go(history, 0, Register::default().initial_state())
     }
 
-    /// A random history of a few operations on few versions, linearizable or not.
+    /// Generates a short random history, which may or may not be linearizable.
     fn any_history(seed: u64) -> Case {
         let mut random = Random::new(seed, Purpose::Players);
         let mut next = |end| random.below(end);

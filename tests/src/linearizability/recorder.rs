@@ -25,24 +25,25 @@ use crate::{Failure, Outcome, headless::HeadlessPlayer};
 const PROPERTY: PropertyId = PropertyId(0);
 /// The interval between two proposals.
 const PROPOSE_INTERVAL: Duration = Duration::from_millis(4);
-/// With this many pending proposals a player waits, as during a long election.
+/// A player stops proposing while this many proposals are pending, as during a long election.
 const UNANSWERED_MAX: usize = 256;
 /// How often a player polls for events.
 const POLL: Duration = Duration::from_micros(500);
 /// Timeout for the last responses.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(20);
 
-/// The history of each property, by the node that has it.
+/// The history of each property, keyed by its node.
 pub type Histories = BTreeMap<NodeId, Vec<Operation<RegisterInput, RegisterResponse>>>;
 
-/// A player that writes in a thread of its own until it is ended.
+/// A player that writes on a background thread until it is stopped.
 pub struct HistoryRecorder {
     stop: Arc<AtomicBool>,
     thread: JoinHandle<Outcome<Histories>>,
 }
 
 impl HistoryRecorder {
-    /// Starts writing to nodes with these versions. Times count from `origin`. The seed decides what is written.
+    /// Starts writing to the nodes in `versions`. Times are relative to `origin`. The seed
+    /// determines the writes.
     #[must_use]
     pub fn start(
         player: HeadlessPlayer,
@@ -70,7 +71,7 @@ impl HistoryRecorder {
     /// Waits for the last responses and returns the history.
     ///
     /// # Errors
-    /// When the player's session has ended before.
+    /// Fails if the player's session ended early.
     pub fn end(self) -> Outcome<Histories> {
         self.stop.store(true, Ordering::Relaxed);
         let ended = self.thread.join();
@@ -155,7 +156,7 @@ impl RecordedWriter {
                     }
                 }
                 SessionEvent::Rejected { seq, reason } => self.rejected(seq, reason)?,
-                // It stays without a response.
+                // The operation remains without a response.
                 SessionEvent::OutcomeUnknown { seq } => drop(self.pending.remove(&seq)),
                 SessionEvent::Ended(reason) => {
                     return Err(Failure::new(format!("a session ended: {reason:?}")));

@@ -6,12 +6,13 @@ use super::checker::{Model, Operation};
 #[derive(Debug, Clone, Default)]
 pub struct Register {
     begins_at: u64,
-    /// Every version in the history, sorted: none can be skipped, or its write could not be placed.
+    /// Every version in the history, sorted. Skipping one would leave no position for its write.
     known_versions: Vec<u64>,
 }
 
 impl Register {
-    /// The property of a history. The history's versions only speed up the search.
+    /// Creates the model for a history. The history's versions are used only to speed up the
+    /// search.
     #[must_use]
     pub fn of(begins_at: u64, history: &[Operation<RegisterInput, RegisterResponse>]) -> Self {
         let known_versions =
@@ -27,7 +28,7 @@ impl Register {
         }
     }
 
-    /// Whether no known version lies between the state's and this one.
+    /// Returns whether no known version lies between `state` and `version`.
     fn is_next(&self, state: RegisterVersion, version: u64) -> bool {
         let index = self
             .known_versions
@@ -43,30 +44,30 @@ impl Register {
 pub enum RegisterInput {
     /// Writes unconditionally.
     Write,
-    /// Writes if the version is still this one.
+    /// Writes only if the property still has this version.
     WriteIf(u64),
 }
 
 /// The response to a write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RegisterResponse {
-    /// The property has this version now.
+    /// The write succeeded, and this is the new version.
     Written(u64),
-    /// The guard failed: it had another version.
+    /// The guard failed because the property had another version.
     Refused,
 }
 
-/// What is known of the property's version.
+/// The model's knowledge of the property's version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum RegisterVersion {
-    /// It is this one.
+    /// The version is exactly this.
     Is(u64),
-    /// It is a greater one: the last write got no response with its log index.
+    /// The version is greater than this, but unknown because the last write got no response.
     Above(u64),
 }
 
 impl RegisterVersion {
-    /// Whether it may be this one.
+    /// Returns whether the version may equal `version`.
     const fn may_be(self, version: u64) -> bool {
         match self {
             Self::Is(known) => known == version,

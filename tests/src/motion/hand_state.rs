@@ -1,17 +1,17 @@
-//! A hand's pose and velocities at one time, and the arm that gives them.
+//! A hand's pose and velocities, and the arm model that produces them.
 
 use glam::{DQuat, DVec3};
 
 /// A hand's pose and velocities at one moment, all in the same space.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct HandState {
-    /// Metres.
+    /// The position in meters.
     pub position: DVec3,
-    /// Of length 1.
+    /// A unit quaternion.
     pub orientation: DQuat,
-    /// Metres a second.
+    /// In meters per second.
     pub linear_velocity: DVec3,
-    /// Radians a second about each axis of the space.
+    /// In radians per second about each axis of the space.
     pub angular_velocity: DVec3,
 }
 
@@ -19,17 +19,17 @@ pub struct HandState {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Rig {
     elbow: DVec3,
-    /// From the elbow to the hand where the angle is 0.
+    /// The vector from the elbow to the hand at angle 0.
     arm: DVec3,
     axis: DVec3,
-    /// How the hand is turned where the angle is 0.
+    /// The hand's rotation at angle 0.
     grip: DQuat,
-    /// How far the elbow goes for each radian, in metres.
+    /// The elbow's displacement per radian, in meters.
     lunge: DVec3,
 }
 
 impl Rig {
-    /// An arm whose hand is at `home` where the angle is 0.
+    /// Creates an arm whose hand is at `home` at angle 0.
     pub(super) fn new(home: DVec3, arm: DVec3, axis: DVec3) -> Self {
         Self {
             elbow: home - arm,
@@ -50,7 +50,8 @@ impl Rig {
         self
     }
 
-    /// The hand at an angle in radians that changes by `rate` radians a second.
+    /// Returns the hand's state at `angle` radians and an angular speed of `rate` radians per
+    /// second.
     pub(super) fn at(&self, angle: f64, rate: f64) -> HandState {
         let turn = DQuat::from_axis_angle(self.axis, angle);
         let arm = turn * self.arm;

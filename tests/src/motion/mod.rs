@@ -1,7 +1,7 @@
 //! Synthetic hand motions with exact poses and velocities at any time.
 //!
-//! A motion is a hand on an arm that swings about an elbow (`Rig`) by an angle of piecewise polynomials (`Swing`). So velocities
-//! are exact derivatives, not differences of poses.
+//! A motion models a hand on an arm that swings about an elbow (`Rig`). The angle is a piecewise
+//! polynomial (`Swing`), so velocities are exact derivatives instead of finite differences.
 //!
 //! ```
 //! use synced_tests::motion::{Motion, RIGHT_HOME};
@@ -29,26 +29,26 @@ pub use trace::write_trace;
 pub const SPEED_MAX: f64 = 2.0;
 /// The largest angular speed of any motion, in rad/s.
 pub const TURN_RATE_MAX: f64 = 10.0;
-/// Where the right hand's motions begin and end, in metres; the left's are [`LEFT_HOME`].
+/// The start and end position of the right hand's motions, in meters.
 pub const RIGHT_HOME: DVec3 = DVec3::new(0.25, 1.2, -0.4);
-/// Where the head's motions begin and end, in metres.
+/// The start and end position of the head's motions, in meters.
 pub const HEAD_HOME: DVec3 = DVec3::new(0.0, 1.7, 0.0);
-/// Where the left hand's motions begin and end, in metres.
+/// The start and end position of the left hand's motions, in meters.
 pub const LEFT_HOME: DVec3 = DVec3::new(-0.25, 1.2, -0.4);
 
-/// How far a thrower's arm moves forward, in metres a radian.
+/// The forward movement of the arm during a throw, in meters per radian.
 const THROW_LUNGE: f64 = 0.03;
 const THROW_ARM_M: f64 = 0.3;
-/// Radians a second at the release.
+/// The angular speed at the release, in radians per second.
 const THROW_RATE: f64 = 6.0;
-/// Not a whole number of milliseconds, so that the hits fall between the samples in every way.
+/// Not a whole number of milliseconds, so that hits fall at varying offsets between samples.
 const DRUM_PAUSE_SEC: f64 = 0.0837;
 const DRUM_ARM_M: f64 = 0.25;
 
 /// A hand's movement from zero seconds to its end. It begins and ends at rest in its home position.
 #[derive(Debug, Clone)]
 pub struct Motion {
-    /// In order, each from the end of the one before. Never empty.
+    /// Consecutive parts. Never empty.
     parts: Vec<MotionPart>,
 }
 
@@ -61,8 +61,8 @@ struct MotionPart {
 }
 
 impl Motion {
-    /// Circles with up to [`SPEED_MAX`] and [`TURN_RATE_MAX`]: half a second of acceleration, `seconds` at full speed, and half a second
-    /// until it stops.
+    /// Circles at up to [`SPEED_MAX`] and [`TURN_RATE_MAX`]: half a second of acceleration,
+    /// `seconds` at full speed, and half a second of deceleration.
     #[must_use]
     pub fn circles(home: DVec3, seconds: f64) -> Self {
         let rig = Rig::new(
@@ -79,7 +79,8 @@ impl Motion {
         Self::of(rig, swing)
     }
 
-    /// A throw forwards: the hand draws back, accelerates, releases ([`releases`](Self::releases)), and returns home.
+    /// A throw forwards: the hand draws back, accelerates, releases ([`releases`](Self::releases)),
+    /// and returns home.
     #[must_use]
     pub fn throw(home: DVec3) -> Self {
         let rig = Rig::new(home, DVec3::Y * THROW_ARM_M, DVec3::NEG_X)
@@ -96,7 +97,8 @@ impl Motion {
         Self::of(rig, swing)
     }
 
-    /// Strokes on a drum: the hand accelerates downwards to [`SPEED_MAX`] and stops at once ([`hits`](Self::hits)).
+    /// Drum strokes: the hand accelerates downwards to [`SPEED_MAX`] and stops instantly
+    /// ([`hits`](Self::hits)).
     #[must_use]
     pub fn drumming(home: DVec3, strokes: u32) -> Self {
         let rig = Rig::new(home, DVec3::NEG_Z * DRUM_ARM_M, DVec3::X).gripping(held());
@@ -123,7 +125,8 @@ impl Motion {
         Self::of(rig, swing)
     }
 
-    /// At rest for `seconds`. Its samples have noise, which the seed decides: see [`sensed_at`](Self::sensed_at).
+    /// At rest for `seconds`, with sensor noise determined by `seed`. See
+    /// [`sensed_at`](Self::sensed_at).
     #[must_use]
     pub fn rest(home: DVec3, seconds: f64, seed: u64) -> Self {
         let rig = Rig::new(home, DVec3::NEG_Z, DVec3::X).gripping(held());
@@ -132,7 +135,7 @@ impl Motion {
         motion
     }
 
-    /// All motions in turn, repeated for at least `seconds`.
+    /// All motions in sequence, repeated for at least `seconds`.
     #[must_use]
     pub fn programme(home: DVec3, seconds: f64, seed: u64) -> Self {
         let mut whole = Self::rest(home, 0.5, seed);
@@ -161,7 +164,7 @@ impl Motion {
         self
     }
 
-    /// Its length in seconds.
+    /// Returns the duration in seconds.
     #[must_use]
     pub fn length(&self) -> f64 {
         self.parts
@@ -169,7 +172,8 @@ impl Motion {
             .map_or(0.0, |last| last.begins_at + last.swing.length())
     }
 
-    /// The exact state at `seconds`; at rest at home before the beginning and after the end.
+    /// Returns the exact state at `seconds`. Before the start and after the end, the hand rests at
+    /// its home position.
     #[must_use]
     pub fn at(&self, seconds: f64) -> HandState {
         let part = self.part(seconds);
@@ -177,7 +181,7 @@ impl Motion {
         part.rig.at(angle, rate)
     }
 
-    /// The sensed state at `seconds`: the exact one, with noise where the motion has some.
+    /// Returns the state at `seconds`, including the motion's sensor noise, if any.
     #[must_use]
     pub fn sensed_at(&self, seconds: f64) -> HandState {
         let truth = self.at(seconds);
@@ -185,7 +189,8 @@ impl Motion {
         noise.map_or(truth, |noise| noise.added_to(truth, seconds))
     }
 
-    /// The times of the drum hits, in seconds: the hand is fastest just before, and then stands.
+    /// Returns the times of the drum hits, in seconds. The hand stops from its top speed at each
+    /// hit.
     #[must_use]
     pub fn hits(&self) -> Vec<f64> {
         self.marks(Swing::hits)
@@ -224,7 +229,8 @@ impl Motion {
     }
 }
 
-/// The orientation of a controller at rest: about no single axis, so that swapped axes are detected.
+/// The rotation of a controller at rest. It is not about a single axis, so swapped axes are
+/// detected.
 fn held() -> DQuat {
     DQuat::from_euler(EulerRot::YXZ, 0.2, -0.6, 0.3)
 }

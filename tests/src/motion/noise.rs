@@ -5,13 +5,13 @@ use synced_protocol::id::mix;
 
 use super::HandState;
 
-/// How far the sensed position is from the true one, root mean square, in metres.
+/// The RMS position noise, in meters.
 pub const NOISE_POSITION_M: f64 = 0.3e-3;
-/// How far the sensed orientation is from the true one, root mean square, in radians (0.1 degrees).
+/// The RMS rotation noise, in radians (0.1 degrees).
 pub const NOISE_ANGLE_RAD: f64 = 0.1 * std::f64::consts::PI / 180.0;
 /// The rate of noise samples.
 const RATE_HZ: f64 = 1_000.0;
-/// The number of uniform values whose sum is nearly normal, but bounded.
+/// The number of uniform values summed to approximate a bounded normal distribution.
 const SUMMANDS: u64 = 4;
 
 /// Noise that is the same for the same seed and time.
@@ -43,7 +43,7 @@ impl Noise {
         }
     }
 
-    /// Nearly normal, of variance 1.
+    /// Returns an approximately normal value with variance 1.
     fn normal(self, number: u64) -> f64 {
         let first = number.wrapping_mul(SUMMANDS);
         let sum: f64 = (0..SUMMANDS)
@@ -52,7 +52,7 @@ impl Noise {
         sum * (12.0 / SUMMANDS as f64).sqrt()
     }
 
-    /// From 0 to 1: SplitMix64 (Steele, Lea and Flood, 2014).
+    /// Returns a uniform value from 0 to 1, using SplitMix64 (Steele, Lea and Flood, 2014).
     fn uniform(self, number: u64) -> f64 {
         let step = number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
         mix(self.seed.wrapping_add(step)) as f64 / u64::MAX as f64

@@ -2,15 +2,16 @@
 
 use std::f64::consts::TAU;
 
-/// The coefficients of a polynomial of the fifth degree, the constant first.
+/// The coefficients of a fifth-degree polynomial, starting with the constant term.
 type Polynomial = [f64; 6];
 
-/// From 0 to 1, at rest at both ends, with the least jerk (Flash and Hogan, 1985): how people move a hand.
+/// The minimum-jerk curve from 0 to 1 (Flash and Hogan, 1985), which models human hand movement.
 const MINIMUM_JERK: Polynomial = [0.0, 0.0, 0.0, 10.0, -15.0, 6.0];
 /// The integral of a rate that eases from 0 to 1 (3u^2 - 2u^3).
 const EASED_RATE: Polynomial = [0.0, 0.0, 0.0, 1.0, -0.5, 0.0];
 
-/// An angle in radians over time in seconds. Before its beginning and after its end it rests.
+/// An angle in radians as a function of time in seconds. It is constant before the start and after
+/// the end.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Swing {
     pieces: Vec<SwingPiece>,
@@ -22,7 +23,7 @@ pub(super) struct Swing {
 struct SwingPiece {
     begins_at: f64,
     seconds: f64,
-    /// Of the share of the piece that has passed.
+    /// The angle as a function of the elapsed fraction of the piece.
     angle: Polynomial,
 }
 
@@ -31,12 +32,12 @@ impl Swing {
         Self::default()
     }
 
-    /// Rests.
+    /// Holds the current angle.
     pub(super) fn wait(self, seconds: f64) -> Self {
         self.add(seconds, [0.0; 6])
     }
 
-    /// Continues at its current rate.
+    /// Continues at the current rate.
     pub(super) fn go_on(self, seconds: f64) -> Self {
         let rate = self.end().1;
         self.add(seconds, [0.0, rate * seconds, 0.0, 0.0, 0.0, 0.0])
@@ -59,7 +60,7 @@ impl Swing {
         self.add(seconds, angle)
     }
 
-    /// Accelerates from rest, and stops at once: a hit.
+    /// Accelerates from rest and stops instantly, which marks a hit.
     pub(super) fn strike_to(self, angle: f64, seconds: f64) -> Self {
         let distance = angle - self.end().0;
         let mut struck = self.add(seconds, [0.0, 0.0, distance, 0.0, 0.0, 0.0]);
@@ -73,7 +74,7 @@ impl Swing {
         self
     }
 
-    /// Moves from rest to the next whole turn.
+    /// Moves from rest to the next full revolution.
     pub(super) fn close_turn(self) -> Self {
         let whole = (self.end().0 / TAU).ceil() * TAU;
         self.ease_to(whole, 1.0)
@@ -93,7 +94,7 @@ impl Swing {
         &self.releases
     }
 
-    /// The angle, and its rate in radians a second.
+    /// Returns the angle and its rate in radians per second.
     pub(super) fn at(&self, seconds: f64) -> (f64, f64) {
         let after = self
             .pieces
@@ -104,14 +105,14 @@ impl Swing {
         }
     }
 
-    /// The angle and its rate as the last piece leaves them.
+    /// Returns the angle and its rate at the end of the last piece.
     fn end(&self) -> (f64, f64) {
         self.pieces
             .last()
             .map_or((0.0, 0.0), |last| last.inside(1.0))
     }
 
-    /// Adds a piece whose angle is counted from where the one before ends.
+    /// Appends a piece whose angle is relative to the end of the previous piece.
     fn add(mut self, seconds: f64, mut angle: Polynomial) -> Self {
         angle[0] += self.end().0;
         self.pieces.push(SwingPiece {

@@ -4,11 +4,11 @@ use std::io::{self, Write};
 
 use super::{HandState, Motion};
 
-/// Writes a motion's sensed states at `rate_hz`, one line each: `time_us px py pz qx qy qz qw vx vy vz wx wy wz buttons trigger grip
-/// stick_x stick_y`.
+/// Writes a motion's sensed states at `rate_hz`, one line each: `time_us px py pz qx qy qz qw vx vy
+/// vz wx wy wz buttons trigger grip stick_x stick_y`.
 ///
 /// # Errors
-/// When `out` takes no more.
+/// Returns any error from writing to `out`.
 pub fn write_trace(motion: &Motion, rate_hz: u32, out: &mut impl Write) -> io::Result<()> {
     writeln!(
         out,
@@ -29,7 +29,7 @@ pub fn write_trace(motion: &Motion, rate_hz: u32, out: &mut impl Write) -> io::R
         })
 }
 
-/// Pose and velocities, as a line of a trace has them.
+/// Formats a pose and its velocities as part of a trace line.
 struct TraceLine(HandState);
 
 impl std::fmt::Display for TraceLine {

@@ -1,4 +1,4 @@
-//! How far apart players see the same crates at the same time.
+//! Measures how much the players disagree about the crates' positions.
 
 use std::ops::Range;
 
@@ -6,12 +6,13 @@ use crate::distribution::Distribution;
 
 use super::recording::Recording;
 
-/// The time between two looks.
+/// The interval between two comparisons.
 const STEP_USEC: f64 = 50_000.0;
-/// What moves less between two looks is not counted, in metres.
+/// Crates that move less than this between two comparisons are ignored, in meters.
 const MOVING_M: f32 = 5e-3;
 
-/// The distances between where two players see a crate that moves, for each pair of them and each time, in millimetres.
+/// Returns the distances between a moving crate's positions for every pair of players and every
+/// time, in millimeters.
 #[must_use]
 pub fn distances_mm(recordings: &[&Recording], between_usec: Range<f64>) -> Distribution {
     let looks = ((between_usec.end - between_usec.start) / STEP_USEC).max(0.0) as usize;
@@ -44,7 +45,7 @@ pub fn distances_mm(recordings: &[&Recording], between_usec: Range<f64>) -> Dist
     found.into_iter().collect()
 }
 
-/// The time in which all players recorded.
+/// Returns the time span that all recordings cover.
 #[must_use]
 pub fn common_span_usec(recordings: &[&Recording]) -> Range<f64> {
     let first = recordings

@@ -1,4 +1,4 @@
-//! Four players in one scene with crates, and the network before each.
+//! Four players in a scene with crates, each behind an emulated network.
 
 use std::{
     net::{Ipv4Addr, SocketAddr},
@@ -22,10 +22,11 @@ use super::{Sharing, recording::Recording};
 /// The project that the players run.
 const PROJECT: &str = "tests/godot/physics";
 const PLAYERS: [&str; 4] = ["ann", "ben", "cid", "dot"];
-/// Timeout until what was set in motion is at rest.
+/// The timeout for all crates to come to rest.
 const REST_TIME_MAX: Duration = Duration::from_secs(60);
 
-/// The players and their networks. With `MultiplayerSynchronizer` the first one hosts, and has no network.
+/// The players and their relays. With `MultiplayerSynchronizer`, the first player hosts and has no
+/// relay.
 #[derive(Debug)]
 pub(super) struct CratesSession {
     sharing: Sharing,
@@ -35,18 +36,19 @@ pub(super) struct CratesSession {
     folder: PathBuf,
 }
 
-/// What was recorded of a part of the game.
+/// The recordings of one phase of the game.
 #[derive(Debug)]
 pub(super) struct Recorded {
-    /// Of each player, in order.
+    /// One recording per player, in order.
     pub(super) players: Vec<Recording>,
-    /// Of each network.
+    /// The traffic of each relay.
     pub(super) traffic: Vec<Traffic>,
     pub(super) seconds: f64,
 }
 
 impl CratesSession {
-    /// Starts the players over a network. The seed decides what they do and which packets are lost.
+    /// Starts the players under the given network conditions. The seed determines their actions and
+    /// the packet loss.
     pub(super) fn begin(sharing: Sharing, network: Network, seed: u64) -> Outcome<Self> {
         let folder = folder::fresh(&format!("measure-physics-{}", sharing.scene()))?;
         let godot = Godot::find()?;
@@ -118,7 +120,7 @@ impl CratesSession {
             .try_for_each(|player| player.until(&everybody))
     }
 
-    /// Records while something happens. What each player recorded stays in a file of this name.
+    /// Records while a phase runs. Each player's recording is kept in a file named after `name`.
     pub(super) fn record(
         &mut self,
         name: &str,
@@ -144,13 +146,13 @@ impl CratesSession {
         })
     }
 
-    /// Waits until no crate moves at any player.
+    /// Waits until no crate moves for any player.
     pub(super) fn wait_for_rest(&mut self) -> Outcome {
         let mut players = self.players.iter_mut();
         players.try_for_each(|player| player.until_within(REST_TIME_MAX, "world.are_at_rest()"))
     }
 
-    /// Every crate's transform, for each player.
+    /// Returns every crate's transform for each player.
     pub(super) fn transforms(&mut self) -> Outcome<Vec<Vec<[f64; 12]>>> {
         let mut players = self.players.iter_mut();
         players
@@ -159,7 +161,8 @@ impl CratesSession {
             .collect()
     }
 
-    /// Ends all players. Of those with `MultiplayerSynchronizer` nobody wants to know how well they end.
+    /// Ends all players. With `MultiplayerSynchronizer`, their exit status and logs are not
+    /// checked.
     pub(super) fn end(self) -> Outcome {
         self.relays
             .iter()
@@ -183,7 +186,7 @@ fn add_relay(relays: &mut Vec<Relay>, to: SocketAddr, seed: u64) -> Outcome<Sock
     Ok(address)
 }
 
-/// Lets the game go on for a while.
+/// Lets the game run for `seconds`.
 pub(super) fn wait(seconds: f64) {
     thread::sleep(Duration::from_secs_f64(seconds));
 }

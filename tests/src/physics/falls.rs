@@ -1,13 +1,15 @@
-//! Whether what falls goes on falling.
+//! Detects falling crates that stop in mid-air.
 
 use super::recording::{Recording, TICKS_HZ};
 
-/// What is higher than this has not landed, in metres.
+/// A crate above this height has not landed, in meters.
 const LANDED_M: f32 = 3.0;
-/// What falls less in a tick stands still, in metres. After a tenth of a second of free fall it is eight times as much.
+/// A crate that falls less than this in one tick is stationary, in meters. After 0.1 s of free fall
+/// it moves eight times as far.
 const STILL_M: f32 = 2e-3;
 
-/// The longest time for which one of these crates stood still in the air after it had begun to fall, in milliseconds.
+/// Returns the longest time that any of `bodies` hung in mid-air after it had started to fall, in
+/// milliseconds.
 #[must_use]
 pub fn longest_stop_msec(recording: &Recording, bodies: &[usize], from_usec: f64) -> f64 {
     let first = recording

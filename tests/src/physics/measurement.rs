@@ -1,4 +1,4 @@
-//! One game with the crates, from the first push to the killed player.
+//! One run of the crate scenario, from the first push to killing a player.
 
 use std::time::Duration;
 
@@ -23,69 +23,72 @@ use super::{
     touches::{answers, jump_mm, jumps},
 };
 
-/// How long what is thrown into the air is watched, in seconds.
+/// How long the crates are recorded after being thrown into the air, in seconds.
 const BURST_S: f64 = 2.0;
-/// The crates that are dropped, and from which height in metres: they fall for 1.7 s.
+/// The crates that are dropped, and their height in meters. They fall for 1.7 s.
 const DROPPED: std::ops::Range<usize> = 0..12;
 const DROP_HEIGHT_M: f64 = 15.0;
-/// How long they fall before something happens to who simulates them, in seconds.
+/// How long the crates fall before their simulating player is disrupted, in seconds.
 const FALLING_S: f64 = 0.5;
-/// How long is looked at what follows.
+/// How long the recording continues after the disruption, in seconds.
 const AFTERWARDS_S: f64 = 2.5;
-/// How long all wait for the player who simulates.
+/// The duration of the simulating player's hitch.
 const HITCH_MSEC: u32 = 100;
-/// By when somebody else has to simulate for a killed player, in microseconds.
+/// The deadline for another player to take over a killed player's simulation, in microseconds.
 const TAKEN_OVER_USEC: f64 = 250_000.0;
-/// How often is looked whether all agree, and how long that is waited for in between.
+/// The maximum number of checks for agreement, and the interval between them.
 const LOOKS_MAX: usize = 40;
 const LOOK_S: f64 = 0.25;
 
-/// What was measured. Distances are in millimetres.
+/// The result of a measurement. Distances are in millimeters.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PhysicsMeasurement {
-    /// How the crates were shared.
+    /// The replication method.
     pub sharing: Sharing,
-    /// After how many ticks what a hand touches moves, where it is not the host's.
+    /// The number of ticks until a crate reacts to a touch by a player who is not the host.
     pub answer_ticks: Distribution,
-    /// The jumps of what a player touched himself, where he is not the host.
+    /// The position jumps of crates that the local player touched, for players who are not the
+    /// host.
     pub jumps_mm: Distribution,
-    /// The same for a host: what the physics engine does by itself.
+    /// The same jumps for a host, which are caused by the physics engine alone.
     pub host_jumps_mm: Distribution,
-    /// Distances between the same crate at two players, while it moves.
+    /// The distances between two players' positions of the same moving crate.
     pub apart_mm: Distribution,
-    /// What is left of that when all is at rest.
+    /// The remaining disagreement once all crates are at rest.
     pub rest: Rest,
-    /// The busiest network while the players play, up and down, in kbit/s.
+    /// The upstream and downstream bandwidth of the busiest link during play, in kbit/s.
     pub play_kbits: [f64; 2],
-    /// The same while all crates are in the air.
+    /// The same bandwidths while all crates are in the air.
     pub burst_kbits: [f64; 2],
-    /// What sharing takes of the main thread, a frame, while all crates are in the air: of the player for whom it takes most.
+    /// The main-thread time per frame for replication while all crates are in the air, for the
+    /// slowest player.
     pub main_thread: Option<FrameTimes>,
-    /// The jumps of falling crates at the others, without a hitch of the player who simulates them, and with one.
+    /// The position jumps of falling crates for remote players, without and with a hitch of the
+    /// simulating player.
     pub hitch_jumps_mm: [Distribution; 2],
-    /// When that player is killed.
+    /// The result of killing the simulating player.
     pub after_kill: AfterKill,
     /// How busy the machine was.
     pub surroundings: Surroundings,
 }
 
-/// Whether all players have the same when all is at rest.
+/// The disagreement between players once all crates are at rest.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub struct Rest {
-    /// The largest distance between where two players see a crate, in millimetres.
+    /// The largest distance between two players' positions of a crate, in millimeters.
     pub apart_mm: f64,
-    /// The crates whose transforms are not the same to the bit for all.
+    /// The number of crates whose transforms are not bit-identical for all players.
     pub differing: usize,
-    /// All crates.
+    /// The total number of crates.
     pub crates: usize,
 }
 
-/// What the others see when the player is killed who simulates falling crates.
+/// The effect on other players when the player who simulates falling crates is killed.
 #[derive(Debug, Clone, PartialEq)]
 pub struct AfterKill {
-    /// For how long a crate stood still in the air, in milliseconds.
+    /// How long a crate hung in mid-air, in milliseconds.
     pub stop_msec: f64,
-    /// The distances between players, from the time on at which somebody else has to simulate.
+    /// The distances between the players' positions after the takeover deadline.
     pub apart_mm: Distribution,
 }
 
@@ -105,7 +108,7 @@ impl Rest {
     }
 }
 
-/// The place in a transform, whose last three numbers it is.
+/// Returns a transform's position, which is its last three numbers.
 fn origin(transform: &[f64; 12]) -> DVec3 {
     DVec3::from_slice(&transform[9..])
 }
@@ -113,7 +116,7 @@ fn origin(transform: &[f64; 12]) -> DVec3 {
 /// Plays the whole game once.
 ///
 /// # Errors
-/// When something does not start, or does not come to rest.
+/// Fails if a process does not start or the crates do not come to rest.
 pub fn measure(
     sharing: Sharing,
     network: Network,
@@ -172,7 +175,7 @@ pub fn measure(
     })
 }
 
-/// Waits until everything has come to rest and all agree, which takes a while after the last has stopped.
+/// Waits until all crates are at rest and all players agree, which can take a while longer.
 fn rest(session: &mut CratesSession) -> Outcome<Rest> {
     session.wait_for_rest()?;
     let mut rest = Rest::default();
@@ -186,7 +189,8 @@ fn rest(session: &mut CratesSession) -> Outcome<Rest> {
     Ok(rest)
 }
 
-/// The first player drops crates, and is kept waiting while they fall. The jumps of these crates at the others.
+/// Stalls the first player while the crates that it dropped are falling. Returns the position jumps
+/// of those crates for the other players.
 fn hitch(session: &mut CratesSession, msec: u32) -> Outcome<Distribution> {
     let recorded = session.record(&format!("hitch-{msec}"), |players| {
         players[0].run(&drop_crates())?;
@@ -236,7 +240,8 @@ fn drop_crates() -> String {
     )
 }
 
-/// The ticks after which the crates that were dropped are at their height: that they were taken there is no jump.
+/// Returns the ticks after the dropped crates reached their start height. Moving them there does
+/// not count as a jump.
 fn fallen_ticks(recording: &Recording) -> std::ops::Range<usize> {
     let is_high = |tick: &super::recording::Tick| {
         let mut dropped = DROPPED;

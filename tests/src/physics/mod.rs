@@ -1,13 +1,14 @@
-//! Compares physics that players share by `SyncedNode` with the same scene shared by Godot's own `MultiplayerSynchronizer`, whose host
-//! simulates everything: towers of 200 crates, pushed over by four players' hands and balls, over the same bad networks.
+//! Compares physics replication by `SyncedNode` and by Godot's `MultiplayerSynchronizer`, where the
+//! host simulates everything. Four players push over towers of 200 crates with hands and balls,
+//! under the same bad network conditions.
 //!
-//! | part | does |
+//! | Part | Role |
 //! |---|---|
-//! | [`measure`] | plays the whole game once, one way of sharing |
-//! | `crates_session` | the players and their networks |
-//! | [`recording`] | what each player saw in each physics tick |
-//! | [`touches`], [`agreement`], [`falls`] | what follows from that |
-//! | [`report`] | a table |
+//! | [`measure`] | runs the scenario once with one replication method |
+//! | `crates_session` | the players and their relays |
+//! | [`recording`] | each player's state in each physics tick |
+//! | [`touches`], [`agreement`], [`falls`] | the metrics computed from the recordings |
+//! | [`report`] | formats the results as a table |
 
 pub mod agreement;
 mod crates_session;
@@ -19,17 +20,17 @@ pub mod touches;
 
 pub use measurement::{AfterKill, PhysicsMeasurement, Rest, measure};
 
-/// How the crates are shared.
+/// How the crates are replicated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Sharing {
-    /// By `SyncedNode`, over a server without Godot.
+    /// By `SyncedNode`, through a dedicated server.
     SyncedNode,
     /// By `MultiplayerSynchronizer`; the first player hosts.
     MultiplayerSynchronizer,
 }
 
 impl Sharing {
-    /// Its name in tables.
+    /// Returns the name shown in tables.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {

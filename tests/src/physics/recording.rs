@@ -1,4 +1,5 @@
-//! What `tick_recorder.gd` wrote: the crates in each physics tick, touches, and what sharing took in each frame.
+//! Parses the output of `tick_recorder.gd`: the crates in each physics tick, touches, and the
+//! replication time per frame.
 
 use std::{fs, path::Path};
 
@@ -6,49 +7,49 @@ use glam::Vec3;
 
 use crate::{Failure, Outcome};
 
-/// Physics ticks in a second.
+/// Physics ticks per second.
 pub const TICKS_HZ: f32 = 60.0;
-/// A touch is three numbers, a frame two.
+/// A touch is stored as three numbers, and a frame as two.
 const NUMBERS_PER_TOUCH: usize = 3;
 const NUMBERS_PER_FRAME: usize = 2;
 
-/// What one player recorded. Times are in microseconds since 1970.
+/// One player's recording. Times are Unix time in microseconds.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Recording {
     /// The physics ticks.
     pub ticks: Vec<Tick>,
-    /// What this player touched, in order.
+    /// This player's touches, in order.
     pub touches: Vec<Touch>,
-    /// For each frame, when it was drawn, and what sharing took of the main thread in microseconds.
+    /// The time of each frame and its main-thread time for replication, in microseconds.
     pub frames: Vec<(f64, f64)>,
 }
 
 /// A physics tick.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Tick {
-    /// When it was.
+    /// The time of the tick.
     pub at_usec: f64,
-    /// The crates before its step.
+    /// The crates' states before the physics step.
     pub crates: Vec<BodyMotion>,
 }
 
-/// Where a body is and how fast it says it moves, which is nothing where it is frozen.
+/// A body's position and reported velocity. A frozen body reports zero velocity.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct BodyMotion {
-    /// Metres.
+    /// The position in meters.
     pub position: Vec3,
-    /// Metres a second.
+    /// The velocity in meters per second.
     pub velocity: Vec3,
 }
 
-/// A crate in the way of something that the player moves.
+/// A contact between a crate and the player's hand or ball.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Touch {
-    /// The tick in whose step they meet.
+    /// The tick whose physics step has the contact.
     pub tick: usize,
-    /// The crate.
+    /// The index of the crate.
     pub body: usize,
-    /// Whether the hand touches it, not the ball.
+    /// Whether the contact is with the hand rather than the ball.
     pub is_by_hand: bool,
 }
 
@@ -56,12 +57,12 @@ impl Recording {
     /// Reads a file.
     ///
     /// # Errors
-    /// When it cannot be read, or is not whole.
+    /// Fails if the file cannot be read or is truncated.
     pub fn read(path: &Path) -> Outcome<Self> {
         let bytes =
             fs::read(path).map_err(Failure::of(format!("cannot read {}", path.display())))?;
         let recording = Self::parse(&mut Bytes(&bytes));
-        recording.ok_or_else(|| Failure::new(format!("{} is not whole", path.display())))
+        recording.ok_or_else(|| Failure::new(format!("{} is truncated", path.display())))
     }
 
     fn parse(bytes: &mut Bytes<'_>) -> Option<Self> {
@@ -98,13 +99,13 @@ impl Recording {
         })
     }
 
-    /// How many crates there are.
+    /// Returns the number of crates.
     #[must_use]
     pub fn bodies(&self) -> usize {
         self.ticks.first().map_or(0, |tick| tick.crates.len())
     }
 
-    /// Where a crate was at a time, between two ticks; `None` outside of the recording.
+    /// Interpolates a crate's position between two ticks. Returns `None` outside the recording.
     #[must_use]
     pub fn position_at(&self, at_usec: f64, body: usize) -> Option<Vec3> {
         let after = self.ticks.partition_point(|tick| tick.at_usec <= at_usec);
@@ -118,7 +119,7 @@ impl Recording {
     }
 }
 
-/// What is not read yet.
+/// The unread part of a file.
 struct Bytes<'a>(&'a [u8]);
 
 impl Bytes<'_> {
@@ -139,7 +140,8 @@ impl Bytes<'_> {
 pub(super) mod tests {
     use super::*;
 
-    /// A recording of crates that were at these positions in each tick, and moved as fast as that says.
+    /// Creates a recording of crates with these positions in each tick, and with matching
+    /// velocities.
     pub(in crate::physics) fn recording(positions: &[&[f32]]) -> Recording {
         let ticks = (0..positions[0].len()).map(|tick| Tick {
             at_usec: tick as f64 * 1e6 / f64::from(TICKS_HZ),

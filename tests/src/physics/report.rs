@@ -6,20 +6,20 @@ use crate::distribution::Distribution;
 
 use super::{PhysicsMeasurement, Rest};
 
-/// A larger jump is seen, in millimetres.
+/// The size above which a jump is visible, in millimeters.
 const JUMP_MM_MAX: f64 = 20.0;
 
 /// A line of the table.
 struct Row {
     what: &'static str,
-    /// What SyncedNode has to reach.
+    /// The target for SyncedNode.
     limit: &'static str,
     value: fn(&PhysicsMeasurement) -> String,
 }
 
 const ROWS: [Row; 14] = [
     Row {
-        what: "own touch answers after, in ticks: median, most (touches)",
+        what: "reaction to a local touch, in ticks: median, max (touches)",
         limit: "0",
         value: |it| {
             let ticks = &it.answer_ticks;
@@ -32,22 +32,22 @@ const ROWS: [Row; 14] = [
         },
     },
     Row {
-        what: "largest jump of what one touched, in mm (how many above 20)",
+        what: "largest jump of a locally touched crate, in mm (count above 20)",
         limit: "20",
         value: |it| jumps(&it.jumps_mm),
     },
     Row {
-        what: "the same where the host simulates: by the engine alone",
+        what: "the same on the host, caused by the physics engine alone",
         limit: "",
         value: |it| jumps(&it.host_jumps_mm),
     },
     Row {
-        what: "apart at two players while it moves, in mm: mean, p99",
+        what: "disagreement between players while moving, in mm: mean, p99",
         limit: "",
         value: |it| apart(&it.apart_mm),
     },
     Row {
-        what: "apart at rest, in mm (transforms that are not the same to the bit)",
+        what: "disagreement at rest, in mm (transforms that are not bit-identical)",
         limit: "0 (0)",
         value: |it| {
             let Rest {
@@ -69,7 +69,7 @@ const ROWS: [Row; 14] = [
         value: |it| kbits(it.burst_kbits),
     },
     Row {
-        what: "main thread a frame meanwhile, in ms: median, p99",
+        what: "main-thread time per frame in that phase, in ms: median, p99",
         limit: "0.5",
         value: |it| {
             it.main_thread.map_or_else(String::new, |times| {
@@ -78,7 +78,7 @@ const ROWS: [Row; 14] = [
         },
     },
     Row {
-        what: "largest jump of what another one dropped, in mm",
+        what: "largest jump of a crate that another player dropped, in mm",
         limit: "",
         value: |it| jumps(&it.hitch_jumps_mm[0]),
     },
@@ -88,12 +88,12 @@ const ROWS: [Row; 14] = [
         value: |it| jumps(&it.hitch_jumps_mm[1]),
     },
     Row {
-        what: "that player is killed: stands still in the air, in ms",
+        what: "that player is killed: time a crate hangs in mid-air, in ms",
         limit: "0",
         value: |it| format!("{:.0}", it.after_kill.stop_msec),
     },
     Row {
-        what: "apart at two others from 250 ms after that, in mm: mean, p99",
+        what: "disagreement from 250 ms after the kill, in mm: mean, p99",
         limit: "",
         value: |it| apart(&it.after_kill.apart_mm),
     },

@@ -1,17 +1,18 @@
-//! What a player touches himself: how soon it answers, and whether it jumps.
+//! Measures how quickly crates react to the local player's touch, and whether they jump.
 
 use glam::Vec3;
 
 use super::recording::{Recording, TICKS_HZ, Touch};
 
-/// What moves less between two ticks is at rest, in metres.
+/// A crate that moves less than this between two ticks is stationary, in meters.
 const REST_M: f32 = 1e-4;
-/// After so many ticks without motion a crate is at rest.
+/// A crate is at rest after this many stationary ticks.
 const REST_TICKS: usize = 30;
-/// What has moved so far has answered, in metres.
+/// A crate has reacted once it has moved this far, in meters.
 const MOVED_M: f32 = 1e-3;
 
-/// For each crate at rest that the hand pushed, after how many ticks it moved: 0 is in the step in which they met, infinity is never.
+/// Returns the reaction time in ticks of each resting crate that the hand pushed. 0 means the step
+/// of the contact, and infinity means never.
 #[must_use]
 pub fn answers(recording: &Recording) -> Vec<f64> {
     let firsts = first_touches(recording, |touch| touch.is_by_hand);
@@ -29,8 +30,8 @@ pub fn answers(recording: &Recording) -> Vec<f64> {
     firsts.filter_map(answered).collect()
 }
 
-/// How far the crates that this player touched moved in each tick beyond what their velocities explain, in millimetres: from the touch until
-/// they are at rest, or somebody else touches them.
+/// Returns the jump in each tick of the crates that this player touched, in millimeters. Covers the
+/// time from the touch until the crate rests or another player touches it.
 #[must_use]
 pub fn jumps(recording: &Recording, others: &[&Recording]) -> Vec<f64> {
     let jumps = first_touches(recording, |_| true).flat_map(|(body, touched)| {
@@ -45,8 +46,8 @@ pub fn jumps(recording: &Recording, others: &[&Recording]) -> Vec<f64> {
     jumps.collect()
 }
 
-/// How far a body moved from a tick to the next beyond what its velocity explains, in millimetres. Frozen bodies have none: for them
-/// it is taken from their movement just before and after.
+/// Returns the part of a body's movement in one tick that its velocity does not explain, in
+/// millimeters. A frozen body's velocity is estimated from the neighboring ticks.
 #[must_use]
 pub fn jump_mm(recording: &Recording, body: usize, tick: usize) -> Option<f64> {
     let ticks = recording.ticks.get(tick.checked_sub(1)?..tick + 3)?;
@@ -64,7 +65,7 @@ pub fn jump_mm(recording: &Recording, body: usize, tick: usize) -> Option<f64> {
     Some(f64::from(unexplained) * 1e3)
 }
 
-/// The crates that were touched in such a way, with the tick of the first time.
+/// Returns each crate with a touch that satisfies `counts`, and the tick of the first such touch.
 fn first_touches(
     recording: &Recording,
     counts: impl Fn(&Touch) -> bool,
@@ -77,7 +78,7 @@ fn first_touches(
     firsts.filter_map(|(body, first)| Some((body, first?)))
 }
 
-/// When these players touched a crate.
+/// Returns the times at which these players touched a crate.
 fn touches_of(players: &[&Recording], body: usize) -> impl Iterator<Item = f64> {
     players.iter().flat_map(move |player| {
         let touches = player
@@ -114,7 +115,7 @@ mod tests {
     use super::*;
     use crate::physics::recording::tests::recording;
 
-    /// At rest for 40 ticks, then it falls faster and faster.
+    /// Returns the heights of a crate that rests and then falls with constant acceleration.
     fn heights(touched: usize, late: usize) -> Vec<f32> {
         let fallen = |tick: usize| tick.saturating_sub(touched + late) as f32;
         (0..80)
@@ -147,7 +148,7 @@ mod tests {
         let mut jumping = smooth.clone();
         jumping[50..].iter_mut().for_each(|height| *height -= 0.03);
         let mut found = recording(&[&smooth, &jumping]);
-        // Velocities are those of the smooth fall for both.
+        // Both crates report the velocities of the smooth fall.
         for tick in &mut found.ticks {
             tick.crates[1].velocity = tick.crates[0].velocity;
         }
@@ -159,7 +160,7 @@ mod tests {
         other.touches = vec![touch(45, 1)];
         assert!(
             largest(jumps(&found, &[&other])) < 0.1,
-            "somebody else has touched it"
+            "another player has touched the crate"
         );
     }
 

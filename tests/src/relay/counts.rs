@@ -4,21 +4,22 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use synced_bench::IP_UDP_HEADER_BYTES;
 
-/// What one side sent through a relay, lost packets included.
+/// The traffic that one side sent through a relay, including lost packets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct PacketCounts {
-    /// Packets.
+    /// The number of packets.
     pub packets: u64,
-    /// Their bytes, with the headers of IP and UDP.
+    /// The total size, including IP and UDP headers.
     pub bytes: u64,
-    /// How many of the packets were lost.
+    /// The number of lost packets.
     pub lost: u64,
-    /// The bytes of the largest packet so far, headers too.
+    /// The size of the largest packet so far, including headers.
     pub largest_bytes: u64,
 }
 
 impl PacketCounts {
-    /// What was sent since an earlier count; the largest packet is that of all times.
+    /// Returns the traffic since `earlier`. `largest_bytes` still covers the relay's whole
+    /// lifetime.
     #[must_use]
     pub const fn since(self, earlier: Self) -> Self {
         Self {

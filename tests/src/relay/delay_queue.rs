@@ -8,7 +8,7 @@ use std::{
 use synced_protocol::time::Micros;
 use synced_testbed::{Due, EventQueue};
 
-/// How often a waiting thread checks whether it should end.
+/// How often a waiting thread checks whether it should stop.
 pub(super) const POLL: Duration = Duration::from_millis(50);
 
 /// Packets by arrival time.
@@ -28,14 +28,14 @@ impl DelayQueue {
         }
     }
 
-    /// Holds a packet back for this long.
+    /// Queues a packet for delivery after `delay`.
     pub(super) fn push(&self, delay: Duration, bytes: &[u8]) {
         let arrives_at = self.now() + Micros(delay.as_micros() as u64);
         self.lock().schedule(arrives_at, bytes.to_vec());
         self.changed.notify_one();
     }
 
-    /// Waits for a packet that is due, at most for the polling interval.
+    /// Waits up to one polling interval for a packet that is due.
     pub(super) fn pop(&self) -> Option<Vec<u8>> {
         let mut packets = self.lock();
         let wait = packets.next().map_or(POLL, |next| {

@@ -1,4 +1,5 @@
-//! A UDP relay that emulates a bad network: packet loss, delay, jitter and reordering, repeatable by seed.
+//! A UDP relay that emulates a bad network: packet loss, delay, jitter and reordering, repeatable
+//! by seed.
 
 mod counts;
 mod delay_queue;
@@ -24,10 +25,10 @@ use counts::PacketCounters;
 use delay_queue::{DelayQueue, POLL};
 use network::PacketFates;
 
-/// The largest packet that passes.
+/// The largest packet that is relayed.
 const PACKET_BYTES_MAX: usize = 64 * 1024;
 
-/// Relays packets between one client and a server. It ends when dropped.
+/// Relays packets between one client and a server. Dropping it stops the relay.
 #[derive(Debug)]
 pub struct Relay {
     address: SocketAddr,
@@ -38,13 +39,13 @@ pub struct Relay {
 /// The traffic through a relay, by direction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Traffic {
-    /// By the client.
+    /// Sent by the client.
     pub up: PacketCounts,
-    /// By the server.
+    /// Sent by the server.
     pub down: PacketCounts,
 }
 
-/// The state of all threads.
+/// The state that all threads share.
 #[derive(Debug)]
 struct Shared {
     network: Mutex<Network>,
@@ -74,12 +75,12 @@ impl Relay {
     /// Starts a relay in front of `server`.
     ///
     /// # Errors
-    /// When the system gives no sockets.
+    /// Fails if the sockets cannot be created.
     pub fn start(server: SocketAddr, network: Network, seed: u64) -> Outcome<Self> {
-        Self::run(server, network, seed).map_err(Failure::of("the sockets of a relay"))
+        Self::run(server, network, seed).map_err(Failure::of("cannot create the relay's sockets"))
     }
 
-    /// The address for the client.
+    /// Returns the address that the client connects to.
     #[must_use]
     pub const fn address(&self) -> SocketAddr {
         self.address
@@ -169,7 +170,8 @@ impl DirectionThread {
     fn receive(self, mut fates: PacketFates) {
         let mut buffer = vec![0; PACKET_BYTES_MAX];
         while !self.is_over() {
-            // A timeout, or the other side is gone, which its peer detects by itself.
+            // Either the read timed out or the other side is gone. Its peer detects the latter by
+            // itself.
             let Ok((length, sender)) = self.from.recv_from(&mut buffer) else {
                 continue;
             };
@@ -225,7 +227,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 mod tests {
     use super::*;
 
-    /// A server, a relay in front of it, and a client that it has heard.
+    /// Creates a server, a relay in front of it, and a client whose first packet has arrived.
     fn connected(network: Network) -> (UdpSocket, Relay, UdpSocket, SocketAddr) {
         let server = UdpSocket::bind("127.0.0.1:0").unwrap();
         let relay = Relay::start(server.local_addr().unwrap(), network, 1).unwrap();

@@ -9,7 +9,7 @@ use synced_testbed::{Purpose, Random};
 pub struct Network {
     /// The packet loss.
     pub loss: Loss,
-    /// The least delay of a packet.
+    /// The minimum delay of a packet.
     pub delay: Duration,
     /// The largest additional delay, uniformly distributed, so packets can be reordered.
     pub jitter: Duration,
@@ -18,17 +18,17 @@ pub struct Network {
 /// Which packets are lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Loss {
-    /// None.
+    /// No packets are lost.
     #[default]
     None,
-    /// Each packet independently.
+    /// Each packet is lost independently.
     Random {
-        /// At most 1000.
+        /// The loss rate per mille, at most 1000.
         permille: u16,
     },
-    /// In bursts (Gilbert, 1960).
+    /// Packets are lost in bursts (Gilbert, 1960).
     Bursts {
-        /// Below 1000.
+        /// The loss rate per mille, below 1000.
         permille: u16,
         /// The mean length of a burst, at least 1.
         packets: u16,
@@ -67,7 +67,8 @@ impl PacketFates {
         }
     }
 
-    /// The delay of the next packet; `None` when it is lost. Every packet takes two random numbers, whatever its fate.
+    /// Returns the delay of the next packet, or `None` if it is lost. Always consumes two random
+    /// numbers.
     pub(super) fn next(&mut self, network: &Network) -> Option<Duration> {
         let (loss, late) = (self.random.unit(), self.random.unit());
         let is_lost = self.is_lost(network.loss, loss);

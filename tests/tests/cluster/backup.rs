@@ -1,4 +1,4 @@
-//! A backup of a cluster that runs, and another cluster that goes on with it.
+//! Backs up a running cluster and restores the backup into a new cluster.
 
 use std::path::Path;
 
@@ -19,7 +19,7 @@ fn a_new_cluster_continues_from_the_backup_of_another() -> Outcome {
     let mut cluster = SyncedCluster::start(&folder.join("first"), &options)?;
     let workload = start_workload(&cluster)?;
     workload.wait_for_more(WRITES)?;
-    // While players play.
+    // Take a backup under load.
     cluster.run_command(&["backup", &file])?;
     workload.end()?.check()?;
     let before = world(&mut cluster)?;
@@ -43,9 +43,9 @@ fn restored(folder: &Path, file: &str, options: &ClusterOptions) -> Outcome<Sync
     Ok(cluster)
 }
 
-/// The digest of the leader's world once all players have left.
+/// Returns the digest of the leader's world once all players have left.
 fn world(cluster: &mut SyncedCluster) -> Outcome<Value> {
-    cluster.until("nobody plays", |status| {
+    cluster.until("all players have left", |status| {
         let servers = status["servers"].as_array()?.iter();
         let mut answers = servers.map(|server| &server["answer"]["node"]);
         let leading = answers.find(|node| node["cluster"]["role"] == "leader")?;

@@ -12,9 +12,9 @@ use synced_tests::{
 
 use crate::{CLUSTER_COMMAND_TIME, GAME, WRITES, all_caught_up, start_five, start_workload};
 
-/// The largest file that the server may write, in blocks of 1024 bytes: enough to start.
+/// The server's file size limit in KiB, which is enough to start.
 const FILE_KIB_MAX: u32 = 4_096;
-/// The size of the writes that fill it.
+/// The size of the writes that fill the disk.
 const VALUE_BYTES: usize = 16_000;
 const FILLING_WRITES: u32 = 2 * FILE_KIB_MAX * 1_024 / VALUE_BYTES as u32;
 const WRITE_INTERVAL: Duration = Duration::from_millis(10);
@@ -30,7 +30,7 @@ fn a_leader_whose_disk_is_full_reports_it_and_steps_down() -> Outcome {
     all_caught_up(&mut cluster, &[1, 2, 3, 4, 5])?;
     cluster.run_command(&["cluster", "transfer", "--to", "1"])?;
     fill_disks(&cluster)?;
-    cluster.until("it says that its disk failed", |status| {
+    cluster.until("the server reports its disk failure", |status| {
         let state = SyncedCluster::answer(status, server);
         (state["role"] == "failed" && state["failure"].is_string()).then_some(())
     })?;
@@ -62,7 +62,8 @@ fn fill_disks(cluster: &SyncedCluster) -> Outcome {
     player.leave().map(drop)
 }
 
-/// The same command with a limit on file sizes, where a larger write fails with an error instead of a signal.
+/// Wraps a command with a file size limit. Exceeding the limit causes a write error instead of a
+/// signal.
 fn with_little_space(command: &Command) -> Command {
     let mut limited = Command::new("sh");
     let script = format!("trap '' XFSZ; ulimit -f {}; exec \"$@\"", 2 * FILE_KIB_MAX);

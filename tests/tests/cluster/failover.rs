@@ -114,7 +114,7 @@ fn a_frozen_leader_is_replaced_and_confirms_nothing_when_it_thaws() -> Outcome {
     cluster.process(leader)?.unfreeze()?;
     workload.wait_for_more(WRITES)?;
     workload.end()?.check()?;
-    cluster.until("the one that was frozen takes part", |status| {
+    cluster.until("the frozen server has rejoined", |status| {
         SyncedCluster::takes_part(status, leader, since).then_some(())
     })?;
     assert_same_worlds(cluster)

@@ -25,7 +25,7 @@ use ServerRole::{Follower, Leader};
 
 const PLAYERS: usize = 6;
 const PROPERTIES: u32 = 3;
-/// The faults, one after another: never of more than two of five servers at once.
+/// The faults to inject, in order. At most two of the five servers are affected at once.
 const FAULTS: [ServerFault; 7] = [
     ServerFault::Kill(&[Leader]),
     ServerFault::Freeze(&[Leader]),
@@ -35,13 +35,13 @@ const FAULTS: [ServerFault; 7] = [
     ServerFault::HandOver,
     ServerFault::Kill(&[Leader, Follower]),
 ];
-/// Sets the number of faults; [`FAULTS`] repeat.
+/// The environment variable that sets the number of faults. [`FAULTS`] is repeated as needed.
 const ROUNDS_VARIABLE: &str = "SYNCED_NODE_ROUNDS";
-/// The time between two faults, and until a killed server is restarted.
+/// The time between two faults, and the delay before a killed server is restarted.
 const PAUSE: Duration = Duration::from_millis(900);
 /// How long a server stays frozen: longer than an election.
 const FREEZE: Duration = Duration::from_millis(300);
-/// More than a search normally needs.
+/// A step limit well above the normal cost of a search.
 const STEPS_MAX: usize = 5_000_000;
 const SPAWN_TIME_MAX: Duration = Duration::from_secs(30);
 
@@ -102,7 +102,10 @@ fn writes_are_linearizable_while_servers_are_killed_and_frozen() -> Outcome {
                 .count(),
         );
         println!("{node}: {written} written, {refused} refused, {open} unanswered");
-        assert!(written > 100 && refused > 10, "too little happened");
+        assert!(
+            written > 100 && refused > 10,
+            "too few operations completed"
+        );
         let verdict = check(
             &Register::of(versions[node], operations),
             operations,
@@ -130,7 +133,8 @@ fn spawn_all(owner: &mut HeadlessPlayer) -> Outcome<BTreeMap<NodeId, u64>> {
             SessionEvent::CommitEnd(end) if end.own == Some(seq) => Some(end.log_index),
             _ => None,
         };
-        let LogIndex(version) = owner.wait_for("a node is there", SPAWN_TIME_MAX, confirmed)?;
+        let LogIndex(version) =
+            owner.wait_for("the spawn is confirmed", SPAWN_TIME_MAX, confirmed)?;
         versions.insert(node, version);
     }
     Ok(versions)

@@ -1,9 +1,11 @@
-//! Tests of a cluster of five real servers on this machine, with headless players that go on through every fault.
+//! Tests a local cluster of five real servers, with headless clients that keep playing through
+//! every fault.
 //!
-//! What was confirmed must be there afterwards, and be seen by others once and in order; [`CounterWorkload`] checks it.
-//! No test asserts how long something takes. The files of the last run of each are in `target/runs`.
+//! Confirmed writes must survive, and other players must see them exactly once and in order.
+//! [`CounterWorkload`] checks this. No test asserts a duration. The files of each test's last run
+//! are in `target/runs`.
 
-#![expect(clippy::unwrap_used, reason = "so a test fails")]
+#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 mod backup;
 mod disk;
@@ -30,11 +32,11 @@ use synced_tests::{
 const GAME: (&str, &str) = ("Cluster tests", "1");
 /// The interval between two writes of a player.
 const WRITE_INTERVAL: Duration = Duration::from_millis(5);
-/// Timeout of a command or a log line on a busy machine.
+/// The timeout for a command or a log line. Allows for a busy machine.
 const CLUSTER_COMMAND_TIME: Duration = Duration::from_secs(60);
-/// On a busy machine, players find the next leader late.
+/// Long, because on a busy machine players may be slow to find the next leader.
 const RESUME_GRACE_MSEC: u32 = 60_000;
-/// This many confirmed writes show that players can go on.
+/// The number of confirmed writes that demonstrates progress.
 const WRITES: u64 = 200;
 
 fn start_five(test: &str) -> Outcome<SyncedCluster> {
@@ -60,17 +62,18 @@ fn follower(cluster: &mut SyncedCluster) -> Outcome<u16> {
     Ok(found.unwrap())
 }
 
-/// Waits until these servers, and no others, vote, and each has applied what the leader has committed.
+/// Waits until exactly these servers are voters and each has applied all committed entries.
 fn all_caught_up(cluster: &mut SyncedCluster, servers: &[u16]) -> Outcome {
     let wanted: BTreeSet<_> = servers.iter().copied().collect();
-    cluster.until("all have caught up", |status| {
+    cluster.until("all servers have caught up", |status| {
         let leader = SyncedCluster::leader_of(status)?;
         let is_complete = voters(SyncedCluster::answer(status, leader)) == wanted;
         (is_complete && have_applied_all(status, servers)?).then_some(())
     })
 }
 
-/// Whether each of these servers has applied what the leader has committed; `None` where none leads.
+/// Returns whether each of these servers has applied all committed entries, or `None` if there is
+/// no leader.
 fn have_applied_all(status: &Value, servers: &[u16]) -> Option<bool> {
     let leader = SyncedCluster::leader_of(status)?;
     let committed = SyncedCluster::answer(status, leader)["committed"].as_u64()?;
@@ -93,7 +96,7 @@ fn voters(status: &Value) -> BTreeSet<u16> {
 /// Stops all servers, and checks that their final worlds are the same.
 fn assert_same_worlds(mut cluster: SyncedCluster) -> Outcome {
     let running = cluster.running();
-    cluster.until("all that run have caught up", |status| {
+    cluster.until("all running servers have caught up", |status| {
         let indexes = running
             .iter()
             .map(|server| SyncedCluster::log_index(status, *server));

@@ -24,7 +24,8 @@ fn two_servers_join_and_leave_under_load_without_errors_for_players() -> Outcome
     assert_same_worlds(cluster)
 }
 
-/// The first call creates the servers' folders and prints how to start them; the second adds them to the cluster.
+/// The first call creates the servers' folders and prints how to start them; the second adds them
+/// to the cluster.
 fn add(cluster: &mut SyncedCluster, servers: &[u16]) -> Outcome {
     let numbers: Vec<_> = servers.iter().map(u16::to_string).collect();
     let [peers, players] = [(); 2].map(|()| {

@@ -1,4 +1,4 @@
-//! The commands by which an operator runs a cluster.
+//! The operator commands of a cluster.
 
 use std::process::Command;
 
@@ -13,7 +13,11 @@ fn the_status_shows_each_server_and_which_one_does_not_answer() -> Outcome {
     cluster.kill(silent)?;
     let leader = cluster.leader()?;
     let output = cluster.command(&["status"])?.output().unwrap();
-    assert_eq!(output.status.code(), Some(13), "a monitor notices it");
+    assert_eq!(
+        output.status.code(),
+        Some(13),
+        "the exit code must signal the failure"
+    );
     let shown = String::from_utf8_lossy(&output.stdout);
     for part in [
         format!("server {leader} leads in term "),
@@ -102,7 +106,7 @@ fn cluster_up_runs_all_servers_and_reports_one_that_died() -> Outcome {
         line.starts_with("server 3 exited unexpectedly")
             .then(|| line.to_owned())
     };
-    let line = up.wait_for_line("the end of server 3", CLUSTER_COMMAND_TIME, died)?;
+    let line = up.wait_for_line("the exit of server 3", CLUSTER_COMMAND_TIME, died)?;
     assert!(line.contains("synced serve --config"), "{line}");
     wait_for(&mut up, "4 of 5 servers up")?;
     stop(up)
@@ -120,7 +124,7 @@ fn cluster_up_with_restart_starts_a_dead_server_again() -> Outcome {
     stop(up)
 }
 
-/// Starts all servers of a cluster by `synced cluster up` with these flags.
+/// Starts all servers of a cluster with `synced cluster up` and these flags.
 fn up(test: &str, flags: &[&str]) -> Outcome<(SyncedCluster, Process)> {
     let folder = folder::fresh(&format!("cluster-{test}"))?;
     let cluster = SyncedCluster::create(&folder, &crate::options())?;
@@ -144,7 +148,7 @@ fn stop(mut up: Process) -> Outcome {
     Ok(())
 }
 
-/// Kills the process that was started with a configuration file.
+/// Kills the server process that was started with this configuration file.
 fn kill_the_server_with(config: &std::path::Path) {
     let config = config.to_string_lossy().into_owned();
     let is_it = |process: &std::path::Path| {

@@ -1,4 +1,4 @@
-//! Network partitions, with each server on a host of its own.
+//! Network partitions, with each server on a separate emulated host.
 
 use std::{thread, time::Duration};
 
@@ -16,10 +16,10 @@ use crate::{GAME, WRITES, assert_same_worlds, options, start_workload};
 const ALL: [u8; 5] = [1, 2, 3, 4, 5];
 /// The packet loss among the remaining servers.
 const LOSS_PERCENT: u8 = 20;
-/// Long enough for a wrong confirmation or join to show.
+/// Long enough for an incorrect confirmation or join to appear.
 const OBSERVED: Duration = Duration::from_secs(1);
 
-/// Five servers on hosts of their own, with the workload's players outside.
+/// Five servers on separate hosts. The workload's players run outside the emulated network.
 struct PartitionedCluster {
     cluster: SyncedCluster,
     lan: Lan,
@@ -46,27 +46,29 @@ impl PartitionedCluster {
         all_but(&[self.leader])
     }
 
-    /// Waits until one of these leads, and returns its term.
+    /// Waits until one of these servers is the leader and returns its term.
     fn wait_for_leader(&mut self, some: &[u8]) -> Outcome<u64> {
-        self.cluster.until("one of the others leads", |status| {
-            let leader = SyncedCluster::leader_of(status)?;
-            let term = SyncedCluster::answer(status, leader)["term"].as_u64();
-            term.filter(|_| some.contains(&host(leader)))
-        })
+        self.cluster
+            .until("another server is the leader", |status| {
+                let leader = SyncedCluster::leader_of(status)?;
+                let term = SyncedCluster::answer(status, leader)["term"].as_u64();
+                term.filter(|_| some.contains(&host(leader)))
+            })
     }
 
-    /// Heals the network, waits until the old leader takes part, and checks that no server lost anything that was confirmed.
+    /// Heals the network, waits for the old leader to rejoin, and checks that no server lost a
+    /// confirmed write.
     fn end(mut self, since: u64) -> Outcome {
         self.lan.heal()?;
         let before = u16::from(self.leader);
         self.cluster
-            .until("the one that led takes part", |status| {
+            .until("the old leader has rejoined", |status| {
                 SyncedCluster::takes_part(status, before, since).then_some(())
             })?;
         self.same_worlds()
     }
 
-    /// Checks what the players saw, and that all servers have the same world.
+    /// Checks the players' history, and that all servers have the same world.
     fn same_worlds(self) -> Outcome {
         self.workload.wait_for_more(WRITES)?;
         self.workload.end()?.check()?;
@@ -82,7 +84,8 @@ fn all_but(some: &[u8]) -> Vec<u8> {
     ALL.into_iter().filter(|one| !some.contains(one)).collect()
 }
 
-/// Breaks the network between the leader and the others: another has to lead, and players have to go on.
+/// Applies a fault between the leader and the other servers. Asserts that a new leader is elected
+/// and the players make progress.
 fn assert_leader_is_replaced(
     test: &str,
     fault: impl Fn(&mut Lan, u8, &[u8]) -> Outcome,
@@ -143,7 +146,7 @@ fn without_a_majority_nothing_is_confirmed_and_nobody_can_join() -> Outcome {
         status["leader"].is_null().then_some(())
     })?;
     let confirmed = partitioned.workload.confirmed();
-    // A join gives a snapshot, which could be stale without a majority.
+    // A joining player receives a snapshot, which could be stale without a majority.
     let newcomer = thread::spawn({
         let url = partitioned.cluster.url().to_owned();
         move || HeadlessPlayer::join(&url, HeadlessPlayer::config(GAME.0, GAME.1, "newcomer"))
@@ -156,7 +159,7 @@ fn without_a_majority_nothing_is_confirmed_and_nobody_can_join() -> Outcome {
     );
     assert!(
         !newcomer.is_finished(),
-        "somebody was let in without a majority"
+        "a player joined without a majority"
     );
     partitioned.lan.heal()?;
     newcomer.join().unwrap()?.leave()?;

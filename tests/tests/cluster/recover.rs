@@ -23,7 +23,7 @@ const ALL: [u16; 5] = [1, 2, 3, 4, 5];
 const ABSENT: u16 = 5;
 const POLL: Duration = Duration::from_millis(20);
 
-/// A player who watches a number, and its last value.
+/// A player that watches a number, and the last value that it saw.
 struct Witness {
     player: HeadlessPlayer,
     node: NodeId,
@@ -31,10 +31,10 @@ struct Witness {
 }
 
 impl Witness {
-    /// Joins to watch a node, or spawns one.
+    /// Joins and watches `node`, or spawns a node if none is given.
     fn join(cluster: &SyncedCluster, name: &str, node: Option<NodeId>) -> Outcome<Self> {
         let mut config = HeadlessPlayer::config(GAME.0, GAME.1, name);
-        // The operator may take long.
+        // Keep retrying, because manual recovery takes a while.
         config.retry.give_up_after = Some(Micros::from_secs(600));
         let mut number = None;
         let mut player = HeadlessPlayer::join_with_events(cluster.url(), config, |event| {
@@ -72,7 +72,7 @@ impl Witness {
     }
 }
 
-/// The number of a node in an event.
+/// Extracts the node's number from an event.
 fn seen(event: &SessionEvent, of: NodeId) -> Option<i64> {
     let value = match event {
         SessionEvent::Spawned(spawned) if spawned.spawn.node == of => {
@@ -97,7 +97,7 @@ fn until_all(witnesses: &mut [Witness], what: &str, sees: impl Fn(Option<i64>) -
         }
         assert!(
             Instant::now() < deadline,
-            "not in time: {what}; seen {seen:?}"
+            "timed out waiting for {what}; seen {seen:?}"
         );
         std::thread::sleep(POLL);
     }
@@ -158,7 +158,7 @@ fn a_cluster_recovers_after_all_its_machines_lost_power_at_once() -> Outcome {
         assert!(output.contains(part), "{part} is not in\n{output}");
     }
 
-    // One server's folder is restored, as if it had not been recovered.
+    // Put back one server's old folder, as if it had been left out of the recovery.
     fs::remove_dir_all(&absent).unwrap();
     fs::rename(&kept, &absent).unwrap();
     for server in ALL {
@@ -214,7 +214,7 @@ fn a_cluster_that_could_continue_is_recovered_only_with_force() -> Outcome {
     let twice = cluster.run_command(&["cluster", "recover", "--force"])?;
     assert!(twice.contains("data.before-recover-2"), "{twice}");
 
-    // As if that had been killed while every folder was away.
+    // Simulate a recovery that was killed while all data folders were moved aside.
     for server in ALL {
         let data = cluster.folder(server).join("data");
         fs::rename(&data, data.with_extension("recovered")).unwrap();
@@ -241,7 +241,8 @@ fn a_cluster_that_could_continue_is_recovered_only_with_force() -> Outcome {
     assert_same_worlds(cluster)
 }
 
-/// The lengths of the log's files in bytes, for truncating them to this state later.
+/// Returns the length of each log file in bytes, so that the files can be truncated to this state
+/// later.
 fn log_lengths(replica: &Path) -> BTreeMap<PathBuf, u64> {
     let files = fs::read_dir(replica).unwrap().map(|file| file.unwrap());
     let logs = files.filter(|file| file.file_name().to_string_lossy().starts_with("log-"));
@@ -249,9 +250,10 @@ fn log_lengths(replica: &Path) -> BTreeMap<PathBuf, u64> {
         .collect()
 }
 
-/// Checks that no server votes after the power loss, and that status and log name the command to run.
+/// Checks that no server votes after the power loss, and that the status and the log name the
+/// recovery command.
 fn nobody_can_lead(cluster: &mut SyncedCluster) -> Outcome {
-    cluster.until("nobody votes", |status| {
+    cluster.until("no server votes", |status| {
         let votes_nowhere = |server: &u16| {
             let voters = SyncedCluster::answer(status, *server)["voters"].as_array();
             voters.is_some_and(Vec::is_empty)

@@ -1,4 +1,5 @@
-//! A workload that spawns one node after another: all that was confirmed must be there, once and in order.
+//! A workload that spawns nodes one after another. Every confirmed spawn must be seen exactly once
+//! and in order.
 
 use std::{
     collections::BTreeSet,
@@ -20,7 +21,7 @@ use synced_tests::{Failure, Outcome, counter_workload, headless::HeadlessPlayer}
 use crate::{GAME, WRITE_INTERVAL};
 
 const POLL: Duration = Duration::from_millis(1);
-/// Timeout of the last confirmations on a busy machine.
+/// The timeout for the last confirmations. Allows for a busy machine.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(30);
 
 /// The two players, who play until the workload ends.
@@ -48,19 +49,20 @@ impl SpawnWorkload {
         Ok(Self { stop, thread })
     }
 
-    /// Ends the workload, and checks that the watcher and a newcomer see exactly what was confirmed.
+    /// Stops the workload and checks that the watcher and a late joiner see exactly the confirmed
+    /// spawns.
     pub(crate) fn check(self, url: &str) -> Outcome {
         self.stop.store(true, Ordering::Relaxed);
         let mut players = self.thread.join().unwrap()?;
         let creator = players.creator.player();
         println!("{} nodes created", players.confirmed.len());
-        // Their outcome is unknown, so they may exist or not.
+        // Spawns with an unknown outcome may or may not exist.
         players.seen.retain(|node| !players.unknown.contains(node));
         let [seen, confirmed] = [&players.seen, &players.confirmed];
         let differ = |(seen, confirmed)| seen != confirmed;
         assert!(
             seen == confirmed,
-            "what was confirmed was not seen once and in order: {} seen, {} confirmed, {} of unknown outcome; the first difference is at {:?}",
+            "confirmed spawns were not seen exactly once and in order: {} seen, {} confirmed, {} of unknown outcome; the first difference is at {:?}",
             seen.len(),
             confirmed.len(),
             players.unknown.len(),
@@ -75,7 +77,7 @@ impl SpawnWorkload {
         found.sort_by_key(|node| node.counter());
         assert!(
             found == players.confirmed,
-            "a newcomer does not find what was confirmed"
+            "a late joiner does not see the confirmed spawns"
         );
         for player in [newcomer, players.watcher, players.creator] {
             player.leave()?;

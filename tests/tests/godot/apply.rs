@@ -1,4 +1,4 @@
-//! What the main thread spends on applying other players' changes stays within its budget.
+//! The main thread stays within its time budget when it applies other players' changes.
 
 use std::time::Duration;
 

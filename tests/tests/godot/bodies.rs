@@ -1,4 +1,5 @@
-//! Physics bodies: every player simulates them, and they rest in the same place for everyone.
+//! Physics bodies: every player simulates them, and they come to rest at the same position for
+//! everyone.
 
 use synced_tests::{
     Outcome,
@@ -28,7 +29,7 @@ fn a_body_can_be_given_to_another_player_in_flight() -> Outcome {
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "bodies")?;
     ann.run("synced(\"Body3\").request_ownership()")?;
     ann.until("synced(\"Body3\").is_owner()")?;
-    // High enough for seconds of flight, also where it fell to the floor before it was thrown.
+    // Fast enough for several seconds of flight, even if the body has already fallen to the floor.
     ann.run("thing(\"Body3\").linear_velocity = Vector3(0, 25, 1)")?;
     ben.until("thing(\"Body3\").position.y > 4.0")?;
     ann.run("synced(\"Body3\").give_ownership(2)")?;

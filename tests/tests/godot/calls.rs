@@ -1,4 +1,4 @@
-//! Calls to everyone and to one player.
+//! Remote calls (RPCs) to all players and to a single player.
 
 use synced_tests::{Outcome, game_session::GameSession};
 
@@ -34,7 +34,7 @@ fn an_immediate_call_runs_locally_without_delay_and_only_once() -> Outcome {
     let at_once: bool = ann.get(
         "synced(\"Cup1\").call_synced(\"ring\", [1], true) > 0 and thing(\"Cup1\").rung == [1]",
     )?;
-    assert!(at_once, "the caller waits for the session");
+    assert!(at_once, "the immediate call did not run immediately");
     ann.run("synced(\"Cup1\").call_synced(\"ring\", [2])")?;
     for player in [&mut ann, &mut ben] {
         player.until("thing(\"Cup1\").rung == [1, 2]")?;
@@ -65,7 +65,8 @@ fn only_marked_methods_are_called_and_the_caller_gets_one_error() -> Outcome {
     assert_eq!(sequences, [0; 7]);
     ben.run("SyncedTransaction.new().call_method(synced(\"First\"), \"spend\").commit()")?;
     ben.run("synced(\"First\").call_synced(\"_underscored\"); synced(\"First\").call_synced(\"greet_twice\")")?;
-    // Each player runs `greet_twice`, greets itself at once within it, and greets the other.
+    // Each player runs `greet_twice`, which greets the local player immediately and also greets the
+    // other player.
     ann.until("purse(\"First\").calls == [[\"_underscored\", 2], [\"greet\", 1], [\"greet_twice\", 2], [\"greet\", 2]]")?;
     ben.until("purse(\"First\").calls == [[\"_underscored\", 2], [\"greet\", 2], [\"greet_twice\", 2], [\"greet\", 1]]")?;
     for player in [&mut ann, &mut ben] {

@@ -1,4 +1,4 @@
-//! Nodes of the scene that guests may not despawn, and nodes that outlive their carrier.
+//! Scene nodes that guests may not despawn, and carried nodes that outlive their carrier.
 
 use synced_tests::{
     Outcome,
@@ -6,7 +6,7 @@ use synced_tests::{
     player::Player,
 };
 
-/// Waits until the thing with this label is below the deck, at a global position.
+/// Waits until the node with this label is a descendant of the deck, at the given global position.
 fn wait_on_deck(player: &mut Player, label: &str, position: &str) -> Outcome {
     player.until(&format!(
         "is_below({label:?}, world.get_node(\"Deck\")) and one({label:?}).global_position.distance_to({position}) < 0.01"
@@ -20,7 +20,7 @@ fn spawn_carrier(player: &mut Player, label: &str) -> Outcome {
     ))
 }
 
-/// Takes a thing and puts it below `parent`, at a height above it.
+/// Requests ownership of a node and reparents it to `parent`, at `height` above it.
 fn load(player: &mut Player, label: &str, parent: &str, height: u32) -> Outcome {
     player.run(&format!(
         "var it := one({label:?}); it.synced.request_ownership(); \
@@ -64,7 +64,7 @@ fn carried_nodes_stay_in_place_when_the_owner_of_their_carriers_leaves() -> Outc
     wait_for_same_tree(&mut both)?;
     let [mut ann, mut ben] = both;
     ben.run("SyncedSession.leave()")?;
-    // The scene keeps its own nodes without a session, too.
+    // The scene's own nodes remain after the session has ended.
     ben.until("one(\"avatar\") == null")?;
     ben.until("has_thing(\"Key\") and has_thing(\"Note\") and has_thing(\"Crate\")")?;
     ben.quit()?;
@@ -100,7 +100,7 @@ fn a_carried_node_stays_in_place_however_a_script_removes_its_carrier() -> Outco
             player.until("one(\"bag\") == null and is_settled()")?;
             wait_on_deck(player, "key", &format!("Vector3(10, 1 + {height}, -2.5)"))?;
         }
-        // It is the same instance, not one from the scene's file.
+        // The node is the same instance, and was not reloaded from the scene file.
         assert_eq!(both[0].get::<Vec<u32>>("one(\"key\").rung")?, [height]);
     }
     wait_for_same_tree(&mut both)?;

@@ -1,4 +1,4 @@
-//! The addon's classes for C#.
+//! The addon's C# wrapper classes.
 
 use std::fs;
 
@@ -20,7 +20,7 @@ fn the_csharp_classes_match_the_extension() -> Outcome {
     let written = folder.join("SyncedNode.cs");
     fs::write(&written, wanted).map_err(Failure::of(written.display()))?;
     Err(Failure::new(format!(
-        "{CLASSES} is not what the extension has: look at {} and copy it there",
+        "{CLASSES} does not match the extension: review {} and copy it there",
         written.display()
     )))
 }

@@ -2,7 +2,7 @@
 
 use synced_tests::{Outcome, game_session::GameSession, player::Player};
 
-/// The mouse events within one frame.
+/// The number of mouse events in one frame.
 const MOVEMENTS: u32 = 16;
 
 #[test]

@@ -1,11 +1,12 @@
-//! The documentation's GDScript: every block compiles, and what the guides build does what they say.
+//! The documentation's GDScript: every block compiles, and the guides' examples behave as
+//! described.
 
 use synced_tests::{
     Failure, Outcome, code_blocks::CodeBlock, folder, game_session::open_players, godot::Godot,
     player::Player, ports::free_udp_port,
 };
 
-/// Has what the blocks take for granted.
+/// A script that declares the names that the code blocks assume.
 const CONTEXT: &str = "res://docs/context.gd";
 
 #[test]
@@ -71,7 +72,7 @@ fn levels_change_for_everyone_and_a_guest_can_request_a_rematch() -> Outcome {
     let code = code.replace("res://levels/forest.tscn", "res://things/level.tscn");
     let [mut ann, mut ben] = play("levels", &code, build)?;
     let levels = "world.get_node(\"Main\").get_children().filter(func(node: Node) -> bool: return node is Thing)";
-    // A thing in the level by each player.
+    // Each player spawns a node in the level.
     for player in [&mut ann, &mut ben] {
         player.until(&format!("{levels}.size() == 1"))?;
         player.run(&format!(
@@ -181,7 +182,7 @@ fn a_wall_built_by_a_script_appears_for_everyone() -> Outcome {
     end([ann, ben])
 }
 
-/// Stands for what another toolkit has below a body.
+/// Imitates the node that another XR toolkit adds to a grabbable body.
 const GRABBABLE: &str = "extends Node
 signal grabbed
 signal released
@@ -225,12 +226,13 @@ fn objects_held_with_another_toolkit_are_replicated() -> Outcome {
     end([ann, ben])
 }
 
-/// A whole script with the page's first block that has this text.
+/// Returns the page's first block that contains `text`, as a complete script.
 fn code(page: &str, text: &str) -> Outcome<String> {
     Ok(CodeBlock::find(page, text)?.script(CONTEXT))
 }
 
-/// Two players whose scenes are built by `build`, which can use `code`, and who have met. The first one hosts.
+/// Starts two players in one session, hosted by the first. `build` creates their scenes and can use
+/// `code`.
 fn play(name: &str, code: &str, build: &str) -> Outcome<[Player; 2]> {
     let folder = folder::fresh(&format!("docs-{name}"))?;
     let mut players = open_players(&Godot::find()?, &folder, &["ann", "ben"], "nothing")?;
@@ -248,16 +250,16 @@ fn play(name: &str, code: &str, build: &str) -> Outcome<[Player; 2]> {
     }
     players
         .try_into()
-        .map_err(|_| Failure::new("not two players"))
+        .map_err(|_| Failure::new("expected two players"))
 }
 
-/// The guest first, who would else be told of a lost session.
+/// Quits the guest first, which would otherwise report a lost session.
 fn end([host, guest]: [Player; 2]) -> Outcome {
     guest.quit()?;
     host.quit()
 }
 
-/// A text as GDScript has it.
+/// Formats `text` as a GDScript string literal.
 fn literal(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }

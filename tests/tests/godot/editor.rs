@@ -9,10 +9,10 @@ use synced_tests::{
     process::Process,
 };
 
-/// Timeout until the editor has run its tests and ended.
+/// The timeout for the editor to run its tests and exit.
 const EDITOR_TIME_MAX: Duration = Duration::from_secs(180);
 
-/// The project's own plugin runs its tests once the editor is up, and ends it.
+/// The project's test plugin runs its tests once the editor has started, and then quits the editor.
 #[test]
 fn the_plugin_loads_its_pickers_work_and_misuse_gives_warnings() -> Outcome {
     let folder = folder::fresh("editor")?;
@@ -43,7 +43,7 @@ fn an_addon_without_its_library_names_the_missing_file() -> Outcome {
     let folder = folder::fresh("editor-without-library")?;
     let addon = folder.join("addons/synced_node");
     folder::make(&addon)?;
-    let failed = || Failure::of(format!("cannot make {}", addon.display()));
+    let failed = || Failure::of(format!("cannot create {}", addon.display()));
     for entry in fs::read_dir(folder::repository().join("addons/synced_node")).map_err(failed())? {
         let entry = entry.map_err(failed())?;
         if entry.file_name() != "bin" {
@@ -54,7 +54,7 @@ fn an_addon_without_its_library_names_the_missing_file() -> Outcome {
         enabled=PackedStringArray(\"res://addons/synced_node/plugin.cfg\")\n";
     fs::write(folder.join("project.godot"), settings).map_err(failed())?;
     let launcher = std::env::var_os(LAUNCHER_VARIABLE)
-        .ok_or_else(|| Failure::new(format!("{LAUNCHER_VARIABLE} does not name a Godot")))?;
+        .ok_or_else(|| Failure::new(format!("{LAUNCHER_VARIABLE} is not set")))?;
     let mut command = Command::new(launcher);
     command
         .args(["--headless", "--editor", "--path"])

@@ -1,4 +1,5 @@
-//! The first guide of README.md, followed in the real editor with the real mouse and keyboard, then played in two windows.
+//! Follows the first guide of README.md in the real editor with real mouse and keyboard input, then
+//! plays the result in two windows.
 
 use std::{path::Path, process::Command, time::Duration};
 
@@ -7,7 +8,7 @@ use synced_tests::{
     ports::free_udp_port, process::Process,
 };
 
-/// Timeout until the guide is followed, or played. A busy machine needs some of it.
+/// The timeout for following the guide or playing the result. Allows for a busy machine.
 const TIME_MAX: Duration = Duration::from_secs(240);
 
 #[test]
@@ -19,7 +20,7 @@ fn following_the_first_guide_gives_an_icon_that_both_windows_can_drag() -> Outco
         &folder::repository().join("tests/godot/first_guide"),
         &project,
     )
-    .map_err(Failure::of(format!("cannot make {}", project.display())))?;
+    .map_err(Failure::of(format!("cannot create {}", project.display())))?;
     let port = format!("quick_start({{port = {}}})", free_udp_port()?);
     let code = CodeBlock::find("README.md", "extends Sprite2D")?.code;
     let run = |name: &str, arguments: &[&str], expected: &str| {

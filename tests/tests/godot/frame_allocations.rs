@@ -6,11 +6,11 @@ use serde::Deserialize;
 use synced_tests::{Outcome, game_session::GameSession, player::Player, print_uncaptured};
 
 const NODES: u32 = 100;
-/// The time until every buffer has grown to its size.
+/// The time that buffers get to reach their final size.
 const WARM_UP_SEC: u32 = 3;
 const STEADY_SEC: u32 = 1;
-/// The number of measured windows, of which the median is judged. An allocation on the steady path
-/// is in every window, whereas a stall of the machine makes buffers grow once.
+/// The number of measured windows. Only the median is checked: an allocation on the steady path
+/// appears in every window, whereas a machine stall makes buffers grow once.
 const WINDOWS: u32 = 9;
 
 #[derive(Debug, Deserialize)]
@@ -20,7 +20,7 @@ struct Frames {
     time: Time,
 }
 
-/// The extension's own time in a frame, since the player joined.
+/// The extension's time per frame since the player joined.
 #[derive(Debug, Deserialize)]
 struct Time {
     p50_us: u64,
@@ -73,8 +73,8 @@ fn allocations_per_frame(receiver: &mut Player, sender: &mut Player) -> Outcome<
     let sending = (sent_after.allocations - sent.allocations) as f64
         / (sent_after.frames - sent.frames) as f64;
     print_uncaptured(&format!(
-        "steady path, {NODES} live nodes, {} frames in {STEADY_SEC} s: {} and {received:.2} allocations a frame where they are \
-         received, {} and {sending:.2} where they are sent",
+        "steady path, {NODES} live nodes, {} frames in {STEADY_SEC} s: {} and {received:.2} allocations per frame when \
+         receiving, {} and {sending:.2} when sending",
         after.frames - before.frames,
         after.time,
         sent_after.time,

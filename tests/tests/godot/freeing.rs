@@ -1,4 +1,4 @@
-//! Nodes that a scene frees while the session still has them.
+//! Nodes that are freed locally while they still exist in the session.
 
 use synced_tests::{
     Outcome,

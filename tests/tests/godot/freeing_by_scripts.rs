@@ -1,7 +1,8 @@
-//! Scripts that free nodes while the extension works with these: in getters, setters, `_ready` and signals.
+//! Scripts that free nodes while the extension is using them: in getters, setters, `_ready` and
+//! signal handlers.
 //!
-//! Released libraries do not check at each call of the engine whether a node is alive. Those of the tests do, and report a call on a
-//! freed one as an error.
+//! Release builds do not check that a node is alive on each engine call. Test builds do, and report
+//! a call on a freed node as an error.
 
 use synced_tests::{Outcome, game_session::GameSession, player::Player};
 
@@ -18,12 +19,12 @@ fn run_at(player: &mut Player, stage: usize, statements: &str) -> Outcome {
     ))
 }
 
-/// Lets the next spawned trap do something at a moment.
+/// Returns GDScript that makes the next spawned trap run `what` at the given moment.
 fn at(moment: &str, what: &str) -> String {
     format!("Trap.prepared[&\"{moment}\"] = (func(trap: Trap) -> void: {what})")
 }
 
-/// Checks that both players still see what the other one changes.
+/// Checks that both players still see each other's changes.
 fn check_board(players: &mut [Player; 2]) -> Outcome {
     for (writer, label) in [(0, "one"), (1, "other")] {
         players[writer].run(&format!("thing(\"Board\").label = \"{label}\""))?;
@@ -174,6 +175,6 @@ fn a_grab_can_be_freed_by_its_own_signals() -> Outcome {
          var trap: Trap = scene.instantiate(); world.add_child(hand); world.add_child(trap); var grab: SyncedGrab = trap.get_node(\"SyncedGrab\"); \
          grab.grabbed.connect(func(_hand: SyncedNode) -> void: trap.free()); grab.grab(hand.synced); await seconds(0.2)",
     )?;
-    // The engine's own words on what the script has done.
+    // Godot itself reports an error for freeing a node during its own signal.
     ann.quit_expecting(&["signal is being emitted"])
 }

@@ -9,14 +9,14 @@ use synced_tests::{
 
 type Point = (f64, f64, f64);
 
-/// The relative error that is allowed for a throw's velocity.
+/// The allowed relative error of a throw's velocity.
 const THROW_SHARE: f64 = 0.02;
-/// A shown position: its time in microseconds, x and y.
+/// A displayed position: the time in microseconds, x and y.
 type ShownPosition = (i64, f64, f64);
 
 /// The part of a flight that is compared: until the body hits the ground.
 const FLIGHT_USEC: i64 = 400_000;
-/// The position error that is allowed: physics moves the body once a tick, in which it flies this far.
+/// The allowed position error, which is the distance that the body flies in one physics tick.
 const SEEN_METERS: f64 = 0.1;
 /// How often two players grab the same cup.
 const CONTESTS: usize = 6;
@@ -70,7 +70,7 @@ fn a_thrown_body_is_shown_to_others_where_it_was_at_that_time() -> Outcome {
     for player in [&mut ann, &mut ben] {
         player.run("Flight.begin(player, thing(\"Cup\"))")?;
     }
-    // Above the circle's centre, where the hand moves to the left.
+    // Release at the top of the circle, where the hand moves to the left.
     ann.run(
         "while (hand().position - Circle.CENTRE).normalized().dot(Vector3.UP) < 0.97:
 	await player.get_tree().process_frame
@@ -132,7 +132,7 @@ fn when_two_players_grab_one_cup_exactly_one_gets_it() -> Outcome {
             [owner as u32]
         );
         loser.until("is_frozen(\"Cup\")")?;
-        // Moved back, since each throw would take it farther away.
+        // Reset the cup's position, because each throw would move it farther away.
         both[winner].run("grab(\"Cup\").release(); var cup := thing(\"Cup\"); cup.linear_velocity = Vector3.ZERO; cup.angular_velocity = Vector3.ZERO; cup.position = Vector3(0.9, 0.5, 0.0)")?;
         for player in &mut both {
             player.until("synced(\"Cup\").get_owner_id() == 0")?;
@@ -167,7 +167,7 @@ fn a_throw_adds_the_walking_speed() -> Outcome {
     let [linear, _]: [Point; 2] = ann.get(RELEASED)?;
     let by_hand: Point = ann.get("as_numbers([player.get_meta(&\"truth\")])[0]")?;
     let walk = (linear.0 - by_hand.0, linear.1 - by_hand.1);
-    // Frame times vary, so the walking speed is a metre a second only on average.
+    // Frame times vary, so the walking speed is 1 m/s only on average.
     assert!((walk.0 - 1.0).abs() < 0.5 && walk.1.abs() < 0.1, "{walk:?}");
     ann.quit()
 }
@@ -247,14 +247,14 @@ thing("Lantern").scale = Vector3(2, 3, 4); await seconds(0.2)"#,
 fn closing_the_grip_near_a_cup_grabs_it_and_opening_it_throws() -> Outcome {
     let session = GameSession::begin("grab-by-grip")?;
     let mut ann = session.join("ann", "cups")?;
-    // It would be on the floor before the hand comes by.
+    // Disable gravity, or the cup would land before the hand reaches it.
     ann.run("thing(\"Cup\").gravity_scale = 0.0; thing(\"Cup\").linear_velocity = Vector3.ZERO; thing(\"Cup\").position = Vector3(0.9, 1.2, 0)")?;
     ann.run("grab(\"Cup\").auto_grab = true")?;
     spawn_hand(&mut ann)?;
     ann.until("journal.of_grab(grab(\"Cup\"), \"released\").size() == 1")?;
     assert!(ann.get::<bool>("journal.of_grab(grab(\"Cup\"), \"grabbed\")[0] == [hand().synced]")?);
     let [linear, angular]: [Point; 2] = ann.get(RELEASED)?;
-    // Its grip opens at the left end of the circle, where it goes down.
+    // The grip opens at the left end of the circle, where the hand moves down.
     assert!(linear.1 < -1.5 && linear.0.abs() < 1.5, "{linear:?}");
     assert!(
         (angular.2 - std::f64::consts::TAU).abs() < 0.2,
@@ -303,7 +303,7 @@ fn assert_follows_the_hand(player: &mut Player) -> Outcome {
 		drift = maxf(drift, grip.call().origin.distance_to(first.origin))
 	return drift).call()",
     )?;
-    assert!(drift < 1e-4, "it slipped by {drift} m");
+    assert!(drift < 1e-4, "the cup slipped by {drift} m");
     Ok(())
 }
 
@@ -312,7 +312,10 @@ fn let_go_and_check_the_throw(player: &mut Player) -> Outcome {
     let [linear, angular]: [Point; 2] = player.get(RELEASED)?;
     let truth: Point = player.get("as_numbers([player.get_meta(&\"truth\")])[0]")?;
     let flies: Point = player.get("as_numbers([player.get_meta(&\"flies\")])[0]")?;
-    assert_eq!(flies, linear, "the body does not fly as it was said to");
+    assert_eq!(
+        flies, linear,
+        "the body's velocity differs from the signaled one"
+    );
     assert_near(linear, truth);
     assert_near(angular, (0.0, 0.0, std::f64::consts::TAU));
     Ok(())
@@ -327,7 +330,8 @@ fn assert_near(found: Point, truth: Point) {
     );
 }
 
-/// The distance of a position from the interpolated path at the same time; `None` outside of the path.
+/// Returns the distance between a position and the interpolated path at the same time, or `None` if
+/// the path does not cover that time.
 fn meters_off(&(at, x, y): &ShownPosition, flown: &[ShownPosition]) -> Option<f64> {
     let pair = flown
         .windows(2)

@@ -112,7 +112,7 @@ moves.commit()"#,
     session.end([guest, host])
 }
 
-/// Waits until `receiver` has applied all that `sender` has proposed so far.
+/// Waits until `receiver` has applied everything that `sender` has proposed so far.
 fn round_trip(sender: &mut Player, receiver: &mut Player, thing: &str) -> Outcome {
     sender.run(&format!("synced({thing:?}).call_synced(\"ring\")"))?;
     receiver.until(&format!("thing({thing:?}).rung.size() == 1"))?;

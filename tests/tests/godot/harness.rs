@@ -1,4 +1,4 @@
-//! The test harness itself notices faults of players.
+//! The test harness detects errors in players.
 
 use std::panic::{self, AssertUnwindSafe};
 

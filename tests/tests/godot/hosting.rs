@@ -10,7 +10,7 @@ use synced_tests::{
     ports::free_udp_port,
 };
 
-/// How long a game that hosts keeps a lost player, if it does not say so.
+/// The default resume grace period of a hosting game.
 const KEPT_BY_DEFAULT: Duration = Duration::from_secs(10);
 
 #[test]
@@ -48,7 +48,7 @@ fn hosting_on_a_used_port_fails_and_joining_still_works() -> Outcome {
     ))?;
     players[1].until("SyncedSession.is_joined()")?;
     wait_for_same_tree(&mut players)?;
-    // The guest first: see below for the other order.
+    // Quit the guest first. A later test covers the opposite order.
     players.into_iter().rev().try_for_each(Player::quit)
 }
 
@@ -58,7 +58,8 @@ fn quick_start_hosts_in_the_first_game_and_joins_it_in_the_next() -> Outcome {
     let mut players = open_players(&Godot::find()?, &folder, &["ann", "ben"], "things")?;
     let start = format!("SyncedSession.quick_start({{port = {}}})", free_udp_port()?);
     for (player, hosts) in players.iter_mut().zip([true, false]) {
-        // A script that two nodes have calls it twice, and what is spawned later once more.
+        // Call it twice, as a script attached to two nodes would, and once more later, as a spawned
+        // node would.
         player.run(&format!("{start}; {start}"))?;
         player.until("SyncedSession.is_joined()")?;
         player.run(&format!("{start}; await seconds(0.2)"))?;
@@ -172,7 +173,7 @@ fn the_host_can_reset_the_world_for_everyone() -> Outcome {
         ))?;
     }
     assert_eq!(ben.get::<u32>("SyncedSession.reset_world()")?, 0);
-    // What is outside of the scene can be called all the time.
+    // Nodes outside the scene can be called at any time during the reset.
     let lobby = "player.get_tree().root.get_node(\"Lobby\")";
     ann.run(&format!(
         "var synced: SyncedNode = {lobby}.synced; SyncedSession.reset_world(); synced.call_synced(\"ring\", [1]); \
@@ -224,10 +225,10 @@ fn joined_by_invite(mut players: Vec<Player>) -> Outcome<[Player; 2]> {
 fn two(players: Vec<Player>) -> Outcome<[Player; 2]> {
     players
         .try_into()
-        .map_err(|_| Failure::new("not two players"))
+        .map_err(|_| Failure::new("expected two players"))
 }
 
-/// Hosts at a free port, and returns it.
+/// Hosts on a free port and returns the port.
 fn host(player: &mut Player) -> Outcome<u16> {
     host_with(player, "")
 }

@@ -66,7 +66,7 @@ fn a_retry_finds_a_server_that_starts_later() -> Outcome {
     ))?;
     assert!(
         ann.get::<bool>("SyncedSession.get_state() == SyncedSession.STATE_CONNECTING")?,
-        "it gave up"
+        "the client stopped retrying"
     );
     drop(kept);
     let server = SyncedServer::start(

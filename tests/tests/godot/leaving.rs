@@ -10,7 +10,7 @@ use synced_tests::{
 
 /// How long the server keeps the session of a lost player.
 const RESUME_GRACE_MSEC: u32 = 500;
-/// Timeout until the server detects the loss and its grace period ends.
+/// The timeout for the server to detect the lost connection and end its grace period.
 const GONE_TIME_MAX: Duration = Duration::from_secs(30);
 
 #[test]
@@ -58,7 +58,7 @@ fn a_crash_despawns_a_players_avatar_and_releases_its_other_nodes() -> Outcome {
     assert_eq!(
         again.get::<u32>("me")?,
         3,
-        "whoever comes anew is a new player"
+        "a player who rejoins must get a new id"
     );
     settle_in(&mut again, &mut ann)?;
     let mut both = [ann, again];
@@ -104,7 +104,7 @@ fn a_player_whose_process_was_frozen_resumes_its_session() -> Outcome {
     ben.until("thing(\"Board\").label == \"while you were away\"")?;
     assert!(
         ben.get::<bool>("me == 2 and synced(\"Cup1\").is_owner()")?,
-        "ben came back as somebody else"
+        "ben resumed as a different player"
     );
     assert_eq!(ann.get::<u32>("journal.count(\"player_left\")")?, 0);
     assert_eq!(ben.get::<u32>("journal.count(\"changes_skipped\")")?, 0);
@@ -131,7 +131,8 @@ fn resuming_beyond_the_resume_buffer_signals_skipped_changes() -> Outcome {
     session.end([ann, ben])
 }
 
-/// A player takes a cup, paints it and spawns an avatar; another player sees it.
+/// One player takes a cup, changes its color and spawns an avatar. Waits until the other player
+/// sees this.
 fn settle_in(player: &mut Player, other: &mut Player) -> Outcome {
     player.run("synced(\"Cup1\").request_ownership()")?;
     player.until("synced(\"Cup1\").is_owner()")?;
@@ -144,7 +145,7 @@ fn assert_only_the_avatar_is_gone(player: &mut Player) -> Outcome {
     player.until("avatars() == 0 and synced(\"Cup1\").get_owner_id() == 0")?;
     assert!(
         player.get::<bool>("thing(\"Cup1\").color == Color.RED")?,
-        "what the player did is gone"
+        "the player's changes were lost"
     );
     Ok(())
 }

@@ -6,9 +6,9 @@ use synced_tests::{
     relay::{Network, Relay},
 };
 
-/// The packet loss each way, per mille.
+/// The packet loss in each direction, per mille.
 const LOST_PERMILLE: u16 = 50;
-/// The rounding error of a moving node, in metres; at rest there is none.
+/// The quantization error of a moving node, in meters. A node at rest has none.
 const PRECISION_M: f64 = 1e-4;
 
 type Point = (f64, f64, f64);
@@ -34,12 +34,12 @@ fn movement_is_interpolated_and_ends_where_the_owner_left_it() -> Outcome {
     assert_eq!(
         seen.last(),
         Some(&rest),
-        "it does not rest where its owner left it"
+        "the node does not rest where its owner left it"
     );
     assert!(
         seen.windows(2)
             .all(|pair| pair[0].0 <= pair[1].0 + PRECISION_M),
-        "it went back: {seen:?}"
+        "the node moved backwards: {seen:?}"
     );
     let moving: Vec<_> = seen
         .iter()
@@ -49,7 +49,7 @@ fn movement_is_interpolated_and_ends_where_the_owner_left_it() -> Outcome {
         moving
             .iter()
             .all(|point| point.0 <= rest.0 + PRECISION_M && point.2 == 0.0),
-        "it was shown where it never was: {seen:?}"
+        "the node was displayed off its path: {seen:?}"
     );
     let is_sent = |point: &Point| {
         let mut near = sent

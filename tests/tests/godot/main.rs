@@ -1,7 +1,8 @@
 //! Tests of the extension in real Godot processes, against a real server, over real sockets.
 //!
-//! Each test starts players of the project `tests/godot/e2e` and sends them GDScript, which can use the functions of its
-//! `player/words.gd`. No test asserts how long something takes. The files of each test's last run are in `target/runs`.
+//! Each test starts players from the project `tests/godot/e2e` and sends them GDScript, which can
+//! use the functions in `player/words.gd`. No test asserts a duration. The files of each test's
+//! last run are in `target/runs`.
 
 mod apply;
 mod bodies;

@@ -10,11 +10,11 @@ use synced_tests::{
 };
 
 const PLAY_SEC: u32 = 30;
-/// A busy machine makes frames longer, and so the play.
+/// A busy machine slows down frames, which prolongs the run.
 const PLAY_TIME_MAX: Duration = Duration::from_secs(120);
 const CONTESTS: u32 = 10;
 
-/// For each node its ownership changes.
+/// The ownership changes of each node.
 type Passes = BTreeMap<String, Vec<(u32, u32)>>;
 
 #[test]
@@ -102,7 +102,7 @@ fn when_four_players_grab_at_once_exactly_one_gets_it() -> Outcome {
     assert_eq!(
         denials,
         3 * CONTESTS,
-        "every loser of every contest is told"
+        "every loser of every contest must be notified"
     );
     assert_all_saw_the_same_order(&mut players)?;
     session.end(players)
@@ -111,12 +111,12 @@ fn when_four_players_grab_at_once_exactly_one_gets_it() -> Outcome {
 fn assert_all_did_everything(players: &mut [Player]) -> Outcome {
     for player in players {
         let done: BTreeMap<String, u32> = player.get("act(\"Churn\").done")?;
-        assert_eq!(done.len(), 9, "some act was never done: {done:?}");
+        assert_eq!(done.len(), 9, "an action was never performed: {done:?}");
     }
     Ok(())
 }
 
-/// All players see the ownership changes and calls of each node in the same order, that of the log.
+/// Asserts that all players saw each node's ownership changes and calls in the same order.
 fn assert_all_saw_the_same_order(players: &mut [Player]) -> Outcome {
     let mut seen = Vec::new();
     for player in players {
@@ -132,13 +132,14 @@ fn assert_all_saw_the_same_order(players: &mut [Player]) -> Outcome {
         let is_chain = passes.windows(2).all(|pair| pair[0].1 == pair[1].0);
         assert!(
             is_chain,
-            "node {node} was passed on by players who did not own it: {passes:?}"
+            "node {node} was transferred by a player who did not own it: {passes:?}"
         );
     }
     Ok(())
 }
 
-/// Each request is confirmed or rejected exactly once; each confirmed one made its player the owner of a free node.
+/// Each request is confirmed or rejected exactly once; each confirmed one made its player the owner
+/// of a free node.
 fn assert_every_grab_was_decided(players: &mut [Player]) -> Outcome {
     for player in players {
         let requests: Vec<u64> = player.get("act(\"Churn\").requests")?;
@@ -155,7 +156,7 @@ fn assert_every_grab_was_decided(players: &mut [Player]) -> Outcome {
         assert_eq!(
             won + lost,
             requests.len(),
-            "a request was never decided, or twice"
+            "a request was not decided exactly once"
         );
         let me: u32 = player.get("me")?;
         let passes: Passes = player.get("journal.of_nodes(\"ownership_changed\")")?;
@@ -164,7 +165,7 @@ fn assert_every_grab_was_decided(players: &mut [Player]) -> Outcome {
             .flatten()
             .filter(|pass| **pass == (0, me))
             .count();
-        assert_eq!(won, granted, "what was confirmed was not granted");
+        assert_eq!(won, granted, "a confirmed request did not grant ownership");
     }
     Ok(())
 }

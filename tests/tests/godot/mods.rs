@@ -1,4 +1,4 @@
-//! Rules that a server runs, and what players' scripts see of them.
+//! Mods that run on a server, and their effects as seen by the players' scripts.
 
 use std::{
     env,
@@ -24,12 +24,12 @@ const PAGE: &str = "addons/synced_node/docs/mods.md";
 
 const LOG_TIME_MAX: Duration = Duration::from_secs(60);
 
-/// Allows everything, but says so.
+/// A mod that allows every mutation and prints the node's name.
 const LENIENT: &str = "#include \"synced_mod.h\"
 const char *on_propose(Mutation *mutation) { print(mutation->node_name); return NULL; }
 ";
 
-/// Comes to no end, but tells before which points it has seen.
+/// A mod whose tick prints the score and then loops forever.
 const ENDLESS_TICK: &str = "#include \"synced_mod.h\"
 void tick(uint64_t session_time_usec) {
 	Variant score;
@@ -78,7 +78,7 @@ fn a_hosting_game_runs_mods_in_order_and_prints_their_output() -> Outcome {
     let players = open_players(&Godot::find()?, &folder, &["ann", "ben"], "nothing")?;
     let mut players: [Player; 2] = players
         .try_into()
-        .map_err(|_| Failure::new("not two players"))?;
+        .map_err(|_| Failure::new("expected two players"))?;
     players.iter_mut().try_for_each(add_lamp)?;
     let [ann, ben] = &mut players;
     let host = |mods: &[&Path]| format!("SyncedSession.host({{port = 0, mods = {mods:?}}})");
@@ -253,7 +253,7 @@ fn code(language: &str, content: &str) -> Outcome<String> {
     Ok(CodeBlock::in_language(PAGE, language, content)?.code)
 }
 
-/// Compiles a mod as the guide says.
+/// Compiles a mod as the guide describes.
 fn build(zig: &Path, file: &Path, source: &str) -> Outcome<PathBuf> {
     fs::write(file, source).map_err(Failure::of(file.display()))?;
     let output = Command::new(server::program()?)
@@ -280,7 +280,7 @@ fn begin(name: &str, rules: &Path) -> Outcome<GameSession> {
     GameSession::begin_with(name, &game_server().set("mods", rules.display()))
 }
 
-/// A player in whose scene is the guide's node.
+/// Joins with a player whose scene contains the guide's node.
 fn join(session: &GameSession, name: &str) -> Outcome<Player> {
     let mut player = session.open(name, "nothing")?;
     add_lamp(&mut player)?;
@@ -297,7 +297,7 @@ fn add_lamp(player: &mut Player) -> Outcome {
     ))
 }
 
-/// Does what the guide says, and what its rules forbid.
+/// Performs the guide's example, including the changes that its rules forbid.
 fn play([ann, ben]: &mut [Player; 2]) -> Outcome {
     let lamp = "world.get_node(\"Lamp\")";
     ann.run(&format!("{lamp}.score = 1"))?;

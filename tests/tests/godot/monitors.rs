@@ -24,7 +24,7 @@ fn monitors_show_the_streams_during_a_session() -> Outcome {
     assert_eq!(read(&mut ann, "synced_node/capture_hz")?, 0.0);
 
     ann.run("spawner().spawn(\"res://things/hand.tscn\", {label = \"hand\"})")?;
-    // A frame's own samples would be 60 a second; what is asked of a busy machine is clearly more.
+    // Sampling once per frame would give 60 Hz. Even a busy machine must clearly exceed that.
     ann.until(&above("capture_hz", 150.0))?;
     ann.until(&above("bits_per_sample", 10.0))?;
     ann.until(&above("capture_interval_p99", 0.0009))?;
@@ -50,7 +50,11 @@ fn monitors_show_the_streams_during_a_session() -> Outcome {
     );
     assert_eq!(read(&mut ann, "synced_node/playout_delay")?, 0.0);
     session.connect(&mut ann)?;
-    assert_eq!(names(&mut ann)?, all, "the next session has the same ones");
+    assert_eq!(
+        names(&mut ann)?,
+        all,
+        "the next session must have the same monitors"
+    );
     session.end([ann, ben])
 }
 

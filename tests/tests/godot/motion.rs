@@ -9,7 +9,7 @@ use synced_tests::{
     relay::{Network, Relay},
 };
 
-/// The settings of a headset: frames and physics ticks do not coincide.
+/// Typical headset settings, with which frames and physics ticks do not coincide.
 const HEADSET: &str = "Engine.max_fps = 72; player.get_tree().physics_interpolation = true";
 
 /// The values of each probe of `things/motion.gd`.
@@ -72,7 +72,7 @@ world.add("Ball", world.drifting(RigidBody3D.new()), ["transform"], settings)
 world.set_meta("steps", {"Resting": 0.2, "Flying": 8.0, "Ball": 0.9, "Called": 0.1})"#,
     )?;
     ann.run(r#"await world.take(["Resting", "Flying", "Called", "Runner", "Car", "Ball"])"#)?;
-    // The priority numbers the uses of a pooled node, each of which is one step further on.
+    // The priority counts the uses of a pooled node. Each use moves the node one step further.
     ben.run(
         r#"for path in ["Resting", "Flying", "Called", "Ball"]:
 	var node := world.get_node(path)
@@ -146,7 +146,7 @@ fn a_body_frozen_and_moved_by_its_owner_just_after_resting_stays_there() -> Outc
         &session,
         r#"for index in 8: world.add("Ball%d" % index, world.drifting(RigidBody3D.new()), ["transform"])"#,
     )?;
-    // One ball after the other, so that some are moved while their place of rest is still guarded.
+    // Move the balls one at a time, so that some move while their rest position is still guarded.
     ann.run(
         r#"var names := range(8).map(func(index): return "Ball%d" % index)
 await world.take(names)
@@ -258,7 +258,7 @@ world.watch_ticks("Mover", func():
 	stage.get_node("Raft").position.x += 2.0)"#,
     )?;
     ben.until(r#"world.get_node("Lift").position.y > 1.0"#)?;
-    // Each probe should grow by one in a tick.
+    // Each probe should increase by one per tick.
     ben.run(
         r#"var stage := world
 var start := SyncedSession.get_session_time_usec()
@@ -272,7 +272,7 @@ world.watch_ticks("Raft", func(): return stage.get_node("Raft").position.x / 2.0
         let values = values[60..].to_vec();
         let changes = values.windows(3);
         let changes = changes.map(|it| (it[2] - 2.0 * it[1] + it[0]).abs());
-        // At 72 frames a second, the time of the frame would make two of five steps uneven.
+        // At 72 fps, using the frame's time would make two of every five steps uneven.
         let uneven = changes.filter(|change| *change > 0.2).count();
         assert!(uneven < values.len() / 5, "{name}: {values:?}");
         assert!(largest(&values) > values[0] + 60.0, "{name} stood still");
@@ -329,7 +329,7 @@ for tick in 180:
     session.end(both)
 }
 
-/// Two players with the settings of a headset, who build the same nodes and join.
+/// Starts two players with headset settings, who build the same nodes and join.
 fn stage(session: &GameSession, build: &str) -> Outcome<[Player; 2]> {
     let mut both = open_stage(session, build)?;
     for player in &mut both {

@@ -1,4 +1,4 @@
-//! Synced nodes that the game frees, moves and adds by Godot's own methods.
+//! Synced nodes that the game frees, moves and adds with Godot's own methods.
 
 use synced_tests::{
     Outcome,
@@ -129,7 +129,7 @@ fn a_pooled_scene_disappears_for_everyone_and_returns_with_its_name() -> Outcome
     ann.until(
         "one(\"next\") != null and one(\"back\") != null and one(\"back\").name == \"Carrier_2_1\"",
     )?;
-    // It returns before the session has answered.
+    // The node is added back before the server has responded.
     ben.run(&format!(
         "{it}; deck.remove_child(it); await player.get_tree().process_frame; await player.get_tree().process_frame; \
          deck.add_child(it); it.label = \"again\"; it.get_node(\"Holster\").color = Color.RED"

@@ -1,10 +1,10 @@
-//! Controllers are recorded into trace files, which can be played.
+//! Controller input is recorded to trace files and played back.
 
 use std::{collections::BTreeSet, fs, path::PathBuf};
 
 use synced_tests::{Failure, Outcome, game_session::GameSession, player::Player};
 
-/// Two seconds at 1 kHz; at one sample a frame it would be half a minute.
+/// Two seconds at 1 kHz. At one sample per frame, this would take half a minute.
 const SAMPLES: usize = 2_000;
 
 #[test]
@@ -17,7 +17,7 @@ fn a_played_recording_gives_the_same_samples_at_the_same_times() -> Outcome {
     assert_eq!(distinct.len(), first.len(), "a sample was recorded twice");
 
     ann.run("hand().synced.despawn(); await seconds(0.3); spawner().spawn(\"res://things/recorded_hand.tscn\", {label = \"hand\"})")?;
-    // More than one round, so that it contains a whole one.
+    // Record several loops, so that the recording contains a complete one.
     let again = record(&mut ann, "hand()", "again", 3 * first.len())?;
     let begin = again
         .iter()

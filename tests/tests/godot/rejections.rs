@@ -1,4 +1,4 @@
-//! Changes that are rejected, and the reasons that the player gets.
+//! Rejected changes, and the reasons reported to the player.
 
 use synced_tests::{
     Outcome,
@@ -128,7 +128,7 @@ fn an_unsupported_property_does_not_stop_the_others_from_syncing() -> Outcome {
     assert!(ben.get::<bool>(&format!(
         "{odd}.area.size.x == 1.0 and {odd}.mesh is BoxMesh and {odd}.meshes.size() == 1"
     ))?);
-    // A spawned node, too.
+    // The same applies to a spawned node.
     ann.run(
         "spawner().spawn(\"res://things/thing.tscn\", {label = \"new\", value = BoxMesh.new()})",
     )?;

@@ -1,4 +1,4 @@
-//! Scenes that the game frees or opens again during a session.
+//! Scenes that the game frees or reloads during a session.
 
 use synced_tests::{
     Outcome,

@@ -1,4 +1,4 @@
-//! The operator of a server repairs what players have ruined, while they play.
+//! An operator repairs a world that players have damaged, while the session is running.
 
 use synced_tests::{
     Failure, Outcome,
@@ -6,7 +6,7 @@ use synced_tests::{
     terminal::shell,
 };
 
-/// What a command for the session's server prints.
+/// Runs a `synced` command against the session's server and returns its output.
 fn command(session: &GameSession, text: &str) -> Outcome<String> {
     let text = format!("synced {text} --directory server");
     let output = shell(session.folder(), &text)?.output();
@@ -27,7 +27,7 @@ fn a_despawned_scene_node_is_respawned_in_its_initial_state() -> Outcome {
     ann.run("synced(\"Bell\").despawn()")?;
     ben.run("synced(\"Cup\").request_ownership()")?;
     ben.until("synced(\"Cup\").is_owner()")?;
-    // Whoever frees a node does not hear from the session of it.
+    // The player who frees a node gets no despawn event for it.
     ben.run("thing(\"Cup\").queue_free()")?;
     for player in [&mut ann, &mut ben] {
         player.until("not has_thing(\"Bell\") and not has_thing(\"Cup\")")?;
@@ -72,7 +72,7 @@ fn an_operator_can_despawn_all_nodes_that_a_player_spawned() -> Outcome {
     for (player, name) in [(&mut ann, "ann"), (&mut ben, "ben")] {
         player.run(&spawn.replace("player_name()", &format!("{name:?}")))?;
     }
-    // What belongs to the scene is not lost with what a player has hung it below.
+    // A scene node survives the despawn of a spawned node that it was reparented to.
     ann.run("synced(\"Cup\").request_ownership(); synced(\"Cup\").reparent_synced(labelled(\"ann\")[0])")?;
     ben.until("labelled(\"ann\").size() == 1 and not has_thing(\"Cup\")")?;
     assert_eq!(command(&session, "despawn ann")?, "despawned 1 node\n");

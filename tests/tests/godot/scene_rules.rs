@@ -1,4 +1,4 @@
-//! The rules of a scene's nodes come from the scene, and not from whoever declares the nodes first.
+//! A node's rules come from its scene, not from the player who declares the node first.
 
 use std::{path::Path, process::Command, time::Duration};
 
@@ -16,7 +16,8 @@ use synced_tests::{
 
 const PAGE: &str = "addons/synced_node/docs/scene_rules.md";
 const EXPORT_TIME_MAX: Duration = Duration::from_secs(180);
-/// A game that somebody has changed: the door is open and for everybody, the bell for nobody, and everybody may mint.
+/// A modified game: the door is open and writable by anyone, the bell is writable by no player, and
+/// anyone may mint.
 const CHANGED_VAULT: &str = "var vault: Node = load(\"res://things/vault.tscn\").instantiate()
     vault.get_node(\"Door\").label = \"open\"
     vault.get_node(\"Door/SyncedNode\").write_access = SyncedNode.ACCESS_ANYONE
@@ -57,7 +58,7 @@ fn the_hosts_scene_determines_the_rules() -> Outcome {
     let players = open_players(&Godot::find()?, &folder, &["host", "guest"], "nothing")?;
     let [mut host, mut guest]: [Player; 2] = players
         .try_into()
-        .map_err(|_| Failure::new("not two players"))?;
+        .map_err(|_| Failure::new("expected two players"))?;
     let port = free_udp_port()?;
     host.run(&format!("SyncedSession.host({{port = {port}}})"))?;
     host.until("SyncedSession.is_joined()")?;
@@ -66,7 +67,7 @@ fn the_hosts_scene_determines_the_rules() -> Outcome {
         "SyncedSession.connect_to_server(\"synced://127.0.0.1:{port}\")"
     ))?;
     guest.until("SyncedSession.is_joined() and is_settled()")?;
-    // Before the host's scene says that only minters may.
+    // Mint before the host's scene restricts minting to minters.
     guest.run(&mint("early"))?;
     guest.until("is_settled() and labelled(\"early\").size() == 1")?;
     host.run(VAULT)?;
@@ -80,7 +81,7 @@ fn the_hosts_scene_determines_the_rules() -> Outcome {
     host.quit()
 }
 
-/// Has the one whose game was changed try what only that allows.
+/// Makes the modified game attempt the changes that only its own scene allows.
 fn assert_vault_follows_the_scene_rules(changed: &mut Player, honest: &mut Player) -> Outcome {
     let (door, bell) = (
         "player.get_node(\"Vault/Door\")",
@@ -104,7 +105,7 @@ fn mint(label: &str) -> String {
     )
 }
 
-/// Has somebody mint twice who may not.
+/// Makes a player without permission try to mint twice.
 fn assert_minting_is_rejected(player: &mut Player) -> Outcome {
     player.run("journal.all(\"mutation_rejected\").clear()")?;
     player.run(&mint("forged"))?;
@@ -116,11 +117,15 @@ fn assert_minting_is_rejected(player: &mut Player) -> Outcome {
     assert_eq!(code, "role_missing");
     let reason = "/root/Player/Vault/Mint leaves this to players with the role \"minter\"";
     assert!(message.contains(reason), "{message}");
-    assert_eq!(player.count_in_log(MINTING_REFUSED), 1, "it is told once");
+    assert_eq!(
+        player.count_in_log(MINTING_REFUSED),
+        1,
+        "the error must be logged once"
+    );
     Ok(())
 }
 
-/// Has somebody whose game was changed spawn from within a spawned scene, what everybody may write.
+/// Makes the modified game spawn a node that anyone may write, from inside a spawned scene.
 fn assert_only_the_owner_writes_nested_spawns(
     changed: &mut Player,
     honest: &mut Player,
@@ -138,7 +143,7 @@ fn assert_only_the_owner_writes_nested_spawns(
     Ok(())
 }
 
-/// Exports the rules of the players' project as the page says.
+/// Exports the rules of the players' project as the guide describes.
 fn export(folder: &Path, rules: &Path) -> Outcome {
     let command = CodeBlock::in_language(PAGE, "sh", "export_scene_rules.gd")?.code;
     let command = command.replace("build/scene_rules.json", &rules.display().to_string());

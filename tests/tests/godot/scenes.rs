@@ -39,7 +39,7 @@ fn a_spawned_node_appears_locally_at_once_and_then_for_everyone() -> Outcome {
     assert_eq!(
         ann.get::<u32>("labelled(\"new\").size()")?,
         3,
-        "a spawned thing does not show at once"
+        "a spawned node does not appear immediately"
     );
     ben.until("labelled(\"new\").size() == 3")?;
     assert!(ben.get::<bool>("labelled(\"new 1\")[0].synced.get_owner_id() == 1")?);
@@ -54,7 +54,7 @@ fn a_spawned_node_appears_locally_at_once_and_then_for_everyone() -> Outcome {
     assert_eq!(
         ben.get::<u32>("labelled(\"new\").size()")?,
         1,
-        "a despawn by somebody else was not taken back"
+        "a despawn by a non-owner was not reverted"
     );
     let mut both = [ann, ben];
     wait_for_same_tree(&mut both)?;
@@ -88,7 +88,7 @@ fn a_spawn_function_builds_the_node_for_everyone_including_late_joiners() -> Out
         players.push(player);
     }
     let [mut ann, mut ben, mut late] =
-        <[Player; 3]>::try_from(players).map_err(|_| Failure::new("not three players"))?;
+        <[Player; 3]>::try_from(players).map_err(|_| Failure::new("expected three players"))?;
     session.connect(&mut ann)?;
     session.connect(&mut ben)?;
     let data = "{size = Vector3(2, 1, 1), lamps = [\"Left\", \"Right\"]}";
@@ -146,7 +146,7 @@ fn a_reparented_node_keeps_its_global_position_for_everyone() -> Outcome {
     ann.run("synced(\"Cup1\").reparent_synced(world.get_node(\"Left\"))")?;
     assert!(
         ann.get::<bool>("has_thing(\"Left/Cup1\")")?,
-        "the new place does not show at once"
+        "the reparenting does not take effect immediately"
     );
     for player in [&mut ann, &mut ben] {
         player.until("has_thing(\"Left/Cup1\") and not has_thing(\"Cup1\")")?;

@@ -1,4 +1,5 @@
-//! Physics that everyone shares: bodies that nobody holds fall, stack and roll for all players, whoever set them in motion.
+//! Shared physics: bodies that no player holds fall, stack and roll for all players, regardless of
+//! who moved them.
 
 use synced_tests::{
     Outcome,
@@ -7,17 +8,18 @@ use synced_tests::{
     player::Player,
 };
 
-/// Where every body is, bit for bit.
+/// The exact position and rotation of every body.
 const PLACES: &str = "\"\\n\".join(world.get_children()\
     .filter(func(node): return (node is RigidBody3D or node is RigidBody2D) and not node is VehicleBody3D)\
     .map(func(body): return \"%s at %s: %s\" % [body.name, body.position, var_to_bytes([body.position, body.rotation]).hex_encode()]))";
 const TOWER_HAS_FALLEN: &str =
     "range(1, 6).any(func(storey): return absf(thing(\"Storey%d\" % storey).position.x) > 0.3)";
-/// How long the server keeps the session of a lost player: it must not matter.
+/// The server's resume grace period, which must not affect the takeover.
 const RESUME_GRACE_MSEC: u32 = 5_000;
-/// For how many physics ticks a body may stand still in the air when another player takes over.
+/// The maximum number of physics ticks that a body may hang in mid-air when another player takes
+/// over.
 const STOP_TICKS_MAX: u32 = 2;
-/// By how much a body that turns by 0.05 in a tick may be seen to turn in one, in radians.
+/// The largest allowed rotation in one tick, in radians, of a body that really rotates by 0.05.
 const TURN_MAX: f64 = 0.3;
 
 #[test]
@@ -43,7 +45,7 @@ fn the_cup_of_the_guide_flies_when_it_is_thrown_and_falls_when_let_go() -> Outco
             player.until(&format!("thing(\"Cup\").position.y {height}"))?;
         }
     }
-    // Lifted and let go in the air, as by a hand.
+    // Lift the cup and release it in mid-air, as a hand would.
     ann.run("synced(\"Cup\").request_ownership(); thing(\"Cup\").position.y = 2.0; synced(\"Cup\").release_ownership()")?;
     ben.until("thing(\"Cup\").position.y > 1.0")?;
     let mut both = [ann, ben];
@@ -83,7 +85,10 @@ fn a_thrown_body_with_synced_position_and_rotation_rotates_smoothly() -> Outcome
     ben.run("FallWatcher.begin(player, thing(\"Cup\"))")?;
     ben.until("thing(\"Cup\").linear_velocity.y < -20.0")?;
     let turn: f64 = ben.get("act(\"FallWatcher\").widest_turn")?;
-    assert!(turn < TURN_MAX, "it turned by {turn} at once");
+    assert!(
+        turn < TURN_MAX,
+        "the body rotated by {turn} rad in one tick"
+    );
     session.end([ann, ben])
 }
 
@@ -165,7 +170,7 @@ fn a_thrown_ball_falls_no_matter_which_player_pauses() -> Outcome {
         for player in &mut both[..pausing] {
             player.run("player.get_tree().paused = true")?;
         }
-        // Who plays on sees it fall.
+        // The players who did not pause see the ball fall.
         for player in &mut both[pausing..] {
             player.until("thing(\"Ball\").position.y < 0.2")?;
         }
@@ -197,7 +202,7 @@ fn a_thrown_ball_is_caught_in_flight_by_another_player() -> Outcome {
         ben.get::<bool>("grab(\"Ball\").is_held() and thing(\"Ball\").position.y > 0.5")?,
         "{heights:.2?}"
     );
-    // It moves with the hand that caught it, for the thrower too.
+    // The ball follows the hand that caught it, for the thrower too.
     ben.run("thing(\"Hand2\").position += Vector3(0, 0, 3)")?;
     ann.until("synced(\"Ball\").get_owner_id() == 2 and thing(\"Ball\").position.z > 2.0")?;
     session.end([ann, ben])
@@ -213,7 +218,7 @@ fn a_held_body_cannot_be_taken_or_pushed_away() -> Outcome {
     ben.run("grab(\"Ball\").grab(synced(\"Hand2\"))")?;
     ben.until("journal.of_grab(grab(\"Ball\"), \"grab_denied\") == [[1]]")?;
     let place: String = ann.get("var_to_str(thing(\"Ball\").position)")?;
-    // What hits it for the other player does not move it.
+    // A collision in the other player's simulation does not move the held ball.
     ben.run("synced(\"Cup\").request_ownership(); thing(\"Cup\").position = thing(\"Ball\").position + Vector3(0.2, 1, 0); \
         thing(\"Cup\").linear_velocity = Vector3(0, -8, 0); synced(\"Cup\").release_ownership()")?;
     ben.until("thing(\"Cup\").position.y < 0.3")?;
@@ -292,7 +297,7 @@ world.add_child(wall)")?;
 fn freezing_and_moving_an_unowned_body_reports_that_ownership_is_needed() -> Outcome {
     let session = GameSession::begin("physics-unrequested")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
-    // In the first tick after its rest is confirmed it is not in its exact place yet.
+    // In the first tick after its rest is confirmed, the ball is not yet at its exact position.
     ben.run(
         "while synced(\"Ball\").get_property_version(\"transform\") <= synced(\"Ball\").get_property_version(\"label\"):
 	await player.get_tree().process_frame
@@ -345,7 +350,7 @@ for path in [^\"Coin\", ^\"Lamp\"]: synced(path).release_ownership()",
     )?;
     ben.until("world.get_node(\"Lamp\").position.x > -9.7")?;
     ben.until("world.get_node(\"Coin\").position.x > 150")?;
-    // Who drives sits in it. It has stood there since the session began.
+    // The driver owns the car, which has been at rest since the session began.
     ben.until("world.get_node(\"Car\").sleeping")?;
     ben.run("synced(\"Car\").request_ownership(); world.get_node(\"Car\").engine_force = 60.0")?;
     ann.until("world.get_node(\"Car\").position.z > 1.0")?;
@@ -358,7 +363,10 @@ for path in [^\"Coin\", ^\"Lamp\"]: synced(path).release_ownership()",
     let [here, there] = both
         .each_mut()
         .map(|player| player.get::<f64>("world.get_node(\"Car\").position.z"));
-    assert!((here? - there?).abs() < 0.05, "the car stands elsewhere");
+    assert!(
+        (here? - there?).abs() < 0.05,
+        "the car's position differs between players"
+    );
     session.end(both)
 }
 
@@ -382,7 +390,7 @@ fn a_body_with_an_absurd_speed_does_not_harm_other_players() -> Outcome {
     }
     assert!(ben.get::<bool>("grab(\"Cup\").is_held() and synced(\"Cup\").is_owner()")?);
     assert!(!ben.get::<bool>(TOWER_HAS_FALLEN)?);
-    // He can still throw what he holds, and take what was thrown.
+    // Ben can still throw the cup that he holds and take the thrown ball.
     ben.run("grab(\"Cup\").release(); synced(\"Ball\").request_ownership(); thing(\"Ball\").transform = Transform3D(Basis.IDENTITY, Vector3(-6, 3, 0))")?;
     ben.until("synced(\"Ball\").is_owner() and not synced(\"Ball\").is_pending()")?;
     ben.run(
@@ -411,7 +419,8 @@ fn claiming_and_releasing_every_frame_does_not_block_other_grabs() -> Outcome {
     session.end([ben])
 }
 
-/// The first player throws a ball and goes; the two others see it fly on, and rest in the same place.
+/// The first player throws a ball and disappears. The other two see it keep flying and come to rest
+/// at the same position.
 fn assert_ball_outlives_thrower(name: &str, go: fn(Player) -> Outcome) -> Outcome {
     let server = game_server().set("resume_grace_ms", RESUME_GRACE_MSEC);
     let session = GameSession::begin_with(name, &server)?;
@@ -425,21 +434,21 @@ fn assert_ball_outlives_thrower(name: &str, go: fn(Player) -> Outcome) -> Outcom
     go(ann)?;
     assert!(
         others[0].get::<bool>("thing(\"Ball\").position.y > 4.0")?,
-        "it had landed before"
+        "the ball had already landed"
     );
     for player in &mut others {
         player.until("thing(\"Ball\").position.y < 0.2")?;
         let stop: u32 = player.get("act(\"FallWatcher\").longest_stop")?;
         assert!(
             stop <= STOP_TICKS_MAX,
-            "it stood still in the air for {stop} ticks"
+            "the ball hung in mid-air for {stop} ticks"
         );
     }
     wait_for_identical_rest(&mut others)?;
     session.end(others)
 }
 
-/// Throws the ball as a script does: takes it somewhere, gives it a velocity, and lets go at once.
+/// Throws the ball as a script would: sets its position and velocity, and releases it immediately.
 fn throw(player: &mut Player, from: &str, velocity: &str) -> Outcome {
     player.run(&format!(
         "synced(\"Ball\").request_ownership(); thing(\"Ball\").position = {from}; thing(\"Ball\").linear_velocity = {velocity}; \
@@ -458,7 +467,7 @@ fn take_hands(players: [&mut Player; 2]) -> Outcome {
     Ok(())
 }
 
-/// Waits until every body has come to rest in the same place for all, to the bit.
+/// Waits until every body is at rest with a bit-identical pose for all players.
 fn wait_for_identical_rest(players: &mut [Player]) -> Outcome {
     wait_until_equal(players, PLACES)?;
     wait_for_same_tree(players).map(drop)

@@ -8,7 +8,7 @@ const OPEN_CLOCK: &str = "world.add_child(load(\"res://things/clock.tscn\").inst
 fn a_scene_enters_the_tree_in_its_first_pose_for_a_late_joiner() -> Outcome {
     let session = GameSession::begin("first-pose")?;
     let [mut ann] = session.join_all(["ann"], "cargo")?;
-    // The deck is at (10, 0, 0), and turned.
+    // The deck is at (10, 0, 0) and is rotated.
     ann.run(&format!(
         "{OPEN_CLOCK}; var pendulum := \"res://things/pendulum.tscn\"; \
          spawner().spawn(pendulum, {{label = \"local\", position = Vector3(2, 0, 0)}}); \

@@ -1,4 +1,5 @@
-//! A game's own tests, as the page about them has it: by the addon's runner, in a project that was never opened.
+//! Runs a game's own tests as the testing guide describes: with the addon's test runner, in a
+//! project that has never been opened.
 
 use std::{
     fs,
@@ -13,7 +14,7 @@ use synced_tests::{
     ports::free_udp_port, process::Process,
 };
 
-/// Timeout for the import and two tests. A busy machine needs some of it.
+/// The timeout for the import and two tests. Allows for a busy machine.
 const TIME_MAX: Duration = Duration::from_secs(180);
 const ONE: &str = "--players=1";
 const PAGE: &str = "addons/synced_node/docs/testing.md";
@@ -111,7 +112,7 @@ fn a_script_error_fails_the_run() -> Outcome {
 #[test]
 fn a_crash_or_an_early_exit_fails_the_run() -> Outcome {
     let project = empty_project("crash")?;
-    // Killed after the test is complete, when only the exit status shows the crash.
+    // The player is killed after the test has completed, so only the exit status reveals the crash.
     let killed = "func _test(): pass\nfunc _exit_tree(): OS.kill(OS.get_process_id())";
     must_fail(&project, killed, &[ONE], "player 1 crashed")?;
     let quits = "func _test():\n\tget_tree().quit(0)\n\tawait renamed";
@@ -139,7 +140,7 @@ fn a_run_that_checks_nothing_fails() -> Outcome {
     must_fail(&project, passes, &["--player=3"], "Unknown option --player")
 }
 
-/// The setting of 300 ms reaches the guest alone, and the options reach both players.
+/// The 300 ms setting applies only to the guest, and the options apply to both players.
 const CONDITIONS_TEST: &str = "extends 'res://addons/synced_node/testing/player_test.gd'
 func _test():
 	await open('res://empty.tscn')
@@ -220,7 +221,7 @@ fn must_fail(project: &Path, functions: &str, options: &[&str], reason: &str) ->
 
 fn run(project: &Path, arguments: &[&str], code: i32, expected: &str) -> Outcome {
     let launcher = std::env::var_os(LAUNCHER_VARIABLE)
-        .ok_or_else(|| Failure::new(format!("{LAUNCHER_VARIABLE} does not name a Godot")))?;
+        .ok_or_else(|| Failure::new(format!("{LAUNCHER_VARIABLE} is not set")))?;
     let mut command = Command::new(&launcher);
     command
         .args([
@@ -240,6 +241,6 @@ fn run(project: &Path, arguments: &[&str], code: i32, expected: &str) -> Outcome
         return Ok(());
     }
     Err(runner.failure(&format!(
-        "ended with {status}, and not with {code} and \"{expected}\""
+        "exited with {status}, but expected code {code} and \"{expected}\""
     )))
 }

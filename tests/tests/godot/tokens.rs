@@ -1,4 +1,4 @@
-//! A server that lets in only players with a signed token, set up as the guide says.
+//! A server that admits only players with a signed token, set up as the guide describes.
 
 use std::{
     path::{Path, PathBuf},
@@ -49,15 +49,15 @@ impl GuardedServer {
         })
     }
 
-    /// Two players who are in no session yet.
+    /// Starts two players that have not joined a session.
     fn players(&self) -> Outcome<[Player; 2]> {
         let players = open_players(&Godot::find()?, &self.folder, &["ann", "ben"], "nothing")?;
         players
             .try_into()
-            .map_err(|_| Failure::new("not two players"))
+            .map_err(|_| Failure::new("expected two players"))
     }
 
-    /// Has a player connect as the guide does, with this token.
+    /// Connects a player with this token, as the guide does.
     fn connect(&self, player: &mut Player, token: &str) -> Outcome {
         let code = CodeBlock::find(PAGE, "connect_to_server(\"synced:")?.code;
         let code = code.replace("synced://192.0.2.7:4870#sha256=…", &self.url);
@@ -137,12 +137,12 @@ fn only_players_with_the_required_role_can_write_a_node() -> Outcome {
     server.end([ann])
 }
 
-/// The first command of the guide with this text.
+/// Returns the guide's first command that contains `text`.
 fn command(text: &str) -> Outcome<String> {
     Ok(CodeBlock::in_language(PAGE, "sh", text)?.code)
 }
 
-/// The token that a command prints.
+/// Runs a command and returns the token that it prints.
 fn signed(folder: &Path, command: &str) -> Outcome<String> {
     let output = shell(folder, command)?.output();
     let output = output.map_err(Failure::of("synced token"))?;

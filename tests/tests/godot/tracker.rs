@@ -1,4 +1,4 @@
-//! Trackers: sampled at 1 kHz by their owner, followed by others.
+//! Trackers: their owner samples them at 1 kHz, and other players play them back.
 
 use synced_tests::{
     Outcome,
@@ -6,7 +6,7 @@ use synced_tests::{
     player::Player,
 };
 
-/// Two seconds at 1 kHz; at one sample a frame it would be half a minute.
+/// Two seconds at 1 kHz. At one sample per frame, this would take half a minute.
 const SAMPLES: u32 = 2_000;
 
 #[test]
@@ -20,10 +20,10 @@ fn a_synthetic_hand_is_sampled_faster_than_frames_and_seen_by_others() -> Outcom
         f64::from(samples_after - samples_before) / f64::from(frames_after - frames_before);
     assert!(
         samples_per_frame > 5.0,
-        "{samples_per_frame} samples a frame at 60 frames a second"
+        "{samples_per_frame} samples per frame at 60 fps"
     );
 
-    // The trajectory's centre and extent, with its rounding error.
+    // The trajectory's center and extent, including the quantization error.
     ben.until("act(\"Watcher\").positions.size() > 60")?;
     let seen: Vec<(f64, f64, f64)> = ben.get("as_numbers(act(\"Watcher\").positions)")?;
     let is_on_the_way = |&&(x, y, z): &&(f64, f64, f64)| {
@@ -36,7 +36,7 @@ fn a_synthetic_hand_is_sampled_faster_than_frames_and_seen_by_others() -> Outcom
         .collect();
     assert!(
         strays.is_empty(),
-        "the hand was shown where it never was: {strays:?}"
+        "the hand was displayed off its path: {strays:?}"
     );
     ben.until("hand().synced.get_controls().trigger > 0.5")?;
     ben.until("hand().synced.get_controls().buttons == 1")?;
@@ -60,7 +60,7 @@ fn a_traced_hand_is_played_and_seen_by_others() -> Outcome {
     assert!(seen.iter().skip(1).all(is_on_the_line), "{seen:?}");
     assert!(
         xs.iter().any(|x| *x > 0.8) && xs.iter().any(|x| *x < 0.2),
-        "it did not go the whole way: {xs:?}"
+        "the hand did not cover the whole path: {xs:?}"
     );
     // An axis has 256 steps.
     ben.until("absf(hand().synced.get_controls().trigger - 0.5) < 0.003 and absf(hand().synced.get_controls().grip - 0.25) < 0.003")?;

@@ -1,4 +1,4 @@
-//! Wrong settings give errors that say where they are and what to do.
+//! Invalid settings cause errors that name the node and say how to fix it.
 
 use synced_tests::{Outcome, game_session::GameSession};
 

@@ -13,7 +13,8 @@ use synced_tests::{
 
 type Vector = [f64; 3];
 
-/// A frame in a `Recorder`: the shown time in microseconds, the hand's position, the playout delay in seconds.
+/// A frame from a `Recorder`: the display time in microseconds, the hand's position and the playout
+/// delay in seconds.
 #[derive(Debug, Deserialize)]
 struct Shown(i64, Vector, f64);
 
@@ -21,22 +22,23 @@ struct Shown(i64, Vector, f64);
 #[derive(Debug, Deserialize)]
 struct Sample(i64, Vector, [f64; 4], Vector, Vector);
 
-/// The synthetic right hand: a closed curve around a centre, its rates in radians a second.
+/// The synthetic right hand follows a closed curve around a center. Rates are in radians per
+/// second.
 const CENTRE: Vector = [0.25, 1.2, -0.4];
 const REACH: Vector = [0.15, 0.2, 0.1];
 const RATES: Vector = [4.0, 5.0, 3.0];
-/// The largest speed along an axis, in metres a second.
+/// The maximum speed along an axis, in meters per second.
 const SPEED_M_S_MAX: f64 = 1.3;
 /// The largest difference between two players' estimates of session time.
 const CLOCKS_APART_SEC_MAX: f64 = 2e-3;
 /// The jitter of the bad network.
 const JITTER_MSEC: u64 = 150;
-/// The largest correction in one frame after an extrapolation: about half of the longest one. After a stall of the machine the movement
-/// during the stall is added.
+/// The largest correction in one frame after an extrapolation: about half of the longest
+/// extrapolation. After a machine stall, the movement during the stall is added.
 const CORRECTION_M_MAX: f64 = 0.03;
 /// Shorter stalls do not matter.
 const STALL_MIN: Duration = Duration::from_millis(5);
-/// The codec's rounding error of positions and velocities by default.
+/// The codec's default quantization error for positions and velocities.
 const CODEC_M: f64 = 1e-4;
 const VELOCITY_M_S: f64 = 1e-2;
 
@@ -105,7 +107,7 @@ fn shown_time_never_goes_back_and_the_playout_delay_keeps_its_bounds() -> Outcom
     };
     spawn_hand(ann, ben, "hand")?;
     cat.until("labelled(\"hand\").size() == 1")?;
-    // The initial delay is 50 ms, so another value was measured.
+    // The initial delay is 50 ms, so any other value is a measured one.
     ben.until(
         "absf(Performance.get_custom_monitor(\"synced_node/playout_delay\") - 0.05) > 0.005",
     )?;
@@ -140,7 +142,8 @@ fn the_playout_delay_follows_jitter_up_and_down_without_jumps() -> Outcome {
     record(&mut [&mut ben], 0)?;
     relay.set_network(Network::losing(50).with_jitter(Duration::from_millis(JITTER_MSEC)));
     ben.until(&format!("{delay} > {calm} + 0.015"))?;
-    // Long enough that the delay exceeds what a busy machine causes by itself, or it could not go down again.
+    // Long enough that the delay exceeds what a busy machine causes by itself, or it could not go
+    // down again.
     ben.run("await seconds(5.0)")?;
     let rough: f64 = ben.get(delay)?;
     relay.set_network(Network::default());
@@ -164,10 +167,10 @@ fn a_fitted_velocity_is_accurate_for_the_owner_and_for_others() -> Outcome {
     spawn_hand(&mut ann, &mut ben, "hand")?;
     for player in [&mut ann, &mut ben] {
         player.until("SyncedSession.get_session_time_usec() - hand().synced.get_trajectory(0, 1 << 60).times_usec[0] > 1_000_000")?;
-        // The fitted and the sampled velocity are both of the newest sample.
+        // The fitted and the sampled velocity both refer to the newest sample.
         let fits: Vec<(Vector, Vector, Vector, Vector)> = player.get("Array(fits(hand()))")?;
         assert!(fits.len() > 5, "{fits:?}");
-        // The median, since the machine may have stalled before some of them.
+        // Use the median, because the machine may have stalled before some of the fits.
         let off = middle(fits.iter().map(|fit| distance(fit.0, fit.1)));
         let off_turn = middle(fits.iter().map(|fit| distance(fit.2, fit.3)));
         assert!(off < 0.05 && off_turn < 0.1, "{off} {off_turn} {fits:?}");
@@ -211,7 +214,7 @@ fn times_without_samples_give_empty_results() -> Outcome {
     }
     ann.run("SyncedSession.leave()")?;
     ann.until("SyncedSession.get_state() == SyncedSession.STATE_OFFLINE")?;
-    // Without a session the shown time is now.
+    // Without a session, the display time is the current time.
     let age = "SyncedSession.get_session_time_usec() - synced(\"Cup1\").get_shown_time_usec()";
     assert!((0..5_000_000).contains(&ann.get::<i64>(age)?));
     session.end([ann, ben])
@@ -232,7 +235,10 @@ fn a_teleport_is_not_interpolated_and_is_signalled() -> Outcome {
         let between = shown
             .iter()
             .find(|shown| !is_at(0.0)(shown) && !is_at(3.0)(shown));
-        assert!(between.is_none(), "it was shown on the way: {between:?}");
+        assert!(
+            between.is_none(),
+            "the teleport was interpolated: {between:?}"
+        );
     }
     session.end([ann, ben])
 }
@@ -249,7 +255,7 @@ fn a_stream_is_sent_only_to_players_who_want_it() -> Outcome {
         ben.get(&format!("[{received}, as_numbers([hand().position])[0]]"))?;
     ben.run("await seconds(2.5)")?;
     let after = ben.get(&format!("[{received}, as_numbers([hand().position])[0]]"))?;
-    assert_eq!(before, after, "it still comes");
+    assert_eq!(before, after, "the stream is still being received");
     ben.run("hand().synced.receive_live = true")?;
     ben.until(&format!("{received} > {}", before.0))?;
     let [x, y, z] = before.1;
@@ -270,7 +276,7 @@ fn spawn_hand(owner: &mut Player, other: &mut Player, scene: &str) -> Outcome {
     Ok(())
 }
 
-/// Records in all players at once for some time.
+/// Records in all players simultaneously for `msec` milliseconds.
 fn record(players: &mut [&mut Player], msec: u32) -> Outcome {
     let [first, ..] = players else { return Ok(()) };
     let begin: i64 = first.get("SyncedSession.get_session_time_usec()")?;
@@ -317,7 +323,7 @@ fn check_derivatives(Sample(at, position, rotation, linear, angular): &Sample, n
     );
 }
 
-/// Interpolates the owner's samples, which are a millisecond apart: exact to a micrometre.
+/// Interpolates the owner's samples, which are 1 ms apart. The result is accurate to a micrometer.
 struct Truth<'a>(&'a [Sample]);
 
 impl Truth<'_> {

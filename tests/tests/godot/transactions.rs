@@ -1,4 +1,4 @@
-//! Transactions: all changes or none.
+//! Transactions apply all of their changes or none.
 
 use synced_tests::{
     Outcome,
@@ -55,7 +55,7 @@ fn a_transaction_whose_guard_fails_changes_nothing() -> Outcome {
     assert_eq!(
         wait_for_same_tree(&mut both)?,
         before,
-        "a part of a transaction happened"
+        "the transaction was partially applied"
     );
     session.end(both)
 }

@@ -1,4 +1,5 @@
-//! Players who reparent, despawn and free nodes without knowing yet what another one has done to them.
+//! Players who reparent, despawn and free nodes before they have received another player's
+//! conflicting change.
 
 use std::fs;
 
@@ -8,7 +9,7 @@ use synced_tests::{
     player::Player,
 };
 
-/// Ann owns the spawned things `a` and `a2`, Ben `b` and `b2`.
+/// Ann owns the spawned nodes `a` and `a2`, and Ben owns `b` and `b2`.
 struct Conflict {
     session: GameSession,
     ann: Player,
@@ -33,7 +34,8 @@ impl Conflict {
         Ok(Self { session, ann, ben })
     }
 
-    /// Ben's change is confirmed while Ann's frame lasts, at whose end she makes hers.
+    /// Stalls one of Ann's frames until Ben's change is confirmed. Ann makes her change at the end
+    /// of that frame.
     fn ben_is_first(&mut self, ben: &str, ann: &str) -> Outcome {
         let file = self.session.folder().join("ben-is-done");
         self.ann
@@ -45,7 +47,7 @@ impl Conflict {
         self.ann.run("await seconds(0.1)")
     }
 
-    /// Both come to see the same tree, of which the condition holds.
+    /// Waits until the players see the same tree and `condition` holds for it.
     fn end(mut self, condition: &str) -> Outcome {
         self.ann.until(condition)?;
         self.ben.until(condition)?;

@@ -1,4 +1,4 @@
-//! Every type of value, from one Godot to another.
+//! Every value type, replicated from one Godot process to another.
 
 use synced_tests::{
     Outcome,
@@ -77,7 +77,7 @@ fn a_value_of_another_type_or_an_infinite_one_does_not_reach_the_engine() -> Out
     let session = GameSession::begin("wrong-values")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "nothing")?;
     let lists = "{confirmed_properties = [\"scale\", \"visible\", \"count\", \"best\", \"anything\"], live_properties = [\"position\"]}";
-    // Ann's game was changed: all its variables take any value.
+    // Ann's game is modified: its variables are untyped and accept any value.
     ann.run(&format!(
         "add_synced(\"It\", scripted(Node.new(), \"extends Node\\nvar scale = Vector3.ONE\\nvar visible = true\\nvar count = 1\\n\
          var best = 0.0\\nvar anything = 0\\nvar position = Vector3.ONE\"), {lists}); synced(\"It\").request_ownership()"

@@ -1,4 +1,5 @@
-//! With packet loss, hands are ten times closer to the truth than by Godot's own means, at no more bytes (see `scripts/measure-hands`).
+//! Under packet loss, hands are ten times more accurate than with `MultiplayerSynchronizer`, at no
+//! more bandwidth. See `scripts/measure-hands`.
 
 use std::time::Duration;
 
@@ -11,19 +12,18 @@ use synced_tests::{
 const SECONDS: f64 = 200.0;
 const SETTLING: Duration = Duration::from_secs(4);
 const ROUNDS: u32 = 2;
-/// The lossy network is measured this many times, and the medians are compared. One long burst of
-/// losses decides the 99th percentile of a single measurement, and such a burst is a matter of
-/// chance.
+/// The lossy network is measured this many times, and the medians are compared. A single random
+/// burst of losses can determine the 99th percentile of one measurement.
 const MEASUREMENTS: usize = 3;
-/// The packet loss each way, per mille.
+/// The packet loss in each direction, per mille.
 const LOST_PERMILLE: u16 = 50;
 /// How many times smaller the 99th percentile of errors must be with packet loss.
 const TIMES_CLOSER: f64 = 10.0;
-/// On a busy machine Godot's own means send less, since they send once a frame.
+/// On a busy machine `MultiplayerSynchronizer` sends less, because it sends once per frame.
 const BYTES_SLACK: f64 = 1.1;
-/// Twice its precision: once for rounding, once for omitted samples.
+/// Twice the tracker's precision: once for quantization, and once for omitted samples.
 const GOOD_P99_MM_MAX: f64 = 2.0;
-/// The least frame rate for a fair comparison.
+/// The minimum frame rate for a fair comparison.
 const FRAMES_PER_SECOND_MIN: f64 = 20.0;
 
 #[test]

@@ -1,5 +1,5 @@
-//! The whole path: an OpenXR runtime with known hand motions, a player with its headset, a bad network, a server, another bad
-//! network, and a player who watches.
+//! The full path of a hand: an OpenXR runtime with known motions, a player with a headset, a bad
+//! network, a server, another bad network, and a watching player.
 
 use std::{thread, time::Duration};
 
@@ -20,10 +20,10 @@ use synced_tests::{
 
 const SECONDS: f64 = 600.0;
 const SETTLING: Duration = Duration::from_secs(5);
-/// The packet loss each way, per mille.
+/// The packet loss in each direction, per mille.
 const LOST_PERMILLE: u16 = 50;
-/// The runtime gets poses at 1 kHz and is sampled at 1 kHz, so a pose is up to two milliseconds old: 4 mm for the fastest hand. Any error
-/// beyond that comes from the network and the machine.
+/// The runtime receives poses at 1 kHz and is sampled at 1 kHz, so a pose is up to 2 ms old, or 4
+/// mm at top speed. Any further error comes from the network and the machine.
 const MEAN_MM_MAX: f64 = 4.0;
 const FRAMES_MIN: usize = 100;
 

@@ -1,4 +1,5 @@
-//! Two hands shared between two Godots over bad networks: how close to the truth they are, beside Godot's own means.
+//! Replicates two hands between Godot processes over bad networks, and compares their accuracy with
+//! `MultiplayerSynchronizer`.
 
 mod comparison;
 mod headset;

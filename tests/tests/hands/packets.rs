@@ -8,11 +8,11 @@ use synced_tests::{
     hands::{HandsComparison, Tuning},
 };
 
-/// The largest UDP payload, as the wire protocol has it.
+/// The protocol's maximum UDP payload.
 const UDP_PAYLOAD_BYTES_MAX: usize = synced_protocol::limits::MAX_UDP_PAYLOAD_BYTES;
 const SECONDS: f64 = 30.0;
 const SPAN: Duration = Duration::from_secs(5);
-/// 250 datagrams a second up and as many down would be twice that.
+/// Well below the expected rate of 250 datagrams per second in each direction.
 const PACKETS_PER_SECOND_MIN: usize = 200;
 
 #[test]

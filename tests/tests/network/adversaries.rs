@@ -1,4 +1,5 @@
-//! Misbehaving clients are disconnected with a reason, while players on the same server notice nothing.
+//! Misbehaving clients are disconnected with a reason, while players on the same server notice
+//! nothing.
 
 use std::{
     net::{Ipv4Addr, SocketAddr, UdpSocket},
@@ -34,7 +35,7 @@ const HANDSHAKE_TIMEOUT_MSEC: u32 = 1_000;
 const JUNK_DATAGRAMS: usize = 5_000;
 /// More than any rate limit allows in that time.
 const FLOOD: u64 = 200_000;
-/// The time before a player reconnects, in which others write.
+/// The delay before a player reconnects, during which other players write.
 const MEANWHILE: Duration = Duration::from_millis(500);
 const HELLOS: usize = 190;
 const DAMAGED: u64 = 30;
@@ -94,7 +95,7 @@ async fn misbehaving_clients_are_disconnected_and_players_notice_nothing() -> Ou
     Ok(())
 }
 
-/// A misbehaving client, in many variants, and the server that it attacks.
+/// A client that misbehaves in many ways, and the server that it attacks.
 struct Adversary {
     address: SocketAddr,
     identity: PathBuf,
@@ -211,7 +212,8 @@ impl Adversary {
             .unwrap_or(CloseCode::Flooding))
     }
 
-    /// Valid messages with one byte changed. Some can still be decoded, so the server need not close the connection.
+    /// Valid messages with one byte changed. Some can still be decoded, so the server need not
+    /// close the connection.
     async fn sends_damaged_messages(&self) -> Outcome {
         for seed in 0..DAMAGED {
             let mut raw = self.join(&format!("Damaged {seed}")).await?;
@@ -292,7 +294,7 @@ impl Adversary {
     }
 }
 
-/// Random datagrams, half of them with the header of an Initial packet of QUIC.
+/// Sends random datagrams, half of them with the header of a QUIC Initial packet.
 fn throw_junk_at_the_port(address: SocketAddr) -> Outcome {
     let socket = UdpSocket::bind("127.0.0.1:0").map_err(Failure::of("a socket"))?;
     for seed in 0..JUNK_DATAGRAMS {
@@ -300,7 +302,7 @@ fn throw_junk_at_the_port(address: SocketAddr) -> Outcome {
         if seed.is_multiple_of(2) && bytes.len() > 5 {
             bytes[..5].copy_from_slice(&[0xc3, 0, 0, 0, 1]);
         }
-        // The system may find its buffers full.
+        // Sending fails if the socket buffer is full.
         let _ = socket.send_to(&bytes, address);
     }
     Ok(())
@@ -315,7 +317,8 @@ fn junk(seed: u64, length: usize) -> Vec<u8> {
 /// Checks the server's statistics.
 fn assert_cut_offs(stats: &Json) {
     let cut_offs = &stats["node"]["cut_offs"];
-    // The transport closes connections with broken framing by itself; these counters are of `server_core`.
+    // The transport itself closes connections with broken framing. These counters come from
+    // `server_core`.
     for (reason, count) in [
         ("malformed", 2),
         ("flooding", 3),

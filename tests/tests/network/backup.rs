@@ -1,4 +1,4 @@
-//! A backup of a server that runs, and the world that is made from it.
+//! Backs up a running server and restores the world from the backup.
 
 use std::{path::Path, process::Command};
 
@@ -10,7 +10,7 @@ use synced_tests::{
 
 use crate::scripted::{ScriptedPlayer, server};
 
-/// More than one answer of the server has room for.
+/// Enough nodes that the backup does not fit in one response.
 const NODES: usize = 60;
 const NODE_BYTES: usize = 10_000;
 

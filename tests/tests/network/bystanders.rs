@@ -1,4 +1,4 @@
-//! Two players who go on playing while others misbehave.
+//! Two players who keep playing while other clients misbehave.
 
 use std::{
     sync::{
@@ -45,7 +45,8 @@ impl Bystanders {
         Ok(Self { stop, thread })
     }
 
-    /// Stops them, and checks that every write was confirmed, and seen by both, once and in order.
+    /// Stops the players, and checks that every write was confirmed and that both saw it exactly
+    /// once and in order.
     pub(crate) fn assert_undisturbed(self) -> Outcome {
         self.stop.store(true, Ordering::Relaxed);
         self.thread
@@ -75,20 +76,20 @@ fn play(mut players: [ScriptedPlayer; 2], stop: &AtomicBool) -> Outcome {
                 .iter()
                 .all(|node| seen.count(*node, PropertyId(0)) >= expected.len())
         };
-        player.until("told every write", all)?;
+        player.until("notified of every write", all)?;
     }
     for player in players {
         let seen = player.leave()?;
         let proposals: Vec<_> = (1..=written + 1).map(ClientSeq).collect();
         assert_eq!(
             seen.confirmed, proposals,
-            "not every proposal was confirmed, in its order"
+            "proposals were not all confirmed in order"
         );
         assert_eq!((seen.rejected, seen.losses), (Vec::new(), 0));
         for node in nodes {
             assert!(
                 seen.values[&(node, PropertyId(0))] == expected,
-                "not every write came, in its order"
+                "writes did not all arrive in order"
             );
         }
     }

@@ -1,4 +1,5 @@
-//! The bytes of a moving object in IP packets, from player to server and from server to player.
+//! Measures the IP bytes per update of a moving object, from client to server and from server to
+//! client.
 
 use std::{
     thread,
@@ -20,20 +21,20 @@ use synced_tests::{
 
 use crate::scripted::{ScriptedPlayer, server};
 
-/// 60 frames a second.
+/// The duration of a frame at 60 fps.
 const FRAME: Duration = Duration::from_micros(16_667);
 const FRAMES: usize = 180;
-/// Half of what Godot's own `MultiplayerSynchronizer` takes for 100 objects.
+/// Half the size that Godot's `MultiplayerSynchronizer` needs per update with 100 objects.
 const UPDATE_BYTES_MAX: f64 = 23.0;
 const OBJECTS: usize = 100;
-/// The speed of an object, in metres a frame.
+/// The speed of an object, in meters per frame.
 const STEP_M: f32 = 0.02;
 
 #[test]
 fn with_100_objects_a_pose_takes_at_most_23_ip_bytes_each_way() -> Outcome {
     let each_way = bytes_per_update(OBJECTS)?;
     let [up, down] = each_way;
-    println!("{up:.1} bytes up, {down:.1} bytes down for an update");
+    println!("{up:.1} bytes up, {down:.1} bytes down per update");
     assert!(
         each_way.iter().all(|bytes| *bytes <= UPDATE_BYTES_MAX),
         "{each_way:?}"
@@ -41,7 +42,8 @@ fn with_100_objects_a_pose_takes_at_most_23_ip_bytes_each_way() -> Outcome {
     Ok(())
 }
 
-/// The bytes from the owner to the server, and from there to another player, all other traffic included.
+/// Returns the bytes per update from the owner to the server and from the server to another player,
+/// including all other traffic.
 fn bytes_per_update(objects: usize) -> Outcome<[f64; 2]> {
     let folder = folder::fresh("live-sizes")?;
     let server = SyncedServer::start(&folder, &server().set("segmentation_offload", false))?;
@@ -51,7 +53,7 @@ fn bytes_per_update(objects: usize) -> Outcome<[f64; 2]> {
         .map(|_| ann.spawn(vec![(Lane::Live, Value::Transform3D([0.0; 12]))]))
         .collect();
     ann.until("confirmed", |seen| seen.confirmed.len() == objects)?;
-    ben.until("told of every object", |seen| seen.nodes == objects)?;
+    ben.until("notified of every object", |seen| seen.nodes == objects)?;
     let capture = PacketCapture::begin()?;
     play(&mut ann, &mut ben, &nodes)?;
     let sent = objects * FRAMES;
@@ -69,8 +71,8 @@ fn bytes_per_update(objects: usize) -> Outcome<[f64; 2]> {
     Ok(each_way.map(|bytes| bytes as f64 / sent as f64))
 }
 
-/// Moves and turns every object on a path of its own. Each frame waits for its values to arrive,
-/// because after a stall of the machine newer values would replace those that are still queued.
+/// Moves and rotates every object along its own path. Each frame waits for its values to arrive,
+/// because after a machine stall newer values would replace queued ones.
 fn play(from: &mut ScriptedPlayer, to: &mut ScriptedPlayer, nodes: &[NodeId]) -> Outcome {
     let before = to.seen.live_values;
     for frame in 0..FRAMES {
@@ -82,7 +84,7 @@ fn play(from: &mut ScriptedPlayer, to: &mut ScriptedPlayer, nodes: &[NodeId]) ->
         from.frame();
         thread::sleep(next.saturating_duration_since(Instant::now()));
         let sent = nodes.len() * (frame + 1);
-        to.until("shown nearly all", |seen| {
+        to.until("sent nearly all values", |seen| {
             seen.live_values - before >= sent * 99 / 100
         })?;
     }

@@ -1,6 +1,7 @@
-//! Tests of a real `synced serve` on real sockets, with headless players and with misbehaving clients.
+//! Tests of a real `synced serve` on real sockets, with headless players and with misbehaving
+//! clients.
 
-#![expect(clippy::unwrap_used, reason = "so a test fails")]
+#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 mod adversaries;
 mod backup;
@@ -15,7 +16,7 @@ mod strangers;
 
 use synced_protocol::message::JoinKey;
 
-/// A join key that is made from a unique name.
+/// Derives a join key from a unique name.
 fn key_of(name: &str) -> JoinKey {
     let mut key = [0; 16];
     let letters = key.iter_mut().zip(name.bytes());

@@ -98,7 +98,7 @@ fn stream(from: &mut ScriptedPlayer, to: &mut ScriptedPlayer, node: NodeId) -> O
         to.frame();
     }
     // Most samples of a tracker at rest are omitted.
-    to.until("shown live values and samples", |seen| {
+    to.until("sent live values and samples", |seen| {
         seen.live_values > 1_000 && seen.samples > 100
     })
 }
@@ -115,7 +115,7 @@ fn burst(from: &mut ScriptedPlayer, to: &mut ScriptedPlayer, node: NodeId) -> Ou
     from.until("confirmed", |seen| {
         seen.confirmed.len() == NODES + 1 + BURST
     })?;
-    to.until("told every value", |seen| {
+    to.until("notified of every value", |seen| {
         seen.values[&(node, PropertyId(0))].len() == 1 + BURST
     })
 }

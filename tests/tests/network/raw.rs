@@ -38,12 +38,12 @@ const KEEP_ALIVE: Duration = Duration::from_millis(300);
 pub(crate) struct RawClient {
     pub(crate) connection: Connection,
     pub(crate) send: SendStream,
-    /// Unread data fills the server's buffers.
+    /// Leaving this stream unread fills the server's buffers.
     pub(crate) receive: RecvStream,
     _endpoint: Endpoint,
 }
 
-/// A connection whose stream is read by somebody else.
+/// The sending half of a connection whose stream another task reads.
 pub(crate) struct Sender {
     pub(crate) connection: Connection,
     send: SendStream,
@@ -65,7 +65,7 @@ impl RawClient {
         Self::connect_from(Ipv4Addr::LOCALHOST, address, identity).await
     }
 
-    /// The same from another address of this machine.
+    /// Like [`connect`](Self::connect), from another local IP address.
     pub(crate) async fn connect_from(
         from: Ipv4Addr,
         address: SocketAddr,
@@ -90,7 +90,7 @@ impl RawClient {
         Ok(Self::welcomed(address, identity, name).await?.0)
     }
 
-    /// As [`join`](Self::join), and returns the server's `Welcome`.
+    /// Like [`join`](Self::join), and also returns the server's `Welcome`.
     pub(crate) async fn welcomed(
         address: SocketAddr,
         identity: &Path,
@@ -103,7 +103,7 @@ impl RawClient {
         }
     }
 
-    /// Sends a hello, and returns the answer.
+    /// Sends a `Hello` and returns the response.
     pub(crate) async fn say_hello(mut self, name: &str) -> Outcome<(Self, ServerMessage)> {
         let frame = control::encode_first(&hello(name, None)).map_err(failure)?;
         self.frame(&frame).await?;
@@ -121,7 +121,8 @@ impl RawClient {
         self.receive.read_exact(bytes).await.map_err(failure)
     }
 
-    /// The way to the server alone. What comes from there is read and forgotten, so that nothing fills up.
+    /// Keeps only the sending half. Incoming data is read and discarded, so that no buffer fills
+    /// up.
     pub(crate) fn into_sender(self) -> Sender {
         let Self {
             connection,
@@ -139,7 +140,7 @@ impl RawClient {
         }
     }
 
-    /// Sends bytes on the stream as they are.
+    /// Sends raw bytes on the stream.
     pub(crate) async fn write(&mut self, bytes: &[u8]) -> Outcome {
         self.send.write_all(bytes).await.map_err(failure)
     }
@@ -163,7 +164,8 @@ impl RawClient {
             .ok_or_else(|| Failure::new("the server gave no reason"))
     }
 
-    /// As [`close_code`](Self::close_code), or `None` when the close was lost: it is sent without acknowledgement.
+    /// Like [`close_code`](Self::close_code), but returns `None` if the close frame was lost. It is
+    /// not retransmitted.
     pub(crate) async fn close_code_if_received(&self) -> Outcome<Option<CloseCode>> {
         let closed = timeout(WAIT_TIME_MAX, self.connection.closed()).await;
         match closed.map_err(|_| Failure::new("the server never closed the connection"))? {

@@ -23,10 +23,11 @@ const TREE: u32 = 20_000;
 const PLAYERS: usize = 10;
 const TRANSACTIONS_EACH: usize = 5;
 const WRITE_INTERVAL: Duration = Duration::from_millis(10);
-/// For a server that processes all of them first.
+/// Long enough for a server that processes all transactions before it responds.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(120);
 
-/// Each transaction reparents the tree as often as possible and then fails, so no player gets an event.
+/// Each transaction reparents the tree as often as possible and then fails, so no player gets an
+/// event.
 #[test]
 fn reparenting_a_large_tree_repeatedly_costs_less_than_spawning_it() -> Outcome {
     let server = SyncedServer::start(&folder::fresh("costly")?, &server())?;
@@ -80,10 +81,14 @@ fn grow(player: &mut HeadlessPlayer) -> Outcome<NodeId> {
         });
         last = Some(player.propose(transaction(steps)));
     }
-    player.wait_for("the tree is there", ANSWER_TIME_MAX, |event| match event {
-        SessionEvent::CommitEnd(end) if end.own == last => Some(()),
-        _ => None,
-    })?;
+    player.wait_for(
+        "the tree is confirmed",
+        ANSWER_TIME_MAX,
+        |event| match event {
+            SessionEvent::CommitEnd(end) if end.own == last => Some(()),
+            _ => None,
+        },
+    )?;
     Ok(root)
 }
 
@@ -127,10 +132,11 @@ fn below(anchor: NodeId, path: &str) -> ParentRef {
     }
 }
 
-/// The server's processor time, in clock ticks.
+/// Returns the server's CPU time in clock ticks.
 fn processor_time(server: &SyncedServer) -> u64 {
     let stat = fs::read_to_string(format!("/proc/{}/stat", server.process_id())).unwrap();
-    // The process name, which may contain anything, ends with the last bracket; user and system time are the 12th and 13th field after it.
+    // The process name, which may contain anything, ends with the last bracket; user and system
+    // time are the 12th and 13th field after it.
     let fields = stat.rsplit_once(')').unwrap().1.split_whitespace();
     fields
         .skip(11)

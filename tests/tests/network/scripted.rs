@@ -1,4 +1,4 @@
-//! A headless player that records all events: the session and transport that games run.
+//! A headless player that records all events. It uses the same session and transport as a game.
 
 use std::{
     collections::BTreeMap,
@@ -54,7 +54,7 @@ pub(crate) struct ScriptedPlayer {
     spawned: u32,
 }
 
-/// What the events so far contained.
+/// A summary of the events received so far.
 #[derive(Debug, Default)]
 pub(crate) struct ReceivedEvents {
     pub(crate) player: Option<PlayerId>,
@@ -150,7 +150,7 @@ impl ScriptedPlayer {
             .attach_tracker(node, synced_client::TrackerFeed::new(samples));
     }
 
-    /// Flushes changes and reads events, as a game does once a frame.
+    /// Flushes changes and reads events, as a game does once per frame.
     pub(crate) fn frame(&mut self) {
         self.channel.flush();
         while let Some(event) = self.channel.next_event() {
@@ -172,7 +172,7 @@ impl ScriptedPlayer {
             }
             if self.seen.end.is_some() || Instant::now() > deadline {
                 return Err(Failure::new(format!(
-                    "a player was never {what}: {:?}",
+                    "timed out waiting until a player was {what}: {:?}",
                     self.seen.end
                 )));
             }

@@ -1,4 +1,4 @@
-//! Strangers at one network address take all that they can get, and newcomers still find room.
+//! Attackers at one IP address use up their quotas, and new players can still join.
 
 use std::{net::Ipv4Addr, thread, time::Duration};
 
@@ -23,10 +23,10 @@ use crate::{
 
 const STRANGER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
 const SEATS: u32 = 64;
-/// Large nodes that each of two strangers spawns: more than the share of both.
+/// The number of large nodes that each of two attackers spawns, which exceeds their combined quota.
 const NODES: u64 = 230;
 const NODE_BYTES: usize = 30_000;
-/// How long the others play beside.
+/// How long the honest players play during the attack.
 const PLAY: Duration = Duration::from_secs(3);
 
 #[tokio::test]
@@ -61,7 +61,7 @@ async fn attackers_exhaust_their_quota_and_new_players_are_unaffected() -> Outco
     newcomers.assert_undisturbed()?;
     let stats = server.stop_with_stats()?;
     let nodes = stats["node"]["nodes"].as_u64().unwrap_or_default();
-    // They come no faster than others can receive them.
+    // Spawns are paced to the rate at which other players can receive them.
     assert!((10..2 * NODES).contains(&nodes), "{nodes} nodes");
     Ok(())
 }
@@ -71,12 +71,15 @@ async fn an_address_that_connects_too_often_is_refused_and_others_are_not() -> O
     let folder = folder::fresh("stranger-churn")?;
     let server = SyncedServer::start(&folder, &server())?;
     let (address, identity) = (server.address(), folder.join("server"));
-    // Each connection is closed at once, so that only the rate limits them.
+    // Close each connection immediately, so that only the rate limit applies.
     let mut accepted = 0;
     while let Ok(raw) = RawClient::connect_from(STRANGER, address, &identity).await {
         raw.connection.close(0_u32.into(), b"");
         accepted += 1;
-        assert!(accepted < 3 * SITE_HANDSHAKES.burst, "none is refused");
+        assert!(
+            accepted < 3 * SITE_HANDSHAKES.burst,
+            "no connection was refused"
+        );
     }
     assert!(accepted >= SITE_HANDSHAKES.burst, "{accepted}");
     let neighbour = Ipv4Addr::new(127, 0, 0, 3);

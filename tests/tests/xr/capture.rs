@@ -13,11 +13,12 @@ use crate::{
 
 const RATE_HZ: f64 = 1_000.0;
 const WINDOW: Duration = Duration::from_secs(10);
-/// The least share of deadlines that the sampling thread keeps, relative to a thread that only sleeps.
+/// The minimum fraction of deadlines that the sampling thread meets, relative to a thread that only
+/// sleeps.
 const KEPT_SHARE_MIN: f64 = 0.5;
-/// The largest share of one core. A busy loop would take all of it.
+/// The maximum CPU usage, as a fraction of one core. A busy loop would use the whole core.
 const BUSY_SHARE_MAX: f64 = 0.3;
-/// Frames a second that the runtime asks for.
+/// An upper bound on the frame rate that the runtime requests.
 const FRAMES_HZ_MAX: f64 = 25.0;
 /// The counters are not read at the same time, and missed deadlines are counted later.
 const COUNT_SLACK: f64 = 5.0;
@@ -55,7 +56,7 @@ struct CaptureWindow {
     frames_hz: f64,
     /// The sum of samples taken and deadlines skipped.
     accounted: f64,
-    /// How many deadlines the thread may not have counted yet, or may have counted late.
+    /// The number of deadlines that the thread may have counted late or not yet.
     in_doubt: f64,
     busy_share: f64,
     /// The rate of a thread that only sleeps, at the same time.

@@ -1,4 +1,5 @@
-//! How sampling ends: by the game, by the XR interface, by the runtime's death.
+//! The ways in which sampling ends: the game stops it, the XR interface is uninitialized, or the
+//! runtime dies.
 
 use synced_tests::{Failure, Outcome, feeder::Motions, player::Player};
 
@@ -7,7 +8,7 @@ use crate::{
     threads::{CAPTURE, Thread},
 };
 
-/// Godot goes on polling a runtime that is gone.
+/// Godot keeps polling a runtime that has died, and logs these errors.
 pub(crate) const FAULTS_OF_A_LOST_SESSION: [&str; 2] = [
     "OpenXR: Failed to poll events!",
     "OpenXR: failed to sync active action sets!",
@@ -40,7 +41,7 @@ fn uninitializing_the_interface_ends_sampling_but_not_the_session() -> Outcome {
     assert_eq!(
         capture_threads(&ann)?,
         0,
-        "the thread outlives what it samples"
+        "the sampling thread outlived the XR interface"
     );
     ann.until("journal.count(&\"capture_lost\") == 1")?;
     assert_session_continues(&mut ann)?;
@@ -70,7 +71,7 @@ fn a_game_that_quits_while_sampling_exits_cleanly() -> Outcome {
     ann.quit()
 }
 
-/// As the editor does with its stop button.
+/// Kills the game, as the editor's stop button does.
 #[test]
 fn the_runtime_remains_usable_after_a_sampling_game_is_killed() -> Outcome {
     let fixture = XrFixture::begin("xr-killed", Motions::circles(600.0))?;

@@ -1,4 +1,4 @@
-//! The feeder itself, against the real driver: other tests take its poses as ground truth.
+//! Tests the feeder against the real driver, because other tests use its poses as ground truth.
 
 use std::{thread, time::Duration};
 
@@ -28,7 +28,7 @@ fn the_feeder_pauses_disconnects_and_resumes() -> Outcome {
     until_more(feeder)?;
     assert!(
         feeder.fed().last().map(|fed| fed.seconds) > last_sent,
-        "the motions went on meanwhile"
+        "the motions' time must keep running during a pause"
     );
     feeder.disconnect();
     until(|| !feeder.is_connected())?;
@@ -76,7 +76,7 @@ fn until(condition: impl Fn() -> bool) -> Outcome {
     let deadline = clock::now() + WAIT_TIME_MAX;
     while !condition() {
         if clock::now() > deadline {
-            return Err(Failure::new("the feeder does not do as it is told"));
+            return Err(Failure::new("timed out waiting for the feeder"));
         }
         thread::sleep(POLL);
     }

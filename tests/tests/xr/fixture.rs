@@ -1,4 +1,4 @@
-//! What each test starts: Monado, the feeder and players.
+//! The fixture of each test: Monado, the feeder and the players.
 
 use std::path::PathBuf;
 
@@ -24,12 +24,12 @@ pub(crate) struct XrFixture {
 }
 
 impl XrFixture {
-    /// Starts a runtime for a test of this name.
+    /// Starts a runtime for the test called `name`.
     pub(crate) fn begin(name: &str, motions: Motions) -> Outcome<Self> {
         Self::begin_at(name, motions, RATE_HZ)
     }
 
-    /// As [`begin`](Self::begin), with so many poses a second.
+    /// Like [`begin`](Self::begin), with `rate_hz` poses per second.
     pub(crate) fn begin_at(name: &str, motions: Motions, rate_hz: u32) -> Outcome<Self> {
         let runtime = MonadoRuntime::find()?;
         let folder = folder::fresh(name)?;
@@ -54,7 +54,8 @@ impl XrFixture {
         Ok(player)
     }
 
-    /// Starts a player without a headset who joins another's session and sees the same head and hands.
+    /// Starts a player without a headset who joins another's session and sees the same head and
+    /// hands.
     pub(crate) fn start_onlooker(&self, name: &str, host: &mut Player) -> Outcome<Player> {
         let invite: String = host.get("SyncedSession.get_invite_url()")?;
         let mut player = start_onlooker(&self.godot, name, &self.folder)?.ready()?;
@@ -64,7 +65,8 @@ impl XrFixture {
         Ok(player)
     }
 
-    /// Starts a player with a headset who has head and hands in the scene, and waits until they are tracked.
+    /// Starts a player with a headset who has head and hands in the scene, and waits until they are
+    /// tracked.
     pub(crate) fn player(&self, name: &str) -> Outcome<Player> {
         let mut player = self
             .monado

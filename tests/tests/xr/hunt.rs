@@ -1,4 +1,4 @@
-//! Starts sampling and ends it in every way, again and again, without a crash or a leak.
+//! Repeatedly starts sampling and ends it in every possible way, and checks for crashes and leaks.
 //!
 //! `SYNCED_NODE_XR_ROUNDS` sets the number of rounds.
 
@@ -13,13 +13,14 @@ use crate::{
 };
 
 const ROUNDS_VARIABLE: &str = "SYNCED_NODE_XR_ROUNDS";
-/// Each ending once.
+/// One round for each ending.
 const ROUNDS: usize = 4;
-/// Starts and stops in one process for each round.
+/// The number of restarts within one process, per round.
 const RESTARTS: usize = 4;
-/// The growth that is allowed in any case, since heap sizes vary.
+/// The memory growth that is always allowed, because heap sizes vary.
 const GROWTH_KB_MAX: u64 = 2 * 1024;
-/// The growth that is allowed for each restart: the session's log and the test's journal grow by about 7 kB.
+/// The memory growth allowed per restart. The session's log and the test's journal grow by about 7
+/// kB.
 const GROWTH_KB_PER_RESTART_MAX: u64 = 32;
 
 /// How a player's sampling ends in a round.
@@ -93,7 +94,8 @@ impl ProcessResources {
                 .map_err(Failure::of(format!("/proc/{process}/{what}")))
         };
         let memory = resident_bytes_of(process);
-        let memory = memory.ok_or_else(|| Failure::new("the system tells of no memory"))?;
+        let memory =
+            memory.ok_or_else(|| Failure::new("cannot read the memory usage of the process"))?;
         Ok(Self {
             threads: count("task")?,
             files: count("fd")?,

@@ -1,7 +1,7 @@
-//! Tests of the extension in a real Godot with a real OpenXR runtime: Monado without a headset, whose head and hands follow
-//! known motions.
+//! Tests of the extension in a real Godot with a real OpenXR runtime: Monado without a headset,
+//! whose head and hands follow known motions.
 //!
-//! On a machine that cannot have the runtime the tests fail, and `scripts/test` skips them.
+//! The tests fail on a machine that cannot run the runtime, so `scripts/test` skips them there.
 
 mod capture;
 mod endings;

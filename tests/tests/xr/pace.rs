@@ -7,7 +7,8 @@ use synced_tests::{
     clock::{self, Nanos},
 };
 
-/// Below this rate of a thread that only sleeps, the machine is too busy to judge sampling.
+/// If a thread that only sleeps wakes at a lower rate than this, the machine is too busy for a
+/// valid measurement.
 const IDLE_RATE_HZ_MIN: f64 = 800.0;
 
 /// Ends the test as inconclusive if [`keep_pace`] returned a low rate.
@@ -19,7 +20,7 @@ pub(crate) fn require_idle_machine(rate_hz: f64) -> Outcome {
     Err(Failure::inconclusive(reason))
 }
 
-/// Sleeps until each deadline of 1 kHz, and returns how many a second it kept.
+/// Sleeps until each deadline of a 1 kHz clock, and returns the number of deadlines met per second.
 pub(crate) fn keep_pace(time: Duration) -> f64 {
     let began = clock::now();
     let (end, mut deadline, mut kept) = (began + time, began, 0);

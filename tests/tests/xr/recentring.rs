@@ -1,4 +1,4 @@
-//! Recentring the XR space moves the hands at once.
+//! Recentering the XR space moves the hands instantly.
 
 use glam::DVec3;
 use synced_tests::{Outcome, feeder::Motions, player::Player};
@@ -6,9 +6,9 @@ use synced_tests::{Outcome, feeder::Motions, player::Player};
 use crate::fixture::XrFixture;
 
 const RIGHT: &str = "thing(\"Origin/Right\")";
-/// The sensor noise and rounding of a hand at rest.
+/// The sensor noise and quantization error of a hand at rest.
 const REST_M: f64 = 3e-3;
-/// The least distance by which the space must move.
+/// The minimum distance by which the space must move.
 const MOVED_M: f64 = 0.3;
 
 #[test]

@@ -20,16 +20,17 @@ use crate::{
 const RIGHT: &str = "synced(\"Origin/Right\")";
 /// Twice the sampling rate, so that the runtime always has a new pose.
 const FEED_HZ: u32 = 2_000;
-/// The number of measured seconds, of which most must be good.
+/// The number of seconds measured, most of which must pass.
 const SECONDS: u32 = 5;
 const SAMPLES_MIN: usize = 100;
-/// The feeder may be late, too.
+/// Allows for a feeder that is late too.
 const DISTINCT_SHARE_MIN: f64 = 0.5;
-/// Poses pass through as they are, in single precision.
+/// Poses pass through unchanged, in single precision.
 const SAME_M: f64 = 2e-5;
 /// The largest median age of a sample's pose, in seconds.
 const AGE_SEC_MAX: f64 = 2e-3;
-/// Clocks are compared to about 10 us, and the runtime is asked a moment after the time is taken.
+/// The clocks agree to about 10 µs, and the runtime is queried shortly after the timestamp is
+/// taken.
 const EARLY_SEC_MAX: f64 = 0.5e-3;
 /// How long a stalled runtime may keep an old pose.
 const HELD_SEC_MAX: f64 = 0.5;
@@ -60,7 +61,7 @@ fn samples_are_fresh_and_carry_the_time_of_their_pose() -> Outcome {
     for _ in 0..SECONDS {
         idle_rate_hz += keep_pace(Duration::from_secs(1)) / f64::from(SECONDS);
         let quality = SampleQuality::at(&samples(&mut ann)?, &fixture.feeder)?;
-        print_uncaptured(&format!("samples of a second: {quality:?}"))?;
+        print_uncaptured(&format!("samples in one second: {quality:?}"))?;
         good += u32::from(is_good(&quality));
     }
     if good <= SECONDS / 2 {
@@ -135,7 +136,7 @@ fn a_controller_gives_no_samples_while_it_is_not_tracked() -> Outcome {
     ann.quit()
 }
 
-/// From the palm to the tip of the middle finger, in metres.
+/// The distance from the palm to the tip of the middle finger, in meters.
 const REACH: &str = "(synced(\"Origin/Right\").get_hand_joints()[0].origin.distance_to(synced(\"Origin/Right\").get_hand_joints()[15].origin))";
 
 fn reach(player: &mut Player) -> Outcome<f64> {

@@ -22,7 +22,7 @@ impl Thread {
         Ok(folders.filter(is_named).map(Self).collect())
     }
 
-    /// Its processor time, in seconds.
+    /// Returns the thread's CPU time in seconds.
     pub(crate) fn busy_seconds(&self) -> Outcome<f64> {
         Ok(CpuTime::of_task(&self.0)?.0.as_secs_f64())
     }

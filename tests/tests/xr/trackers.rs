@@ -11,11 +11,11 @@ use synced_tests::{
 
 use crate::fixture::XrFixture;
 
-/// The number of checked frames; the runtime paces twenty a second.
+/// The number of frames checked. The runtime paces them at 20 Hz.
 const FRAMES: usize = 40;
-/// Positions pass through the runtime as they are, in single precision.
+/// Positions pass through the runtime unchanged, in single precision.
 const DISTANCE_M_MAX: f64 = 1e-5;
-/// The runtime may take the position of one frame that it is fed and the orientation of the next.
+/// The runtime may combine the position of one fed frame with the rotation of the next.
 const ANGLE_RAD_MAX: f64 = 0.02;
 
 #[test]
@@ -47,7 +47,7 @@ fn godots_trackers_have_the_poses_sent_to_the_runtime() -> Outcome {
             .collect();
         assert!(
             strays.is_empty(),
-            "{tracker} was shown where it never was: {strays:?}"
+            "{tracker} had a pose that was never sent: {strays:?}"
         );
         let moved = seen.windows(2).filter(|pair| pair[0] != pair[1]).count();
         assert!(

@@ -1,4 +1,4 @@
-//! Hands as their player sees them.
+//! Other players see a hand where its own player sees it.
 
 use synced_tests::{Outcome, player::all_run};
 

@@ -1,4 +1,4 @@
-//! Things that hands pick up, throw and catch, and what moves with a handle.
+//! Pickables that hands pick up, throw and catch, and objects that move with a handle.
 
 use synced_tests::{Outcome, player::all_run};
 
@@ -150,7 +150,7 @@ fn a_pickable_in_a_spawned_scene_is_shared_and_can_be_used_up() -> Outcome {
     ben.until("world.has_node(\"Box_1_2/Ball/SyncedNode\") and world.pickable(\"Box_1_2/Ball\").global_position.y < 0.1")?;
     ben.run("await world.take(\"Box_1_2/Ball\")")?;
     ann.until("synced(\"Box_1_2/Ball\").get_owner_id() == 2 and not world.pickable(\"Box_1_2/Ball\").enabled")?;
-    // XR Tools itself complains of things that are freed within half a second after they were held.
+    // XR Tools logs an error if an object is freed within half a second of being held.
     ben.run("await world.release_grip(); await seconds(1)")?;
     ben.run("synced(\"Box_1_2/Ball\").request_ownership(); synced(\"Box_1_2/Ball\").despawn()")?;
     for player in [&mut ann, &mut ben] {

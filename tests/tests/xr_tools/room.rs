@@ -1,4 +1,4 @@
-//! Players in a room with things of XR Tools.
+//! Players in a room with XR Tools objects.
 
 use synced_tests::{Outcome, game_session::GameSession, player::Player, xr_tools::XrToolsProject};
 
@@ -9,7 +9,7 @@ pub(crate) struct Room {
 }
 
 impl Room {
-    /// Starts a server for a test of this name.
+    /// Starts a server for the test called `name`.
     pub(crate) fn open(name: &str) -> Outcome<Self> {
         let project = XrToolsProject::find()?;
         let session = GameSession::begin(&format!("xr-tools-{name}"))?;
@@ -22,7 +22,7 @@ impl Room {
         Ok(player)
     }
 
-    /// Starts a player who is in no session.
+    /// Starts a player that has not joined a session.
     pub(crate) fn play_alone(&self, name: &str) -> Outcome<Player> {
         let Self { session, project } = self;
         let starting = project.start(session.godot(), name, session.folder())?;
@@ -35,12 +35,13 @@ impl Room {
         self.session.connect(player)
     }
 
-    /// Ends the players, who let go first: XR Tools fails if what it holds is freed.
+    /// Ends the players. They release their grips first, because XR Tools fails if a held object is
+    /// freed.
     pub(crate) fn close(self, players: Vec<Player>) -> Outcome {
         self.close_expecting(players, &[])
     }
 
-    /// As [`close`](Self::close), after errors that the first player's log has to tell of.
+    /// Like [`close`](Self::close), but the first player's log must contain the `expected` errors.
     pub(crate) fn close_expecting(self, players: Vec<Player>, expected: &[&str]) -> Outcome {
         let mut expected = Some(expected);
         for mut player in players {

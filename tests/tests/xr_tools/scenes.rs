@@ -1,12 +1,12 @@
-//! What hands hold when a session begins, when a scene ends, and when a hand is freed.
+//! Held objects when a session begins, a scene ends or a hand is freed.
 
 use synced_tests::{Outcome, player::Player};
 
 use crate::room::Room;
 
-/// XR Tools itself says this when a hand is freed that holds something.
+/// The error that XR Tools causes when a hand is freed while it holds an object.
 const HAND_FREED: &str = "Parent node is busy adding/removing children";
-/// XR Tools itself says this when a thing is freed within half a second after it was held.
+/// The error that XR Tools causes when an object is freed within half a second of being held.
 const THING_FREED: &str = "Parameter \"body\" is null";
 
 fn is_free_on_the_floor(player: &mut Player) -> Outcome {

@@ -1,4 +1,4 @@
-//! Snap zones: what is in them is in them for everyone.
+//! Snap zones: a snapped object is snapped for every player.
 
 use synced_tests::Outcome;
 
@@ -19,7 +19,7 @@ fn a_snapped_object_is_snapped_for_everyone_including_late_joiners() -> Outcome 
             "world.pickable(\"Ball\").global_position.is_equal_approx(Vector3(0.8, 1.6, 0))",
         )?;
     }
-    // Another player takes it out, and it is out for everyone.
+    // Another player takes the ball out, which unsnaps it for everyone.
     ben.run("await world.take(\"Ball\"); await world.move_to(Vector3(0.8, 1.6, 1.0))")?;
     ben.until("synced(\"Ball\").is_owner() and world.holds(\"Ball\")")?;
     let mut dan = room.join("dan")?;
@@ -62,7 +62,8 @@ fn objects_follow_the_tray_or_belt_that_they_are_snapped_to() -> Outcome {
         player.until("world.pickable(\"Tray\").global_position.y > 1.6")?;
         player.until(is_on_tray)?;
     }
-    // A belt is at another place for each player, so what hangs there is its player's.
+    // A belt's position differs for each player, so the belt's player keeps ownership of a snapped
+    // object.
     ben.run("await world.take(\"FarBall\"); await world.move_to(Vector3(0, 0.6, 1.1)); await world.release_grip()")?;
     ben.until("world.has_snapped(\"XROrigin3D/Belt\", \"FarBall\")")?;
     ben.run("world.get_node(\"XROrigin3D\").position.x = 2.0")?;

@@ -16,11 +16,11 @@ pub(crate) struct BotOptions {
     pub(crate) url: String,
     pub(crate) seed: u32,
     pub(crate) seconds: u32,
-    /// How many players throw balls together, and must be there before anyone stops.
+    /// The number of players who throw balls. All of them must have joined before any player stops.
     pub(crate) players: u32,
-    /// Whether its hands are synthetic trackers, sampled at 1 kHz.
+    /// Whether the player's hands are synthetic trackers, sampled at 1 kHz.
     pub(crate) is_synthetic: bool,
-    /// Whether it leaves when it has thrown its last ball.
+    /// Whether the player leaves after throwing the last ball.
     pub(crate) leaves: bool,
 }
 
@@ -36,12 +36,12 @@ pub(crate) struct Bot {
     reported_at: Option<Instant>,
 }
 
-/// A player that has ended without errors.
+/// A player that has exited without errors.
 #[derive(Debug)]
 pub(crate) struct BotResult {
     pub(crate) name: String,
     pub(crate) report: Report,
-    /// The time from joining to its report.
+    /// The time from joining to writing the report.
     pub(crate) played: Duration,
 }
 
@@ -95,10 +95,10 @@ impl Bot {
         })
     }
 
-    /// Prints the player's new output, and notes whether it has ended.
+    /// Prints the player's new output and checks whether the process has exited.
     ///
     /// # Errors
-    /// When it has ended with an error.
+    /// Fails if the process has exited with an error.
     pub(crate) fn poll(&mut self, shows_progress: bool) -> Outcome {
         let status = self.process.try_wait()?;
         self.print_new_output(shows_progress);
@@ -119,22 +119,22 @@ impl Bot {
         self.joined_at.is_some()
     }
 
-    /// The failure of a player that exceeds its time.
+    /// Returns the error for a player that has timed out.
     pub(crate) fn late(&self) -> Failure {
-        self.process.failure("has not come to its end in time")
+        self.process.failure("did not finish in time")
     }
 
-    /// Fails if the log of a player that has ended tells of errors.
+    /// Fails if the log of an exited player contains errors.
     pub(crate) fn check_log(&self) -> Outcome {
         let faults = godot_log::faults(&self.process.output(), &[]);
         if faults.is_empty() {
             return Ok(());
         }
-        let failure = self.process.failure("its log tells of errors");
+        let failure = self.process.failure("its log contains errors");
         Err(failure.with("errors", &faults.join("\n")))
     }
 
-    /// Reads the report of a player that has ended.
+    /// Reads the report of an exited player.
     pub(crate) fn end(self) -> Outcome<BotResult> {
         self.check_log()?;
         let report = Report::read(&self.report)?;

@@ -1,4 +1,4 @@
-//! The demo's server: one alone, or a cluster of five whose leader is killed.
+//! The demo's server: either standalone, or a cluster of five whose leader is killed.
 
 use std::{net::SocketAddr, path::Path, time::Duration};
 
@@ -15,25 +15,25 @@ use synced_transport::clock;
 
 use crate::report::ServerStats;
 
-/// The packet loss of the last player who starts at once, each way, per mille.
+/// The packet loss in each direction, per mille, for the last of the initial players.
 const LOST_PERMILLE: u16 = 20;
 /// The write interval of the workload that measures the failover.
 const WRITE_INTERVAL: Duration = Duration::from_millis(4);
 
-/// The game's rules, in the order in which they are asked.
+/// The game's mods, in the order in which the server runs them.
 const MODS: [&str; 3] = ["lockers", "score", "catapult"];
 
 /// The game's name and version.
 pub(crate) type Game = (String, String);
 
-/// What the demo's players connect to.
+/// The server or cluster that the demo's players connect to.
 pub(crate) enum DemoServer {
-    /// One server, and a relay in front of it that loses packets.
+    /// A standalone server, and a relay in front of it that drops packets.
     Alone {
         server: SyncedServer,
         bad_network: Relay,
     },
-    /// A cluster, with a workload that checks what it confirms.
+    /// A cluster, with a workload that verifies its confirmations.
     Cluster {
         cluster: Box<SyncedCluster>,
         game: Game,
@@ -67,7 +67,7 @@ pub(crate) struct ServerDigests {
     pub(crate) digests: Vec<(u16, String)>,
 }
 
-/// The files of the project's mods, as a setting in the environment has them.
+/// Returns the project's mod files in the format of the server's environment variable.
 fn mods() -> String {
     let folder = folder::repository().join("godot_project/mods");
     let files = MODS.map(|name| {
@@ -103,24 +103,27 @@ impl DemoServer {
         })
     }
 
-    /// The first line that is printed.
+    /// Returns the first line of the demo's output.
     pub(crate) fn announcement(&self) -> String {
         match self {
-            Self::Alone { server, .. } => format!("A server listens at {}", server.address()),
+            Self::Alone { server, .. } => format!("A server is listening on {}", server.address()),
             Self::Cluster { cluster, .. } => {
-                format!("Five servers agree; players connect to {}", cluster.url())
+                format!(
+                    "A cluster of five servers is running; players connect to {}",
+                    cluster.url()
+                )
             }
         }
     }
 
-    /// What else is printed about the players.
+    /// Returns the end of the sentence that announces the players.
     pub(crate) fn remark(&self, players: u32) -> String {
         match self {
             Self::Alone { .. } => format!(
-                ", player-{players} over a network that loses {} of 100 packets each way",
+                ", player-{players} with {} % packet loss in each direction",
                 f64::from(LOST_PERMILLE) / 10.0
             ),
-            Self::Cluster { .. } => ", and the leading server is killed in the middle".to_owned(),
+            Self::Cluster { .. } => ", and the leader is killed halfway through".to_owned(),
         }
     }
 
@@ -142,7 +145,7 @@ impl DemoServer {
         }
     }
 
-    /// Starts the workload that measures the failover, in a cluster.
+    /// Starts the workload that measures the failover. Does nothing for a standalone server.
     pub(crate) fn start_workload(&mut self) -> Outcome {
         if let Self::Cluster {
             cluster,
@@ -161,7 +164,7 @@ impl DemoServer {
         Ok(())
     }
 
-    /// Kills the leader, in a cluster.
+    /// Kills the leader. Does nothing for a standalone server.
     pub(crate) fn kill_leader(&mut self) -> Outcome {
         let Self::Cluster { cluster, kill, .. } = self else {
             return Ok(());
@@ -172,11 +175,11 @@ impl DemoServer {
             at: clock::now(),
         });
         cluster.kill(server)?;
-        println!("  server {server} led, and was killed");
+        println!("  killed the leader, server {server}");
         Ok(())
     }
 
-    /// Stops the workload, so that the players can come to rest.
+    /// Stops the workload, so that the players' state can settle.
     pub(crate) fn stop_workload(&mut self) -> Outcome {
         if let Self::Cluster {
             workload, history, ..
@@ -200,7 +203,7 @@ impl DemoServer {
                 kill,
                 ..
             } => {
-                let missing = || Failure::new("the play ended before a leader was killed");
+                let missing = || Failure::new("the run ended before a leader was killed");
                 let (kill, history) = kill.zip(history).ok_or_else(missing)?;
                 let leads_now = cluster.leader()?;
                 let (stats, servers) = stop_all(*cluster, leads_now)?;

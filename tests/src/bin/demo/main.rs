@@ -1,6 +1,6 @@
-//! Runs the demo with bots and reports whether everything held: `scripts/demo` runs it.
+//! Runs the demo with bots and checks the results. Started by `scripts/demo`.
 //!
-//! Exit codes: 0 every promise held; 1 one did not, or something failed; 2 an argument is invalid.
+//! Exit codes: 0 if all checks passed, 1 if a check or the run failed, 2 for an invalid argument.
 
 mod bots;
 mod host;
@@ -29,7 +29,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// Whether every promise held.
+/// Returns whether all checks passed.
 fn run(options: &Options) -> Outcome<bool> {
     let played = session::play(options)?;
     println!("\n{}", tables::latencies(&played));

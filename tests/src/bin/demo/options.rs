@@ -5,23 +5,24 @@ use std::path::PathBuf;
 use clap::Parser;
 use synced_tests::{Outcome, godot::Godot};
 
-/// Plays a session of the demo by itself: a server, and Godot players that grab, throw, spawn, draw, reparent, and knock a tower over.
+/// Plays a demo session automatically: a server, and Godot players that grab, throw, spawn, draw,
+/// reparent and knock over a tower.
 #[derive(Debug, Parser)]
 #[command(name = "demo")]
 pub(crate) struct Options {
-    /// The program that starts Godot; GODOT4_BIN if not given
+    /// The Godot executable; defaults to GODOT4_BIN
     #[arg(long, value_name = "PROGRAM")]
     godot: Option<PathBuf>,
-    /// How many play; the last of them leaves in mid-throw, and another one joins
+    /// Number of players; the last one leaves in mid-throw, and another one joins
     #[arg(long, value_name = "NUMBER", default_value_t = 3, value_parser = clap::value_parser!(u32).range(2..=16))]
     pub(crate) players: u32,
-    /// How long they play, before they throw balls at the tower
+    /// Seconds of play before the players throw balls at the tower
     #[arg(long, value_name = "NUMBER", default_value_t = 8, value_parser = clap::value_parser!(u32).range(3..=3600))]
     pub(crate) seconds: u32,
-    /// On a cluster of five servers, of which the leader is killed in the middle
+    /// Use a cluster of five servers and kill the leader halfway through
     #[arg(long)]
     pub(crate) cluster: bool,
-    /// Where what they do comes from
+    /// Seed for the players' random actions
     #[arg(long, value_name = "NUMBER", default_value_t = 1)]
     pub(crate) seed: u32,
 }

@@ -1,4 +1,4 @@
-//! The reports that players and server write at their end, as JSON.
+//! The JSON reports that the players and the server write on exit.
 
 use std::{collections::BTreeMap, fs, path::Path};
 
@@ -10,21 +10,21 @@ use synced_tests::{Failure, Outcome};
 #[derive(Debug, Deserialize)]
 pub(crate) struct Report {
     pub(crate) is_at_rest: bool,
-    /// Why not, if it is not.
+    /// The reason if the player's state has not settled.
     pub(crate) problem: String,
     pub(crate) digest: String,
     pub(crate) cups: u32,
     pub(crate) strokes: u32,
-    /// How many crates of the tower lie elsewhere than they stood.
+    /// The number of crates that have moved from their position in the tower.
     pub(crate) fallen_crates: u32,
-    /// How many of them the mod has counted that keeps the score.
+    /// The number of fallen crates that the score mod has counted.
     pub(crate) score: u32,
-    /// How far a ball went on after the player who threw it had left.
+    /// The distance that a ball traveled after its thrower had left.
     pub(crate) flown_on_meters: f64,
     pub(crate) actions: BTreeMap<String, u64>,
-    /// For each cup its ownership changes, in the order in which the player saw them.
+    /// The ownership changes of each cup, in the order in which the player saw them.
     pub(crate) ownership_changes: BTreeMap<String, Vec<(u32, u32)>>,
-    /// For each node its parent and properties.
+    /// The parent and properties of each node.
     pub(crate) tree: BTreeMap<String, String>,
     pub(crate) stats: PlayerStats,
 }
@@ -105,7 +105,7 @@ impl Report {
         parse(json, &format!("the report {}", path.display()))
     }
 
-    /// The count of an action.
+    /// Returns how often the player performed an action.
     pub(crate) fn count(&self, action: &str) -> u64 {
         self.actions.get(action).copied().unwrap_or(0)
     }
@@ -119,5 +119,5 @@ impl ServerStats {
 
 fn parse<T: DeserializeOwned>(json: Value, what: &str) -> Outcome<T> {
     serde_json::from_value(json)
-        .map_err(|error| Failure::new(format!("{what} cannot be understood: {error}")))
+        .map_err(|error| Failure::new(format!("cannot parse {what}: {error}")))
 }

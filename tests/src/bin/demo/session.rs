@@ -1,4 +1,4 @@
-//! One run of the demo, from the server's start to its end.
+//! One run of the demo, from starting the server to stopping it.
 
 use std::{
     fs,
@@ -18,30 +18,30 @@ use crate::{
 
 const PROJECT: &str = "godot_project";
 const POLL: Duration = Duration::from_millis(100);
-/// How long players may take to start on a busy machine, to throw their balls, or to come to rest.
+/// The timeout for players to start, throw their balls or settle. Allows for a busy machine.
 const WAIT_MAX: Duration = Duration::from_secs(120);
 
 /// The result of a run.
 #[derive(Debug)]
 pub(crate) struct DemoResult {
-    /// The players who were there from the beginning to the end.
+    /// The players who were present for the whole run.
     pub(crate) players: Vec<BotResult>,
-    /// The player who joined when the tower had been hit.
+    /// The player who joined after the tower was hit.
     pub(crate) late: BotResult,
     /// The last leader's statistics.
     pub(crate) server: ServerStats,
-    /// The failover, in a cluster.
+    /// The result of the failover, if a cluster was used.
     pub(crate) failover: Option<Failover>,
 }
 
 impl DemoResult {
-    /// All players, the late one last.
+    /// Returns all players, with the late joiner last.
     pub(crate) fn all(&self) -> impl Iterator<Item = &BotResult> {
         self.players.iter().chain([&self.late])
     }
 }
 
-/// Runs the demo. All processes have ended when this returns.
+/// Runs the demo. All processes have exited when this returns.
 pub(crate) fn play(options: &Options) -> Outcome<DemoResult> {
     let mut run = DemoRun::open(options)?;
     run.announce();
@@ -77,7 +77,7 @@ pub(crate) fn play(options: &Options) -> Outcome<DemoResult> {
     })
 }
 
-/// What exists before the first player starts.
+/// The state that is set up before the first player starts.
 struct DemoRun<'a> {
     options: &'a Options,
     godot: Godot,
@@ -111,7 +111,7 @@ impl<'a> DemoRun<'a> {
             players, seconds, ..
         } = self.options;
         println!(
-            "{}; all that is written is in {}",
+            "{}; logs and reports are in {}",
             self.server.announcement(),
             self.folder.display()
         );
@@ -125,7 +125,7 @@ impl<'a> DemoRun<'a> {
         Bot::start(&self.godot, &self.project, &self.folder, options)
     }
 
-    /// Every second player has synthetic hands, so that both ways of capturing are used.
+    /// Every second player has synthetic hands, so that both capture methods are used.
     fn bot_options(&self, number: u32) -> BotOptions {
         let has_bad_network = number == self.options.players;
         BotOptions {
@@ -150,7 +150,7 @@ impl<'a> DemoRun<'a> {
     }
 }
 
-/// Prints what the players say, until `deadline`.
+/// Prints the players' output until `deadline`.
 fn watch(bots: &mut [Bot], deadline: Instant) -> Outcome {
     while Instant::now() < deadline {
         poll(bots)?;
@@ -158,7 +158,7 @@ fn watch(bots: &mut [Bot], deadline: Instant) -> Outcome {
     Ok(())
 }
 
-/// Prints what the players say, until they have come so far.
+/// Prints the players' output until `is_reached` returns true.
 fn wait_until(bots: &mut [Bot], is_reached: impl Fn(&[Bot]) -> bool) -> Outcome {
     let deadline = Instant::now() + WAIT_MAX;
     while !is_reached(bots) {

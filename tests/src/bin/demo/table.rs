@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// Rows of cells. The first column is flush left, the others flush right.
+/// Rows of cells. The first column is left-aligned, and the others are right-aligned.
 #[derive(Debug, Default)]
 pub(crate) struct Table {
     rows: Vec<Vec<String>>,

@@ -28,7 +28,7 @@ pub(crate) fn latencies(played: &DemoResult) -> String {
             "capture",
             over(|stats| stats.client.capture),
             None,
-            "a hand's sample, until it is sent",
+            "from sampling a hand to sending the sample",
         ),
         (
             "propagation",
@@ -36,7 +36,7 @@ pub(crate) fn latencies(played: &DemoResult) -> String {
             None,
             "from the player to the leader",
         ),
-        ("leader", leader, leader, "the server's own work on it"),
+        ("leader", leader, leader, "processing on the server"),
         (
             "publish",
             over(|stats| stats.client.relay),
@@ -47,13 +47,13 @@ pub(crate) fn latencies(played: &DemoResult) -> String {
             "apply",
             None,
             over(|stats| stats.frame.apply),
-            "until it is in the scene, in the next frame",
+            "until it is applied to the scene in the next frame",
         ),
         (
             "whole",
             None,
             over(|stats| stats.client.confirm),
-            "a proposal, until its confirmation is back",
+            "from a proposal to its confirmation",
         ),
     ] {
         let [live, confirmed] = [live, confirmed]
@@ -61,12 +61,12 @@ pub(crate) fn latencies(played: &DemoResult) -> String {
         let cells = [vec![stage.to_owned()], live.into(), confirmed.into()].concat();
         table.row(cells.into_iter().chain([format!("{meaning:<44}")]));
     }
-    let note = "Of those who played from the beginning: the middle one's p50, the slowest one's p99. Live values are shown late on purpose, by as much as the\n\
-                way from their player needs, so that what comes late still counts; for them there is no stage of applying.";
-    format!("How long each stage took\n\n{table}\n{note}\n")
+    let note = "Median p50 and highest p99 among the initial players. Live values have no apply stage:\n\
+                they are played out with a delay that covers the sender's latency and jitter.";
+    format!("Latency by stage\n\n{table}\n{note}\n")
 }
 
-/// What each player did, and its bandwidth and frame times.
+/// Formats each player's actions, bandwidth and frame times.
 pub(crate) fn players(played: &DemoResult) -> String {
     let mut table = Table::default();
     table.row([
@@ -85,9 +85,9 @@ pub(crate) fn players(played: &DemoResult) -> String {
     for player in played.all() {
         table.row(player_row(player));
     }
-    let note = "A lost datagram is healed when the next one repeats what was in it. A frame's time is what the extension takes of the\n\
-                main thread. Grabs: won, and lost to somebody who was first.";
-    format!("What each player sent, received and did\n\n{table}\n{note}\n")
+    let note = "A lost datagram is healed if a later one repeats its samples. Frame times are the extension's\n\
+                time on the main thread. Grabs: won, and lost to a faster player.";
+    format!("Traffic and actions by player\n\n{table}\n{note}\n")
 }
 
 fn player_row(
@@ -121,7 +121,7 @@ fn player_row(
     ]
 }
 
-/// As hexadecimal digits, as in logs and statistics.
+/// Formats a digest in hexadecimal, as in logs and statistics.
 fn short_digest(digest: &str) -> String {
     digest
         .parse::<i64>()
@@ -136,7 +136,7 @@ struct LatencySummary {
 }
 
 impl LatencySummary {
-    /// Excludes the late player, who only watches the end.
+    /// Excludes the late joiner, who only watches the end.
     fn over(played: &DemoResult, stage: fn(&PlayerStats) -> LatencyStats) -> Option<Self> {
         let stages: Vec<_> = played
             .players
@@ -146,7 +146,7 @@ impl LatencySummary {
         Self::of(&stages)
     }
 
-    /// `None` when nobody measured anything.
+    /// Returns `None` if no stage has any measurements.
     fn of(stages: &[LatencyStats]) -> Option<Self> {
         let measured = stages.iter().filter(|stage| stage.count > 0);
         let mut middles: Vec<_> = measured.clone().map(|stage| stage.p50_us).collect();

@@ -1,4 +1,4 @@
-//! Checks what the demo promises.
+//! Checks the results of a demo run.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -30,7 +30,7 @@ impl fmt::Display for PromiseCheck {
     }
 }
 
-/// All checks. That the players ended without errors was checked before.
+/// Runs all checks. The players' exit status and logs have already been checked.
 pub(crate) fn checks(played: &DemoResult) -> Vec<PromiseCheck> {
     let always = [
         check_tower(played),
@@ -41,7 +41,7 @@ pub(crate) fn checks(played: &DemoResult) -> Vec<PromiseCheck> {
         check_ownership(played),
         check_divergences(played),
     ];
-    // A server counts only players who joined while it led.
+    // A server counts only the players who joined while it was the leader.
     let presence = played.failover.is_none().then(|| check_joins(played));
     let failover = played.failover.iter().flat_map(|failover| {
         [
@@ -64,12 +64,12 @@ fn check_new_leader(failover: &Failover) -> PromiseCheck {
         holds: killed != leads_now && gap.is_some(),
         text: match gap {
             Some(gap) => format!(
-                "server {killed} led and was killed, server {leads_now} leads now: {:.1} ms from the last confirmation before to the \
+                "leader {killed} was killed and server {leads_now} took over: {:.1} ms from the last confirmation before the kill to the \
                  first after",
                 gap.0 as f64 / 1e3
             ),
             None => {
-                format!("server {killed} led and was killed, and nothing was confirmed any more")
+                format!("leader {killed} was killed, and no write was confirmed afterwards")
             }
         },
     }
@@ -81,10 +81,10 @@ fn check_history(failover: &Failover) -> PromiseCheck {
         holds: checked.is_ok(),
         text: match checked {
             Ok(()) => format!(
-                "all of {} numbers that counted up meanwhile were confirmed, and seen by another player, once and in order",
+                "all {} counter writes were confirmed, and another player saw each exactly once and in order",
                 failover.history.seen.len()
             ),
-            Err(failure) => format!("a player who counted up was disappointed: {failure}"),
+            Err(failure) => format!("the counter workload failed: {failure}"),
         },
     }
 }
@@ -99,23 +99,24 @@ fn check_server_digests(failover: &Failover) -> PromiseCheck {
     PromiseCheck {
         holds,
         text: format!(
-            "the servers that were left had the same world at the end: {}",
+            "the remaining servers had the same world at the end: {}",
             shown.join(", ")
         ),
     }
 }
 
-/// Late joiners have not seen it stand, but know where each crate was built.
+/// A late joiner never saw the tower standing, but knows each crate's initial position.
 fn check_tower(played: &DemoResult) -> PromiseCheck {
     let fallen = played.late.report.fallen_crates;
     let is_same = |player: &BotResult| player.report.fallen_crates == fallen;
     PromiseCheck {
         holds: fallen >= FALLEN_CRATES_MIN && played.all().all(is_same),
-        text: format!("the tower has fallen: {fallen} of 100 crates lie elsewhere"),
+        text: format!("the tower has fallen: {fallen} of 100 crates have moved"),
     }
 }
 
-/// The mod counts a crate that lies lower than it stood, so most of those that lie elsewhere.
+/// The mod counts crates that are lower than their initial position, which is most of the moved
+/// crates.
 fn check_mods(played: &DemoResult) -> PromiseCheck {
     let count = |action| {
         played
@@ -128,7 +129,7 @@ fn check_mods(played: &DemoResult) -> PromiseCheck {
     PromiseCheck {
         holds: refused > 0 && forced == 0 && score > 0 && score <= played.late.report.fallen_crates,
         text: format!(
-            "the mods' rules held: {refused} attempts to open another player's locker were refused and {forced} not, and the score is {score}"
+            "the mods' rules held: {refused} attempts to open another player's locker were rejected and {forced} succeeded, and the score is {score}"
         ),
     }
 }
@@ -140,7 +141,7 @@ fn check_flight(played: &DemoResult) -> PromiseCheck {
         .fold(f64::INFINITY, f64::min);
     PromiseCheck {
         holds: shortest >= FLOWN_ON_METERS_MIN,
-        text: format!("a ball whose thrower left in mid-throw went on for {shortest:.1} m"),
+        text: format!("a ball whose thrower left in mid-throw traveled another {shortest:.1} m"),
     }
 }
 
@@ -154,7 +155,7 @@ fn check_trees(played: &DemoResult) -> PromiseCheck {
         None => PromiseCheck {
             holds: true,
             text: format!(
-                "all {} players see the same tree, the late joiner too: {} cups, {} strokes",
+                "all {} players see the same tree, including the late joiner: {} cups, {} strokes",
                 played.all().count(),
                 first.report.cups,
                 first.report.strokes,
@@ -207,18 +208,19 @@ fn check_at_rest(played: &DemoResult) -> PromiseCheck {
         holds: restless.is_empty(),
         text: if restless.is_empty() {
             format!(
-                "nothing is undecided: {confirmed} proposals were confirmed, {rejected} rejected with a reason"
+                "no proposal is pending: {confirmed} proposals were confirmed, {rejected} rejected with a reason"
             )
         } else {
             format!(
-                "something is undecided: {}",
+                "some proposals are pending: {}",
                 shown.collect::<Vec<_>>().join("; ")
             )
         },
     }
 }
 
-/// Each player saw the ownership changes since it joined, so they must be a suffix of the longest list.
+/// Each player saw the ownership changes since it joined, so they must be a suffix of the longest
+/// list.
 fn check_ownership(played: &DemoResult) -> PromiseCheck {
     let mut witnesses: BTreeMap<&str, Vec<&[OwnerChange]>> = BTreeMap::new();
     for player in played.all() {
@@ -242,16 +244,17 @@ fn check_ownership(played: &DemoResult) -> PromiseCheck {
         holds: disputed.is_none(),
         text: match disputed {
             None => format!(
-                "each cup had one owner at a time, the same for everyone: {changes} changes, {lost} grabs lost to another"
+                "each cup had one owner at a time, the same for everyone: {changes} changes, {lost} grabs lost to another player"
             ),
             Some((cup, seen)) => {
-                format!("players saw cup {cup} pass from hand to hand differently: {seen:?}")
+                format!("players disagree on the ownership changes of cup {cup}: {seen:?}")
             }
         },
     }
 }
 
-/// The ownership changes on which all players agree: each change begins with the owner of the one before.
+/// Returns the ownership changes if all players agree on them and each change starts from the
+/// previous change's new owner.
 fn agreed_chain<'a>(seen: &[&'a [OwnerChange]]) -> Option<&'a [OwnerChange]> {
     let longest = *seen.iter().max_by_key(|changes| changes.len())?;
     let is_agreed = seen.iter().all(|changes| longest.ends_with(changes));
@@ -276,11 +279,11 @@ fn check_divergences(played: &DemoResult) -> PromiseCheck {
 
 fn check_joins(played: &DemoResult) -> PromiseCheck {
     let joined = played.server.node.counters.players_joined;
-    // With the one who left.
+    // Includes the player who left.
     let players = played.all().count() + 1;
     PromiseCheck {
         holds: joined == players as u64,
-        text: format!("{joined} of {players} players joined, and each once"),
+        text: format!("{joined} of {players} players joined exactly once"),
     }
 }
 

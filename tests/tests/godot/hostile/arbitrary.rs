@@ -218,7 +218,7 @@ impl Arbitrary {
                     from: PlayerId::SERVER,
                 },
             },
-            // Scene nodes go rarely, or little would be left to attack.
+            // Despawn scene nodes only rarely, or little would be left to attack.
             _ if node.is_derived() && self.random.chance(0.9) => call(node, "greet", Vec::new()),
             _ if self.random.chance(0.5) => Mutation::Despawn { node },
             _ => Mutation::EndScene {
@@ -287,7 +287,7 @@ impl Arbitrary {
         }
     }
 
-    /// One of the names, often with characters that the engine drops or stops at.
+    /// Picks one of the names, and often adds characters that the engine strips or truncates at.
     fn name(&mut self, names: &[&str]) -> String {
         let name = self.pick(names);
         match self.random.below(8) {
@@ -298,7 +298,8 @@ impl Arbitrary {
     }
 
     fn numbers<const N: usize>(&mut self) -> [f32; N] {
-        // Long lists would nearly always have a number that the protocol refuses.
+        // Restrict the choice, or long lists would nearly always contain a number that the protocol
+        // rejects.
         let allowed = &NUMBERS[..self.pick(&[6, 9, NUMBERS.len()])];
         array::from_fn(|_| self.pick(allowed))
     }

@@ -1,4 +1,4 @@
-//! Attacks that once succeeded.
+//! Regression tests for attacks that once succeeded.
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
@@ -119,8 +119,8 @@ fn a_server_cannot_make_the_game_load_a_file() -> Outcome {
         anchor,
         path: path.to_owned(),
     };
-    // The level moves away, and an impostor takes its name and claims another file. A despawned
-    // node of the level then returns from the file of the scene at its former place.
+    // The level is moved away, and an impostor takes its name and claims another scene file. A
+    // despawned node of the level is then reloaded from the file of the scene at its former path.
     let [carrier, impostor] = [server.next_id(host), server.next_id(host)];
     let coins = property("coins", Value::Int(0));
     let disguise = vec![
@@ -155,7 +155,7 @@ fn a_server_cannot_make_the_game_load_a_file() -> Outcome {
 #[test]
 fn the_nodes_of_a_player_who_leaves_are_removed_over_many_frames() -> Outcome {
     const NODES: usize = 8_000;
-    /// The default budget pays for freeing 200 scenes of two nodes, if nothing else takes time.
+    /// The default budget covers freeing 200 scenes of two nodes each, if nothing else takes time.
     const NODES_PER_FRAME_MAX: usize = 201;
     let mut victim = Victim::start("hostile-crowd")?;
     let mut server = victim.join()?;

@@ -166,7 +166,8 @@ fn send_batch(
     Ok(commits)
 }
 
-/// Sends messages that are well-formed but out of place. The game may end the session for each.
+/// Sends messages that are well-formed but invalid in the current state. The game may end the
+/// session after any of them.
 fn break_protocol(
     server: &mut HostileServer,
     arbitrary: &mut Arbitrary,
@@ -195,7 +196,7 @@ fn break_protocol(
     Ok(())
 }
 
-/// Waits for the end of the session, and replaces what is left of the scene by a new one.
+/// Waits for the session to end and replaces the remains of the scene with a new instance.
 fn reopen(victim: &mut Victim) -> Outcome {
     victim
         .player

@@ -1,4 +1,4 @@
-//! A real game against a server that sends whatever it likes.
+//! A real game against a malicious server.
 //!
 //! A hostile player can cause only a subset of these messages, so the same tests cover players.
 
@@ -52,7 +52,7 @@ script = SubResource("1")
 struct Victim {
     player: Player,
     folder: PathBuf,
-    /// The length of its log before the first attack.
+    /// The length of the player's log before the first attack.
     log_start: usize,
 }
 
@@ -117,7 +117,7 @@ impl Victim {
         Ok(String::from_utf8_lossy(&log).into_owned())
     }
 
-    /// The most memory that the process has had resident, in bytes.
+    /// Returns the peak resident memory of the process, in bytes.
     fn peak_memory(&self) -> Outcome<usize> {
         let status = fs::read_to_string(format!("/proc/{}/status", self.player.process_id()));
         let status = status.map_err(Failure::of("the status of the process"))?;
@@ -126,8 +126,8 @@ impl Victim {
         Ok(kibibytes.ok_or(Failure::new("no VmHWM"))? * 1024)
     }
 
-    /// Checks that the game still answers, has run nothing unmarked and has loaded nothing
-    /// unlisted.
+    /// Checks that the game still responds, has run no unmarked method and has loaded no unlisted
+    /// file.
     fn assert_unharmed(&mut self) -> Outcome {
         let breaches: Vec<String> = self.player.get("Purse.breaches")?;
         assert_eq!(breaches, [""; 0]);
@@ -151,7 +151,8 @@ impl Victim {
     }
 }
 
-/// The id of the node of `purses.tscn` at a path such as `/Door`; empty for its root.
+/// Returns the id of the node at `path` in `purses.tscn`, such as `/Door`. An empty path is the
+/// root.
 fn scene_node(path: &str) -> NodeId {
     NodeId::derived(NodeId::ROOT, &format!("Player/World{path}/SyncedNode"))
 }

@@ -1,4 +1,4 @@
-//! A QUIC server that sends the messages of a test.
+//! A QUIC server that sends the messages that a test supplies.
 
 use std::{
     net::Ipv4Addr,
@@ -99,7 +99,7 @@ impl HostileServer {
         self.send_frame(control::encode_first(&welcome).map_err(failure)?)
     }
 
-    /// A part of the snapshot without content, which is not the last.
+    /// Returns an empty snapshot part that is not the last one.
     pub(super) fn snapshot_part(&self) -> SnapshotPart {
         SnapshotPart {
             log_index: self.log_index,
@@ -138,7 +138,7 @@ impl HostileServer {
         NodeId::spawned(player, self.last_spawn_counter)
     }
 
-    /// Commits a transaction in the name of a player, if the world accepts it.
+    /// Commits a transaction on behalf of a player, if the world accepts it.
     pub(super) fn act(&mut self, player: PlayerId, steps: impl Into<Transaction>) -> Outcome<bool> {
         self.commit(Change::Transaction {
             player,
@@ -147,7 +147,7 @@ impl HostileServer {
         })
     }
 
-    /// Commits or rejects what the game has proposed, as an honest server would.
+    /// Commits or rejects the game's proposals, as an honest server would.
     pub(super) fn decide_proposals(&mut self) -> Outcome {
         while let Ok((_, frame)) = self.frames.try_recv() {
             let Ok(ClientMessage::Propose { seq, transaction }) = control::decode(&frame) else {

@@ -1,4 +1,4 @@
-//! The kinds of attacks that have harmed a server once, or might.
+//! Attacks that have harmed a server in the past, or could do so.
 
 use std::{net::UdpSocket, time::Duration};
 
@@ -18,9 +18,9 @@ use tokio::time::{Instant, sleep};
 use super::stranger::{ADDRESS, FORGED_LINE, Stranger, Talker, below, run_attack, spawn};
 use crate::{raw::hello, scripted::failure};
 
-/// More than there are.
+/// More connections than the server accepts.
 const CONNECTIONS: usize = 1_100;
-/// As many as one address gets seats for.
+/// The number of player slots that one address gets.
 const STREAMERS: usize = 16;
 /// More datagrams than a player may send in a second.
 const DATAGRAMS_PER_SECOND: u32 = 1_200;
@@ -39,12 +39,12 @@ pub(super) async fn try_all(stranger: &Stranger) {
     run_attack("nodes of scenes", take_scene(stranger)).await;
     run_attack("a full world", fill_world(stranger)).await;
     run_attack("streams", stream(stranger, 0)).await;
-    run_attack("streams of another time", stream(stranger, 400_000)).await;
+    run_attack("streams with future timestamps", stream(stranger, 400_000)).await;
     run_attack("players who do not read", never_read(stranger)).await;
     run_attack("connections that watch", watch(stranger)).await;
 }
 
-/// Random datagrams, half of them with the header of an Initial packet of QUIC.
+/// Sends random datagrams, half of them with the header of a QUIC Initial packet.
 async fn throw_junk(stranger: &Stranger) -> Outcome {
     let socket = UdpSocket::bind((ADDRESS, 0)).map_err(Failure::of("a socket"))?;
     for seed in 0.. {
@@ -54,7 +54,7 @@ async fn throw_junk(stranger: &Stranger) -> Outcome {
         if seed % 2 == 0 {
             bytes[..6].copy_from_slice(&[0xc3, 0, 0, 0, 1, 8]);
         }
-        // The system may find its buffers full.
+        // Sending fails if the socket buffer is full.
         let _ = socket.send_to(&bytes, stranger.server);
         if seed % 64 == 0 {
             sleep(Duration::from_millis(1)).await;
@@ -64,7 +64,7 @@ async fn throw_junk(stranger: &Stranger) -> Outcome {
 }
 
 async fn change_bytes(stranger: &Stranger) -> Outcome {
-    // Who is cut off keeps the seat for a while.
+    // A disconnected client keeps its player slot for a while.
     for seed in 0_u64..20 {
         let mut talker = stranger.join(&format!("{seed} changes bytes")).await?;
         let node = NodeId::spawned(talker.player(), 1);
@@ -86,7 +86,7 @@ async fn change_bytes(stranger: &Stranger) -> Outcome {
     Ok(())
 }
 
-/// Under names that would be lines of the log.
+/// Uses player names that try to forge log lines.
 async fn join_and_leave(stranger: &Stranger) -> Outcome {
     for number in 0.. {
         let name = format!("{number}\n{FORGED_LINE}\u{1b}[2J");
@@ -110,7 +110,7 @@ async fn be_refused(stranger: &Stranger) -> Outcome {
     }
 }
 
-/// Each asks for all that has happened since the stranger has joined.
+/// Each `Hello` requests every commit since the attacker joined.
 async fn repeat_hello(stranger: &Stranger) -> Outcome {
     let talker = stranger.join("returns").await?;
     sleep(Duration::from_millis(300)).await;
@@ -128,7 +128,7 @@ async fn repeat_hello(stranger: &Stranger) -> Outcome {
     }
 }
 
-/// A small transaction moves a large tree many times, and fails at its end.
+/// Sends a small transaction that reparents a large tree many times and then fails.
 async fn move_tree(stranger: &Stranger) -> Outcome {
     let mut talker = stranger.join("moves a tree").await?;
     let me = talker.player();
@@ -158,7 +158,7 @@ async fn move_tree(stranger: &Stranger) -> Outcome {
     }
 }
 
-/// What was despawned of a scene has to be remembered.
+/// Despawns scene nodes, for which the server must keep tombstones.
 async fn use_up_ids(stranger: &Stranger) -> Outcome {
     let mut talker = stranger.join("uses up ids").await?;
     for number in 0_u64.. {
@@ -197,7 +197,7 @@ async fn fill_world(stranger: &Stranger) -> Outcome {
     Ok(())
 }
 
-/// Many players at once stream more than they may, with timestamps that are ahead.
+/// Many players stream above their limit at once, with timestamps in the future.
 async fn stream(stranger: &Stranger, ahead_us: u64) -> Outcome {
     let mut talkers = Vec::new();
     for number in 0..STREAMERS {
@@ -221,7 +221,7 @@ async fn stream(stranger: &Stranger, ahead_us: u64) -> Outcome {
                 let value = Value::PackedByteArray(vec![sequence as u8; LIVE_BYTES]);
                 assert_eq!(writer.value(node, PropertyId(0), now, &value), Fit::Written);
                 let datagram = writer.bytes().to_vec();
-                // Who was cut off sends no more.
+                // Sending fails once the client has been disconnected.
                 let _ = talker.sender.connection.send_datagram(datagram.into());
             }
         }

@@ -1,4 +1,4 @@
-//! Ten players who write, and how many frames it takes until that is confirmed.
+//! Ten players who write properties and count the frames until each write is confirmed.
 
 use std::{
     mem,
@@ -20,11 +20,11 @@ use synced_tests::{Failure, Outcome, server::SyncedServer};
 use crate::scripted::ScriptedPlayer;
 
 const PLAYERS: usize = 10;
-/// Of a game at 90 Hz.
+/// The duration of a frame at 90 Hz.
 pub(super) const FRAME: Duration = Duration::from_micros(11_111);
-/// Each player writes in every so many frames.
+/// The number of frames between two writes of a player.
 const FRAMES_PER_WRITE: u64 = 5;
-/// Enough for the slowest percent to mean something.
+/// Enough writes for a meaningful 99th percentile.
 const WRITES_MIN: usize = 2_000;
 
 pub(super) struct HonestCrowd {
@@ -66,7 +66,8 @@ impl HonestCrowd {
         })
     }
 
-    /// How many frames 99 % of the writes took that were confirmed while something was done.
+    /// Runs `act` and returns the 99th percentile of the confirmation latency during that time, in
+    /// frames.
     pub(super) fn frames_until_confirmed(&self, act: impl FnOnce() -> Outcome) -> Outcome<u64> {
         self.take();
         act()?;
@@ -86,7 +87,7 @@ impl HonestCrowd {
         mem::take(&mut *self.frames.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Checks that nobody was cut off, and nothing rejected.
+    /// Checks that no player was disconnected and no write was rejected.
     pub(super) fn leave(self) -> Outcome {
         self.stop.store(true, Ordering::Relaxed);
         let ended = self.thread.join();
@@ -108,7 +109,7 @@ fn play(mut players: Vec<HonestPlayer>, stop: &AtomicBool, frames: &Mutex<Vec<u6
             let seen = &mut honest.player.seen;
             assert_eq!((seen.losses, &seen.end), (0, &None));
             assert_eq!(seen.rejected, []);
-            // What is kept of a long game is not what is measured.
+            // Discard the recorded values, which are not measured and would keep growing.
             seen.values.clear();
             let confirmed = mem::take(&mut seen.confirmed);
             let last = confirmed.last().copied().unwrap_or_default();

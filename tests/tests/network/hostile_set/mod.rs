@@ -1,4 +1,5 @@
-//! Strangers at one network address do everything that hurts, and ten honest players stay and are soon as fast as before.
+//! Attackers at one IP address run every known attack. Ten honest players stay connected, and their
+//! latency soon returns to normal.
 
 mod attacks;
 mod crowd;
@@ -12,13 +13,14 @@ use crate::scripted::{failure, server};
 use crowd::HonestCrowd;
 use stranger::{FORGED_LINE, Stranger};
 
-/// How much more memory a server may have than with its honest players alone, in bytes. The world and what waits for each connection have limits.
+/// The allowed growth of the server's memory over the baseline with only honest players, in bytes.
+/// The world and each connection's queues have limits.
 const MEMORY_MAX: u64 = 400 << 20;
-/// Of one kind; the rest is left out.
+/// The limit for log lines of one kind. Further lines are suppressed.
 const LOG_LINES_MAX: usize = 1_500;
 
-/// Everybody shares this machine's processor. So latencies are compared with those while the same strangers attack another server, and are
-/// counted in the players' frames.
+/// All processes share this machine's CPU. So the baseline latency is measured while the same
+/// attackers target another server, and latency is counted in the players' frames.
 #[test]
 fn honest_players_stay_connected_under_attack_and_their_latency_recovers() -> Outcome {
     let folder = folder::fresh("hostile-set")?;
@@ -30,7 +32,8 @@ fn honest_players_stay_connected_under_attack_and_their_latency_recovers() -> Ou
     let crowd = HonestCrowd::join(&target)?;
     crowd.frames_until_confirmed(|| Ok(()))?;
     let memory = resident_bytes(&target)?;
-    // The first attack uses up the strangers' quotas and may delay others. The second is judged.
+    // The first attack uses up the attackers' quotas and may delay other players. Only the second
+    // attack is checked.
     let attack_target = || attack(&target, &folder.join("target"));
     let first = crowd.frames_until_confirmed(attack_target)?;
     let elsewhere = crowd.frames_until_confirmed(|| attack(&other, &folder.join("other")))?;
@@ -38,7 +41,7 @@ fn honest_players_stay_connected_under_attack_and_their_latency_recovers() -> Ou
     let here = crowd.frames_until_confirmed(attack_target)?;
     let longest_stall = stalls.end().iter().map(|stall| stall.late).max();
     println!(
-        "99 % were confirmed within {elsewhere} frames beside attacks, {first} and {here} within them"
+        "99 % were confirmed within {elsewhere} frames while another server was attacked, {first} and {here} under attack"
     );
     let grown = resident_bytes(&target)?.saturating_sub(memory);
     println!("the server's memory has grown by {} MB", grown >> 20);
@@ -60,7 +63,7 @@ fn honest_players_stay_connected_under_attack_and_their_latency_recovers() -> Ou
     Ok(())
 }
 
-/// One kind of attack after the other.
+/// Runs each kind of attack in turn.
 fn attack(server: &SyncedServer, folder: &Path) -> Outcome {
     let stranger = Stranger::new(server.address(), folder.join("server"));
     let attack = move || {
@@ -80,7 +83,7 @@ fn attack(server: &SyncedServer, folder: &Path) -> Outcome {
 fn resident_bytes(server: &SyncedServer) -> Outcome<u64> {
     server.stats()?["resident_bytes"]
         .as_u64()
-        .ok_or_else(|| Failure::new("the server does not know its memory"))
+        .ok_or_else(|| Failure::new("the server reports no memory usage"))
 }
 
 /// On a busy machine the attackers may be too slow to stream more than their share.
@@ -88,7 +91,10 @@ fn check_log(file: &Path, streams_too_much: bool) -> Outcome {
     let log = fs::read_to_string(file).map_err(Failure::of(file.display()))?;
     let is_forged = |line: &&str| line.starts_with(FORGED_LINE);
     assert_eq!(log.lines().find(is_forged), None);
-    assert!(!log.contains('\u{1b}'), "it moves the reader's cursor");
+    assert!(
+        !log.contains('\u{1b}'),
+        "the log contains a terminal escape sequence"
+    );
     for (limit, lines_max) in [
         ("change more than their share", 5),
         ("stream more than their share", 5),

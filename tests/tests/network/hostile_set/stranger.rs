@@ -1,4 +1,4 @@
-//! A client that does what no game would, from another address of this machine.
+//! An attacking client that connects from another local IP address.
 
 use std::{
     future::Future,
@@ -25,9 +25,9 @@ use crate::{
 };
 
 pub(super) const ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
-/// How a name begins its second line.
+/// The forged log line that a player name contains after a line break.
 pub(super) const FORGED_LINE: &str = "2000-01-01T00:00:00Z ERROR all is lost";
-/// How long one attack goes on.
+/// The duration of one attack.
 const ATTACK_TIME: Duration = Duration::from_secs(1);
 const LOW_PRIORITY: i32 = 10;
 
@@ -36,26 +36,26 @@ pub(super) struct Stranger {
     identity: PathBuf,
 }
 
-/// A stranger who has joined, and reads all that comes.
+/// An attacker that has joined and reads everything that the server sends.
 pub(super) struct Talker {
     pub(super) sender: Sender,
     pub(super) welcome: Welcome,
     seq: u64,
 }
 
-/// Goes on with an attack until it ends by itself, as by being cut off, or its time is over.
+/// Runs an attack until its time is up or it ends by itself, for example by being disconnected.
 pub(super) async fn run_attack(name: &str, attack: impl Future<Output = Outcome>) {
     let ended = match timeout(ATTACK_TIME, attack).await {
-        Ok(Ok(())) => "all was done".to_owned(),
+        Ok(Ok(())) => "completed".to_owned(),
         Ok(Err(error)) => error.to_string(),
-        Err(_) => "the time was over".to_owned(),
+        Err(_) => "ran until its time limit".to_owned(),
     };
     println!("{name}: {ended}");
 }
 
-/// The players must not wait for the attacker's own work.
+/// Lowers the thread's priority, so that the attacker's own CPU use does not delay the players.
 pub(super) fn take_low_priority() {
-    // A system that refuses that makes the test harder.
+    // If this fails, the test only becomes harder to pass.
     let _ = rustix::process::setpriority_process(None, LOW_PRIORITY);
 }
 
