@@ -85,11 +85,11 @@ fn games_continue_without_loss_or_jumps_when_servers_are_killed() -> Outcome {
         },
     ))?;
     // The other servers notify the players of a dead server once its connection times out.
-    let mut unheard = PEER_IDLE_TIMEOUT + ELECTION + stall;
+    let mut outage = PEER_IDLE_TIMEOUT + ELECTION + stall;
     for player in &mut players {
-        unheard += longest_failover(player)?;
+        outage += longest_failover(player)?;
     }
-    let leap = leap(&mut players[1], unheard)?;
+    let leap = leap(&mut players[1], outage)?;
     assert!(leap.is_none() || !is_judged, "{leap:?}");
     let mut late = open_players(&godot, &folder, &["cat"], "things")?;
     connect(&mut late[0], &mut cluster)?;
@@ -180,8 +180,8 @@ fn longest_failover(player: &mut Player) -> Outcome<Duration> {
 /// Finds two frames between which the displayed hand moved farther than its top speed allows, plus
 /// the correction for movement missed during the failover. Asserts that the display time never
 /// decreases.
-fn leap(player: &mut Player, unheard: Duration) -> Outcome<Option<String>> {
-    let missed_m = SPEED_M_S_MAX * unheard.as_secs_f64();
+fn leap(player: &mut Player, outage: Duration) -> Outcome<Option<String>> {
+    let missed_m = SPEED_M_S_MAX * outage.as_secs_f64();
     let shown: Vec<Shown> = player.get("act(\"Recorder\").shown")?;
     assert!(shown.len() > 100, "{} frames", shown.len());
     let goes_back = shown.windows(2).find(|pair| pair[1].0 < pair[0].0);

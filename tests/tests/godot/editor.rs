@@ -62,8 +62,8 @@ fn an_addon_without_its_library_names_the_missing_file() -> Outcome {
         .env("XDG_CONFIG_HOME", folder.join(".config"));
     let mut editor = Process::spawn("the editor", &mut command, &folder.join("editor.log"))?;
     editor.wait_for_line("the missing library", EDITOR_TIME_MAX, |line| {
-        let is_told = line.contains("SyncedNode is not loaded: the library for linux.debug.")
+        let is_reported = line.contains("SyncedNode is not loaded: the library for linux.debug.")
             && line.contains("It belongs at res://addons/synced_node/bin/linux.");
-        is_told.then_some(())
+        is_reported.then_some(())
     })
 }

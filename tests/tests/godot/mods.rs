@@ -175,9 +175,9 @@ fn a_tick_that_always_fails_is_logged_once() -> Outcome {
     let rules = build(&zig, &folder.join("rules.c"), ENDLESS_TICK)?;
     let mut session = begin("mods-endless", &rules)?;
     let mut ann = join(&session, "ann")?;
-    for (score, told) in [(1, "one point"), (2, "two points")] {
+    for (score, text) in [(1, "one point"), (2, "two points")] {
         ann.run(&format!("world.get_node(\"Lamp\").score = {score}"))?;
-        session.server_mut().wait_for_log(told)?;
+        session.server_mut().wait_for_log(text)?;
     }
     let log = session.folder().join("server.log");
     let log = fs::read_to_string(&log).map_err(Failure::of(log.display()))?;

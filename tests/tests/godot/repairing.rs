@@ -35,8 +35,8 @@ fn a_despawned_scene_node_is_respawned_in_its_initial_state() -> Outcome {
     let status = command(&session, "status")?;
     assert!(status.contains("2 scene nodes despawned"), "{status}");
 
-    let told = command(&session, "respawn /root/Player/World/Bell")?;
-    assert_eq!(told, "restored 1 scene node\n");
+    let output = command(&session, "respawn /root/Player/World/Bell")?;
+    assert_eq!(output, "restored 1 scene node\n");
     let is_connected = "world.get_node(\"Bell\").lamp == world.get_node(\"Lamp\") \
         and world.get_node(\"Bell\").lamp_by_name == world.get_node(\"Lamp\") \
         and world.get_node(\"Bell\").owner == world and world.get_node(\"Bell\").get_index() == 0";
@@ -44,9 +44,9 @@ fn a_despawned_scene_node_is_respawned_in_its_initial_state() -> Outcome {
         player.until("has_thing(\"Bell\") and world.get_node(\"Bell\").label == \"silent\"")?;
         assert!(player.get::<bool>(is_connected)?);
         player.run("world.get_node(\"Bell\").rang.emit(); world.get_node(\"Lamp\").hide()")?;
-        let heard: (u32, u32) =
+        let received: (u32, u32) =
             player.get("[world.heard, world.get_node(\"Bell\").lamp_changes]")?;
-        assert_eq!(heard, (2, 1));
+        assert_eq!(received, (2, 1));
         assert!(!player.get::<bool>("has_thing(\"Cup\")")?);
     }
     ben.run("world.get_node(\"Bell\").label = \"rings\"")?;

@@ -85,18 +85,18 @@ fn a_player_with_the_guides_token_joins_and_others_are_refused_with_a_reason() -
     ] {
         server.connect(&mut ben, token)?;
         ben.until("journal.count(\"session_failed\") == 1")?;
-        let (told,): (String,) = ben.get("journal.last(\"session_failed\")")?;
-        assert!(told.contains(reason), "{told}");
+        let (text,): (String,) = ben.get("journal.last(\"session_failed\")")?;
+        assert!(text.contains(reason), "{text}");
         assert_eq!(ben.get::<String>("SyncedSession.get_fault()")?, fault);
         ben.run("journal.all(\"session_failed\").clear()")?;
     }
     let kick = shell(&server.folder, &command("synced kick")?)?.status();
     assert!(kick.map_err(Failure::of("synced kick"))?.success());
     ann.until("journal.count(\"session_failed\") == 1")?;
-    let (told,): (String,) = ann.get("journal.last(\"session_failed\")")?;
+    let (text,): (String,) = ann.get("journal.last(\"session_failed\")")?;
     assert!(
-        told.ends_with("for another 720 minutes: Be kind."),
-        "{told}"
+        text.ends_with("for another 720 minutes: Be kind."),
+        "{text}"
     );
     assert_eq!(ann.get::<String>("SyncedSession.get_fault()")?, "banned");
     let refused = "refused: this server wants a signed token";

@@ -9,7 +9,7 @@ mod feeding;
 mod fixture;
 mod hunt;
 mod pace;
-mod recentring;
+mod recentering;
 mod samples;
 mod threads;
 mod trackers;

@@ -44,8 +44,8 @@ fn when_two_hands_grab_one_ball_one_keeps_it_and_the_other_lets_go() -> Outcome 
         let is_owner: bool = player.get("synced(\"Ball\").is_owner()")?;
         if !is_owner {
             denied += 1;
-            let told: Vec<(String, u32)> = player.get("world.denied")?;
-            assert_eq!(told, [("Ball".to_owned(), owner)]);
+            let denied: Vec<(String, u32)> = player.get("world.denied")?;
+            assert_eq!(denied, [("Ball".to_owned(), owner)]);
         }
     }
     assert_eq!(denied, 1);

@@ -29,7 +29,7 @@ pub(crate) type Game = (String, String);
 /// The server or cluster that the demo's players connect to.
 pub(crate) enum DemoServer {
     /// A standalone server, and a relay in front of it that drops packets.
-    Alone {
+    Standalone {
         server: SyncedServer,
         bad_network: Relay,
     },
@@ -81,11 +81,11 @@ fn mods() -> String {
 }
 
 impl DemoServer {
-    pub(crate) fn alone(folder: &Path, (name, version): &Game, seed: u64) -> Outcome<Self> {
+    pub(crate) fn standalone(folder: &Path, (name, version): &Game, seed: u64) -> Outcome<Self> {
         let options = ServerOptions::new(name, version).set("mods", mods());
         let server = SyncedServer::start(folder, &options)?;
         let bad_network = Relay::start(server.address(), Network::losing(LOST_PERMILLE), seed)?;
-        Ok(Self::Alone {
+        Ok(Self::Standalone {
             server,
             bad_network,
         })
@@ -106,7 +106,9 @@ impl DemoServer {
     /// Returns the first line of the demo's output.
     pub(crate) fn announcement(&self) -> String {
         match self {
-            Self::Alone { server, .. } => format!("A server is listening on {}", server.address()),
+            Self::Standalone { server, .. } => {
+                format!("A server is listening on {}", server.address())
+            }
             Self::Cluster { cluster, .. } => {
                 format!(
                     "A cluster of five servers is running; players connect to {}",
@@ -119,7 +121,7 @@ impl DemoServer {
     /// Returns the end of the sentence that announces the players.
     pub(crate) fn remark(&self, players: u32) -> String {
         match self {
-            Self::Alone { .. } => format!(
+            Self::Standalone { .. } => format!(
                 ", player-{players} with {} % packet loss in each direction",
                 f64::from(LOST_PERMILLE) / 10.0
             ),
@@ -130,7 +132,7 @@ impl DemoServer {
     /// The URL for a player.
     pub(crate) fn url(&self, has_bad_network: bool) -> String {
         match self {
-            Self::Alone {
+            Self::Standalone {
                 server,
                 bad_network,
             } => {
@@ -194,7 +196,7 @@ impl DemoServer {
     /// Stops all servers, and returns the last leader's statistics.
     pub(crate) fn end(self) -> Outcome<(ServerStats, Option<Failover>)> {
         match self {
-            Self::Alone { server, .. } => {
+            Self::Standalone { server, .. } => {
                 Ok((ServerStats::parse(server.stop_with_stats()?)?, None))
             }
             Self::Cluster {

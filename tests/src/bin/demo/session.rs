@@ -95,7 +95,7 @@ impl<'a> DemoRun<'a> {
         let server = if options.cluster {
             DemoServer::cluster(&folder, &game)?
         } else {
-            DemoServer::alone(&folder, &game, u64::from(options.seed))?
+            DemoServer::standalone(&folder, &game, u64::from(options.seed))?
         };
         Ok(Self {
             options,
