@@ -2,7 +2,7 @@ extends SceneTree
 ## Runs multiplayer tests, with one headless Godot process per player. Exits with code 0 if all
 ## tests pass.
 ##
-##   godot --headless --path . --script res://addons/synced_node/testing/run.gd -- [OPTION...] TEST...
+##   godot --headless --script res://addons/synced_node/testing/run.gd -- [OPTION...] TEST...
 ##
 ## Options: --players=2, --timeout=60 (seconds), --fps=N, and the network conditions of each client:
 ## --round-trip=MSEC, --jitter=MSEC, --loss=PERCENT, --bandwidth=KBPS, --outage=MSEC,
