@@ -7,8 +7,8 @@ use crate::config::RetryPolicy;
 /// A session that was up for this long resets the attempt count.
 pub(crate) const STABLE_AFTER: Micros = Micros::from_secs(5);
 
-/// Exponential backoff with jitter: each wait is between half of its maximum and the maximum, so that the many players who lost one server
-/// do not all reconnect at once.
+/// Exponential backoff with jitter. Each delay is between 50% and 100% of its maximum, so that
+/// players who lose the same server do not all reconnect at once.
 #[derive(Debug)]
 pub(crate) struct Backoff {
     policy: RetryPolicy,
@@ -21,9 +21,9 @@ pub(crate) struct Backoff {
 /// The next attempt to connect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct NextAttempt {
-    /// Counts from 1.
+    /// The attempt number, starting at 1.
     pub(crate) attempt: u32,
-    /// When, in local time.
+    /// The local time of the attempt.
     pub(crate) at: Micros,
 }
 
@@ -38,23 +38,25 @@ impl Backoff {
         }
     }
 
-    /// Changes how long to retry after the loss of a session.
+    /// Sets how long to keep retrying after a connection loss.
     pub(crate) const fn give_up_after(&mut self, span: Micros) {
         self.policy.give_up_after = Some(span);
     }
 
-    /// The session is up.
+    /// Records that the session is up.
     pub(crate) const fn connected(&mut self, now: Micros) {
         self.up_since = Some(now);
     }
 
-    /// When it ends in vain, whatever an attempt is waiting for; `None` since the session was up.
+    /// Returns the time at which to give up, even if an attempt is in progress. Returns `None` if
+    /// the session has come up since the last loss.
     pub(crate) fn gives_up_at(&self) -> Option<Micros> {
         let lost_at = self.lost_at.filter(|_| self.up_since.is_none())?;
         Some(lost_at + self.policy.give_up_after?)
     }
 
-    /// The connection was lost or an attempt failed. `None` when the retry policy allows no further attempt.
+    /// Schedules the next attempt after a lost connection or a failed attempt. Returns `None` if
+    /// the retry policy allows no more attempts.
     pub(crate) fn next_attempt(&mut self, now: Micros) -> Option<NextAttempt> {
         if let Some(since) = self.up_since.take() {
             self.lost_at = None;

@@ -1,15 +1,17 @@
-//! Clock synchronisation: estimates the leader's clock from pings.
+//! Clock synchronization: estimates session time by pinging the server.
 //!
-//! A ping measures the offset between local and session time in each direction. Of the latest measurements the one with the least delay
-//! counts, for each direction separately, and the offset is the midpoint of the two. Its error is half of the difference between the two
-//! minimum one-way delays, however much jitter there is.
+//! Each ping measures the offset between local time and session time in both directions. For each
+//! direction, the recent measurement with the lowest delay is used, and the offset is the midpoint
+//! of the two. The error is half the difference between the two minimum one-way delays, regardless
+//! of jitter.
 //!
-//! The measurements are up to some seconds old, and meanwhile the clocks drift apart. The drift rate is measured over a minute and
-//! compensated.
+//! Measurements can be several seconds old, during which the clocks drift apart. The drift rate is
+//! measured over a minute and compensated.
 //!
-//! Session time never runs backwards. In the first second it jumps ahead to a better estimate; later it slews: it runs a little faster or
-//! slower than the local clock, so that it converges in about [`SLEW_TIME`], by at most [`SLEW_PPM_MAX`]. So the velocity of a hand, which
-//! is measured in session time, is hardly affected.
+//! Session time never runs backwards. During the first second it may jump forward to a better
+//! estimate. After that it slews: it runs up to [`SLEW_PPM_MAX`] faster or slower than the local
+//! clock, and converges in about [`SLEW_TIME`]. Hand velocities, which are measured in session
+//! time, are therefore barely affected.
 
 mod drift;
 
@@ -24,30 +26,31 @@ pub const SLEW_PPM_MAX: u64 = 10_000;
 pub const SLEW_PPM_MIN: u64 = 500;
 /// The time in which session time converges, within the limits of the slew rate.
 pub const SLEW_TIME: Micros = Micros::from_secs(2);
-/// For this long after the start, pings are frequent and session time may jump ahead.
+/// The length of the initial phase, in which pings are frequent and session time may jump forward.
 pub const BURST: Micros = Micros::from_secs(1);
-/// The interval between pings at the start.
+/// The ping interval during the initial phase.
 pub const PING_INTERVAL_BURST: Micros = Micros::from_millis(50);
-/// The interval between pings afterwards, if there was jitter lately: then the minimum of many samples is needed.
+/// The ping interval after recent jitter, when more samples are needed to find the minimum delay.
 pub const PING_INTERVAL_JITTER: Micros = Micros::from_millis(125);
-/// The interval between pings without jitter.
+/// The ping interval when there is no jitter.
 pub const PING_INTERVAL: Micros = Micros::from_millis(500);
-/// A round trip counts as jitter when it takes this much longer than the quickest.
+/// A round trip counts as jitter if it exceeds the fastest round trip by this much.
 pub const JITTER_MIN: Micros = Micros(1_000);
-/// On later connections session time slews over smaller differences than this, even at the start: as much as [`SLEW_PPM_MAX`] corrects in
-/// [`SLEW_TIME`].
+/// After a reconnection, session time slews instead of jumping if the difference is smaller than
+/// this. It is the amount that [`SLEW_PPM_MAX`] corrects in [`SLEW_TIME`].
 pub const JUMP_MIN: Micros = Micros(SLEW_TIME.0 * SLEW_PPM_MAX / 1_000_000);
-/// A smaller change of the offset is not reported, in microseconds.
+/// The smallest offset change that is reported, in microseconds.
 pub const REPORT_STEP_US: u64 = 100;
 
-/// The maximum age of a measurement: in this time two clocks that differ by 20 ppm drift apart by 160 us.
+/// The maximum age of a measurement. In this time, two clocks that differ by 20 ppm drift apart by
+/// 160 µs.
 const SAMPLE_AGE_MAX: Micros = Micros::from_secs(8);
-/// How many measurements the minimum is taken of.
+/// The number of measurements over which the minimum is taken.
 const WINDOW: usize = 64;
-/// How many pings may be unanswered; a pong to an older one is ignored.
+/// The maximum number of outstanding pings. Pongs for older pings are ignored.
 const PINGS_REMEMBERED: usize = 32;
 
-/// The client's side of the clock synchronisation.
+/// The client's side of the clock synchronization.
 #[derive(Debug)]
 pub struct ClockSync {
     slew: OffsetSlew,
@@ -55,15 +58,16 @@ pub struct ClockSync {
     pings: Ring<Micros, PINGS_REMEMBERED>,
     drift: DriftEstimator,
     started_at: Micros,
-    /// Whether session time may jump ahead to an estimate at the start.
+    /// Whether session time may jump forward during the initial phase.
     may_jump: bool,
     next_ping_at: Micros,
-    /// When a round trip with jitter was seen last.
+    /// The time of the most recent round trip with jitter.
     jitter_seen_at: Option<Micros>,
     last_reported: Option<ClockEstimate>,
 }
 
-/// The apparent one-way delays of one ping: the clocks' offset is added to the one and subtracted from the other.
+/// The apparent one-way delays of a ping. The clock offset is added to the forward delay and
+/// subtracted from the return delay.
 #[derive(Debug, Clone, Copy, PartialEq)]
 struct PingSample {
     /// Local time of the pong.
@@ -73,7 +77,8 @@ struct PingSample {
 }
 
 impl ClockSync {
-    /// Starts with the leader's `session_time` from a message that arrived `now`. That is behind by the message's one-way delay.
+    /// Starts from the `session_time` in a message that arrived at `now`. This initial estimate
+    /// lags by the message's one-way delay.
     #[must_use]
     pub fn new(now: Micros, session_time: Micros) -> Self {
         Self {
@@ -89,8 +94,9 @@ impl ClockSync {
         }
     }
 
-    /// Measures anew over another connection, perhaps to another leader. Session time continues, since a new leader takes it over from the
-    /// one before; it jumps only if the new leader's is ahead by more than [`JUMP_MIN`].
+    /// Restarts the measurement on a new connection, possibly to another server. Session time is
+    /// continuous across servers, so it only jumps if the new server is ahead by more than
+    /// [`JUMP_MIN`].
     pub fn restart(&mut self, now: Micros, session_time: Micros) {
         let heard = session_time.offset_from(now);
         self.samples = Ring::default();
@@ -110,7 +116,7 @@ impl ClockSync {
         local.shifted(self.slew.offset_at(local))
     }
 
-    /// The time to put into a ping, if one is due.
+    /// Returns the timestamp for the next ping, if a ping is due.
     pub fn poll_ping(&mut self, now: Micros) -> Option<Micros> {
         if now < self.next_ping_at {
             return None;
@@ -120,13 +126,14 @@ impl ClockSync {
         Some(now)
     }
 
-    /// Makes a ping due at once; returns the time within which it is usually answered, if that is known.
+    /// Schedules an immediate ping, and returns the expected round-trip time if it is known.
     pub fn ping_now(&mut self, now: Micros) -> Option<Micros> {
         self.next_ping_at = now;
         Some(self.best(now)?.round_trip())
     }
 
-    /// Handles a pong. Returns `false` if it answers no recent ping or contradicts itself.
+    /// Handles a pong. Returns `false` if it matches no recent ping or its timestamps are
+    /// inconsistent.
     pub fn handle_pong(&mut self, now: Micros, pong: &Pong) -> bool {
         let Some(sample) = measure(now, pong) else {
             return false;
@@ -139,7 +146,7 @@ impl ClockSync {
             if sample.round_trip() > best.round_trip() + JITTER_MIN {
                 self.jitter_seen_at = Some(now);
             }
-            // Until the window is full, its minimum is not final.
+            // The minimum is not reliable until the window is full.
             if now.since(self.started_at) >= SAMPLE_AGE_MAX {
                 self.drift.learn(now, best.offset_us());
             }
@@ -148,7 +155,7 @@ impl ClockSync {
         true
     }
 
-    /// The estimate, if it has changed enough since it was reported.
+    /// Returns the estimate if it has changed significantly since it was last reported.
     pub fn poll_estimate(&mut self, now: Micros) -> Option<ClockEstimate> {
         let estimate = ClockEstimate {
             offset_us: self.slew.offset_at(now),
@@ -164,7 +171,7 @@ impl ClockSync {
         Some(estimate)
     }
 
-    /// When to poll next.
+    /// Returns the time of the next poll.
     #[must_use]
     pub fn poll_deadline(&self, now: Micros) -> Micros {
         if self.slew.offset_at(now) == self.slew.target_us {
@@ -187,7 +194,7 @@ impl ClockSync {
         }
     }
 
-    /// The minimum delay of each direction, with the drift since its measurement compensated.
+    /// Returns the minimum delay in each direction, corrected for the drift since it was measured.
     fn best(&self, now: Micros) -> Option<PingSample> {
         let lately = || {
             let samples = self.samples.iter();
@@ -212,7 +219,7 @@ impl ClockSync {
         self.slew = if young && may_jump && target_us > offset_us {
             OffsetSlew::constant(now, target_us)
         } else if young && !self.may_jump && best.allows(offset_us) {
-            // The few measurements so far agree with the better estimate from before.
+            // The few new measurements are consistent with the previous, more accurate estimate.
             OffsetSlew::constant(now, offset_us)
         } else {
             OffsetSlew::slewing(now, offset_us, target_us)
@@ -220,7 +227,7 @@ impl ClockSync {
     }
 }
 
-/// The offset over time: from one value it slews to another at a constant rate.
+/// The offset as a function of time. It slews from one value to another at a constant rate.
 #[derive(Debug, Clone, Copy)]
 struct OffsetSlew {
     from: Micros,
@@ -277,14 +284,15 @@ const fn is_far_ahead(target_us: i64, offset_us: i64) -> bool {
     target_us.saturating_sub(offset_us) > JUMP_MIN.0.cast_signed()
 }
 
-/// NTP's on-wire protocol (RFC 5905, section 8), with separate delays for the two directions. `None` if the pong contradicts itself.
+/// Implements NTP's on-wire protocol (RFC 5905, section 8), with a separate delay for each
+/// direction. Returns `None` if the pong's timestamps are inconsistent.
 fn measure(now: Micros, pong: &Pong) -> Option<PingSample> {
     let way = |from: Micros, to: Micros| i64::try_from(i128::from(to.0) - i128::from(from.0)).ok();
     let forward_us = way(pong.ping_sent_at, pong.received_at)?;
     let return_us = way(pong.sent_at, now)?;
     let at_leader = pong.sent_at.0.checked_sub(pong.received_at.0);
     let round_trip = forward_us.checked_add(return_us).filter(|trip| *trip >= 0);
-    // So that no difference of two delays overflows.
+    // Ensure that the difference between two delays cannot overflow.
     let is_sane = |way: i64| way.unsigned_abs() <= i64::MAX.unsigned_abs() / 4;
     let is_valid =
         at_leader.is_some() && round_trip.is_some() && is_sane(forward_us) && is_sane(return_us);
@@ -327,7 +335,7 @@ impl<T: Copy + PartialEq, const N: usize> Ring<T, N> {
         self.items.iter().flatten()
     }
 
-    /// Removes an item; returns whether it was there.
+    /// Removes an item, and returns whether it was present.
     fn forget(&mut self, item: &T) -> bool {
         let index = self
             .items

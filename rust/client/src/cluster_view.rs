@@ -1,4 +1,4 @@
-//! What this client knows of the cluster: the servers, the term and the leader.
+//! The client's view of the cluster: the servers, the term and the leader.
 
 use synced_protocol::{
     id::{ServerId, Term},
@@ -6,7 +6,8 @@ use synced_protocol::{
     message::{Leader, ServerEntry},
 };
 
-/// Keeps the latest information, whichever server sent it. The list of servers is empty with a single server.
+/// Keeps the most recent cluster status from any server. The server list is empty for a standalone
+/// server.
 #[derive(Debug, Default)]
 pub(crate) struct ClusterView {
     term: Term,
@@ -16,12 +17,12 @@ pub(crate) struct ClusterView {
     is_list_new: bool,
 }
 
-/// What a `Leader` message changed.
+/// The result of handling a `Leader` message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LeaderUpdate {
-    /// It is from an earlier term.
+    /// The message is from an earlier term.
     Stale,
-    /// It contains nothing new.
+    /// The message contains nothing new.
     Unchanged,
     /// The term or the leader has changed.
     Changed,
@@ -53,17 +54,18 @@ impl ClusterView {
         self.leader
     }
 
-    /// The connection to a server is lost: if it leads, others will say so.
+    /// Handles a lost connection to a server. If that server was the leader, the leader is unknown
+    /// until another server reports it.
     pub(crate) fn lost(&mut self, server: ServerId) {
         self.leader = self.leader.filter(|leader| *leader != server);
     }
 
-    /// The likeliest next leader first.
+    /// The servers, with the most likely next leader first.
     pub(crate) fn servers(&self) -> &[ServerEntry] {
         &self.servers
     }
 
-    /// The address for players.
+    /// Returns the address at which a server accepts clients.
     pub(crate) fn address(&self, server: ServerId) -> Option<&str> {
         let entry = self.servers.iter().find(|entry| entry.server == server)?;
         Some(&entry.address)
@@ -79,7 +81,7 @@ impl ClusterView {
         self.address(server).is_some()
     }
 
-    /// A server's index in the list; one that is not listed ranks last.
+    /// Returns a server's index in the list. Unlisted servers rank last.
     pub(crate) fn rank(&self, server: Option<ServerId>) -> usize {
         let mut servers = self.servers.iter();
         let index = servers.position(|entry| Some(entry.server) == server);
@@ -94,8 +96,8 @@ impl ClusterView {
         }
     }
 
-    /// A term has at most one leader. A server that does not know it yet does not contradict one that does; only the leader itself can
-    /// revoke it.
+    /// A term has at most one leader. A message from a server that does not know the leader yet
+    /// does not clear it. Only the leader itself can revoke its leadership within a term.
     fn resolve_leader(&self, message: &Leader) -> Option<ServerId> {
         let is_new = message.term > self.term || self.leader.is_none();
         let is_from_leader =

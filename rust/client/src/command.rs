@@ -12,10 +12,11 @@ use crate::{feed::TrackerFeed, teleport::TeleportMark};
 /// A command from the game to the session.
 #[derive(Debug)]
 pub enum SessionCommand {
-    /// Propose a transaction. The game numbers its proposals itself, from 1 after each
-    /// [`SessionEvent::Joined`](crate::event::SessionEvent::Joined) that is not resumed, so that it can show the outcome before any answer.
+    /// Propose a transaction. The game assigns sequence numbers itself, so that it can apply the
+    /// change before the server responds. Numbering restarts at 1 after each
+    /// [`SessionEvent::Joined`](crate::event::SessionEvent::Joined) that is not a resume.
     Propose {
-        /// One more than that of the proposal before.
+        /// The sequence number, which is one more than that of the previous proposal.
         seq: ClientSeq,
         /// The transaction.
         transaction: Box<Transaction>,
@@ -26,23 +27,24 @@ pub enum SessionCommand {
         node: NodeId,
         /// The property.
         property: PropertyId,
-        /// When it changed, in local time.
+        /// The local time of the change.
         at: Micros,
         /// The last teleport of the node.
         mark: TeleportMark,
         /// The value.
         value: Value,
     },
-    /// Stop sending live values of a node: it came to rest, was despawned, or changed its owner.
+    /// Stop sending a node's live values, because it came to rest, was despawned or changed owner.
     ForgetLive {
         /// The node.
         node: NodeId,
     },
-    /// Send the samples of a tracked controller of this player. All times in them are local.
+    /// Send the samples of one of this player's tracked controllers. Their timestamps are in local
+    /// time.
     AttachTracker {
         /// The node that follows the controller.
         node: NodeId,
-        /// Where the capture thread puts its samples.
+        /// The ring buffers that the capture thread writes to.
         feed: TrackerFeed,
     },
     /// Stop sending samples for this node.
@@ -50,15 +52,16 @@ pub enum SessionCommand {
         /// The node.
         node: NodeId,
     },
-    /// Subscribe to the live data of a node, or unsubscribe. All nodes are subscribed at first.
+    /// Subscribe to or unsubscribe from a node's live data. Players are subscribed to all nodes by
+    /// default.
     Interest {
         /// The node.
         node: NodeId,
-        /// Whether to receive its live data.
+        /// Whether to receive the node's live data.
         wanted: bool,
     },
-    /// The game's frame has ended: no further commands follow before the next one.
+    /// The game's frame has ended. No more commands follow until the next frame.
     EndFrame,
-    /// Leave the session for good.
+    /// Leave the session permanently.
     Leave,
 }

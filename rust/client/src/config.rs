@@ -13,29 +13,30 @@ use crate::limits::{
 /// Configuration of a session.
 #[derive(Debug, Clone)]
 pub struct SessionConfig {
-    /// The game; the server must run the same one.
+    /// The game and its version, which must match the server's.
     pub game: Game,
     /// The player's name.
     pub player_name: String,
-    /// Says who the player is, for a server that wants to know.
+    /// The token that authenticates the player, if the server requires authentication.
     pub token: SignedToken,
     /// The secret that identifies the player who hosts the server.
     pub host_token: Option<ResumeToken>,
-    /// How live data is sent.
+    /// Settings for sending live data.
     pub live: LiveConfig,
-    /// How other players' live data is shown.
+    /// Settings for playing out other players' live data.
     pub playout: PlayoutConfig,
-    /// What happens when the connection is lost or cannot be established.
+    /// The policy for retrying after a lost or failed connection.
     pub retry: RetryPolicy,
-    /// How many idle connections to servers other than the leader are kept as hot standbys. At most
+    /// The number of idle connections to other servers that are kept as hot standbys, at most
     /// [`STANDBY_CONNECTIONS_MAX`](crate::limits::STANDBY_CONNECTIONS_MAX).
     pub standby_connections: usize,
-    /// The handshake fails when the server sends nothing for this long, until the whole snapshot has arrived.
+    /// The handshake fails if the server is silent for this long before the whole snapshot has
+    /// arrived.
     pub handshake_timeout: Micros,
 }
 
 impl SessionConfig {
-    /// A configuration with all defaults.
+    /// Creates a configuration with default settings.
     #[must_use]
     pub fn new(game: Game, player_name: impl Into<String>) -> Self {
         Self {
@@ -52,32 +53,41 @@ impl SessionConfig {
     }
 }
 
-/// How live data is sent.
+/// Settings for sending live data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LiveConfig {
-    /// The longest that a change waits for others to share its datagram. Also the interval between datagrams with samples. Clamped to
-    /// [`BATCH_INTERVAL_MIN`] and [`BATCH_INTERVAL_MAX`].
+    /// The maximum time for which changes are batched before they are sent. This is also the
+    /// interval between datagrams with samples. Clamped between [`BATCH_INTERVAL_MIN`] and
+    /// [`BATCH_INTERVAL_MAX`].
     pub send_interval: Micros,
-    /// When this many properties have changed, a datagram is sent at once.
+    /// A datagram is sent immediately once this many properties have changed.
     pub send_at_once_changes: usize,
-    /// The maximum bytes of live datagrams per second. Near it, samples are repeated less often; what does not fit waits, the oldest first.
+    /// The bandwidth limit for live datagrams, in bytes per second. Near the limit, redundancy is
+    /// reduced. Data that exceeds it is queued and sent oldest first.
     pub bytes_per_second_max: u32,
-    /// How many of the previous batches each datagram repeats at least: so many lost datagrams in a row lose no sample. With
-    /// [`Self::thinning`], repeated samples that the receiver can interpolate are left out too. At most [`REDUNDANCY_MAX`].
+    /// The minimum number of previous batches that each datagram repeats, at most
+    /// [`REDUNDANCY_MAX`]. This many consecutive datagrams can be lost without losing a sample.
+    /// With [`Self::thinning`], repeated samples that the receiver can interpolate are also
+    /// omitted.
     pub redundancy_min: u8,
-    /// How many previous batches are repeated at most, when many datagrams are lost. At most [`REDUNDANCY_MAX`].
+    /// The maximum number of previous batches to repeat under heavy packet loss, at most
+    /// [`REDUNDANCY_MAX`].
     pub redundancy_max: u8,
-    /// The precision of live `Vector3`, `Quaternion`, `Basis` and `Transform3D` values. Each coordinate is within the preset's position
-    /// error, each axis within its orientation error and 1/5000 of the axis's length. Values beyond its range (1 km for the finest preset)
-    /// are sent exactly, as everything is with `None`. When a value comes to rest, it is confirmed exactly.
+    /// The precision of live `Vector3`, `Quaternion`, `Basis` and `Transform3D` values, or `None`
+    /// to send all values exactly.
+    ///
+    /// Each coordinate is within the preset's position error. Each axis is within the preset's
+    /// orientation error, and its length is accurate to 1/5000. Values outside the preset's range
+    /// (1 km for the finest preset) are sent exactly. When a value comes to rest, its exact value
+    /// is confirmed.
     pub precision: Option<Precision>,
-    /// Whether samples are left out that the receiver can interpolate within the precision, and within the sensor's noise while the
-    /// controller rests.
+    /// Whether to omit samples that the receiver can interpolate within the precision. While the
+    /// controller is at rest, the tolerance also includes sensor noise.
     pub thinning: bool,
 }
 
 impl LiveConfig {
-    /// Clamps every number to its limits.
+    /// Clamps every setting to its valid range.
     #[must_use]
     pub fn within_limits(self) -> Self {
         let redundancy_max = self.redundancy_max.min(REDUNDANCY_MAX);
@@ -124,23 +134,24 @@ impl Default for PlayoutConfig {
     }
 }
 
-/// When to reconnect.
+/// The policy for reconnecting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RetryPolicy {
     /// Whether to retry when the first connection fails.
     pub first_connect: bool,
-    /// Whether to reconnect after the loss of a session that was up. A change of leader that takes at most
-    /// [`FAILOVER_GRACE`](crate::limits::FAILOVER_GRACE) is no loss.
+    /// Whether to reconnect after an established session loses its connection. A failover that
+    /// completes within [`FAILOVER_GRACE`](crate::limits::FAILOVER_GRACE) does not count as a loss.
     pub reconnect: bool,
-    /// The maximum wait before the first attempt; it doubles with each further one.
+    /// The maximum delay before the first attempt. It doubles with each further attempt.
     pub initial: Micros,
-    /// The maximum wait before any attempt.
+    /// The maximum delay before any attempt.
     pub max: Micros,
-    /// The maximum number of attempts in a row; `None` for no limit.
+    /// The maximum number of consecutive attempts, or `None` for no limit.
     pub attempts_max: Option<u32>,
-    /// How long to retry after the loss of a session, however short it was; `None` for ever.
+    /// How long to keep retrying after each connection loss, or `None` to retry forever.
     pub give_up_after: Option<Micros>,
-    /// The same where the server runs in a player's game, which is not started again.
+    /// Replaces `give_up_after` when a player hosts the server, because such a server does not
+    /// restart.
     pub give_up_host_after: Micros,
 }
 

@@ -1,4 +1,4 @@
-//! The connections of a session: one to play over, and hot standbys in case that its server fails.
+//! The connections of a session: one active connection, and hot standbys in case its server fails.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,11 +37,12 @@ pub(crate) struct ServerConnection {
     /// The server at its other end, if known.
     pub(crate) server: Option<ServerId>,
     pub(crate) is_up: bool,
-    /// How many hellos await a welcome. Some of them may have been answered by a `Leader` message, which servers also send unasked.
+    /// The number of hellos that await a welcome. A `Leader` message may have answered some of
+    /// them, but servers also send that message unprompted.
     pub(crate) pending_hellos: u32,
-    /// Whether the server has said last that it serves players.
+    /// Whether the server's latest status said that it accepts players.
     pub(crate) serves: bool,
-    /// When the server must have answered; `None` leaves that to the driver's timeout.
+    /// The deadline for the server's response, or `None` to rely on the driver's timeout.
     pub(crate) deadline: Option<Micros>,
     /// Whether the first frame, which begins with the preface, was sent.
     has_sent: bool,
@@ -74,12 +75,12 @@ impl Connections {
         self.open.get_mut(&connection)
     }
 
-    /// In the order of their opening.
+    /// Iterates over the connections in the order in which they were opened.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (ConnectionId, &ServerConnection)> {
         self.open.iter().map(|(id, entry)| (*id, entry))
     }
 
-    /// Handles a welcome; returns whether a hello was pending.
+    /// Handles a welcome, and returns whether a hello was pending.
     pub(crate) fn welcomed(&mut self, connection: ConnectionId) -> bool {
         let entry = self.open.get_mut(&connection);
         let Some(entry) = entry.filter(|entry| entry.pending_hellos > 0) else {
@@ -96,13 +97,13 @@ impl Connections {
         found.map(|(id, _)| id)
     }
 
-    /// Removes a closed connection. `None` if this client had closed it.
+    /// Removes a closed connection. Returns `None` if this client closed it.
     pub(crate) fn remove(&mut self, connection: ConnectionId) -> Option<ServerConnection> {
         self.closing.remove(&connection);
         self.open.remove(&connection)
     }
 
-    /// Marks a connection as closed by this client; returns `false` if it was already.
+    /// Marks a connection as closed by this client. Returns `false` if it was already marked.
     pub(crate) fn close(&mut self, connection: ConnectionId) -> bool {
         self.open.remove(&connection);
         self.closing.insert(connection)
@@ -138,7 +139,7 @@ impl Connections {
         }
     }
 
-    /// Decodes a frame; the first one of a connection begins with the preface.
+    /// Decodes a frame. The first frame of a connection begins with the preface.
     pub(crate) fn decode(
         &mut self,
         connection: ConnectionId,

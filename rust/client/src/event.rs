@@ -14,52 +14,57 @@ use synced_protocol::{
 
 use crate::stats::ClientStats;
 
-/// An event from the session to the game. Changes up to a [`SessionEvent::CommitEnd`] belong to one commit and are applied in one frame.
+/// An event from the session to the game. Changes up to a [`SessionEvent::CommitEnd`] belong to one
+/// commit and are applied in one frame.
 #[derive(Debug)]
 pub enum SessionEvent {
-    /// The server has accepted this player. The world as of the join follows, then [`SessionEvent::Joined`].
+    /// The server has accepted this player. Events for the current world follow, then
+    /// [`SessionEvent::Joined`].
     Welcomed(PlayerId),
-    /// The session is up. The world was sent before this.
+    /// The session is up. The preceding events contained the whole world.
     Joined(Joined),
-    /// Another server serves this player. Also sent when the session comes up. The world stays as it is.
+    /// The client is now connected to a different server. Also sent when the session comes up. The
+    /// world is unaffected.
     ServerChanged {
-        /// The server; 0 is a single one.
+        /// The server, or 0 for a standalone server.
         server: ServerId,
-        /// The term of the cluster's leader, whoever that is.
+        /// The cluster's current Raft term.
         term: Term,
     },
-    /// The list of servers has changed; the likeliest next leader is first. Not sent with a single server.
+    /// The server list has changed. The most likely next leader is first. Not sent for a standalone
+    /// server.
     Servers(Vec<ServerEntry>),
-    /// The connection is lost and no other server took over at once; the session will reconnect.
+    /// The connection was lost and no other server took over in time. The session will try to
+    /// reconnect.
     Reconnecting {
-        /// The number of the attempt, from 1.
+        /// The attempt number, starting at 1.
         attempt: u32,
-        /// Why the connection ended, or the last attempt failed.
+        /// The reason why the connection closed or the last attempt failed.
         reason: CloseReason,
     },
-    /// The session has ended for good.
+    /// The session has ended permanently.
     Ended(EndReason),
-    /// A better estimate of the leader's clock.
+    /// The estimate of session time has changed.
     Clock(ClockEstimate),
 
     /// A node was spawned.
     Spawned(Box<SpawnedNode>),
-    /// A node was despawned, with all below it.
+    /// A node and its descendants were despawned.
     Despawned {
-        /// The topmost node.
+        /// The root of the subtree to remove.
         node: NodeId,
     },
-    /// The scene of these nodes has ended for the player who hosts, or the operator has repaired it. What all scenes have begins anew, even
-    /// what was despawned, and the rest is gone.
+    /// The host has unloaded the scene of these nodes, or an operator has repaired it. Authored
+    /// nodes are reset, even if they were despawned, and spawned nodes are removed.
     SceneEnded {
-        /// Nodes of it, each with all below it. Some may be unknown.
+        /// The roots of the affected subtrees. Some may be unknown to the game.
         nodes: Vec<NodeId>,
     },
     /// A node was reparented.
     Reparented {
         /// The node.
         node: NodeId,
-        /// Its new parent.
+        /// The new parent.
         parent: Box<ParentRef>,
     },
     /// A node was moved out of a carrier that is despawned by the same commit. Its values are still
@@ -67,7 +72,7 @@ pub enum SessionEvent {
     Detached {
         /// The node.
         node: NodeId,
-        /// Its new parent.
+        /// The new parent.
         parent: Box<ParentRef>,
     },
     /// A property has a new confirmed value.
@@ -90,20 +95,20 @@ pub enum SessionEvent {
         /// The new owner.
         to: PlayerId,
     },
-    /// Another player simulates a physics body that nobody owns, or nobody does.
+    /// The simulation authority of an unowned physics body changed.
     SimulatorChanged {
         /// The body.
         node: NodeId,
-        /// Who does now.
+        /// The new simulator.
         to: Simulator,
     },
-    /// Call a method.
+    /// A remote procedure call that the game must run.
     Called(Box<MethodCall>),
     /// A player joined.
     PlayerJoined(PlayerEntry),
-    /// A player left for good.
+    /// A player left permanently.
     PlayerLeft(PlayerId),
-    /// The end of a commit, to which all changes since the last one belong.
+    /// The end of a commit. All changes since the previous `CommitEnd` belong to it.
     CommitEnd(CommitEnd),
     /// The game's rules will probably confirm this value instead of the one that was proposed.
     PredictedValue {
@@ -116,36 +121,39 @@ pub enum SessionEvent {
         /// The value to show until the proposal is decided.
         value: Value,
     },
-    /// A proposal of this player was rejected, or will be according to the game's rules here. If those were wrong, a
-    /// [`CommitEnd`](Self::CommitEnd) with its number follows all the same.
+    /// One of this player's proposals was rejected, or the local copy of the game's rules predicts
+    /// that it will be. If the prediction is wrong, a [`CommitEnd`](Self::CommitEnd) with the same
+    /// sequence number follows.
     Rejected {
-        /// Its number.
+        /// The proposal's sequence number.
         seq: ClientSeq,
-        /// Why.
+        /// The reason.
         reason: Rejection,
     },
 
-    /// This player has resumed after more commits than the server keeps. Their result was sent before as one commit, without their calls.
+    /// The client missed more commits than the server buffers. The preceding commit contained their
+    /// combined result, but their calls are lost.
     CommitsSkipped,
-    /// A proposal of this player was decided while the connection was lost, and its outcome is unknown. The world that was sent before
-    /// includes it, if it was confirmed.
+    /// One of this player's proposals was decided while the client was disconnected, and its
+    /// outcome is unknown. If it was confirmed, the preceding events already include its changes.
     OutcomeUnknown {
-        /// Its number.
+        /// The proposal's sequence number.
         seq: ClientSeq,
     },
 
-    /// A live value from a node's owner. Never older than the one before.
+    /// A live value from a node's owner. It is never older than the previous value.
     LiveValue {
         /// The node.
         node: NodeId,
         /// The property.
         property: PropertyId,
-        /// When the owner set it, in session time.
+        /// The time at which the owner set the value, in session time.
         stamp: Micros,
         /// The value.
         value: Value,
     },
-    /// A sample of another player's controller. Each is sent once; a late one arrives after newer ones.
+    /// A sample of another player's controller. Each sample is emitted once, but a late sample may
+    /// follow newer samples.
     Input {
         /// The node.
         node: NodeId,
@@ -166,8 +174,8 @@ pub enum SessionEvent {
         /// The newest joints.
         joints: Box<HandJoints>,
     },
-    /// The playout delay for another player's live data: how far in the past to show it, so that most of it has arrived in time. Sent when
-    /// it has changed noticeably.
+    /// The playout delay for another player's live data changed noticeably. The game shows that
+    /// player's data this far in the past, so that most of it arrives in time.
     PlayoutDelay {
         /// The player.
         player: PlayerId,
@@ -179,7 +187,7 @@ pub enum SessionEvent {
 }
 
 impl SessionEvent {
-    /// Whether it belongs to a commit, which ends with [`SessionEvent::CommitEnd`].
+    /// Whether the event belongs to a commit, which ends with [`SessionEvent::CommitEnd`].
     #[must_use]
     pub const fn is_part_of_commit(&self) -> bool {
         matches!(
@@ -204,7 +212,7 @@ impl SessionEvent {
 pub struct Joined {
     /// This player's id.
     pub player: PlayerId,
-    /// Whether the player has reconnected; pending proposals stay pending then.
+    /// Whether the player reconnected. If so, pending proposals remain pending.
     pub resumed: bool,
     /// The counter of the player's last spawned node.
     pub last_spawn_counter: u32,
@@ -221,7 +229,8 @@ pub enum EndReason {
     Refused(Refusal),
     /// The connection failed or was closed, and is not retried.
     Closed(CloseReason),
-    /// The session could not be resumed: the player was away for too long, or the server has restarted without its state.
+    /// The session could not be resumed: the player was away for too long, or the server has
+    /// restarted without its state.
     Expired,
 }
 
@@ -232,7 +241,7 @@ pub struct SpawnedNode {
     pub spawn: Spawn,
     /// The version of each property.
     pub versions: Vec<LogIndex>,
-    /// Who simulates it, if it is a physics body that nobody owns.
+    /// The player who simulates the node, if it is an unowned physics body.
     pub simulator: Simulator,
 }
 
@@ -245,7 +254,7 @@ pub struct MethodCall {
     pub method: String,
     /// The arguments.
     pub arguments: Vec<Value>,
-    /// The player who called it.
+    /// The player who made the call.
     pub caller: PlayerId,
 }
 
@@ -254,15 +263,15 @@ pub struct MethodCall {
 pub struct CommitEnd {
     /// The commit's log index.
     pub log_index: LogIndex,
-    /// When the leader ordered it.
+    /// The time at which the leader appended the entry.
     pub hlc: HlcTimestamp,
-    /// The number of this player's own proposal, if it was one.
+    /// The sequence number of the proposal, if this player proposed the commit.
     pub own: Option<ClientSeq>,
-    /// When its frame arrived, in local time.
+    /// The local time at which the commit arrived.
     pub received_at: Micros,
 }
 
-/// The estimate of the leader's clock.
+/// An estimate of the offset between local time and session time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct ClockEstimate {
     /// Session time minus local time, in microseconds.

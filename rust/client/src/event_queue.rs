@@ -1,4 +1,4 @@
-//! The events that wait for the game, with the memory that they take.
+//! The queue of events for the game, with memory accounting.
 
 use std::collections::VecDeque;
 
@@ -15,7 +15,7 @@ use crate::{
     },
 };
 
-/// Events in their order.
+/// A FIFO queue of events.
 #[derive(Debug, Default)]
 pub(crate) struct EventQueue {
     events: VecDeque<SessionEvent>,
@@ -43,21 +43,23 @@ impl EventQueue {
         self.len() > QUEUED_EVENTS_MAX || self.memory_bytes > QUEUED_EVENTS_MEMORY_MAX
     }
 
-    /// Whether live data of a datagram is queued. Later data replaces what is dropped.
+    /// Whether the queue has room for live data from a datagram. Later data replaces any that is
+    /// dropped.
     pub(crate) fn takes_live(&self) -> bool {
         self.len() < QUEUED_EVENTS_LIVE_MAX && self.memory_bytes < QUEUED_EVENTS_LIVE_MEMORY_MAX
     }
 
-    /// Whether live data of a snapshot is queued, which follows the events of a whole world.
+    /// Whether the queue has room for live data from a snapshot. The threshold is higher, because
+    /// the events for a whole world are already queued.
     pub(crate) fn takes_snapshot_live(&self) -> bool {
         self.len() < QUEUED_EVENTS_MAX / 2 && self.memory_bytes < QUEUED_EVENTS_MEMORY_MAX / 4 * 3
     }
 }
 
-/// The [memory](synced_protocol::memory) that an event counts, in bytes.
+/// Returns an event's [memory](synced_protocol::memory) cost, in bytes.
 pub(crate) fn memory_bytes(event: &SessionEvent) -> usize {
     let content = match event {
-        // Their slots are part of the event.
+        // The inline part of the value is already counted in the size of the event.
         SessionEvent::PropertySet { value, .. }
         | SessionEvent::PredictedValue { value, .. }
         | SessionEvent::LiveValue { value, .. } => value.memory_bytes() - size_of::<Value>(),

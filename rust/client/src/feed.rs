@@ -5,22 +5,22 @@ use std::fmt;
 use rtrb::{Consumer, RingBuffer};
 use synced_protocol::input::{HandJoints, InputFrame, Pose, Precision};
 
-/// The consuming ends of a capture thread's ring buffers. All times in them are local.
+/// The consumer ends of a capture thread's ring buffers. All timestamps are in local time.
 ///
 /// The feed ends when the capture thread drops the producer of `samples`.
 pub struct TrackerFeed {
     /// Grip poses with velocities, buttons and axes.
     pub samples: Consumer<InputFrame>,
-    /// Aim poses relative to the grip pose; only the newest counts.
+    /// Aim poses relative to the grip pose. Only the newest pose is used.
     pub aim: Consumer<Pose>,
-    /// Joints of the hand; only the newest count.
+    /// Hand joints. Only the newest set is used.
     pub joints: Consumer<HandJoints>,
     /// The precision of the samples on the wire.
     pub precision: Precision,
 }
 
 impl TrackerFeed {
-    /// A feed of samples alone, in the default precision.
+    /// Creates a feed with only samples, at the default precision.
     #[must_use]
     pub fn new(samples: Consumer<InputFrame>) -> Self {
         Self {

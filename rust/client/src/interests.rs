@@ -1,4 +1,4 @@
-//! Interest management: which nodes' live data this player does not want to receive.
+//! Interest management: tracks the nodes whose live data this player has unsubscribed from.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,8 @@ use synced_protocol::{
 
 use crate::limits::{INTEREST_BURST_MAX, INTERESTS_PER_SECOND_MAX};
 
-/// Unsubscribed nodes, and changes that the leader does not know yet. Everything is sent again on each new connection.
+/// The unsubscribed nodes, and the changes that have not been sent to the server yet. The whole set
+/// is resent on each new connection.
 #[derive(Debug)]
 pub(crate) struct Interests {
     unwanted: BTreeSet<NodeId>,
@@ -34,7 +35,8 @@ impl Default for Interests {
 }
 
 impl Interests {
-    /// Beyond [`MAX_UNWANTED_NODES`] a node stays subscribed: the leader would ignore the message too.
+    /// Once [`MAX_UNWANTED_NODES`] is reached, further nodes stay subscribed, because the server
+    /// would ignore the message.
     pub(crate) fn set(&mut self, node: NodeId, wanted: bool) {
         let changed = if wanted {
             self.unwanted.remove(&node)
@@ -46,7 +48,7 @@ impl Interests {
         }
     }
 
-    /// The node was despawned; the leader has forgotten it too.
+    /// Removes a despawned node. The server does the same.
     pub(crate) fn forget(&mut self, node: NodeId) {
         self.unwanted.remove(&node);
         self.unsent.remove(&node);
@@ -57,13 +59,13 @@ impl Interests {
         self.unsent.retain(|node| keep(*node));
     }
 
-    /// A new connection is up: all nodes are subscribed at first.
+    /// Handles a new connection, on which all nodes start out subscribed.
     pub(crate) fn connected(&mut self) {
         self.unsent.clone_from(&self.unwanted);
         self.rate_limit = new_rate_limit();
     }
 
-    /// The next message for the leader.
+    /// Returns the next message for the server.
     pub(crate) fn poll_frame(&mut self, now: Micros) -> Option<Bytes> {
         if self.unsent.is_empty() || !self.rate_limit.has(now, 1) {
             return None;

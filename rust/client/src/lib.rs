@@ -1,17 +1,17 @@
 //! The client's logic for one player, without I/O.
 //!
-//! A [`Session`] handles network events and the game's commands, and returns data to send and events for the game. [`session_channel()`]
-//! connects the game's thread to the network's thread.
+//! A [`Session`] handles network events and the game's commands, and returns data to send and
+//! events for the game. [`session_channel()`] connects the game's thread to the network's thread.
 //!
 //! | module | content |
 //! |---|---|
 //! | [`session`] | handshake, snapshot, commits, failover and reconnection |
-//! | [`command`], [`event`] | from the game to the session, and back |
-//! | [`mod@session_channel`] | carries both between two threads without blocking the game |
+//! | [`command`], [`event`] | commands from the game, and events for the game |
+//! | [`mod@session_channel`] | passes commands and events between threads without blocking |
 //! | [`feed`] | samples of a tracked controller |
 //! | [`reconcile`] | client-side prediction of the player's own writes |
 //! | [`playout`] | jitter buffer, interpolation and extrapolation of other players' live data |
-//! | [`clock`] | clock synchronisation with the leader |
+//! | [`clock`] | clock synchronization with the server |
 //! | [`stats`] | counters and measurements |
 
 mod backoff;

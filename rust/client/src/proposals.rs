@@ -1,4 +1,4 @@
-//! This player's proposals until they are decided: rate limits, window and resend.
+//! Tracks this player's undecided proposals: rate limits, the send window and retransmission.
 
 use std::collections::VecDeque;
 
@@ -28,18 +28,18 @@ const PROPOSE_OVERHEAD_BYTES: usize = 16;
 /// A proposal that is not decided yet.
 #[derive(Debug)]
 pub(crate) struct PendingProposal {
-    /// The game's number. It differs from the one on the wire after a proposal was rejected locally, since numbers on the wire have no
-    /// gaps.
+    /// The game's sequence number. It differs from the wire sequence number after a local
+    /// rejection, because wire numbers have no gaps.
     pub(crate) seq: ClientSeq,
-    /// When the game proposed it, in local time.
+    /// The local time at which the game made the proposal.
     pub(crate) proposed_at: Micros,
-    /// Whether the game was told that it will be rejected.
+    /// Whether a predicted rejection has already been reported to the game.
     pub(crate) is_told_rejected: bool,
     wire_seq: ClientSeq,
     frame: Bytes,
 }
 
-/// The leader referred to a proposal that was never sent.
+/// The server referred to a proposal that was never sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct NeverSent;
 
@@ -77,7 +77,7 @@ impl Default for Proposals {
 }
 
 impl Proposals {
-    /// Queues a proposal, or rejects it at once if no leader would accept it.
+    /// Queues a proposal, or rejects it immediately if no server would accept it.
     pub(crate) fn add(
         &mut self,
         now: Micros,
@@ -110,14 +110,14 @@ impl Proposals {
         Ok(())
     }
 
-    /// The game was told that the newest proposal will be rejected.
+    /// Records that a predicted rejection of the newest proposal was reported to the game.
     pub(crate) fn told_rejected(&mut self) {
         if let Some(newest) = self.queue.back_mut() {
             newest.is_told_rejected = true;
         }
     }
 
-    /// Whether all are decided.
+    /// Whether all proposals are decided.
     pub(crate) fn is_empty(&self) -> bool {
         self.queue.is_empty()
     }
@@ -136,25 +136,27 @@ impl Proposals {
         Some(frame)
     }
 
-    /// Whether a proposal can be sent, apart from the rate limits.
+    /// Whether a proposal is ready to send, ignoring the rate limits.
     pub(crate) fn has_unsent(&self) -> bool {
         self.next().is_some()
     }
 
-    /// When the next frame may be sent; `None` if there is none, or if the window is full.
+    /// Returns the time at which the next frame may be sent, or `None` if nothing is queued or the
+    /// window is full.
     pub(crate) fn poll_deadline(&self) -> Option<Micros> {
         let next = self.next()?;
         let bytes_at = self.byte_rate_limit.ready_at(next.frame.len());
         Some(bytes_at.max(self.rate_limit.ready_at(1)))
     }
 
-    /// The game's number of an undecided proposal; `None` if it was already decided.
+    /// Returns the game's sequence number for an undecided proposal, or `None` if it was already
+    /// decided.
     pub(crate) fn find(&self, wire_seq: ClientSeq) -> Result<Option<ClientSeq>, NeverSent> {
         self.check_sent(wire_seq)?;
         Ok(self.index_of(wire_seq).map(|index| self.queue[index].seq))
     }
 
-    /// Removes a proposal that was decided; `None` if it already was before.
+    /// Removes a decided proposal. Returns `None` if it was already removed.
     pub(crate) fn resolve(
         &mut self,
         wire_seq: ClientSeq,
@@ -163,7 +165,8 @@ impl Proposals {
         Ok(self.index_of(wire_seq).and_then(|index| self.remove(index)))
     }
 
-    /// A new connection is up, to a leader that has decided everything up to `last_wire_seq`: later proposals are sent again.
+    /// Handles a new connection. The server has decided all proposals up to `last_wire_seq`, so
+    /// later proposals are resent.
     pub(crate) fn resume(&mut self, last_wire_seq: ClientSeq) {
         self.sent = self.decided_up_to(last_wire_seq);
     }
@@ -279,12 +282,12 @@ mod tests {
             assert!(bytes_sent as f64 <= max, "{bytes_sent} at {now:?}");
             assert!(
                 index < 999 || now > Micros(700_000),
-                "a thousand take their time"
+                "a thousand proposals are rate limited"
             );
         }
         assert!(
             now > Micros::from_secs(6),
-            "sixteen megabytes take their time"
+            "sixteen megabytes are rate limited"
         );
     }
 
@@ -337,7 +340,7 @@ mod tests {
         proposals.resume(ClientSeq(2));
         assert_eq!(wire_seqs(&mut proposals), [3, 4]);
         let second = proposals.resolve(ClientSeq(2)).unwrap();
-        assert!(second.is_some(), "its decision has not arrived");
+        assert!(second.is_some(), "the second proposal is still pending");
     }
 
     #[test]

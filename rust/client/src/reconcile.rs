@@ -2,10 +2,10 @@
 
 use synced_protocol::id::{ClientSeq, LogIndex};
 
-/// A value that the player may write: shown at once, decided later.
+/// A value that the player may write. Writes are shown immediately and confirmed or rejected later.
 ///
-/// Decisions arrive in the order of the proposals, so only the newest write counts. While it is undecided, its value is shown, whatever
-/// else is confirmed; afterwards the confirmed value is.
+/// Decisions arrive in proposal order, so only the newest write is tracked. While it is undecided,
+/// its value is shown even if other writes are confirmed. After that, the confirmed value is shown.
 #[derive(Debug, Clone, PartialEq)]
 pub struct OptimisticValue<V> {
     confirmed: V,
@@ -57,13 +57,13 @@ impl<V: PartialEq> OptimisticValue<V> {
         self.pending.as_ref().map(|pending| pending.seq)
     }
 
-    /// The player wrote a value, with the proposal `seq`.
+    /// Records a local write that was proposed with sequence number `seq`.
     pub fn wrote(&mut self, value: V, seq: ClientSeq) {
         self.pending = Some(PendingWrite { value, seq });
     }
 
-    /// A commit wrote the value; `own` is the number of this player's proposal, if it was one. Returns the value to show, if it is not
-    /// shown already.
+    /// Records a committed write. `own` is the sequence number if this player proposed the commit.
+    /// Returns the value to show, if it has changed.
     pub fn committed(&mut self, value: V, version: LogIndex, own: Option<ClientSeq>) -> Option<&V> {
         let decided = own.and_then(|seq| self.decided(seq));
         let is_shown = decided.as_ref().unwrap_or(&self.confirmed) == &value;
@@ -72,21 +72,22 @@ impl<V: PartialEq> OptimisticValue<V> {
         (self.pending.is_none() && !is_shown).then_some(&self.confirmed)
     }
 
-    /// As [`committed`](Self::committed) by another player, with a value that is known to differ from the confirmed one, which saves a
-    /// comparison.
+    /// Like [`committed`](Self::committed), for another player's write that is known to differ from
+    /// the confirmed value. This saves a comparison.
     pub fn committed_other(&mut self, value: V, version: LogIndex) -> Option<&V> {
         self.confirmed = value;
         self.version = version;
         self.pending.is_none().then_some(&self.confirmed)
     }
 
-    /// A proposal of the player was rejected, or its outcome is unknown. Returns the value to show, if it is not shown already.
+    /// Records that a proposal was rejected or that its outcome is unknown. Returns the value to
+    /// show, if it has changed.
     pub fn rejected(&mut self, seq: ClientSeq) -> Option<&V> {
         let decided = self.decided(seq)?;
         (decided != self.confirmed).then_some(&self.confirmed)
     }
 
-    /// Removes the pending write if it was decided; returns its value.
+    /// Removes and returns the pending write if `seq` decides it.
     fn decided(&mut self, seq: ClientSeq) -> Option<V> {
         self.pending
             .take_if(|pending| pending.seq <= seq)
@@ -102,8 +103,8 @@ mod tests {
 
     use super::*;
 
-    /// Runs lines like `wrote red 1`, `committed red own 1`, `committed blue`, `rejected 1` and appends the shown value to each, with `*`
-    /// while a write is undecided.
+    /// Runs lines like `wrote red 1`, `committed red own 1`, `committed blue`, `rejected 1` and
+    /// appends the shown value to each, with `*` while a write is undecided.
     fn transcript(lines: &str) -> String {
         let mut slot = OptimisticValue::new("white".to_owned(), LogIndex(1));
         let mut version = 1;
@@ -249,7 +250,7 @@ mod tests {
                     WriteAction::Decide { accepted } => model.decide(accepted),
                 }
                 let newest = model.proposed.back().map_or(model.confirmed, |(_, value)| *value);
-                prop_assert_eq!(*model.slot.shown(), newest, "the newest own write is shown until it is decided");
+                prop_assert_eq!(*model.slot.shown(), newest, "the newest local write is shown until it is decided");
             }
             while !model.proposed.is_empty() {
                 model.decide(false);

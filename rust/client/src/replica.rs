@@ -12,11 +12,12 @@ use synced_world::{ApplyOutcome, Effect, World};
 
 use crate::event::{MethodCall, SessionEvent, SpawnedNode};
 
-/// The replica differs from the leader's world.
+/// The replica differs from the server's world.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Diverged;
 
-/// Applies a commit and emits its events for the player `me` in order. The effects stay in `effects` for other components.
+/// Applies a commit and emits its events for the player `me` in order. The effects stay in
+/// `effects` for other components.
 pub(crate) fn apply(
     world: &mut World,
     commit: Commit,
@@ -25,7 +26,7 @@ pub(crate) fn apply(
     mut emit: impl FnMut(SessionEvent),
 ) -> Result<(), Diverged> {
     effects.clear();
-    // The leader publishes only what changed its world.
+    // Servers only publish entries that were applied.
     match world.apply(commit.log_index, &commit.entry, effects) {
         Ok(ApplyOutcome::Applied) => {}
         Ok(ApplyOutcome::Duplicate) | Err(_) => return Err(Diverged),
@@ -49,15 +50,16 @@ pub(crate) fn apply(
             emit(SessionEvent::PlayerLeft(player));
         }
         Change::FinalValues { .. } => emit_rested(world, commit.log_index, effects, &mut emit),
-        // Servers keep it for themselves.
+        // Servers do not send these entries to clients.
         Change::TokenUsed { .. } | Change::Shard(_) => {}
     }
-    // Last, since a body that is set to rest by the same commit is simulated by nobody afterwards.
+    // Emit these last, because a body that the same commit puts to rest ends up without a
+    // simulator.
     simulators.for_each(emit);
     Ok(())
 }
 
-/// The effects tell which of the entry's values were set.
+/// Emits the final values that were set, as listed in `effects`.
 fn emit_rested(
     world: &World,
     version: LogIndex,
@@ -78,7 +80,7 @@ fn emit_rested(
     }
 }
 
-/// The transaction has the values and their order; the effects have the previous owners.
+/// Values and their order come from the transaction, and previous owners come from the effects.
 fn emit_transaction(
     version: LogIndex,
     (caller, me): (PlayerId, PlayerId),
@@ -144,7 +146,8 @@ fn emit_transaction(
     }
 }
 
-/// The event of a step that changed the owner. Without a change the next effect belongs to another step.
+/// Returns the event for a step that changed the owner. If the step changed nothing, the next
+/// effect belongs to a later step and is left in place.
 fn take_owner_change(
     owners: &mut Peekable<impl Iterator<Item = (NodeId, PlayerId, PlayerId)>>,
     node: NodeId,

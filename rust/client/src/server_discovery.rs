@@ -1,4 +1,4 @@
-//! Backoff and state of server discovery: the search for a server that serves this player.
+//! State and backoff for server discovery, which searches for a server that accepts this player.
 
 use synced_protocol::{
     id::ServerId,
@@ -11,17 +11,18 @@ use crate::limits::{
     DISCOVERY_STABLE_AFTER,
 };
 
-/// The search among several servers: it begins with a lost connection or a redirect, and ends when the session is up again.
+/// The search for a server in a cluster. It begins with a lost connection or a redirect, and ends
+/// when the session is up again.
 #[derive(Debug, Default)]
 pub(crate) struct ServerDiscovery {
     search: Option<ServerSearch>,
     /// Failed attempts since the session was stable.
     failures: u32,
-    /// How many servers in a row did not answer in time.
+    /// The number of consecutive servers that did not respond in time.
     unanswered: u32,
-    /// The servers that were tried since the first route was; `None` stands for the configured addresses.
+    /// The servers tried in the current round. `None` represents the configured addresses.
     tried: Vec<Option<ServerId>>,
-    /// The connection to the server that answered last that it does not serve this player.
+    /// The connection to the server that most recently declined this player.
     last_asked: Option<ConnectionId>,
     /// The server to try first.
     preferred: Option<ServerId>,
@@ -31,25 +32,26 @@ pub(crate) struct ServerDiscovery {
 /// A search in progress.
 #[derive(Debug)]
 pub(crate) struct ServerSearch {
-    /// Since when.
+    /// The start time of the search.
     pub(crate) started_at: Micros,
-    /// Why the connection ended, or the last attempt failed.
+    /// The reason why the connection closed or the last attempt failed.
     pub(crate) reason: CloseReason,
-    /// Whether the game was told that the connection is lost.
+    /// Whether the lost connection has been reported to the game.
     pub(crate) is_reported: bool,
 }
 
 /// How long a session was without a server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Interruption {
-    /// So short that it was not reported to the game: all streams continue.
+    /// The interruption was too short to report to the game, so all streams continue.
     Short,
-    /// The session begins or reconnects: samples from before are outdated.
+    /// The session is starting or reconnecting, so earlier samples are stale.
     Long,
 }
 
 impl ServerDiscovery {
-    /// The connection is lost or an attempt has failed. Returns the backoff: none at first, since the other servers usually serve, then
+    /// Records a lost connection or a failed attempt, and returns the backoff. The first attempts
+    /// are immediate because another server is usually available. After that the backoff is
     /// exponential.
     pub(crate) fn failed(&mut self, now: Micros, reason: CloseReason) -> Micros {
         let was_up = self.up_since.take();
@@ -78,47 +80,50 @@ impl ServerDiscovery {
         Micros(DISCOVERY_BACKOFF_MIN.0 << doublings.min(16)).min(DISCOVERY_BACKOFF_MAX)
     }
 
-    /// How long a server may take to answer while others could. It doubles each time that one does not, since all of them may be slow.
+    /// Returns the response timeout for when other servers are available. It doubles with each
+    /// timeout, because all servers may be slow.
     pub(crate) fn answer_timeout(&self) -> Micros {
         Micros(ANSWER_TIMEOUT_MIN.0 << self.unanswered.min(16))
     }
 
-    /// Whether the server that was asked has answered in time.
+    /// Records whether the server responded in time.
     pub(crate) const fn answered(&mut self, has_answered: bool) {
         self.unanswered = if has_answered { 0 } else { self.unanswered + 1 };
     }
 
-    /// How long to wait after a server has announced another leader: hardly at all, since it announces it only once.
+    /// Returns the backoff after a server has announced a new leader. It is minimal, because the
+    /// announcement is not repeated.
     pub(crate) fn backoff_after_redirect(&self) -> Micros {
         self.backoff().min(DISCOVERY_BACKOFF_MIN)
     }
 
-    /// Begins with the first route again, since more is known now.
+    /// Restarts from the first route, after receiving new information.
     pub(crate) fn start_over(&mut self) {
         self.tried.clear();
     }
 
-    /// A server has named another one that has more room.
+    /// Records a redirect to a server with fewer players.
     pub(crate) const fn prefer(&mut self, server: Option<ServerId>) {
         self.preferred = server;
     }
 
-    /// The server to try first, once.
+    /// Takes the server that should be tried first.
     pub(crate) const fn take_preferred(&mut self) -> Option<ServerId> {
         self.preferred.take()
     }
 
-    /// A server answered that it does not serve this player.
+    /// Records that a server declined this player.
     pub(crate) const fn not_serving(&mut self, connection: ConnectionId) {
         self.last_asked = Some(connection);
     }
 
-    /// Whether this server was asked last: all others are asked before it.
+    /// Whether this server declined most recently. All other servers are tried before it.
     pub(crate) fn was_last_asked(&self, connection: ConnectionId) -> bool {
         self.last_asked == Some(connection)
     }
 
-    /// The index of the first route that was not tried yet. After the last one it begins with the first again.
+    /// Returns the index of the first untried route. Starts a new round once all routes have been
+    /// tried.
     pub(crate) fn next_of(&mut self, servers: &[Option<ServerId>]) -> usize {
         let next = servers.iter().position(|server| !self.was_tried(*server));
         if next.is_none() {
@@ -129,12 +134,13 @@ impl ServerDiscovery {
         next
     }
 
-    /// Whether this route was tried since the first one was.
+    /// Whether this route has been tried in the current round.
     pub(crate) fn was_tried(&self, server: Option<ServerId>) -> bool {
         self.tried.contains(&server)
     }
 
-    /// The session is up; the next search begins with the first route. Returns the search that has ended, if there was one.
+    /// Records that the session is up, so the next search starts from the first route. Returns the
+    /// search that ended, if any.
     pub(crate) fn found(&mut self, now: Micros) -> Option<ServerSearch> {
         self.up_since = Some(now);
         self.answered(true);

@@ -1,6 +1,7 @@
 //! The channel between the game's main thread and the network thread.
 //!
-//! Neither blocks: commands and events pass through ring buffers, and what does not fit is queued in order by the sender.
+//! Neither thread blocks. Commands and events pass through ring buffers, and the sender queues any
+//! overflow in order.
 
 use std::{collections::VecDeque, fmt};
 
@@ -23,8 +24,8 @@ use crate::{
     teleport::TeleportMark,
 };
 
-/// Splits a session into the game's and the network's end. [`SessionChannel::flush`] calls `wake`, which must make the driver of the
-/// [`NetworkSession`] handle [`Event::Woken`] soon.
+/// Splits a session into a game end and a network end. [`SessionChannel::flush`] calls `wake`,
+/// which must make the driver deliver [`Event::Woken`] to the [`NetworkSession`] promptly.
 pub fn session_channel(
     session: Session,
     wake: impl Fn() + Send + 'static,
@@ -52,7 +53,7 @@ pub fn session_channel(
     (channel, network)
 }
 
-/// The game's end. It never blocks. Dropping it leaves the session.
+/// The game's end of the channel. It never blocks. Dropping it leaves the session.
 pub struct SessionChannel {
     commands: Producer<SessionCommand>,
     /// Commands that did not fit into the ring buffer, and those after them.
@@ -68,7 +69,7 @@ pub struct SessionChannel {
 }
 
 impl SessionChannel {
-    /// Proposes a transaction. The event with its outcome has the returned number.
+    /// Proposes a transaction, and returns the sequence number that identifies its outcome event.
     pub fn propose(&mut self, transaction: impl Into<Transaction>) -> ClientSeq {
         let seq = self.last_seq.next();
         self.last_seq = seq;
@@ -82,8 +83,8 @@ impl SessionChannel {
         self.set_live_marked(node, property, at, TeleportMark::default(), value);
     }
 
-    /// As [`set_live`](Self::set_live), for a node that may have been teleported. Receivers do not
-    /// interpolate toward the first value with a new `mark`.
+    /// Like [`set_live`](Self::set_live), for a node that may have been teleported. Receivers do
+    /// not interpolate toward the first value with a new `mark`.
     pub fn set_live_marked(
         &mut self,
         node: NodeId,
@@ -116,17 +117,18 @@ impl SessionChannel {
         self.push(SessionCommand::DetachTracker { node });
     }
 
-    /// Subscribes to the live data of a node, or unsubscribes.
+    /// Subscribes to or unsubscribes from a node's live data.
     pub fn set_interest(&mut self, node: NodeId, wanted: bool) {
         self.push(SessionCommand::Interest { node, wanted });
     }
 
-    /// Leaves the session for good; [`SessionEvent::Ended`] follows.
+    /// Leaves the session permanently. [`SessionEvent::Ended`] follows.
     pub fn leave(&mut self) {
         self.push(SessionCommand::Leave);
     }
 
-    /// Passes all commands so far to the network thread and wakes it once. Call it at the end of a frame.
+    /// Passes all commands so far to the network thread and wakes it once. Call it at the end of a
+    /// frame.
     pub fn flush(&mut self) {
         self.refill();
         if self.unflushed {
@@ -136,8 +138,8 @@ impl SessionChannel {
         }
     }
 
-    /// The next event. The events of a commit are returned only when all of them have arrived, so that the game never waits in the middle
-    /// of one.
+    /// Returns the next event. A commit's events are withheld until all of them have arrived, so
+    /// the game never has to wait in the middle of a commit.
     pub fn next_event(&mut self) -> Option<SessionEvent> {
         if self.commit.is_empty() {
             let event = self.events.pop().ok()?;
@@ -154,15 +156,15 @@ impl SessionChannel {
         self.commit.pop_front()
     }
 
-    /// Whether the last event is a part of a commit in which a player leaves, and more of it
-    /// follows. Unlike a transaction, such a commit can have an event for every node of the world.
+    /// Whether the last event belongs to an unfinished commit in which a player leaves. Unlike a
+    /// transaction, such a commit can have an event for every node in the world.
     #[must_use]
     pub fn is_within_departure(&self) -> bool {
         let before_end = self.commit.iter().rev().nth(1);
         !self.is_commit_open && matches!(before_end, Some(SessionEvent::PlayerLeft(_)))
     }
 
-    /// Whether the network's end was dropped: no events follow after the queued ones.
+    /// Whether the network end was dropped, so that no more events will be added.
     #[must_use]
     pub fn is_abandoned(&self) -> bool {
         self.events.is_abandoned()
@@ -175,7 +177,7 @@ impl SessionChannel {
     }
 
     fn begin_commit(&mut self, first: SessionEvent) {
-        // So that it starts at the same place in memory each time.
+        // Clearing makes every commit start at the same memory location.
         self.commit.clear();
         self.commit.push_back(first);
         self.is_commit_open = true;
@@ -209,7 +211,8 @@ impl fmt::Debug for SessionChannel {
     }
 }
 
-/// The network's end: a session with its commands from the game's thread and its events to it.
+/// The network end of the channel. It wraps a session, feeds it the game's commands and forwards
+/// its events.
 #[derive(Debug)]
 pub struct NetworkSession {
     session: Session,
@@ -221,7 +224,7 @@ pub struct NetworkSession {
     now: Micros,
 }
 
-/// The memory of the events in the ring buffer, of which the game reads the oldest.
+/// Tracks the memory cost of the events in the ring buffer.
 #[derive(Debug)]
 struct RingMemory {
     each: VecDeque<usize>,
@@ -238,7 +241,7 @@ impl Default for RingMemory {
 }
 
 impl RingMemory {
-    /// Counts the next event for the ring buffer, unless it is full.
+    /// Reserves memory for the next event. Returns `false` if the ring buffer is full.
     fn reserve(&mut self, ring: &Producer<SessionEvent>, bytes: usize) -> bool {
         if !self.has_room(bytes) {
             let unread = EVENT_RING - ring.slots();
@@ -260,7 +263,7 @@ impl RingMemory {
 }
 
 impl NetworkSession {
-    /// The session itself.
+    /// The wrapped session.
     #[must_use]
     pub const fn session(&self) -> &Session {
         &self.session
@@ -303,13 +306,15 @@ impl Logic for NetworkSession {
         self.session.poll_output()
     }
 
-    /// Events that did not fit are retried soon, since the game does not signal when it has read some.
+    /// Events that did not fit are retried soon, since the game does not signal when it has read
+    /// some.
     fn poll_deadline(&self) -> Option<Micros> {
         let retry = self.overflow.as_ref().map(|_| self.now + EVENT_RETRY);
         self.session.poll_deadline().into_iter().chain(retry).min()
     }
 
-    /// Runs until the game can read the last event, unless the game's end was dropped.
+    /// The driver keeps running until the last event is in the ring buffer, unless the game's end
+    /// was dropped.
     fn is_finished(&self) -> bool {
         self.session.is_finished() && (self.overflow.is_none() || self.events.is_abandoned())
     }

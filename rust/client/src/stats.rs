@@ -6,17 +6,18 @@ use synced_protocol::latency::{LatencyHistogram, LatencySummary};
 /// Statistics since the session began.
 #[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClientStats {
-    /// From the measurement of a sample until its first datagram is passed to the transport.
+    /// The time from measuring a sample to passing its first datagram to the transport.
     pub capture: LatencySummary,
-    /// From the sending of another player's live datagram until the leader's timestamp.
+    /// The time from another player sending a live datagram to a server timestamping it.
     pub propagation: LatencySummary,
-    /// From the leader's timestamp of a live datagram until its arrival here.
+    /// The time from a server timestamping a live datagram to its arrival at this client.
     pub relay: LatencySummary,
-    /// From the leader's timestamp of a commit until its arrival here.
+    /// The time from the leader timestamping a commit to its arrival at this client.
     pub publish: LatencySummary,
-    /// From this player's proposal until its confirmation arrives.
+    /// The time from this player's proposal to the arrival of its confirmation.
     pub confirm: LatencySummary,
-    /// From the loss of a leader, or a redirect, until the session is up again, for failovers that were not reported as a lost connection.
+    /// The time from losing a server, or being redirected, until the session is up again. Only
+    /// includes failovers that were not reported as a lost connection.
     pub failover: LatencySummary,
     /// The counters.
     pub counters: Counters,
@@ -31,43 +32,47 @@ pub struct ClientStats {
 /// The known servers.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownServersStats {
-    /// The server that this player is connected to; 0 for a single server, or none.
+    /// The server that this player is connected to, or 0 for a standalone server or when
+    /// disconnected.
     pub server: u64,
-    /// The term of the cluster's leader, whoever that is.
+    /// The cluster's current Raft term.
     pub term: u64,
-    /// How many servers are known; 0 with a single server.
+    /// The number of known servers, or 0 for a standalone server.
     pub known: u64,
-    /// How many standby connections are up.
+    /// The number of established standby connections.
     pub watched: u64,
 }
 
 /// Recent state of the live lane.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LiveStats {
-    /// Bits per sample on the wire, repeated samples and block headers included. 0 while none is sent.
+    /// Bits per sample on the wire, including repeated samples and block headers. 0 if no samples
+    /// are being sent.
     pub bits_per_sample: u64,
-    /// Bits on the wire per captured sample, including repetitions and samples that were left out. 0 while none is captured.
+    /// Bits on the wire per captured sample, accounting for repeated and omitted samples. 0 if no
+    /// samples are being captured.
     pub bits_per_captured_sample: u64,
-    /// How many previous batches each datagram repeats.
+    /// The number of previous batches that each datagram repeats.
     pub redundancy: u64,
-    /// Loss of this player's live datagrams on the way to the leader, in 1/10000.
+    /// The loss rate of this player's live datagrams on the way to the server, in units of 0.01%.
     pub up_loss: u64,
-    /// Loss of other players' live datagrams until they arrive here, in 1/10000.
+    /// The loss rate of other players' live datagrams on the way to this client, in units of 0.01%.
     pub down_loss: u64,
-    /// The largest such loss that any other player has reported, in 1/10000.
+    /// The highest `down_loss` that any other player has reported, in units of 0.01%.
     pub peers_loss: u64,
     /// The longest playout delay of any other player, in microseconds.
     pub playout_delay_us_max: u64,
-    /// The largest jitter of any other player, in microseconds: the 99th percentile of the lateness minus its median.
+    /// The largest jitter of any other player, in microseconds: the 99th percentile of the lateness
+    /// minus its median.
     pub jitter_us_max: u64,
 }
 
 /// This player's replica of the world.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WorldStats {
-    /// The log index of its last commit.
+    /// The log index of the last commit.
     pub log_index: u64,
-    /// Equal for equal worlds.
+    /// The world's digest, which is equal for equal worlds.
     pub digest: u64,
     /// The number of nodes.
     pub nodes: u64,
@@ -84,51 +89,52 @@ macro_rules! counters {
 }
 
 counters! {
-    /// Frames of the confirmed lane sent.
+    /// Frames sent on the confirmed lane.
     frames_sent,
-    /// Their bytes.
+    /// Bytes sent on the confirmed lane.
     frame_bytes_sent,
-    /// Frames of the confirmed lane received.
+    /// Frames received on the confirmed lane.
     frames_received,
-    /// Their bytes.
+    /// Bytes received on the confirmed lane.
     frame_bytes_received,
     /// Datagrams sent, including pings.
     datagrams_sent,
-    /// Their bytes.
+    /// Bytes sent in datagrams.
     datagram_bytes_sent,
     /// Datagrams received, including pongs.
     datagrams_received,
-    /// Their bytes.
+    /// Bytes received in datagrams.
     datagram_bytes_received,
     /// Datagrams that could not be decoded.
     datagrams_malformed,
     /// Live datagrams received from other players.
     live_received,
-    /// Live datagrams of other players that were lost, by their sequence numbers.
+    /// Live datagrams from other players that were lost, according to their sequence numbers.
     live_lost,
-    /// How many of those were lost without a missing sample.
+    /// Lost live datagrams whose samples were all recovered.
     live_healed,
     /// Blocks of live datagrams for nodes that do not exist, or that the sender may not stream.
     live_foreign,
     /// Live values and samples dropped because the game did not read its events.
     live_unread,
-    /// Live values dropped because they are too large for a datagram, or because there are too many.
+    /// Live values dropped because they are too large for a datagram, or because there are too
+    /// many.
     live_values_too_large,
     /// Trackers refused because there are too many.
     trackers_too_many,
     /// Samples captured by this player's trackers.
     samples_captured,
-    /// How many of those were left out because the receivers interpolate them.
+    /// Captured samples that were omitted because receivers can interpolate them.
     samples_thinned,
     /// Samples sent for the first time.
     samples_sent,
     /// Samples sent again.
     samples_repeated,
-    /// Bytes of the blocks with samples.
+    /// Bytes sent in sample blocks.
     sample_bytes_sent,
     /// Samples received from other players, without duplicates.
     samples_received,
-    /// How many of those arrived after a newer one.
+    /// Received samples that arrived after a newer sample.
     samples_late,
     /// Samples dropped because there were more than could be sent.
     samples_dropped,
@@ -138,13 +144,13 @@ counters! {
     confirmed,
     /// This player's proposals that were rejected.
     rejected,
-    /// How often the replica diverged from the leader's world.
+    /// Times that the replica diverged from the server's world.
     divergences,
     /// Reconnections after a lost connection.
     reconnects,
-    /// Changes of leader that were too short to be reported as a lost connection.
+    /// Failovers that were too short to be reported as a lost connection.
     failovers,
-    /// How often a server announced that another one leads.
+    /// Times that a server redirected this client.
     redirects,
 }
 

@@ -9,7 +9,8 @@ use synced_protocol::time::Micros;
 /// The number of different marks, including the default.
 const MARKS: u64 = 4;
 
-/// Identifies the last teleport of a node. The default means that there was none.
+/// Identifies the last teleport of a node. The default value means that it has never been
+/// teleported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct TeleportMark(u8);
 
@@ -20,13 +21,13 @@ impl TeleportMark {
         Self((stamp.0 % MARKS) as u8)
     }
 
-    /// The mark after one more teleport. Never the default.
+    /// Returns the mark for the next teleport, which is never the default.
     #[must_use]
     pub const fn next(self) -> Self {
         Self(self.0 % (MARKS as u8 - 1) + 1)
     }
 
-    /// Whether the node was teleported between a value with the mark `earlier` and one with this.
+    /// Whether the node was teleported between a value marked `earlier` and a value with this mark.
     #[must_use]
     pub const fn is_teleport_after(self, earlier: Self) -> bool {
         self.0 != 0 && self.0 != earlier.0

@@ -1,4 +1,5 @@
-//! Validates values against the protocol's limits before they are sent: a leader would close the connection.
+//! Validates values against the protocol's limits before sending. The server would close the
+//! connection on a violation.
 
 use synced_protocol::{
     limits::{MAX_MUTATION_MEMORY_BYTES, MAX_VALUE_BYTES, MAX_VALUE_DEPTH, MAX_VALUE_MEMORY_BYTES},

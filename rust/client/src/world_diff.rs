@@ -9,10 +9,12 @@ use synced_world::{Node, World};
 
 use crate::event::{SessionEvent, SpawnedNode};
 
-/// Emits the events that turn `old` into `new`, in an order that is valid at every step: new players first and leaving players last,
-/// parents before children, and children reparented before their old parents are despawned.
+/// Emits the events that turn `old` into `new`, in an order that is valid at every step: new
+/// players first and leaving players last, parents before children, and children reparented before
+/// their old parents are despawned.
 pub(crate) fn emit_diff(old: &World, new: &World, mut emit: impl FnMut(SessionEvent)) {
-    // An id is never reused for a different node; after a restart without state it can be, and then everything is respawned.
+    // An id is only reused for a different node after a server restarts without its state. In that
+    // case everything is respawned.
     if new.nodes().any(|node| {
         old.node(node.id())
             .is_some_and(|before| !same_node(before, node))
@@ -33,7 +35,7 @@ fn diff(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
     let returned = returned(old, new);
     let is_hosted = old.players().any(|(_, player)| player.hosts());
     if is_hosted && !returned.is_empty() {
-        // The host has begun the world anew.
+        // The host has reset the world.
         let nodes = vec![NodeId::ROOT];
         emit(SessionEvent::SceneEnded { nodes });
         diff_nodes(&World::new(), new, emit);
@@ -50,7 +52,7 @@ fn diff(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
     }
 }
 
-/// What was despawned of a scene, and may be spawned again.
+/// Returns the authored nodes whose tombstones were cleared, so that they can be spawned again.
 fn returned(old: &World, new: &World) -> Vec<NodeId> {
     let despawned = old.despawned();
     despawned.filter(|node| !new.is_despawned(*node)).collect()
@@ -62,7 +64,7 @@ fn diff_nodes(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
         Some(before) => emit_changes(before, node, emit),
     });
     for node in topmost_removed(old, new) {
-        // The scene of an authored node without a tombstone has ended.
+        // An authored node that was removed without a tombstone belongs to a scene that has ended.
         let is_authored = old
             .node(node)
             .is_some_and(|node| node.origin() == Origin::Authored);
@@ -145,7 +147,7 @@ fn same_player(old: &World, new: &World, id: PlayerId) -> bool {
     entry(old) == entry(new)
 }
 
-/// Whether two nodes with the same id are equal in everything that is immutable.
+/// Whether two nodes with the same id agree in all immutable fields.
 fn same_node(a: &Node, b: &Node) -> bool {
     a.origin() == b.origin()
         && a.name() == b.name()

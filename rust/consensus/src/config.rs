@@ -19,37 +19,41 @@ pub const TICK: Micros = Micros::from_millis(1);
 pub const HEARTBEAT_TICKS: u32 = 1;
 /// Election timeout, in ticks, of the replica that campaigns first.
 pub const ELECTION_TICKS: u32 = 5;
-/// Ticks by which each further replica's election timeout is longer, so that two seldom campaign at once.
+/// The increase in election timeout from one replica to the next, in ticks. It makes split votes
+/// rare.
 pub const STAGGER_TICKS: u32 = 2;
 /// Ticks without contact to a quorum after which a leader steps down (raft-rs: `check_quorum`).
 pub const QUORUM_SILENCE_TICKS: u32 = 20;
-/// Bytes of log entries since the last snapshot above which a new snapshot is requested.
+/// The log size since the last snapshot, in bytes, above which a new snapshot is requested.
 pub const LOG_BYTES_KEPT_MAX: usize = 8 * 1024 * 1024;
-/// Bytes of proposed but uncommitted entries above which proposals are rejected.
+/// The size of uncommitted entries, in bytes, above which proposals are rejected.
 pub const ENTRIES_IN_FLIGHT_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// Raft configuration of one server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RaftConfig {
-    /// This server's replica: its number and the incarnation of its store.
+    /// This server's replica id, made of its server id and the incarnation of its store.
     pub replica: ReplicaId,
     /// The unit of all timeouts below.
     pub tick: Micros,
-    /// Ticks between a leader's heartbeats, from 1.
+    /// Ticks between a leader's heartbeats, at least 1.
     pub heartbeat_ticks: u32,
-    /// Shortest election timeout, in ticks; more than two heartbeats. A rolling restart may raise it but never lower it: a replica that
-    /// restarts with a shorter timeout votes sooner than it had promised the leader.
+    /// The shortest election timeout in ticks, which must be longer than two heartbeat intervals. A
+    /// rolling restart may raise it but must never lower it, because a replica that restarts with a
+    /// shorter timeout would vote sooner than it promised the leader.
     pub election_ticks: u32,
-    /// Ticks by which each further replica's election timeout is longer, from 1.
+    /// The increase in election timeout from one replica to the next, in ticks. At least 1.
     pub stagger_ticks: u32,
-    /// Ticks without contact to a quorum after which a leader steps down, at least `election_ticks`.
+    /// Ticks without contact to a quorum after which a leader steps down, at least
+    /// `election_ticks`.
     pub quorum_silence_ticks: u32,
-    /// When a write counts as stored.
+    /// The durability that a write needs before it counts as stored.
     pub durability: Durability,
-    /// Bytes of log entries since the last snapshot above which a new one is requested; on some servers up to twice as many, so that not
-    /// all are busy at once. As many bytes of compacted entries are kept for followers that lag.
+    /// The log size since the last snapshot, in bytes, above which a new snapshot is requested.
+    /// Each server scales it by a factor of up to two, so that servers do not all take snapshots at
+    /// once. The same amount of compacted entries is retained for lagging followers.
     pub log_bytes_kept_max: usize,
-    /// Bytes of proposed but uncommitted entries above which proposals are rejected.
+    /// The size of uncommitted entries, in bytes, above which proposals are rejected.
     pub entries_in_flight_bytes_max: usize,
     /// The versions of the peer protocol that this server supports.
     pub versions: PeerVersions,
@@ -73,12 +77,12 @@ impl RaftConfig {
         }
     }
 
-    /// Checks that every setting is in its range; the error names the setting and its range.
+    /// Checks that every setting is in range. The error names the setting and its range.
     pub(crate) fn check(&self) -> Result<(), String> {
         let rules = [
             (
                 self.replica.server() != ServerId(0),
-                "the server's number must be at least 1",
+                "the server id must be at least 1",
             ),
             (
                 TICK_MIN <= self.tick && self.tick <= TICK_MAX,
@@ -90,23 +94,23 @@ impl RaftConfig {
             ),
             (
                 2 * self.heartbeat_ticks < self.election_ticks && self.election_ticks <= TICKS_MAX,
-                "an election must take more than two heartbeats, and at most 10,000 ticks",
+                "the election timeout must be more than two heartbeats and at most 10,000 ticks",
             ),
             (
                 1 <= self.stagger_ticks && self.stagger_ticks <= TICKS_MAX,
-                "the next in line must wait between 1 and 10,000 ticks longer",
+                "the election stagger must be between 1 and 10,000 ticks",
             ),
             (
                 self.election_ticks <= self.quorum_silence_ticks,
-                "a leader must bear as many silent ticks as its followers",
+                "the leader's quorum timeout must be at least the election timeout",
             ),
             (
                 MAX_FRAME_BYTES <= self.entries_in_flight_bytes_max,
-                "at least one entry, 65536 bytes, must be allowed in flight",
+                "the in-flight limit must be at least 65536 bytes, the maximum size of an entry",
             ),
             (
                 PEER_VERSION_MIN <= self.versions.max && self.versions.min <= self.versions.max,
-                "the versions between servers must include one of this program's",
+                "the peer protocol versions must include a version that this program supports",
             ),
         ];
         match rules.iter().find(|(valid, _)| !valid) {
@@ -182,7 +186,7 @@ mod tests {
                     quorum_silence_ticks: 4,
                     ..VALID
                 },
-                "as many silent ticks",
+                "at least the election timeout",
             ),
             (
                 RaftConfig {
@@ -196,7 +200,7 @@ mod tests {
                     versions: none,
                     ..VALID
                 },
-                "one of this program's",
+                "a version that this program supports",
             ),
         ];
         for (config, expected) in invalid {

@@ -1,15 +1,16 @@
-//! Errors of configuration, proposals, leader transfers and membership changes.
+//! Error types for configuration, proposals, leader transfers and membership changes.
 
 use std::fmt;
 
 use synced_protocol::id::{GroupId, ServerId};
 
-/// Why consensus cannot start; an operator must act.
+/// An error that prevents consensus from starting and requires operator action.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ConsensusError {
-    /// A setting is out of range; the text names it and its range.
+    /// A setting is out of range. The string names the setting and its range.
     Config(String),
-    /// The stored log is corrupt or was not written by this program; the text says what is wrong.
+    /// The stored log is corrupt or was not written by this program. The string describes the
+    /// problem.
     Stored(GroupId, String),
 }
 
@@ -17,7 +18,7 @@ impl fmt::Display for ConsensusError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Config(what) => f.write_str(what),
-            Self::Stored(group, what) => write!(f, "the stored log of {group} is wrong: {what}"),
+            Self::Stored(group, what) => write!(f, "the stored log of {group} is invalid: {what}"),
         }
     }
 }
@@ -27,14 +28,16 @@ impl std::error::Error for ConsensusError {}
 /// Why a proposal was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProposeError {
-    /// This server is not the leader, has not committed an entry in its term yet, or is transferring its leadership.
+    /// This server is not the leader, has not committed an entry in its term yet, or is
+    /// transferring its leadership.
     NotLeader {
         /// The leader, if known.
         leader: Option<ServerId>,
     },
     /// Too many bytes are uncommitted: wait for commits.
     InFlight,
-    /// The data is empty or larger than [`MAX_FRAME_BYTES`](synced_protocol::limits::MAX_FRAME_BYTES).
+    /// The data is empty or larger than
+    /// [`MAX_FRAME_BYTES`](synced_protocol::limits::MAX_FRAME_BYTES).
     Size,
 }
 
@@ -43,9 +46,9 @@ impl fmt::Display for ProposeError {
         match self {
             Self::NotLeader {
                 leader: Some(leader),
-            } => write!(f, "{leader} leads"),
-            Self::NotLeader { leader: None } => f.write_str("nobody leads just now"),
-            Self::InFlight => f.write_str("too much is on its way to be committed"),
+            } => write!(f, "{leader} is the leader"),
+            Self::NotLeader { leader: None } => f.write_str("no leader is available"),
+            Self::InFlight => f.write_str("too many entries are waiting to be committed"),
             Self::Size => f.write_str("an entry is empty or too large"),
         }
     }
@@ -67,7 +70,7 @@ pub enum ChangeError {
     InvalidTransferee(ServerId),
     /// No other voter is reachable.
     NoTransferee,
-    /// The requested members are invalid; the text says what to request instead.
+    /// The requested members are invalid. The string describes how to correct the request.
     Members(String),
 }
 
@@ -76,17 +79,17 @@ impl fmt::Display for ChangeError {
         match self {
             Self::NotLeader {
                 leader: Some(leader),
-            } => write!(f, "{leader} leads: ask there"),
-            Self::NotLeader { leader: None } => f.write_str("nobody leads just now: ask again"),
-            Self::NoSuchGroup(group) => write!(f, "there is no {group}"),
+            } => write!(f, "{leader} is the leader: send the request to that server"),
+            Self::NotLeader { leader: None } => f.write_str("no leader is available: try again"),
+            Self::NoSuchGroup(group) => write!(f, "{group} does not exist"),
             Self::InvalidTransferee(server) => {
                 write!(
                     f,
-                    "{server} cannot take over: name a voter that is within reach and does not lead already"
+                    "cannot transfer leadership to {server}: choose a reachable voter that is not the leader"
                 )
             }
             Self::NoTransferee => {
-                f.write_str("no other voter is within reach: start one, then ask again")
+                f.write_str("no other voter is reachable: start another server and try again")
             }
             Self::Members(what) => f.write_str(what),
         }

@@ -11,35 +11,37 @@ use synced_protocol::{
 pub enum RaftEvent {
     /// An entry was committed. Only entries with data are reported, each once, in log order.
     Committed {
-        /// Its index.
+        /// The entry's index.
         index: LogIndex,
-        /// The term in which it was proposed.
+        /// The term in which the entry was proposed.
         term: Term,
         /// The data that was proposed.
         data: Bytes,
     },
     /// Replace the state machine's state by this snapshot, which covers every entry up to `index`.
     Restored {
-        /// The last entry that it covers.
+        /// The last entry that the snapshot covers.
         index: LogIndex,
-        /// As they were passed to [`Consensus::snapshot`](crate::Consensus::snapshot).
+        /// The parts that were passed to [`Consensus::snapshot`](crate::Consensus::snapshot).
         parts: Vec<Bytes>,
     },
-    /// This server is the leader and has reported every entry that earlier leaders committed: it can serve requests from here on.
+    /// This server is the leader, and has reported every entry that earlier leaders committed. It
+    /// can now serve requests.
     Leading {
-        /// Its term.
+        /// The leader's term.
         term: Term,
     },
-    /// This server is not the leader, or not ready to serve yet. Entries that it proposed and that were not reported as committed may be
-    /// lost.
+    /// This server is not the leader, or not ready to serve yet. Entries that it proposed and that
+    /// were not reported as committed may be lost.
     Following {
         /// The latest known term.
         term: Term,
-        /// The leader of that term, if known; never this server.
+        /// The leader of that term, if known. It is never this server.
         leader: Option<ServerId>,
     },
     /// The group's members have changed.
     MembersChanged(Members),
-    /// Call [`Consensus::snapshot`](crate::Consensus::snapshot) with the state as of this event or later.
+    /// Call [`Consensus::snapshot`](crate::Consensus::snapshot) with the state as of this event or
+    /// later.
     SnapshotWanted,
 }

@@ -1,32 +1,41 @@
-//! Raft consensus for the servers of a cluster: leader election, log replication, membership changes and snapshots, for many groups in
-//! one process.
+//! Raft consensus for the servers of a cluster: leader election, log replication, membership
+//! changes and snapshots, for many groups in one process.
 //!
-//! [`Consensus`] drives raft-rs without any I/O. Its driver passes in time, received bytes and completed writes. It returns
-//! [`RaftOutput`]s for the network and the disk, [`RaftEvent`]s for the state machine, and the time of its next deadline.
+//! [`Consensus`] drives raft-rs without any I/O. Its driver passes in time, received bytes and
+//! completed writes. It returns [`RaftOutput`]s for the network and the disk, [`RaftEvent`]s for
+//! the state machine, and the time of its next deadline.
 //!
 //! # What is added to raft-rs
-//! - **Elections** use a clock instead of ticks. Each voter has a different election timeout, so that two seldom campaign at once, and the
-//!   last leader has the longest. After a stall at most two missed ticks are run.
-//! - **The leader lease** ([`Consensus::holds_lease`]) lasts from the time of sending of heartbeats that a quorum has acknowledged. It ends
-//!   before a leader transfer. After a restart a replica grants no votes for as long as its earlier responses may support a lease. This
-//!   assumes that no clock runs more than 1 % faster than another or stops while its server runs.
+//! - **Elections** use a clock instead of ticks. Each voter has a different election timeout, which
+//!   makes split votes rare, and the previous leader has the longest. After a stall, at most two
+//!   missed ticks are run.
+//! - **The leader lease** ([`Consensus::holds_lease`]) runs from the send time of the heartbeats
+//!   that a quorum has acknowledged. It ends before a leader transfer. After a restart, a replica
+//!   grants no votes for as long as its earlier responses may support a lease. This assumes that no
+//!   clock runs more than 1% faster than another, or stops while its server runs.
 //! - **Heartbeats** of all groups to one server share a datagram and never wait for a disk.
 //! - **Proposals** are sent at once if nothing is in flight, otherwise together as a batch.
 //! - **Snapshots** are sent in chunks alongside other messages, and resume after a lost connection.
-//! - **Membership**: new servers join as learners first. A server that has lost its store is replaced by its new incarnation
-//!   automatically. Any leader completes a joint consensus, and a leader that is removed transfers its leadership.
+//! - **Membership**: new servers join as learners first. A server that has lost its store is
+//!   replaced by its new incarnation automatically. Any leader completes a joint consensus, and a
+//!   leader that is removed transfers its leadership.
 //!
 //! # Rules for the driver
-//! - Messages and events that depend on a write are returned only after [`Consensus::stored`]. Those returned earlier may be sent before
-//!   the write.
-//! - Pass in all received messages before calling [`Consensus::advance`], so that no server is taken for dead while its messages wait.
-//! - Read the time for [`Consensus::receive`] after the message has arrived: a follower's promise to its leader counts from then, and the
-//!   leader counts from before.
-//! - A replica that has lost anything that it acknowledged must come back with another [`ReplicaId`](synced_protocol::id::ReplicaId). If
-//!   it does not, and a leader's heartbeat reveals that, it stops taking part and gives the reason in its [`GroupStatus`].
-//! - The creation of a group is entry 1 of its log, so that a server that joins is always sent a snapshot.
+//! - Messages and events that depend on a write are returned only after [`Consensus::stored`].
+//!   Those returned earlier may be sent before the write.
+//! - Pass in all received messages before calling [`Consensus::advance`], so that no server is
+//!   presumed dead while its messages are queued.
+//! - Read the time for [`Consensus::receive`] after the message has arrived. A follower's promise
+//!   not to vote starts at that time, and must not start before the leader sent the message.
+//! - A replica that has lost acknowledged data must rejoin with a new
+//!   [`ReplicaId`](synced_protocol::id::ReplicaId). If it does not, and a leader's heartbeat
+//!   reveals the loss, the replica stops participating and reports the reason in its
+//!   [`GroupStatus`].
+//! - The creation of a group is entry 1 of its log, so that a server that joins is always sent a
+//!   snapshot.
 //!
-//! No other crate uses raft-rs. Its parser never reads bytes from the network: `codec/wire.md` specifies this crate's own message format.
+//! No other crate uses raft-rs. Its parser never reads bytes from the network: `codec/wire.md`
+//! specifies this crate's own message format.
 
 mod codec;
 mod config;

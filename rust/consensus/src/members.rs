@@ -1,4 +1,4 @@
-//! Voters, learners and quorums of a group, in joint consensus too.
+//! The voters, learners and quorums of a group, including during joint consensus.
 
 use std::collections::BTreeSet;
 
@@ -8,14 +8,14 @@ use synced_protocol::{
     store::{MemberAddress, Members},
 };
 
-/// The voters that an operator wants a group to have; an odd number.
+/// The voters that an operator requests for a group. Their number must be odd.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TargetMembers {
     /// Each server with its addresses.
     pub servers: Vec<MemberAddress>,
 }
 
-/// Checks that these can be the members of a group.
+/// Checks that a group's members are valid.
 pub(crate) fn check(members: &Members) -> Result<(), String> {
     let [voters, outgoing, learners, next] = [
         &members.voters,
@@ -27,33 +27,36 @@ pub(crate) fn check(members: &Members) -> Result<(), String> {
     let rules = [
         (
             !voters.is_empty() || all(members).next().is_none(),
-            "nobody votes",
+            "the group has no voters",
         ),
         (
             voters.len() == members.voters.len(),
-            "a voter is named twice",
+            "a voter is listed twice",
         ),
         (
             outgoing.len() == members.outgoing.len(),
-            "an outgoing voter is named twice",
+            "an outgoing voter is listed twice",
         ),
         (
             learners.len() == members.learners.len(),
-            "a learner is named twice",
+            "a learner is listed twice",
         ),
         (
             learners.is_disjoint(&voters) && learners.is_disjoint(&outgoing),
-            "a learner votes",
+            "a learner is also a voter",
         ),
         (
             next.is_subset(&outgoing) && next.is_disjoint(&voters),
-            "a voter to come does not go",
+            "a future learner is not an outgoing voter",
         ),
         (
             next.len() == members.learners_next.len(),
-            "a learner to come is named twice",
+            "a future learner is listed twice",
         ),
-        (!members.auto_leave, "a change completes by itself"),
+        (
+            !members.auto_leave,
+            "leaving joint consensus automatically is not supported",
+        ),
         (
             servers(members).len() <= MAX_SERVERS,
             "there are too many servers",
@@ -69,7 +72,7 @@ fn set(list: &[ReplicaId]) -> BTreeSet<ReplicaId> {
     list.iter().copied().collect()
 }
 
-/// Every member, in any role; some occur twice.
+/// Iterates over all members in any role. A member may appear twice.
 pub(crate) fn all(members: &Members) -> impl Iterator<Item = ReplicaId> {
     let lists = [
         &members.voters,
@@ -100,7 +103,7 @@ pub(crate) fn contains(members: &Members, replica: ReplicaId) -> bool {
     all(members).any(|member| member == replica)
 }
 
-/// Updates the members' addresses and drops those of former members.
+/// Updates the members' addresses and drops the addresses of former members.
 pub(crate) fn update_addresses(
     members: &mut Members,
     known: &[MemberAddress],
@@ -114,8 +117,8 @@ pub(crate) fn update_addresses(
     members.addresses = servers.iter().filter_map(address).collect();
 }
 
-/// The greatest value that a quorum has reached; during joint consensus, quorums of both configurations. A `None` of `value_of` counts as
-/// not reached.
+/// Returns the greatest value that a quorum has reached. Joint consensus requires a quorum of both
+/// configurations. A replica for which `value_of` returns `None` has reached no value.
 pub(crate) fn quorum_reached<T: Ord + Copy>(
     members: &Members,
     value_of: impl Fn(ReplicaId) -> Option<T>,

@@ -10,10 +10,11 @@ use crate::{
     output::{MAX_HEARTBEAT_BYTES, MAX_MESSAGE_BYTES, PeerLane, RaftOutput},
 };
 
-/// As many heartbeats as surely fit into a datagram.
+/// The number of heartbeats that is guaranteed to fit in a datagram.
 const DATAGRAM_HEARTBEATS_MAX: usize =
     (MAX_HEARTBEAT_BYTES - DATAGRAM_HEADER_BYTES) / HEARTBEAT_BYTES_MAX;
-/// Bytes before the heartbeats of a datagram: header 9, tag 1, tick or leader stickiness 9, time 8, count 2.
+/// Bytes before the heartbeats of a datagram: header 9, tag 1, tick or leader stickiness 9, time 8,
+/// count 2.
 const DATAGRAM_HEADER_BYTES: usize = 9 + 1 + 9 + 8 + 2;
 
 const _: () = assert!(DATAGRAM_HEARTBEATS_MAX > 16 && DATAGRAM_HEARTBEATS_MAX <= MAX_HEARTBEATS);
@@ -35,7 +36,8 @@ impl FrameBatch {
         }
     }
 
-    /// Adds a message. Packs the earlier ones first if their header differs or the frame would be too large.
+    /// Adds a message. Finishes the current frame first if its header differs or it would become
+    /// too large.
     pub(crate) fn add(
         &mut self,
         to: ServerId,
@@ -80,7 +82,7 @@ impl FrameBatch {
 pub(crate) struct HeartbeatDatagram {
     message: fn(Micros, HeartbeatBatch) -> Message,
     header: Option<Header>,
-    /// Of heartbeats, the length of the sender's ticks; of responses, how long the sender votes for nobody else.
+    /// The sender's tick length for heartbeats, or its leader stickiness for responses.
     span: Micros,
     sent_at: Micros,
     heartbeats: Vec<Heartbeat>,
@@ -105,7 +107,8 @@ impl HeartbeatDatagram {
         }
     }
 
-    /// Adds a heartbeat sent at `sent_at`. Packs the earlier ones first if their time or span differs.
+    /// Adds a heartbeat sent at `sent_at`. Finishes the current datagram first if its time or span
+    /// differs.
     pub(crate) fn add(
         &mut self,
         to: ServerId,
@@ -223,7 +226,7 @@ mod tests {
             frame.add(TO, HEADER, &message, &mut out);
         }
         frame.pack(TO, &mut out);
-        assert_eq!(out.len(), 4, "three to a frame");
+        assert_eq!(out.len(), 4, "three messages per frame");
         assert!(
             out.iter()
                 .all(|output| bytes(output).len() <= MAX_MESSAGE_BYTES)

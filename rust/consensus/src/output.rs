@@ -1,4 +1,4 @@
-//! What the driver must do for consensus: send, store, connect.
+//! The actions that consensus requests from its driver: send, store and connect.
 
 use bytes::Bytes;
 use synced_protocol::{
@@ -21,7 +21,7 @@ const _: () = assert!(MAX_FRAME_BYTES + 1024 <= MAX_MESSAGE_BYTES);
 /// An action for the driver.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RaftOutput {
-    /// Send a message to a server; drop it if there is no connection.
+    /// Send a message to a server. It is dropped if the server is not connected.
     Send {
         /// The receiver.
         to: ServerId,

@@ -15,7 +15,7 @@ use crate::{
     output::{PeerLane, RaftOutput},
 };
 
-/// Every server that was ever heard from, and the outputs for the driver.
+/// The state of every peer that has ever made contact, and the outputs for the driver.
 #[derive(Debug)]
 pub(crate) struct PeerTable {
     own: ReplicaId,
@@ -34,9 +34,9 @@ pub(crate) struct PeerTable {
 #[derive(Debug)]
 struct PeerState {
     is_connected: bool,
-    /// Its latest known incarnation.
+    /// The peer's latest known incarnation.
     incarnation: Option<u32>,
-    /// The protocol versions that it supports, once its hello has arrived.
+    /// The protocol versions that the peer supports, once its hello has arrived.
     versions: Option<PeerVersions>,
     frame: FrameBatch,
     bulk: FrameBatch,
@@ -100,7 +100,7 @@ impl PeerTable {
         self.reset(server);
     }
 
-    /// Forgets everything about a server but its latest incarnation.
+    /// Resets all state for a server except its latest incarnation.
     fn reset(&mut self, server: ServerId) -> &mut PeerState {
         let peer = self.entry(server);
         *peer = PeerState::new(peer.incarnation);
@@ -112,7 +112,7 @@ impl PeerTable {
         self.peers.entry(server).or_insert_with(new)
     }
 
-    /// Sends a hello again to the peers that have not sent theirs, or to all peers.
+    /// Resends the hello to peers that have not sent their own hello, or to all peers.
     pub(crate) fn repeat_hellos(&mut self, to_all: bool) {
         let unheard = |peer: &PeerState| peer.is_connected && (to_all || peer.versions.is_none());
         let servers: Vec<ServerId> = self
@@ -140,7 +140,7 @@ impl PeerTable {
         });
     }
 
-    /// Handles a hello; returns false if it comes from an earlier incarnation.
+    /// Handles a hello. Returns `false` if it comes from an earlier incarnation.
     pub(crate) fn receive_hello(&mut self, from: ServerId, hello: PeerHello) -> bool {
         if !self.observe_incarnation(from, hello.from) {
             return false;
@@ -154,14 +154,15 @@ impl PeerTable {
         true
     }
 
-    /// Records the incarnation of a server; returns false if a later one is known.
+    /// Records the incarnation of a server. Returns `false` if a later incarnation is known.
     pub(crate) fn observe_incarnation(&mut self, server: ServerId, incarnation: u32) -> bool {
         let latest = self.entry(server).incarnation.get_or_insert(incarnation);
         *latest = incarnation.max(*latest);
         *latest == incarnation
     }
 
-    /// Sends a message to a replica if its server is connected and it is that server's latest incarnation.
+    /// Sends a message to a replica if its server is connected and it is that server's latest
+    /// incarnation.
     pub(crate) fn send(&mut self, to: ReplicaId, lane: PeerLane, message: &Message) {
         let (own, versions) = (self.own, self.versions);
         let Some(peer) = self.peers.get_mut(&to.server()) else {
@@ -189,7 +190,8 @@ impl PeerTable {
         self.queue_heartbeat(to, |peer| &mut peer.heartbeats, (now, tick), heartbeat);
     }
 
-    /// Responds to a heartbeat that the leader sent at `sent_at` by its own clock: this server votes for nobody else for `stickiness`.
+    /// Responds to a heartbeat that the leader sent at `sent_at` on its own clock. This server
+    /// promises not to vote for another candidate for `stickiness`.
     pub(crate) fn send_heartbeat_response(
         &mut self,
         to: ReplicaId,
@@ -230,7 +232,8 @@ impl PeerTable {
         self.writes.clear();
     }
 
-    /// The next output: heartbeats, then other messages, then writes. Messages that depend on a write are not queued before it is stored.
+    /// The next output: heartbeats, then other messages, then writes. Messages that depend on a
+    /// write are not queued before it is stored.
     pub(crate) fn poll(&mut self) -> Option<RaftOutput> {
         if std::mem::take(&mut self.has_unpacked) {
             self.pack();
@@ -254,7 +257,7 @@ impl PeerTable {
 }
 
 impl PeerState {
-    /// The header for messages to a replica; `None` if it cannot be reached.
+    /// Returns the header for messages to a replica, or `None` if the replica is unreachable.
     fn header(&self, own: ReplicaId, ours: PeerVersions, to: ReplicaId) -> Option<Header> {
         let latest = self
             .incarnation

@@ -1,4 +1,5 @@
-//! Disaster recovery: recreates a group's log for new replicas from what one survivor still has.
+//! Disaster recovery: recreates a group's log for new replicas from the data of one surviving
+//! server.
 
 use std::sync::Arc;
 
@@ -8,19 +9,20 @@ use synced_protocol::{
     store::{EntryKind, HardState, LogSnapshot, Members, RaftEntry, StoredGroup},
 };
 
-/// How far the indexes of a recreated log are beyond the last known one. The former log may have been longer, and no index may be committed
-/// twice with different content. Fewer entries than this are written in an hour, and only the last moments are lost.
+/// The gap between the last known index and the indexes of a recreated log. The old log may have
+/// been longer, and no index may be committed twice with different content. Only the last moments
+/// of the log can be lost, and even an hour produces fewer entries than this.
 pub const INDEX_GAP: u64 = 1 << 32;
-/// How far its terms are beyond the last known one, for the same reason.
+/// The corresponding gap for terms.
 pub const TERM_GAP: u64 = 1 << 20;
 
 /// First index, term and members of a recreated log.
 ///
-/// The former replicas are not members, so they neither vote nor count for quorums. Every entry has a new term, so no former log matches
-/// this one.
+/// The old replicas are not members, so they neither vote nor count toward quorums. Every entry has
+/// a new term, so no old log matches the recreated log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecreatedLog {
-    /// The members from here on: replicas that never existed before.
+    /// The new members, which must be replicas that have never existed before.
     pub members: Members,
     /// The index of the snapshot, at least [`INDEX_GAP`] beyond every known index.
     pub index: LogIndex,
@@ -29,8 +31,9 @@ pub struct RecreatedLog {
 }
 
 impl RecreatedLog {
-    /// The store that each member starts with. It has all entries of `former`, committed or not, because their proposers may have been told
-    /// that they were committed. Former membership changes have no effect. `parts` is the content of the new snapshot.
+    /// Returns the store that each member starts with. It contains all entries of `former`, even
+    /// uncommitted entries, because clients may have received confirmations for them. Earlier
+    /// membership changes have no effect. `parts` is the content of the new snapshot.
     #[must_use]
     pub fn restore_from(&self, former: &StoredGroup, parts: Vec<Bytes>) -> StoredGroup {
         let covered = former.snapshot.index.0;

@@ -17,7 +17,7 @@ pub enum RaftRole {
     Candidate,
     /// Replicates the log but does not vote.
     Learner,
-    /// Has stopped taking part, for the reason in [`GroupStatus::failure`].
+    /// Has stopped participating, for the reason in [`GroupStatus::failure`].
     Failed,
 }
 
@@ -26,31 +26,31 @@ pub enum RaftRole {
 pub struct GroupStatus {
     /// This server's replica.
     pub replica: ReplicaId,
-    /// Its role.
+    /// The replica's role.
     pub role: RaftRole,
     /// The latest known term.
     pub term: Term,
-    /// The replica that it voted for in that term.
+    /// The candidate that this replica voted for in that term.
     pub vote: Option<ReplicaId>,
     /// The leader, if known; may be this server.
     pub leader: Option<ServerId>,
-    /// The last entry in its log.
+    /// The last index in the log.
     pub last: LogIndex,
     /// The last entry known to be committed.
     pub committed: LogIndex,
     /// The last entry that was reported as an event.
     pub applied: LogIndex,
-    /// The last entry that its snapshot covers.
+    /// The last index that the snapshot covers.
     pub snapshot: LogIndex,
     /// Bytes of log entries since that snapshot.
     pub log_bytes: usize,
     /// The group's members.
     pub members: Members,
-    /// Progress of all other replicas; empty unless this is the leader.
+    /// The progress of all other replicas. Empty unless this replica is the leader.
     pub peers: Vec<ReplicaStatus>,
-    /// What this replica has counted since it started.
+    /// The counters since this replica started.
     pub counters: RaftCounters,
-    /// Why it has stopped taking part, if its role is [`RaftRole::Failed`].
+    /// The reason for the failure, if the role is [`RaftRole::Failed`].
     pub failure: Option<String>,
 }
 
@@ -59,7 +59,8 @@ pub struct GroupStatus {
 pub struct LogPosition {
     /// The latest known term.
     pub term: Term,
-    /// The last entry that was proposed, if this server leads and has reported [`RaftEvent::Leading`](crate::RaftEvent::Leading).
+    /// The last entry that was proposed, if this server leads and has reported
+    /// [`RaftEvent::Leading`](crate::RaftEvent::Leading).
     pub last_led: Option<LogIndex>,
     /// The last entry that was reported as an event.
     pub applied: LogIndex,
@@ -70,28 +71,28 @@ pub struct LogPosition {
 pub struct ReplicaStatus {
     /// The replica.
     pub replica: ReplicaId,
-    /// Whether it is a voter.
+    /// Whether the replica is a voter.
     pub voter: bool,
-    /// The last entry known to be replicated to it.
+    /// The highest index known to be replicated to the replica.
     pub matched: LogIndex,
-    /// Entries that the leader has beyond that.
+    /// The number of entries by which the replica lags behind the leader.
     pub lag_entries: u64,
-    /// Whether it is being sent a snapshot.
+    /// Whether a snapshot is being sent to the replica.
     pub in_snapshot: bool,
-    /// How long ago the last heartbeat that it acknowledged was sent.
+    /// The time since the last acknowledged heartbeat was sent.
     pub silence: Option<Micros>,
 }
 
-/// What a replica has counted in one group since it started.
+/// A replica's counters for one group, since the replica started.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub struct RaftCounters {
     /// Campaigns, pre-votes included.
     pub elections_started: u64,
     /// Elections won.
     pub elections_won: u64,
-    /// Times that it stopped leading, other than by a leader transfer or a failure.
+    /// Times that the replica lost leadership, other than through a leader transfer or a failure.
     pub leaderships_lost: u64,
-    /// Vote requests ignored because a leader was heard recently.
+    /// Vote requests ignored because of recent contact with a leader.
     pub vote_requests_ignored: u64,
     /// Messages that were malformed or invalid.
     pub messages_refused: u64,

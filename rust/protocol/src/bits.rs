@@ -2,12 +2,13 @@
 
 use crate::error::DecodeError;
 
-/// A quotient above this is escaped: the number follows in 32 bits, so that none costs more than 56.
+/// The escape threshold for quotients. An escaped number is written in 32 bits, so no code is
+/// longer than 56 bits.
 const MAX_UNARY: u32 = 24;
-/// The largest parameter of a Rice code.
+/// The maximum Rice parameter.
 pub const MAX_RICE_PARAMETER: u32 = 31;
 
-/// Packs numbers into bits. Without [`BitWriter::finish`] the last few bits are lost.
+/// Packs numbers into bits. Call [`BitWriter::finish`] to flush the last bits.
 #[derive(Debug)]
 pub struct BitWriter<'a> {
     out: &'a mut Vec<u8>,
@@ -16,7 +17,7 @@ pub struct BitWriter<'a> {
 }
 
 impl<'a> BitWriter<'a> {
-    /// Appends to `out`.
+    /// Creates a writer that appends to `out`.
     pub const fn new(out: &'a mut Vec<u8>) -> Self {
         Self {
             out,
@@ -46,7 +47,8 @@ impl<'a> BitWriter<'a> {
         self.put((value >> 32) as u32, count.saturating_sub(32));
     }
 
-    /// Appends a signed number, zigzag encoded, in a Rice code with parameter `k`; best for numbers of about 2^k.
+    /// Appends a signed number, zigzag encoded, in a Rice code with parameter `k`; best for numbers
+    /// of about 2^k.
     #[inline]
     pub fn put_rice(&mut self, value: i32, k: u32) {
         self.put_rice_unsigned(zigzag(value), k);
@@ -65,7 +67,7 @@ impl<'a> BitWriter<'a> {
         }
     }
 
-    /// How many bits were appended.
+    /// Returns the number of bits written.
     #[cfg(test)]
     pub(crate) fn len_bits(&self) -> u32 {
         8 * self.out.len() as u32 + self.count
@@ -88,7 +90,7 @@ pub struct BitReader<'a> {
 }
 
 impl<'a> BitReader<'a> {
-    /// Starts at the first of `bytes`.
+    /// Creates a reader positioned at the start of `bytes`.
     #[must_use]
     pub const fn new(bytes: &'a [u8]) -> Self {
         Self {
@@ -98,10 +100,10 @@ impl<'a> BitReader<'a> {
         }
     }
 
-    /// The next `count` bits, at most 32.
+    /// Reads `count` bits, at most 32.
     ///
     /// # Errors
-    /// [`DecodeError::Truncated`].
+    /// Returns [`DecodeError::Truncated`] if the input ends early.
     #[inline]
     pub fn take(&mut self, count: u32) -> Result<u32, DecodeError> {
         self.refill();
@@ -113,39 +115,39 @@ impl<'a> BitReader<'a> {
         Ok(value as u32)
     }
 
-    /// The next `count` bits, at most 64.
+    /// Reads `count` bits, at most 64.
     ///
     /// # Errors
-    /// [`DecodeError::Truncated`].
+    /// Returns [`DecodeError::Truncated`] if the input ends early.
     pub fn take_wide(&mut self, count: u32) -> Result<u64, DecodeError> {
         let low = self.take(count.min(32))?;
         let high = self.take(count.saturating_sub(32))?;
         Ok(u64::from(high) << 32 | u64::from(low))
     }
 
-    /// The next `count` bits, at most 32, as a number in two's complement.
+    /// Reads `count` bits, at most 32, as a two's complement number.
     ///
     /// # Errors
-    /// [`DecodeError::Truncated`].
+    /// Returns [`DecodeError::Truncated`] if the input ends early.
     pub fn take_signed(&mut self, count: u32) -> Result<i32, DecodeError> {
         let raw = i64::from(self.take(count)?);
         let unused = (64 - count) & 63;
         Ok(((raw << unused) >> unused) as i32)
     }
 
-    /// The next signed number in a Rice code with parameter `k`.
+    /// Reads a signed number in a Rice code with parameter `k`.
     ///
     /// # Errors
-    /// [`DecodeError::Truncated`].
+    /// Returns [`DecodeError::Truncated`] if the input ends early.
     #[inline]
     pub fn take_rice(&mut self, k: u32) -> Result<i32, DecodeError> {
         self.take_rice_unsigned(k).map(unzigzag)
     }
 
-    /// The next number in a Rice code with parameter `k`.
+    /// Reads an unsigned number in a Rice code with parameter `k`.
     ///
     /// # Errors
-    /// [`DecodeError::Truncated`].
+    /// Returns [`DecodeError::Truncated`] if the input ends early.
     #[inline]
     pub fn take_rice_unsigned(&mut self, k: u32) -> Result<u32, DecodeError> {
         self.refill();
@@ -163,10 +165,10 @@ impl<'a> BitReader<'a> {
         Ok(quotient << k | low as u32)
     }
 
-    /// Succeeds when only the padding of the last byte is left.
+    /// Checks that only the padding of the last byte is left.
     ///
     /// # Errors
-    /// [`DecodeError::Trailing`].
+    /// Returns [`DecodeError::Trailing`] if unread data remains.
     pub const fn finish(&self) -> Result<(), DecodeError> {
         if self.bytes.is_empty() && self.pending == 0 && self.count < 8 {
             Ok(())
@@ -175,7 +177,8 @@ impl<'a> BitReader<'a> {
         }
     }
 
-    /// Afterwards 56 bits are pending, or all that are left; the bits above them are zero.
+    /// Buffers at least 56 bits, or the rest of the input. The bits above the buffered bits are
+    /// zero.
     #[inline]
     fn refill(&mut self) {
         if self.count >= 56 {
@@ -204,7 +207,7 @@ impl<'a> BitReader<'a> {
     }
 }
 
-/// The length of a Rice code, as [`BitWriter::put_rice_unsigned`] writes it.
+/// Returns the length in bits of the code that [`BitWriter::put_rice_unsigned`] writes.
 #[must_use]
 #[inline]
 pub const fn rice_bits(number: u32, k: u32) -> u32 {
@@ -216,7 +219,7 @@ pub const fn rice_bits(number: u32, k: u32) -> u32 {
     }
 }
 
-/// The bits that a number needs in two's complement, none for zero.
+/// Returns the number of bits that `number` needs in two's complement. Zero needs no bits.
 #[must_use]
 pub const fn signed_width(number: i32) -> u32 {
     match number {

@@ -1,4 +1,4 @@
-//! Validates the values of properties that place a physics body.
+//! Validates property values that set the pose or velocity of a physics body.
 
 use std::mem::discriminant;
 
@@ -6,9 +6,9 @@ use crate::value::{BodyState, Value};
 
 /// Pixels per meter in two dimensions.
 const PIXELS_PER_METER: f32 = 100.0;
-/// The largest element of a body's basis.
+/// The maximum magnitude of an element of a body's basis.
 const SCALE_MAX: f32 = 1e4;
-/// The smallest determinant of a body's basis. Engines invert the basis.
+/// The minimum determinant of a body's basis. Physics engines invert the basis.
 const DETERMINANT_MIN: f32 = 1e-12;
 /// The largest difference between the squared length of a rotation and 1.
 const ROTATION_ERROR_MAX: f32 = 0.01;
@@ -42,7 +42,7 @@ impl Value {
         }
     }
 
-    /// Whether both values convert to the same type of Variant.
+    /// Whether both values convert to the same Variant type.
     #[must_use]
     pub fn has_type_of(&self, other: &Self) -> bool {
         let is_transform = |value: &Self| matches!(value, Self::Transform3D(_) | Self::Body(_));

@@ -1,7 +1,8 @@
 //! Serde deserializers for strings and lists that do not trust the claimed length.
 //!
-//! Every `String` and `Vec` field of a message uses them: by default, serde and bincode allocate up to a mebibyte for a
-//! list, and whatever a string claims, before they read its content.
+//! Every `String` and `Vec` field of a message uses these deserializers. By default, serde and
+//! bincode allocate up to 1 MiB for a list, and the full claimed length for a string, before they
+//! read the content.
 
 use std::{fmt, marker::PhantomData};
 
@@ -12,10 +13,10 @@ use serde::{
 
 use crate::memory;
 
-/// The first capacity of a list; enough for most.
+/// The initial capacity of a list, which is enough for most lists.
 const EAGER_ITEMS: usize = 4;
 
-/// Deserializes a string; allocates only once its bytes are known to be there.
+/// Deserializes a string. Allocates only after checking that the input contains all of its bytes.
 pub(crate) fn text<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
     <&str>::deserialize(deserializer).map(str::to_owned)
 }
@@ -33,7 +34,8 @@ pub(crate) mod bytes {
     }
 }
 
-/// Deserializes a list that grows with its items, within the memory budget of its message.
+/// Deserializes a list, allocating as items are read and charging them to the message's memory
+/// budget.
 pub(crate) fn list<'de, D, T>(deserializer: D) -> Result<Vec<T>, D::Error>
 where
     D: Deserializer<'de>,

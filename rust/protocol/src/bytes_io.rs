@@ -15,7 +15,7 @@ macro_rules! read_numbers {
         #[doc = concat!("The next little-endian `", stringify!($kind), "`.")]
         ///
         /// # Errors
-        /// [`DecodeError::Truncated`].
+        /// Returns [`DecodeError::Truncated`] if the input ends early.
         pub fn $name(&mut self) -> Result<$kind, DecodeError> {
             self.array().map(<$kind>::from_le_bytes)
         }
@@ -23,7 +23,7 @@ macro_rules! read_numbers {
 }
 
 impl<'a> Reader<'a> {
-    /// Starts at the first of `bytes`.
+    /// Creates a reader positioned at the start of `bytes`.
     #[must_use]
     pub const fn new(bytes: &'a [u8]) -> Self {
         Self { rest: bytes }
@@ -35,10 +35,10 @@ impl<'a> Reader<'a> {
         self.rest
     }
 
-    /// The next `count` bytes.
+    /// Reads `count` bytes.
     ///
     /// # Errors
-    /// [`DecodeError::Truncated`].
+    /// Returns [`DecodeError::Truncated`] if the input ends early.
     pub fn take(&mut self, count: usize) -> Result<&'a [u8], DecodeError> {
         let (taken, rest) = self
             .rest
@@ -48,10 +48,10 @@ impl<'a> Reader<'a> {
         Ok(taken)
     }
 
-    /// The next `N` bytes.
+    /// Reads `N` bytes.
     ///
     /// # Errors
-    /// [`DecodeError::Truncated`].
+    /// Returns [`DecodeError::Truncated`] if the input ends early.
     pub fn array<const N: usize>(&mut self) -> Result<[u8; N], DecodeError> {
         let (taken, rest) = self
             .rest
@@ -63,10 +63,11 @@ impl<'a> Reader<'a> {
 
     read_numbers!(u8: u8, u16: u16, u32: u32, u64: u64, i32: i32, i64: i64, f32: f32, f64: f64);
 
-    /// A varint (unsigned LEB128) of at most `limit` and 3 bytes, usually a length.
+    /// Reads a varint (unsigned LEB128) of at most 3 bytes, usually a length.
     ///
     /// # Errors
-    /// [`DecodeError::Truncated`], or [`DecodeError::TooLong`] about `what`.
+    /// Returns [`DecodeError::Truncated`] if the input ends early, or [`DecodeError::TooLong`]
+    /// naming `what` if the value exceeds `limit`.
     pub fn varint(&mut self, what: &'static str, limit: usize) -> Result<usize, DecodeError> {
         let mut count = 0_usize;
         for shift in [0, 7, 14] {
@@ -83,10 +84,11 @@ impl<'a> Reader<'a> {
         Err(DecodeError::TooLong { what, limit })
     }
 
-    /// A varint (unsigned LEB128) of up to 5 bytes: any `u32`.
+    /// Reads a `u32` varint (unsigned LEB128) of at most 5 bytes.
     ///
     /// # Errors
-    /// [`DecodeError::Truncated`], or [`DecodeError::OutOfRange`] about `what`.
+    /// Returns [`DecodeError::Truncated`] if the input ends early, or [`DecodeError::OutOfRange`]
+    /// naming `what` if the value does not fit in 32 bits.
     pub fn varint_u32(&mut self, what: &'static str) -> Result<u32, DecodeError> {
         let mut count = 0_u64;
         for shift in [0, 7, 14, 21, 28] {
@@ -99,19 +101,20 @@ impl<'a> Reader<'a> {
         Err(DecodeError::OutOfRange { what })
     }
 
-    /// A length-prefixed string of at most `limit` bytes of UTF-8.
+    /// Reads a length-prefixed UTF-8 string of at most `limit` bytes.
     ///
     /// # Errors
-    /// As [`Reader::varint`], or [`DecodeError::BadText`].
+    /// Returns the errors of [`Reader::varint`], or [`DecodeError::BadText`] if the string is not
+    /// valid UTF-8.
     pub fn text(&mut self, what: &'static str, limit: usize) -> Result<&'a str, DecodeError> {
         let count = self.varint(what, limit)?;
         std::str::from_utf8(self.take(count)?).map_err(|_| DecodeError::BadText)
     }
 
-    /// Succeeds when nothing is left to read.
+    /// Checks that all input has been read.
     ///
     /// # Errors
-    /// [`DecodeError::Trailing`].
+    /// Returns [`DecodeError::Trailing`] if unread data remains.
     pub const fn finish(&self) -> Result<(), DecodeError> {
         if self.rest.is_empty() {
             Ok(())
@@ -121,7 +124,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Appends a varint for [`Reader::varint`], which refuses 2^21 and more.
+/// Appends a varint for [`Reader::varint`], which only accepts values below 2^21.
 pub fn put_varint(out: &mut impl BufMut, mut count: usize) {
     while count >= 0x80 {
         out.put_u8((count & 0x7f) as u8 | 0x80);

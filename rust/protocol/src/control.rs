@@ -11,25 +11,25 @@ use crate::{
     message::{ClientMessage, ServerMessage},
 };
 
-/// The protocol version, which the preface of a connection names.
+/// The protocol version, sent in the connection preface.
 pub const PROTOCOL_VERSION: u16 = 4;
-/// The magic bytes at the start of a connection, each way, in every version.
+/// The magic bytes that start a connection in both directions. They are the same in every version.
 pub const MAGIC: [u8; 4] = *b"SYND";
 
 const PREFACE_BYTES: usize = MAGIC.len() + 2;
-/// Most frames fit this capacity.
+/// An initial buffer capacity that fits most frames.
 pub(crate) const FRAME_BYTES_USUAL: usize = 256;
 
 /// The first frame that a peer sends.
 #[derive(Debug, Clone, PartialEq)]
 pub enum FirstFrame<M> {
-    /// It has our protocol version.
+    /// The peer uses the same protocol version.
     SameVersion(M),
-    /// It has another protocol version, so the rest of the frame cannot be read.
+    /// The peer uses a different protocol version, so the rest of the frame cannot be decoded.
     OtherVersion(u16),
 }
 
-/// A message that is encoded by itself.
+/// A top-level message, which is encoded as one frame.
 pub trait Message: Serialize + DeserializeOwned {}
 
 impl Message for ClientMessage {}
@@ -38,7 +38,7 @@ impl Message for ServerMessage {}
 /// Encodes a frame.
 ///
 /// # Errors
-/// [`DecodeError::TooLong`] when it is longer than [`MAX_FRAME_BYTES`].
+/// Returns [`DecodeError::TooLong`] if the frame would exceed [`MAX_FRAME_BYTES`].
 pub fn encode(message: &impl Message) -> Result<Bytes, DecodeError> {
     let bytes = Vec::with_capacity(FRAME_BYTES_USUAL);
     encode_behind(bytes, message).map(Bytes::from)
@@ -47,7 +47,7 @@ pub fn encode(message: &impl Message) -> Result<Bytes, DecodeError> {
 /// Encodes the first frame of a connection: magic bytes, protocol version, message.
 ///
 /// # Errors
-/// As [`encode`].
+/// Returns the same errors as [`encode`].
 pub fn encode_first(message: &impl Message) -> Result<Bytes, DecodeError> {
     let mut bytes = MAGIC.to_vec();
     bytes.extend_from_slice(&PROTOCOL_VERSION.to_le_bytes());
@@ -56,10 +56,11 @@ pub fn encode_first(message: &impl Message) -> Result<Bytes, DecodeError> {
 
 /// Decodes a frame.
 ///
-/// Allocates only for items that the frame contains, whatever lengths it claims.
+/// Allocates only for items that are present in the frame, regardless of the lengths it claims.
 ///
 /// # Errors
-/// [`DecodeError::BadMessage`], `Trailing`, or `TooLong` past [`MAX_FRAME_BYTES`] or
+/// Returns [`DecodeError::BadMessage`] if the frame is malformed, [`DecodeError::Trailing`] if
+/// bytes follow the message, or [`DecodeError::TooLong`] if it exceeds [`MAX_FRAME_BYTES`] or
 /// [`MAX_MESSAGE_MEMORY_BYTES`](crate::limits::MAX_MESSAGE_MEMORY_BYTES).
 pub fn decode<M: Message>(frame: &[u8]) -> Result<M, DecodeError> {
     if frame.len() > MAX_FRAME_BYTES {
@@ -75,7 +76,7 @@ pub fn decode<M: Message>(frame: &[u8]) -> Result<M, DecodeError> {
     }
 }
 
-/// Decodes what a frame begins with.
+/// Decodes a `T` from the start of a frame and ignores the remaining bytes.
 pub(crate) fn decode_prefix<T: DeserializeOwned>(frame: &[u8]) -> Option<T> {
     let (prefix, _) = bincode::serde::borrow_decode_from_slice(frame, CONFIG).ok()?;
     Some(prefix)
@@ -84,7 +85,8 @@ pub(crate) fn decode_prefix<T: DeserializeOwned>(frame: &[u8]) -> Option<T> {
 /// Decodes the first frame of a connection.
 ///
 /// # Errors
-/// [`DecodeError::Truncated`] or `BadMessage` when the peer does not use this protocol, else as [`decode`].
+/// Returns [`DecodeError::Truncated`] or [`DecodeError::BadMessage`] if the preface is missing or
+/// invalid. Otherwise returns the same errors as [`decode`].
 pub fn decode_first<M: Message>(frame: &[u8]) -> Result<FirstFrame<M>, DecodeError> {
     if frame.len() > MAX_FRAME_BYTES {
         return Err(TOO_LONG);
@@ -104,8 +106,8 @@ pub fn decode_first<M: Message>(frame: &[u8]) -> Result<FirstFrame<M>, DecodeErr
     }
 }
 
-/// A second safeguard beside [`crate::bounded`]. bincode counts every number at its full width, and a `u64` may take a
-/// single byte of the frame.
+/// A second safeguard in addition to [`crate::bounded`]. bincode counts every number at its full
+/// width, although a `u64` may occupy only one byte of the frame.
 const MAX_COUNTED_BYTES: usize = 8 * MAX_FRAME_BYTES;
 const CONFIG: Configuration<LittleEndian, Varint, Limit<MAX_COUNTED_BYTES>> =
     bincode::config::standard().with_limit::<MAX_COUNTED_BYTES>();
@@ -115,7 +117,7 @@ const TOO_LONG: DecodeError = DecodeError::TooLong {
     limit: MAX_FRAME_BYTES,
 };
 
-/// Appends a message; all bytes together may be as long as a frame.
+/// Appends a message to `bytes`. The frame size limit applies to the total length.
 pub(crate) fn encode_behind(
     mut bytes: Vec<u8>,
     message: &impl Message,

@@ -2,53 +2,53 @@
 
 use std::fmt;
 
-/// Why bytes cannot be decoded. Always the peer's fault.
+/// An error in data received from a peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DecodeError {
-    /// The bytes end too early.
+    /// The input ends early.
     Truncated,
-    /// Bytes are left after the value.
+    /// The input has trailing bytes after the value.
     Trailing,
-    /// An unknown tag of an enum.
+    /// An enum tag is unknown.
     BadTag {
-        /// What was to be decoded.
+        /// The name of the type being decoded.
         what: &'static str,
         /// The unknown tag.
         tag: u8,
     },
-    /// A length or number above its limit.
+    /// A length or number exceeds its limit.
     TooLong {
-        /// What is too long.
+        /// The name of the item that exceeds the limit.
         what: &'static str,
         /// The limit.
         limit: usize,
     },
-    /// Values nested deeper than [`MAX_VALUE_DEPTH`](crate::limits::MAX_VALUE_DEPTH).
+    /// Values are nested deeper than [`MAX_VALUE_DEPTH`](crate::limits::MAX_VALUE_DEPTH).
     TooDeep,
-    /// Text that is not UTF-8.
+    /// A string is not valid UTF-8.
     BadText,
-    /// A number out of range.
+    /// A number is out of range.
     OutOfRange {
-        /// Which number.
+        /// The name of the number.
         what: &'static str,
     },
-    /// A frame that bincode cannot decode.
+    /// bincode cannot decode the frame.
     BadMessage,
 }
 
 impl fmt::Display for DecodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Truncated => f.write_str("the bytes end too early"),
-            Self::Trailing => f.write_str("bytes are left over at the end"),
-            Self::BadTag { what, tag } => write!(f, "{tag} is no tag of a {what}"),
+            Self::Truncated => f.write_str("unexpected end of input"),
+            Self::Trailing => f.write_str("unexpected trailing bytes"),
+            Self::BadTag { what, tag } => write!(f, "invalid {what} tag {tag}"),
             Self::TooLong { what, limit } => {
-                write!(f, "{what} is longer than its limit of {limit}")
+                write!(f, "{what} exceeds its limit of {limit}")
             }
             Self::TooDeep => f.write_str("values are nested too deeply"),
-            Self::BadText => f.write_str("text is not UTF-8"),
+            Self::BadText => f.write_str("string is not valid UTF-8"),
             Self::OutOfRange { what } => write!(f, "{what} is out of range"),
-            Self::BadMessage => f.write_str("the message does not follow its layout"),
+            Self::BadMessage => f.write_str("malformed message"),
         }
     }
 }

@@ -1,8 +1,8 @@
-//! Bytes in texts, for files and for operators.
+//! Hexadecimal encoding, for files and command output.
 
 use std::fmt::Write as _;
 
-/// Two digits for each byte.
+/// Encodes each byte as two lowercase hexadecimal digits.
 #[must_use]
 pub fn encode(bytes: &[u8]) -> String {
     let mut text = String::with_capacity(2 * bytes.len());
@@ -12,7 +12,7 @@ pub fn encode(bytes: &[u8]) -> String {
     text
 }
 
-/// The bytes, or `None` if the text is something else.
+/// Decodes a hexadecimal string. Returns `None` if the string is invalid.
 #[must_use]
 pub fn decode(text: &str) -> Option<Vec<u8>> {
     let digit = |digit: u8| char::from(digit).to_digit(16);

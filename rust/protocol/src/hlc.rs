@@ -1,4 +1,5 @@
-//! Hybrid logical clocks (Kulkarni et al., 2014): timestamps close to wall time that respect causality.
+//! Hybrid logical clocks (Kulkarni et al., 2014): timestamps close to wall time that respect
+//! causality.
 
 use std::fmt;
 
@@ -16,10 +17,10 @@ const LOGICAL_BITS: u32 = 12;
 const MAX_PHYSICAL_US: u64 = (1 << (64 - LOGICAL_BITS)) - 1;
 
 impl HlcTimestamp {
-    /// Before every timestamp.
+    /// The earliest timestamp.
     pub const ZERO: Self = Self(0);
 
-    /// The first timestamp of a microsecond, clamped to the last that fits 52 bits.
+    /// Returns the first timestamp of the given microsecond, which is clamped to 52 bits.
     #[must_use]
     pub const fn from_physical(physical: Micros) -> Self {
         let micros = if physical.0 > MAX_PHYSICAL_US {
@@ -52,7 +53,7 @@ impl fmt::Display for HlcTimestamp {
 /// A remote timestamp is further ahead of the local wall clock than `max_offset`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ClockAhead {
-    /// How far ahead it is.
+    /// The amount by which the timestamp is ahead.
     pub ahead: Micros,
     /// The limit.
     pub max_offset: Micros,
@@ -62,7 +63,7 @@ impl fmt::Display for ClockAhead {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "a clock reading is {} us ahead, {} us are allowed",
+            "a remote timestamp is {} us ahead of the local clock, but the limit is {} us",
             self.ahead.0, self.max_offset.0
         )
     }
@@ -70,7 +71,8 @@ impl fmt::Display for ClockAhead {
 
 impl std::error::Error for ClockAhead {}
 
-/// The clock of one process. Each timestamp is greater than all that it has issued or observed.
+/// The hybrid logical clock of one process. Each new timestamp is greater than every timestamp
+/// issued or observed before.
 #[derive(Debug, Clone)]
 pub struct HlcClock {
     latest: HlcTimestamp,
@@ -78,7 +80,8 @@ pub struct HlcClock {
 }
 
 impl HlcClock {
-    /// A clock that rejects remote timestamps more than `max_offset` ahead of the local wall clock.
+    /// Creates a clock that rejects remote timestamps more than `max_offset` ahead of the local
+    /// wall clock.
     #[must_use]
     pub const fn new(max_offset: Micros) -> Self {
         Self {
@@ -87,15 +90,16 @@ impl HlcClock {
         }
     }
 
-    /// Timestamps a local event at wall time `wall`. After 4,095 events in one microsecond the counter carries over into
-    /// the next.
+    /// Timestamps a local event at wall time `wall`. After 4,095 events in one microsecond the
+    /// counter carries over into the next.
     pub fn now(&mut self, wall: Micros) -> HlcTimestamp {
         let physical = HlcTimestamp::from_physical(wall);
         self.latest = physical.max(HlcTimestamp(self.latest.0.saturating_add(1)));
         self.latest
     }
 
-    /// Timestamps a local event while the time is unknown: the next timestamp after [`latest`](Self::latest).
+    /// Timestamps a local event when the wall time is unknown. Returns the successor of
+    /// [`latest`](Self::latest).
     pub fn after_latest(&mut self) -> HlcTimestamp {
         self.now(Micros::ZERO)
     }
@@ -106,7 +110,8 @@ impl HlcClock {
         self.latest
     }
 
-    /// Observes a committed timestamp, however far ahead it is: a majority of servers accepted it.
+    /// Observes a committed timestamp. The offset is not checked, because a majority of servers has
+    /// accepted the timestamp.
     pub fn adopt(&mut self, certain: HlcTimestamp) {
         self.latest = self.latest.max(certain);
     }
@@ -114,7 +119,8 @@ impl HlcClock {
     /// Observes a timestamp from a message.
     ///
     /// # Errors
-    /// [`ClockAhead`] when it is too far ahead; the clock is then unchanged.
+    /// Returns [`ClockAhead`] and leaves the clock unchanged if `remote` is too far ahead of
+    /// `wall`.
     pub fn observe(&mut self, remote: HlcTimestamp, wall: Micros) -> Result<(), ClockAhead> {
         let ahead = remote.physical().since(wall);
         if ahead > self.max_offset {

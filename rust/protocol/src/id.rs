@@ -1,4 +1,4 @@
-//! Ids: a newtype for each kind.
+//! Identifier newtypes.
 
 use std::fmt;
 
@@ -19,46 +19,52 @@ macro_rules! number {
 }
 
 number!(
-    /// A player of a session, at most 2^31 - 1. The leader assigns it and never reuses it.
+    /// The id of a player in a session, at most 2^31 - 1. The leader assigns ids and never reuses
+    /// them.
     PlayerId(u32), "player {}"
 );
 number!(
-    /// A synced node, see [`NodeId::spawned`] and [`NodeId::derived`].
+    /// The id of a synced node. See [`NodeId::spawned`] and [`NodeId::derived`].
     NodeId(u64), "node {:016x}"
 );
 number!(
-    /// The index of a property in its node's list, below [`MAX_PROPERTIES`](crate::limits::MAX_PROPERTIES).
+    /// The index of a property in its node's list, below
+    /// [`MAX_PROPERTIES`](crate::limits::MAX_PROPERTIES).
     PropertyId(u8), "property {}"
 );
 number!(
-    /// Sequence number of a client's proposals, from 1 without gaps. A proposal that is sent again counts once.
+    /// The sequence number of a client's proposal, counting from 1 without gaps. It is used to
+    /// deduplicate retries.
     ClientSeq(u64), "proposal {}"
 );
 number!(
-    /// An index in the Raft log, from 1. Also the version of the values that the entry there wrote.
+    /// An index in the Raft log, starting at 1. It also serves as the version of the values written
+    /// by that entry.
     LogIndex(u64), "log index {}"
 );
 number!(
-    /// A server of a cluster: one process, one certificate, one folder. From 1; 0 is a server without a cluster.
+    /// The id of a server in a cluster, starting at 1. Each server has its own process, certificate
+    /// and data directory. A standalone server has id 0.
     ServerId(u16), "server {}"
 );
 number!(
-    /// A Raft peer: one incarnation of a server. A server that lost acknowledged data rejoins as a new replica, see
-    /// [`ReplicaId::new`].
+    /// The id of a Raft peer, which is one incarnation of a server. A server that has lost
+    /// acknowledged data rejoins as a new replica. See [`ReplicaId::new`].
     ReplicaId(u64), "replica {:012x}"
 );
 number!(
-    /// A Raft group, which replicates one log.
+    /// The id of a Raft group, which replicates one log.
     GroupId(u32), "group {}"
 );
 number!(
-    /// A Raft term: it has at most one leader, and grows with each election.
+    /// A Raft term. Each election starts a new term, and each term has at most one leader.
     Term(u64), "term {}"
 );
 
 impl ReplicaId {
-    /// A replica of a server. `incarnation` is 0 for a founding one, else its start in seconds since the Unix epoch, so
-    /// that it grows.
+    /// Creates a replica id. `incarnation` is 0 for an initial member of the cluster. Otherwise it
+    /// is the replica's start time in seconds since the Unix epoch, so later incarnations have
+    /// higher ids.
     #[must_use]
     pub const fn new(server: ServerId, incarnation: u32) -> Self {
         Self((server.0 as u64) << 32 | incarnation as u64)
@@ -66,31 +72,37 @@ impl ReplicaId {
 
     /// The server of this replica.
     #[must_use]
-    #[expect(clippy::cast_possible_truncation, reason = "the rest is another field")]
+    #[expect(
+        clippy::cast_possible_truncation,
+        reason = "the other bits hold a different field"
+    )]
     pub const fn server(self) -> ServerId {
         ServerId((self.0 >> 32) as u16)
     }
 
     /// The incarnation of the server.
     #[must_use]
-    #[expect(clippy::cast_possible_truncation, reason = "the rest is another field")]
+    #[expect(
+        clippy::cast_possible_truncation,
+        reason = "the other bits hold a different field"
+    )]
     pub const fn incarnation(self) -> u32 {
         self.0 as u32
     }
 }
 
 impl PlayerId {
-    /// The server. Nodes that no player owns belong to it.
+    /// The server, which owns every node that no player owns.
     pub const SERVER: Self = Self(0);
     /// The largest player id, so that it fits a spawned [`NodeId`].
     pub const MAX: Self = Self(i32::MAX.cast_unsigned());
 }
 
 impl LogIndex {
-    /// Before the first entry.
+    /// The index before the first entry.
     pub const ZERO: Self = Self(0);
 
-    /// The next index; saturates.
+    /// Returns the next index, saturating at the maximum.
     #[must_use]
     pub const fn next(self) -> Self {
         Self(self.0.saturating_add(1))
@@ -98,7 +110,7 @@ impl LogIndex {
 }
 
 impl ClientSeq {
-    /// The next number; saturates.
+    /// Returns the next sequence number, saturating at the maximum.
     #[must_use]
     pub const fn next(self) -> Self {
         Self(self.0.saturating_add(1))
@@ -106,22 +118,25 @@ impl ClientSeq {
 }
 
 const DERIVED_BIT: u64 = 1 << 63;
-/// Set in the derived id of a part of a spawned scene.
+/// This bit is set in the id of a part of a spawned scene.
 const PART_BIT: u64 = 1 << 62;
-/// The bits of a part's id that repeat the lowest bits of the id of the player who spawned it.
+/// The bits of a part's id that hold the low bits of the spawning player's id.
 const PLAYER_TAG: u64 = (1 << 24) - 1;
 
-/// A spawner, as every machine finds it in its scene tree.
+/// Identifies a spawner in the scene tree of every machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct SpawnerId {
-    /// The root of the spawned scene that it is part of; [`NodeId::ROOT`] for one in a scene that players open.
+    /// The root of the spawned scene that contains the spawner, or [`NodeId::ROOT`] if the spawner
+    /// is in a scene that players load.
     pub within: NodeId,
-    /// A derived id. It is the same in each instance of a spawned scene, so that servers know it by the scene's file.
+    /// A derived id. It is the same in every instance of a spawned scene, so servers can compute it
+    /// from the scene file.
     pub spawner: NodeId,
 }
 
 impl SpawnerId {
-    /// The spawner at a path below the tree's root, in a scene that players open.
+    /// Returns the id of a spawner in a scene that players load. `path` is relative to the root of
+    /// the tree.
     #[must_use]
     pub fn opened(path: &str) -> Self {
         Self {
@@ -130,33 +145,37 @@ impl SpawnerId {
         }
     }
 
-    /// The spawner at a path in the spawned scene `within`, which is of this file.
+    /// Returns the id of the spawner at `path` in the spawned scene `within`, which is an instance
+    /// of `file`.
     #[must_use]
     pub fn part(within: NodeId, file: &str, path: &str) -> Self {
-        // No node's name has a colon.
+        // Node names cannot contain a colon, so this cannot collide with a node path.
         let spawner = NodeId::derived(NodeId::ROOT, &format!("{file}::{path}"));
         Self { within, spawner }
     }
 }
 
 impl NodeId {
-    /// The root of the session, the ancestor of all synced nodes and none itself.
+    /// The root of the session. It is the ancestor of all synced nodes, but is not a synced node
+    /// itself.
     pub const ROOT: Self = Self(0);
 
-    /// The id of the `counter`th node that `player` spawned, from 1.
+    /// Returns the id of the `counter`th node spawned by `player`, counting from 1.
     ///
-    /// The player chooses it without a round trip, and can change the node before the spawn is confirmed.
+    /// The client computes the id without a round trip, so it can change the node before the spawn
+    /// is confirmed.
     #[must_use]
     pub const fn spawned(player: PlayerId, counter: u32) -> Self {
         Self(((player.0 as u64) << 32 | counter as u64) & !DERIVED_BIT)
     }
 
-    /// The id of the node at `path`, which every machine computes alike: of an authored node if
-    /// `parent` is the root, or of a part if `parent` is a spawned scene.
+    /// Returns the id of the node at `path`, which is the same on every machine. The id belongs to
+    /// an authored node if `parent` is the root, or to a part if `parent` is a spawned scene.
     ///
-    /// FNV-1a over the parent's eight little-endian bytes and the path, mixed by SplitMix64's
-    /// finaliser, with the top bit set. The id of a part also [names its
-    /// player](Self::is_part_spawned_by), so that no other player can occupy it in advance.
+    /// The id is the FNV-1a hash of the parent's eight little-endian bytes and the path, mixed by
+    /// the SplitMix64 finalizer, with the top bit set. The id of a part also
+    /// [identifies the spawning player](Self::is_part_spawned_by), so that no other player can
+    /// occupy it in advance.
     ///
     /// Two of 65,536 authored nodes collide with a probability of 4.7e-10. A new part collides with
     /// one of 1,000 parts of the same player with a probability of 3.6e-9.
@@ -193,7 +212,7 @@ impl NodeId {
         of_part.or(of_scene).map(|bits| bits & PLAYER_TAG)
     }
 
-    /// The player who spawned the node, or `None` for the root and derived ids.
+    /// The player who spawned the node, or `None` for the root and for derived ids.
     #[must_use]
     pub const fn spawner(self) -> Option<PlayerId> {
         if self.0 == 0 || self.is_derived() {
@@ -215,7 +234,8 @@ impl NodeId {
     }
 }
 
-/// SplitMix64's finaliser (Steele, Lea and Flood, 2014): every input bit reaches every output bit.
+/// The SplitMix64 finalizer (Steele, Lea and Flood, 2014). Every input bit affects every output
+/// bit.
 #[must_use]
 pub const fn mix(mut bits: u64) -> u64 {
     bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

@@ -10,7 +10,7 @@ pub const MAX_LATENCY_US: u64 = 60_000_000;
 
 /// A histogram of latencies in microseconds, with `DIGITS` significant digits (at most 5).
 ///
-/// The default precision is 1 %, which needs few enough buckets to be summarized every second. The
+/// The default precision is 1%, which needs few enough buckets to be summarized every second. The
 /// histogram is serialized as pairs of value and count.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(from = "Vec<(u64, u64)>", into = "Vec<(u64, u64)>")]

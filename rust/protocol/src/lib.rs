@@ -1,13 +1,14 @@
-//! The vocabulary that every other crate shares, and its bytes.
+//! The types that all other crates share, and their wire format.
 //!
-//! - What is said: [`message`], [`mutation`] and [`value`] on the confirmed lane, [`live`] and [`input`] on the live one.
-//! - How it looks: [`wire`] is the whole protocol on one page. [`control`] and [`live`] write and read it.
-//! - How logic and transport meet: [`link`]; how a server of a cluster meets the others and its disk: [`peer`], [`store`],
-//!   [`replica`].
-//! - What keeps both in bounds: [`limits`]. Every decoder takes any bytes and gives a value or a
-//!   [`DecodeError`](error::DecodeError), and allocates within a fixed budget of [`memory`].
+//! - Messages: [`message`], [`mutation`] and [`value`] for the confirmed lane, [`live`] and
+//!   [`input`] for the live lane.
+//! - Encoding: [`wire`] is the protocol specification. [`control`] and [`live`] implement it.
+//! - Driver interfaces: [`link`] connects the logic to the transport. [`peer`], [`store`] and
+//!   [`replica`] connect a server to the rest of its cluster and to its disk.
+//! - Resource limits: [`limits`]. For any input, every decoder returns a value or a
+//!   [`DecodeError`](error::DecodeError), and allocates within a fixed [`memory`] budget.
 //!
-//! Nothing here does I/O or asks what time it is.
+//! This crate does no I/O and never reads a clock.
 //!
 //! ```
 //! use synced_protocol::{

@@ -1,74 +1,79 @@
-//! Every limit of the protocol. Assertions at compile time relate them.
+//! The limits of the protocol. Compile-time assertions check that they are consistent.
 
-/// The largest UDP payload that any endpoint sends, in bytes: an IPv4 packet of 1228.
+/// The maximum UDP payload size, in bytes. This corresponds to an IPv4 packet of 1228 bytes.
 pub const MAX_UDP_PAYLOAD_BYTES: usize = 1200;
-/// The largest datagram, in bytes. QUIC's framing leaves at least this of [`MAX_UDP_PAYLOAD_BYTES`], even with 0-RTT, and
-/// 40 bytes more, so that an acknowledgement fits the packet.
+/// The maximum datagram size, in bytes. It fits in [`MAX_UDP_PAYLOAD_BYTES`] together with QUIC's
+/// framing, even with 0-RTT, and leaves 40 bytes for an acknowledgment.
 pub const MAX_DATAGRAM_BYTES: usize = 1110;
-/// The largest frame of a reliable stream, in bytes, without its length prefix.
+/// The maximum size of a frame on a reliable stream, in bytes, excluding its length prefix.
 pub const MAX_FRAME_BYTES: usize = 64 * 1024;
-/// The largest frame between two servers of a cluster, in bytes; the largest log entry fits.
+/// The maximum size of a frame between two servers, in bytes. It is large enough for any log entry.
 pub const MAX_PEER_FRAME_BYTES: usize = 256 * 1024;
-/// The most servers of a cluster, including those that are being added or removed.
+/// The maximum number of servers in a cluster, including servers that are being added or removed.
 pub const MAX_SERVERS: usize = 15;
-/// The largest mutation, encoded, in bytes. A transaction counts as one.
+/// The maximum encoded size of a mutation, in bytes. A transaction counts as one mutation.
 pub const MAX_MUTATION_BYTES: usize = 32 * 1024;
-/// The largest value, encoded, in bytes.
+/// The maximum encoded size of a value, in bytes.
 pub const MAX_VALUE_BYTES: usize = 16 * 1024;
-/// The largest live value, which datagrams carry, encoded, in bytes.
+/// The maximum encoded size of a live value in a datagram, in bytes.
 pub const MAX_LIVE_VALUE_BYTES: usize = 512;
 /// The maximum nesting of arrays and dictionaries in a value.
 pub const MAX_VALUE_DEPTH: usize = 8;
-/// The most properties of one node.
+/// The maximum number of properties per node.
 pub const MAX_PROPERTIES: usize = 64;
-/// The longest node path, property path, scene path, method or player name, in bytes of UTF-8.
+/// The maximum length of a node path, property path, scene path, method name or player name, in
+/// UTF-8 bytes.
 pub const MAX_NAME_BYTES: usize = 256;
-/// The longest game name or version, in bytes of UTF-8.
+/// The maximum length of a game name or version, in UTF-8 bytes.
 pub const MAX_GAME_BYTES: usize = 64;
-/// The bytes of the [reason](crate::short_text::Reason) for which a game's rules reject a transaction.
+/// The maximum length of a rejection [reason](crate::short_text::Reason) from the game's rules, in
+/// bytes.
 pub const MAX_REASON_BYTES: usize = 95;
-/// The longest signed token with which a player joins, in bytes.
+/// The maximum length of a player's signed token, in bytes.
 pub const MAX_TOKEN_BYTES: usize = 8 * 1024;
-/// The most roles of one player.
+/// The maximum number of roles per player.
 pub const MAX_ROLES: usize = 16;
-/// The longest name of a [role](crate::short_text::Role), in bytes of UTF-8.
+/// The maximum length of a [role](crate::short_text::Role) name, in UTF-8 bytes.
 pub const MAX_ROLE_BYTES: usize = 31;
-/// The most guards, and the most mutations, of one transaction.
+/// The maximum number of mutations in a transaction. The same limit applies to its guards.
 pub const MAX_TRANSACTION_STEPS: usize = 128;
-/// The most proposals that a client has sent without knowing their outcome, and so repeats after a resume.
+/// The maximum number of undecided proposals per client. The client resends them after resuming.
 pub const MAX_PROPOSALS_IN_FLIGHT: usize = 256;
-/// The most arguments of a call.
+/// The maximum number of arguments in a call.
 pub const MAX_CALL_ARGUMENTS: usize = 16;
-/// The largest node with all its names and values, encoded, in bytes. It must fit one frame of a snapshot.
+/// The maximum encoded size of a node with all its names and values, in bytes. A node must fit in
+/// one snapshot frame.
 pub const MAX_NODE_BYTES: usize = 48 * 1024;
-/// The largest world, in bytes: the sum of its nodes.
+/// The maximum total size of all nodes in a world, in bytes.
 pub const MAX_WORLD_BYTES: usize = 16 * 1024 * 1024;
-/// The most [memory](crate::memory) of one value, in bytes.
+/// The maximum [memory](crate::memory) cost of a value, in bytes.
 pub const MAX_VALUE_MEMORY_BYTES: usize = 512 * 1024;
-/// The most [memory](crate::memory) of one live value, in bytes.
+/// The maximum [memory](crate::memory) cost of a live value, in bytes.
 pub const MAX_LIVE_VALUE_MEMORY_BYTES: usize = 16 * 1024;
-/// The most [memory](crate::memory) of one transaction, in bytes.
+/// The maximum [memory](crate::memory) cost of a transaction, in bytes.
 pub const MAX_MUTATION_MEMORY_BYTES: usize = 1024 * 1024;
-/// The most [memory](crate::memory) of the values and lists of one frame, in bytes. Decoding stops
-/// as soon as it is exceeded.
+/// The maximum [memory](crate::memory) cost of the values and lists in a frame, in bytes. Decoding
+/// stops as soon as the limit is exceeded.
 pub const MAX_MESSAGE_MEMORY_BYTES: usize = 2 * 1024 * 1024;
-/// The most [memory](crate::memory) of one node with all its names and values, in bytes.
+/// The maximum [memory](crate::memory) cost of a node with all its names and values, in bytes.
 pub const MAX_NODE_MEMORY_BYTES: usize = 1024 * 1024;
-/// The most [memory](crate::memory) of all nodes of one world, in bytes.
+/// The maximum [memory](crate::memory) cost of all nodes in a world, in bytes.
 pub const MAX_WORLD_MEMORY_BYTES: usize = 64 * 1024 * 1024;
-/// The most players of one world.
+/// The maximum number of players in a world.
 pub const MAX_PLAYERS: usize = 10_000;
-/// The most nodes of one world, including tombstones of despawned authored nodes.
+/// The maximum number of nodes in a world, including tombstones of despawned authored nodes.
 pub const MAX_NODES: usize = 65_536;
-/// The most nodes that one player can be uninterested in. Further ones are relayed all the same.
+/// The maximum number of nodes that a player can unsubscribe from. Live data of any further nodes
+/// is still relayed.
 pub const MAX_UNWANTED_NODES: usize = 4_096;
 /// The maximum depth of the tree.
 pub const MAX_TREE_DEPTH: usize = 64;
-/// The most nodes that one transaction may touch beside those that it names, and the burst of one player's transactions.
+/// The maximum number of nodes that a transaction may touch indirectly, such as descendants. This
+/// is also the burst size of each player's bucket of touched nodes.
 pub const MAX_TOUCHED_NODES: usize = MAX_NODES;
-/// The part of a player's burst that is guaranteed, whatever other players do.
+/// The part of a player's burst that is guaranteed regardless of other players' activity.
 pub const GRANTED_TOUCHED_NODES: usize = 4_096;
-/// The burst that all players share beyond what is guaranteed to each.
+/// The burst size that all players share, in addition to their guaranteed parts.
 pub const SHARED_TOUCHED_NODES: usize = 2 * MAX_NODES;
 /// The rate at which a player's bucket of touched nodes leaks.
 pub const TOUCHED_NODES_PER_SECOND: u64 = 2_000;

@@ -1,7 +1,8 @@
-//! The sans-I/O interface between the logic of a client or server and its driver: connections to players.
+//! The sans-I/O interface between client or server logic and its driver, for client connections.
 //!
-//! The logic uses no socket and no clock. A driver passes each event to [`Logic::handle`], drains [`Logic::poll_output`],
-//! then sleeps until [`Logic::poll_deadline`] or the next event. The driver is the QUIC transport or a simulator.
+//! The logic uses no sockets and no clock. A driver passes each event to [`Logic::handle`], drains
+//! [`Logic::poll_output`], then sleeps until [`Logic::poll_deadline`] or the next event. The driver
+//! is the QUIC transport or a simulator.
 
 use std::{fmt, net::SocketAddr};
 
@@ -9,7 +10,8 @@ use bytes::Bytes;
 
 use crate::time::Micros;
 
-/// A connection. A server's driver or a client's logic chooses the id; none is reused within a process.
+/// The id of a connection. It is chosen by the driver on a server and by the logic on a client, and
+/// is never reused within a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnectionId(pub u64);
 
@@ -19,10 +21,10 @@ impl fmt::Display for ConnectionId {
     }
 }
 
-/// An input of the logic.
+/// An event that the driver passes to the logic.
 #[derive(Debug)]
 pub enum Event {
-    /// A connection is established, TLS handshake included.
+    /// A connection was established and has completed its TLS handshake.
     Connected {
         /// The new connection.
         connection: ConnectionId,
@@ -31,14 +33,14 @@ pub enum Event {
     },
     /// A frame from the reliable stream, without its length prefix.
     Frame {
-        /// Where it arrived.
+        /// The connection that received the data.
         connection: ConnectionId,
         /// The frame, at most [`MAX_FRAME_BYTES`](crate::limits::MAX_FRAME_BYTES).
         bytes: Bytes,
     },
     /// An unreliable datagram.
     Datagram {
-        /// Where it arrived.
+        /// The connection that received the data.
         connection: ConnectionId,
         /// The datagram, at most [`MAX_DATAGRAM_BYTES`](crate::limits::MAX_DATAGRAM_BYTES).
         bytes: Bytes,
@@ -57,7 +59,8 @@ pub enum Event {
 /// An action that the logic requests.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Output {
-    /// Open a connection; only clients do. [`Event::Connected`] or [`Event::Closed`] follows.
+    /// Open a connection (clients only). The driver responds with [`Event::Connected`] or
+    /// [`Event::Closed`].
     Connect {
         /// The id of the new connection, chosen by the client's logic.
         connection: ConnectionId,
@@ -71,18 +74,18 @@ pub enum Output {
         /// The frame, at most [`MAX_FRAME_BYTES`](crate::limits::MAX_FRAME_BYTES).
         bytes: Bytes,
     },
-    /// Send a datagram; dropped when the send buffer is full.
+    /// Send a datagram. It is dropped if the send buffer is full.
     Datagram {
         /// The connection to send on.
         connection: ConnectionId,
         /// The datagram, at most [`MAX_DATAGRAM_BYTES`](crate::limits::MAX_DATAGRAM_BYTES).
         bytes: Bytes,
     },
-    /// Close the connection after all frames before have been sent.
+    /// Close the connection after all queued frames have been sent.
     Close {
         /// The connection.
         connection: ConnectionId,
-        /// The reason, for the peer.
+        /// The reason that is sent to the peer.
         code: CloseCode,
     },
 }
@@ -90,9 +93,10 @@ pub enum Output {
 /// The server that a client connects to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Target {
-    /// Any server of the driver's configuration.
+    /// Any server in the driver's configuration.
     Configured,
-    /// The server at this address, `host:port`, authenticated like the configured ones.
+    /// The server at this `host:port` address. It is authenticated in the same way as the
+    /// configured servers.
     At(String),
 }
 
@@ -101,10 +105,10 @@ pub trait Logic {
     /// Handles an event at local time `now`.
     fn handle(&mut self, now: Micros, event: Event);
 
-    /// The next action, or `None` when there is none for now.
+    /// Returns the next pending action, if any.
     fn poll_output(&mut self) -> Option<Output>;
 
-    /// The latest local time for the next [`Event::Woken`].
+    /// Returns the local time by which the driver must deliver the next [`Event::Woken`].
     fn poll_deadline(&self) -> Option<Micros>;
 
     /// Whether the driver should stop after the remaining outputs.
@@ -114,17 +118,17 @@ pub trait Logic {
 /// Why a connection ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CloseReason {
-    /// The peer closed it.
+    /// The peer closed the connection.
     ByPeer(CloseCode),
-    /// This endpoint closed it.
+    /// This endpoint closed the connection.
     ByUs(CloseCode),
-    /// The idle timeout has passed.
+    /// The idle timeout expired.
     TimedOut,
-    /// The server could not be reached or refused; the text names the cause.
+    /// The server was unreachable or refused the connection. The string describes the cause.
     Unreachable(String),
-    /// The peer's certificate is not trusted; the text names the cause.
+    /// The peer's certificate is not trusted. The string describes the cause.
     Untrusted(String),
-    /// The peer violated QUIC or the framing; the text names the cause.
+    /// The peer violated the QUIC protocol or the framing. The string describes the cause.
     Broken(String),
 }
 
@@ -132,11 +136,11 @@ impl fmt::Display for CloseReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::ByPeer(code) => write!(f, "the peer closed the connection: {code}"),
-            Self::ByUs(code) => write!(f, "closed by this side: {code}"),
+            Self::ByUs(code) => write!(f, "the connection was closed locally: {code}"),
             Self::TimedOut => f.write_str("the connection timed out"),
             Self::Unreachable(what) => write!(f, "the server could not be reached: {what}"),
             Self::Untrusted(what) => write!(f, "the server's certificate is not trusted: {what}"),
-            Self::Broken(what) => write!(f, "the peer broke the protocol: {what}"),
+            Self::Broken(what) => write!(f, "the peer violated the protocol: {what}"),
         }
     }
 }
@@ -152,13 +156,13 @@ macro_rules! close_codes {
         }
 
         impl CloseCode {
-            /// The code on the wire.
+            /// Returns the numeric code.
             #[must_use]
             pub const fn code(self) -> u32 {
                 match self { $(Self::$name => $code,)+ Self::Other(code) => code }
             }
 
-            /// The meaning of a code from the wire.
+            /// Converts a numeric code.
             #[must_use]
             pub const fn from_code(code: u32) -> Self {
                 match code { $($code => Self::$name,)+ other => Self::Other(other) }
@@ -179,21 +183,21 @@ macro_rules! close_codes {
 close_codes! {
     /// Closed normally.
     Done = 0, "done";
-    /// The handshake was refused; a frame names the reason.
-    Refused = 1, "refused at the handshake";
+    /// The handshake was refused. The reason is sent in a frame.
+    Refused = 1, "handshake refused";
     /// A frame or datagram could not be decoded.
-    Malformed = 2, "sent something that cannot be decoded";
+    Malformed = 2, "malformed message";
     /// The peer exceeded a rate limit.
-    Flooding = 3, "sent more than its rate limit allows";
-    /// The peer does not read what it is sent.
-    TooSlow = 4, "does not read what it is sent";
+    Flooding = 3, "rate limit exceeded";
+    /// The peer is reading too slowly.
+    TooSlow = 4, "the receiver is too slow";
     /// The server is stopping.
     ServerStopping = 5, "the server is stopping";
-    /// The handshake took too long.
-    HandshakeTimeout = 6, "no handshake within the time for it";
-    /// The player has a newer connection.
-    Superseded = 7, "the player came back by another connection";
-    /// The server ran in a player's game, who has ended the session.
+    /// The handshake timed out.
+    HandshakeTimeout = 6, "handshake timed out";
+    /// The player has reconnected on a newer connection.
+    Superseded = 7, "the player reconnected on another connection";
+    /// The player who hosted the server has ended the session.
     HostLeft = 8, "the host has ended the session";
 }
 

@@ -1,9 +1,9 @@
-//! The memory that decoded data counts towards the limits.
+//! Memory accounting for decoded data.
 //!
-//! One encoded byte can decode to a hundred, so every limit of encoded bytes has a counterpart in
-//! memory. A value counts one decoded copy plus one Godot Variant, with the overhead of their
-//! allocations. The numbers are those of a 64-bit machine and are part of the protocol: all
-//! replicas must reach the same decision.
+//! One encoded byte can decode to a hundred bytes, so every limit on encoded size has a matching
+//! memory limit. The cost of a value is one decoded copy plus one Godot Variant, including
+//! allocation overhead. The costs are based on a 64-bit machine and are part of the protocol,
+//! because all replicas must reach the same decision.
 
 use std::cell::Cell;
 
@@ -12,28 +12,28 @@ use crate::{
     limits::{MAX_FRAME_BYTES, MAX_MESSAGE_MEMORY_BYTES, MAX_NODE_BYTES, MAX_NODE_MEMORY_BYTES},
 };
 
-/// Every value: 56 bytes decoded, and 24 as a Variant.
+/// The base cost of a value: 56 bytes decoded plus 24 bytes as a Variant.
 pub const VALUE_BYTES: usize = 80;
-/// A node without its names and properties.
+/// The cost of a node, excluding its names and properties.
 pub const NODE_BYTES: usize = 512;
-/// A property or an argument without its path and value.
+/// The cost of a property or argument, excluding its path and value.
 pub const PROPERTY_BYTES: usize = 128;
-/// A step of a transaction without its content.
+/// The cost of a transaction step, excluding its content.
 pub(crate) const STEP_BYTES: usize = 512;
-/// A guard, a node id in a list, or a string in a packed array without its text.
+/// The cost of a guard, a node id in a list, or a string in a packed array excluding its text.
 pub(crate) const ITEM_BYTES: usize = 32;
-/// A basis or a transform, which a Variant stores on the heap.
+/// The cost of a basis or transform, which a Variant stores on the heap.
 pub(crate) const TRANSFORM_BYTES: usize = 64;
-/// An array or a packed array without its items.
+/// The cost of an array or packed array, excluding its items.
 pub(crate) const ARRAY_BYTES: usize = 160;
-/// A dictionary with its smallest hash table.
+/// The cost of a dictionary with its smallest hash table.
 pub(crate) const DICTIONARY_BYTES: usize = 512;
-/// A dictionary's entry without its key and value.
+/// The cost of a dictionary entry, excluding its key and value.
 pub(crate) const ENTRY_BYTES: usize = 64;
-/// A `StringName` or a part of a `NodePath`, which Godot interns, without its text.
+/// The cost of an interned `StringName` or `NodePath` component, excluding its text.
 pub(crate) const NAME_BYTES: usize = 160;
 
-/// How many bytes of memory count as one byte of a frame.
+/// The number of bytes of memory that count as one byte of a frame.
 const MEMORY_PER_FRAME_BYTE: usize = 24;
 
 const _: () = assert!(MAX_NODE_MEMORY_BYTES <= MAX_NODE_BYTES * MEMORY_PER_FRAME_BYTE);
@@ -45,8 +45,9 @@ pub(crate) const fn text_bytes(text: &str) -> usize {
     96 + 5 * text.len()
 }
 
-/// The bytes that an item takes of a frame that is being filled. A frame of items that weigh at
-/// most [`MAX_FRAME_BYTES`] in total also decodes within [`MAX_MESSAGE_MEMORY_BYTES`].
+/// Returns the number of bytes that an item counts for when filling a frame. If the items of a
+/// frame weigh at most [`MAX_FRAME_BYTES`] in total, the frame also decodes within
+/// [`MAX_MESSAGE_MEMORY_BYTES`].
 #[must_use]
 pub fn frame_weight(encoded_bytes: usize, memory_bytes: usize) -> usize {
     encoded_bytes.max(memory_bytes.div_ceil(MEMORY_PER_FRAME_BYTE))
@@ -74,7 +75,7 @@ impl MemoryBudget {
         self.used
     }
 
-    /// Counts `bytes`, and fails if the total exceeds the limit.
+    /// Charges `bytes` to the budget, and fails if the total exceeds the limit.
     pub(crate) const fn charge(&mut self, bytes: usize) -> Result<(), DecodeError> {
         self.used = self.used.saturating_add(bytes);
         if self.used <= self.limit {
@@ -86,13 +87,14 @@ impl MemoryBudget {
 }
 
 thread_local! {
-    /// The budget of the message that is being decoded. Derived deserializers take no context.
+    /// The budget of the message being decoded. It is thread-local because derived deserializers
+    /// take no context.
     static MESSAGE_BUDGET: Cell<Option<MemoryBudget>> = const { Cell::new(None) };
 }
 
 /// Runs the decoder of one message with a budget of [`MAX_MESSAGE_MEMORY_BYTES`].
 pub(crate) fn with_message_budget<T>(decode: impl FnOnce() -> T) -> Result<T, DecodeError> {
-    let budget = MemoryBudget::new("the memory of a message", MAX_MESSAGE_MEMORY_BYTES);
+    let budget = MemoryBudget::new("message memory", MAX_MESSAGE_MEMORY_BYTES);
     MESSAGE_BUDGET.set(Some(budget));
     let decoded = decode();
     let verdict = charge_message(0);
@@ -100,7 +102,7 @@ pub(crate) fn with_message_budget<T>(decode: impl FnOnce() -> T) -> Result<T, De
     verdict.map(|()| decoded)
 }
 
-/// Counts `bytes` towards the message that is being decoded, if there is one.
+/// Charges `bytes` to the budget of the message being decoded, if any.
 pub(crate) fn charge_message(bytes: usize) -> Result<(), DecodeError> {
     let Some(mut budget) = MESSAGE_BUDGET.get() else {
         return Ok(());

@@ -19,49 +19,53 @@ use crate::{
 
 pub use crate::refusal::{Game, Refusal, TokenFault};
 
-/// A message from a client. The first one is [`ClientMessage::Hello`] or [`ClientMessage::Watch`].
+/// A message from a client. The first message is [`ClientMessage::Hello`] or
+/// [`ClientMessage::Watch`].
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum ClientMessage {
     /// Joins or resumes a session.
     Hello(Hello),
     /// Proposes a transaction for the log.
     Propose {
-        /// The sequence number, one more than the last.
+        /// The sequence number, which is one more than that of the previous proposal.
         seq: ClientSeq,
         /// The transaction.
         transaction: Transaction,
     },
-    /// Leaves the session for good.
+    /// Leaves the session permanently.
     Leave,
-    /// Chooses whether a node's live datagrams are relayed to this player; by default all are. Sent again on each
-    /// connection.
+    /// Subscribes to or unsubscribes from a node's live data. Players are subscribed to all nodes
+    /// by default. The client resends this on each new connection.
     Interest {
         /// The node, which may not exist yet.
         node: NodeId,
-        /// Whether they are relayed.
+        /// Whether the server should relay the node's live data to this player.
         wanted: bool,
     },
-    /// Subscribes to leader changes; instead of a hello, or before it.
+    /// Subscribes to leader changes. Sent before a hello, or instead of a hello.
     Watch,
 }
 
 /// The client's handshake.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hello {
-    /// The game, which must equal the server's.
+    /// The game and its version, which must match the server's.
     pub game: Game,
-    /// The player's display name; need not be unique.
+    /// The player's display name, which need not be unique.
     #[serde(deserialize_with = "bounded::text")]
     pub player_name: String,
-    /// An idempotency key, constant for a player's stay: a hello that is retried does not join a second player.
+    /// An idempotency key that is constant until the player leaves, so that a retried hello does
+    /// not add a second player.
     pub key: JoinKey,
     /// The session to resume after a lost connection.
     pub resume: Option<Resume>,
-    /// Says who the player is, if the server wants to know.
+    /// The token that authenticates the player, if the server requires authentication.
     pub token: SignedToken,
 }
 
-/// A signed JSON Web Token (RFC 7519) of at most [`MAX_TOKEN_BYTES`](crate::limits::MAX_TOKEN_BYTES); empty if a player has none.
+/// A signed JSON Web Token (RFC 7519) of at most
+/// [`MAX_TOKEN_BYTES`](crate::limits::MAX_TOKEN_BYTES), or an empty string if the player has no
+/// token.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedToken(#[serde(deserialize_with = "bounded::text")] pub String);
 
@@ -71,7 +75,7 @@ impl fmt::Debug for SignedToken {
     }
 }
 
-/// What a client presents to resume its session.
+/// A client's request to resume its session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Resume {
     /// The token from [`Welcome`].
@@ -80,7 +84,8 @@ pub struct Resume {
     pub cursor: LogIndex,
 }
 
-/// A secret that authenticates a returning player, once: each [`Welcome`] brings another one.
+/// A single-use secret that authenticates a reconnecting player. Each [`Welcome`] contains a new
+/// token.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResumeToken(pub [u8; 24]);
 
@@ -94,7 +99,7 @@ impl fmt::Debug for JoinKey {
     }
 }
 
-/// A one-way hash of a [`JoinKey`], which the log contains.
+/// A one-way hash of a [`JoinKey`]. The log stores the hash instead of the key.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct JoinKeyHash(pub [u8; 16]);
 
@@ -104,14 +109,14 @@ impl fmt::Debug for ResumeToken {
     }
 }
 
-/// A message from a server. The first one is `Welcome`, `Leader` or `Refused`.
+/// A message from a server. The first message is `Welcome`, `Leader` or `Refused`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum ServerMessage {
     /// The handshake succeeded.
     Welcome(Welcome),
-    /// The handshake failed; the connection closes.
+    /// The handshake failed, and the server will close the connection.
     Refused(Refusal),
-    /// A part of a world snapshot, for a client that joins or missed too much.
+    /// A part of a world snapshot, sent to a client that is joining or is too far behind to resume.
     Snapshot(SnapshotPart),
     /// A committed log entry.
     Commit(Commit),
@@ -119,36 +124,38 @@ pub enum ServerMessage {
     Rejected {
         /// The proposal.
         seq: ClientSeq,
-        /// The log index at which it was rejected, or the last one when it never reached the log.
+        /// The log index at which the proposal was rejected, or the last log index if it was never
+        /// appended.
         log_index: LogIndex,
         /// The reason.
         reason: Rejection,
     },
-    /// The state of the cluster: answers [`ClientMessage::Watch`] and a hello to a server that cannot serve, and informs the
-    /// players of a server that no longer can. The client may send another hello on the same connection.
+    /// The cluster status. It is the response to [`ClientMessage::Watch`], and to a hello that the
+    /// server cannot serve. A server also sends it to its players when it can no longer serve them.
+    /// The client may send another hello on the same connection.
     Leader(Leader),
 }
 
 /// The leader and the voters of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leader {
-    /// The server that sends this.
+    /// The server that sent this message.
     pub from: ServerId,
-    /// Its Raft term; information of an earlier term is outdated.
+    /// The sender's Raft term. A status from an earlier term is outdated.
     pub term: Term,
-    /// The leader, if there is one that is ready.
+    /// The leader, if it is known and ready.
     pub leader: Option<ServerId>,
-    /// Whether the sender serves players: every server does that can reach the leader.
+    /// Whether the sender accepts players. Any server that can reach the leader does.
     pub serves: bool,
-    /// A server with fewer players, if the sender sends a newcomer there.
+    /// A server with fewer players to which the sender redirects the client, if any.
     pub go_to: Option<ServerId>,
-    /// The voters, the most likely next leader first.
+    /// The voters, ordered by how likely they are to become the next leader, most likely first.
     #[serde(deserialize_with = "bounded::list")]
     pub servers: Vec<ServerEntry>,
 }
 
 impl Leader {
-    /// The information of a server without a cluster.
+    /// The status of a standalone server.
     #[must_use]
     pub const fn alone() -> Self {
         Self {
@@ -162,7 +169,7 @@ impl Leader {
     }
 }
 
-/// A server's address for players.
+/// The address at which a server accepts clients.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ServerEntry {
     /// The server.
@@ -170,41 +177,44 @@ pub struct ServerEntry {
     /// `host:port`, at most [`MAX_NAME_BYTES`](crate::limits::MAX_NAME_BYTES).
     #[serde(deserialize_with = "bounded::text")]
     pub address: String,
-    /// Whether the sender of the list can reach it.
+    /// Whether the sender of the list can reach this server.
     pub is_up: bool,
 }
 
-/// The server's answer to a successful handshake.
+/// The server's response to a successful handshake.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Welcome {
     /// The id of this player.
     pub player: PlayerId,
-    /// Constant for the player's stay. After a restart without its state, a server may assign the same id to another player.
+    /// Distinguishes players with the same id, and is constant until the player leaves. A server
+    /// that restarts without its state may assign the id to another player.
     pub incarnation: u64,
-    /// The token to resume the session with next time.
+    /// The token for the next resume.
     pub token: ResumeToken,
-    /// The leader's clock.
+    /// The current session time.
     pub session_time: Micros,
-    /// The last log entry. A snapshot at this index follows, unless the session is resumed.
+    /// The index of the last log entry. A snapshot at this index follows, unless the session is
+    /// resumed.
     pub log_index: LogIndex,
-    /// Whether the client continues after its cursor; else the snapshot replaces its world.
+    /// Whether the client continues from its cursor. Otherwise a snapshot replaces its world.
     pub resumed: bool,
-    /// The last proposal of this player that was decided, in the log or before it. The client sends later ones again.
+    /// The player's last decided proposal, including proposals rejected before they reached the
+    /// log. The client resends all later proposals.
     pub last_seq: ClientSeq,
     /// The counter of the last node that this player spawned.
     pub last_spawn_counter: u32,
-    /// Each live value is sent again at least this often.
+    /// The maximum interval between two transmissions of a live value.
     pub global_data_update_interval: Micros,
-    /// The cluster. The sender serves the player from now on, whoever leads.
+    /// The cluster status. The sender serves the player from now on, even if it is not the leader.
     pub leader: Leader,
 }
 
 /// A part of a world snapshot. Parents come before their children.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct SnapshotPart {
-    /// The log index of the snapshot, equal in all parts.
+    /// The log index of the snapshot, which is the same in all parts.
     pub log_index: LogIndex,
-    /// The leader's timestamp of the snapshot, equal in all parts.
+    /// The timestamp of the snapshot, which is the same in all parts.
     pub hlc: HlcTimestamp,
     /// Players.
     #[serde(deserialize_with = "bounded::list")]
@@ -225,7 +235,7 @@ pub struct SnapshotPart {
     pub last: bool,
 }
 
-/// A player of the world.
+/// A player in the world.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlayerEntry {
     /// The player.
@@ -233,19 +243,20 @@ pub struct PlayerEntry {
     /// The display name.
     #[serde(deserialize_with = "bounded::text")]
     pub name: String,
-    /// Whether the player has the server's rights, see [`Access::Server`](crate::mutation::Access::Server).
+    /// Whether the player is the host and has server permissions. See
+    /// [`Access::Server`](crate::mutation::Access::Server).
     pub hosts: bool,
-    /// What the player's signed token says; at most [`MAX_ROLES`](crate::limits::MAX_ROLES).
+    /// The roles from the player's signed token, at most [`MAX_ROLES`](crate::limits::MAX_ROLES).
     #[serde(deserialize_with = "bounded::list")]
     pub roles: Vec<Role>,
 }
 
-/// What servers remember of a player's signed token. Other players do not receive it.
+/// The claims of a player's signed token that servers store. They are not sent to clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Admission {
-    /// The account, of which there is one player at most.
+    /// The player's account. Each account has at most one player in the session.
     pub account: AccountHash,
-    /// Until when the player may resume the session, in session time.
+    /// The deadline for resuming the session, in session time.
     pub resumes_until: Micros,
 }
 
@@ -255,7 +266,7 @@ pub struct Admission {
 pub struct NetworkHash(pub u64);
 
 impl NetworkHash {
-    /// That of the server's own machine, and where it does not matter.
+    /// The hash used for the server's own machine, and wherever the network is irrelevant.
     pub const UNKNOWN: Self = Self(0);
 
     /// The hash that all networks of the same [site](crate::network::Network::site) share.
@@ -265,7 +276,7 @@ impl NetworkHash {
     }
 }
 
-/// Identifies a player's account without naming it.
+/// Identifies a player's account without revealing it.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct AccountHash(pub [u8; 16]);
 
@@ -277,7 +288,7 @@ pub struct NodeEntry {
     /// The version of each property.
     #[serde(deserialize_with = "bounded::list")]
     pub versions: Vec<LogIndex>,
-    /// Who simulates it, if it is a physics body that nobody owns.
+    /// The player who simulates the node, if it is an unowned physics body.
     pub simulator: Simulator,
     /// The anchor below which the node was spawned, if it has been moved to another anchor since.
     pub moved_from: Option<NodeId>,
@@ -290,14 +301,14 @@ pub struct LiveEntry {
     pub node: NodeId,
     /// The property.
     pub property: PropertyId,
-    /// When its owner had the value, in session time.
+    /// The time at which the sender sampled the value, in session time.
     pub stamp: Micros,
     /// The value.
     pub value: Value,
 }
 
 impl LiveEntry {
-    /// The [`memory`] that the entry counts, in bytes.
+    /// The entry's [`memory`] cost, in bytes.
     #[must_use]
     pub fn memory_bytes(&self) -> usize {
         memory::PROPERTY_BYTES + self.value.memory_bytes()
@@ -309,7 +320,7 @@ impl LiveEntry {
 pub struct LivePose {
     /// The node.
     pub node: NodeId,
-    /// When the datagram was sent, in the sender's session time.
+    /// The send time of the datagram, in the sender's estimate of session time.
     pub sent_at: Micros,
     /// The encoded batch, for [`decode_batch`](crate::input::decode_batch).
     #[serde(with = "bounded::bytes")]
@@ -323,7 +334,8 @@ pub struct FinalValue {
     pub node: NodeId,
     /// The property.
     pub property: PropertyId,
-    /// The log index that the value is newer than. It does not overwrite a later entry's value.
+    /// The value is newer than this log index. It does not overwrite a value written by a later
+    /// entry.
     pub newer_than: LogIndex,
     /// The value.
     pub value: Value,
@@ -332,7 +344,7 @@ pub struct FinalValue {
 /// A committed log entry.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Commit {
-    /// Its log index. Rejected entries are not sent, so indexes may be skipped.
+    /// The entry's log index. Rejected entries are not sent, so there may be gaps.
     pub log_index: LogIndex,
     /// The entry.
     pub entry: LogEntry,
@@ -341,7 +353,7 @@ pub struct Commit {
 /// The content of a log entry.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct LogEntry {
-    /// When the leader appended it.
+    /// The time at which the leader appended the entry.
     pub hlc: HlcTimestamp,
     /// The change.
     pub change: Change,
@@ -354,7 +366,7 @@ pub enum Change {
     Transaction {
         /// The player, or [`PlayerId::SERVER`] for the game's own rules.
         player: PlayerId,
-        /// The proposal's sequence number; 0 for the rules.
+        /// The proposal's sequence number, or 0 for a transaction from the game's rules.
         seq: ClientSeq,
         /// The transaction.
         transaction: Transaction,
@@ -365,12 +377,13 @@ pub enum Change {
         player: PlayerEntry,
         /// Identifies the client when it retries its hello.
         key_hash: JoinKeyHash,
-        /// Where the player connects from; unknown when players receive it.
+        /// The network that the player connects from. Clients receive [`NetworkHash::UNKNOWN`].
         network: NetworkHash,
-        /// `None` if the player needed no token, and always when players receive it.
+        /// The claims of the player's token, or `None` if no token was required. Clients always
+        /// receive `None`.
         admission: Option<Admission>,
     },
-    /// A player left for good.
+    /// A player left permanently.
     PlayerLeft {
         /// The player.
         player: PlayerId,
@@ -379,15 +392,16 @@ pub enum Change {
     FinalValues {
         /// The player.
         player: PlayerId,
-        /// Values of live properties of the player's nodes. One that cannot be set is skipped.
+        /// Values for live properties of the player's nodes. Values that cannot be set are skipped.
         #[serde(deserialize_with = "bounded::list")]
         values: Vec<FinalValue>,
     },
-    /// A player has a resume token: those before it are worthless from now on. Players do not receive this.
+    /// A player is known to hold a resume token, which invalidates all earlier tokens. This entry
+    /// is not sent to clients.
     TokenUsed {
         /// The player.
         player: PlayerId,
-        /// The token's number, from 1 for the first one of the player's stay.
+        /// The token's number, starting at 1 for each player.
         number: u32,
     },
     /// Something about the order of a cluster's logs. Players do not receive this.

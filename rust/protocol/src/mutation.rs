@@ -1,4 +1,4 @@
-//! Transactions: mutations of the world, the guards that they depend on, and why they are rejected.
+//! Transactions, with their mutations, guards and rejection reasons.
 
 use std::fmt;
 
@@ -13,16 +13,16 @@ use crate::{
     value::Value,
 };
 
-/// A change of the world.
+/// A change to the world.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Mutation {
     /// Spawns a node.
     Spawn(Spawn),
-    /// Removes a node and its descendants. Descendants that the node only carries move to its
-    /// parent instead, unless they are spawned scenes that the player may despawn and that no
-    /// other player owns.
+    /// Removes a node and its descendants. Descendants that were reparented below the node (carried
+    /// nodes) move to its parent instead. The exception is a carried spawned scene that the player
+    /// may despawn and no other player owns, which is removed too.
     Despawn {
-        /// The topmost node.
+        /// The root of the subtree to remove.
         node: NodeId,
     },
     /// Moves a node to another parent.
@@ -36,7 +36,7 @@ pub enum Mutation {
     SetProperties {
         /// The node.
         node: NodeId,
-        /// Each property at most once.
+        /// The new values. Each property may appear at most once.
         #[serde(deserialize_with = "bounded::list")]
         properties: Vec<(PropertyId, Value)>,
     },
@@ -44,54 +44,57 @@ pub enum Mutation {
     TransferOwnership {
         /// The node.
         node: NodeId,
-        /// The new owner; [`PlayerId::SERVER`] releases the node.
+        /// The new owner. [`PlayerId::SERVER`] releases the node.
         to: PlayerId,
     },
-    /// Calls a method once on each of the receivers' machines, in log order. It leaves no state in the world.
+    /// A remote procedure call (RPC). Each receiver calls the method once, in log order. Calls are
+    /// not stored in the world.
     Call {
         /// The node.
         node: NodeId,
         /// The method's name.
         #[serde(deserialize_with = "bounded::text")]
         method: String,
-        /// At most [`MAX_CALL_ARGUMENTS`](crate::limits::MAX_CALL_ARGUMENTS).
+        /// The arguments, at most [`MAX_CALL_ARGUMENTS`](crate::limits::MAX_CALL_ARGUMENTS).
         #[serde(deserialize_with = "bounded::list")]
         arguments: Vec<Value>,
-        /// Whose machines call it.
+        /// The players who receive the call.
         receivers: Receivers,
     },
-    /// Makes the proposing player simulate physics bodies. Skips nodes that are missing, are no bodies, belong to another player, or to
-    /// which this claim gives no right.
+    /// Claims simulation authority over physics bodies for the proposing player. Skips nodes that
+    /// are missing, are not bodies, are owned by another player, or for which the claim is
+    /// insufficient.
     Simulate {
         /// The bodies.
         #[serde(deserialize_with = "bounded::list")]
         nodes: Vec<NodeId>,
-        /// Why.
+        /// The grounds for the claim.
         claim: SimulationClaim,
     },
-    /// A scene has ended for the player who hosts, or the operator repairs it: nodes of it and their descendants are removed, but can be
-    /// spawned again, even if they were despawned before. Skips nodes that are missing.
+    /// Removes the nodes of a scene and their descendants, because the host has unloaded the scene
+    /// or an operator is repairing it. The nodes can be spawned again, even if they were despawned
+    /// earlier. Skips nodes that are missing.
     EndScene {
-        /// The nodes. [`NodeId::ROOT`] ends all scenes, and stands for all nodes that were despawned, too.
+        /// The nodes to remove. [`NodeId::ROOT`] ends all scenes and also clears all tombstones.
         #[serde(deserialize_with = "bounded::list")]
         nodes: Vec<NodeId>,
     },
 }
 
-/// Whose machines call a method.
+/// The players who receive a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum Receivers {
-    /// All players'.
+    /// All players.
     #[default]
     Everyone,
-    /// All but the caller's, which has called it already.
+    /// All players except the caller, who has already called the method locally.
     Others,
-    /// One player's.
+    /// A single player.
     Player(PlayerId),
 }
 
 impl Receivers {
-    /// Whether `player` receives what `caller` has called.
+    /// Whether `player` receives a call made by `caller`.
     #[must_use]
     pub fn include(self, player: PlayerId, caller: PlayerId) -> bool {
         match self {
@@ -105,9 +108,10 @@ impl Receivers {
 /// A new node.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Spawn {
-    /// The id: [spawned](NodeId::spawned) for [`Origin::Scene`], else [derived](NodeId::derived).
+    /// The id, which is [spawned](NodeId::spawned) for [`Origin::Scene`] and
+    /// [derived](NodeId::derived) otherwise.
     pub node: NodeId,
-    /// Where its scene tree nodes come from.
+    /// How the corresponding Godot node is created.
     pub origin: Origin,
     /// The parent.
     pub parent: ParentRef,
@@ -116,26 +120,26 @@ pub struct Spawn {
     pub name: String,
     /// The permissions.
     pub policy: Policy,
-    /// The proposing player, or [`PlayerId::SERVER`].
+    /// The initial owner: the proposing player or [`PlayerId::SERVER`].
     pub owner: PlayerId,
-    /// The properties, by [`PropertyId`].
+    /// The properties, indexed by [`PropertyId`].
     #[serde(deserialize_with = "bounded::list")]
     pub properties: Vec<PropertySpec>,
 }
 
-/// Where a node's scene tree nodes come from.
+/// How the Godot node that corresponds to a synced node is created.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Origin {
-    /// The scene that every player loads.
+    /// The node is in a scene that every player loads.
     Authored,
-    /// A scene that is instantiated on every machine.
+    /// The node is the root of a scene that a spawner instantiates on every machine.
     Scene {
         /// The spawner that lists the scene.
         spawner: SpawnerId,
-        /// The index of the scene in the spawner's list; [`u16::MAX`] for the spawner's function.
+        /// The index of the scene in the spawner's list, or [`u16::MAX`] for the spawn function.
         scene: u16,
     },
-    /// The instantiated scene that is its ancestor.
+    /// The node is part of a spawned scene, and is instantiated with that scene.
     Part,
 }
 
@@ -144,27 +148,28 @@ pub enum Origin {
 pub struct ParentRef {
     /// A synced node, or [`NodeId::ROOT`].
     pub anchor: NodeId,
-    /// The path from there; empty for the anchor itself.
+    /// The path relative to the anchor. Empty if the parent is the anchor itself.
     #[serde(deserialize_with = "bounded::text")]
     pub path: String,
 }
 
-/// The permissions of a node, and how servers treat it.
+/// The permissions and lifetime settings of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub struct Policy {
-    /// Who may set its properties, reparent and despawn it.
+    /// The permission to set properties of the node, reparent it and despawn it.
     pub write: Access,
-    /// Who may call its methods.
+    /// The permission to call the node's methods.
     pub call: Access,
-    /// Who may take its ownership.
+    /// The rule for taking ownership of the node.
     pub transfer: Transfer,
-    /// What happens when its owner leaves.
+    /// The action to take when the node's owner leaves.
     pub on_owner_left: OnOwnerLeft,
-    /// Whether a cluster splits its subtree off from the session's log, however little happens there.
+    /// Whether a cluster splits its subtree off from the session's log, however little happens
+    /// there.
     pub has_own_shard: bool,
-    /// Whether players who do not host may despawn an [authored](Origin::Authored) node, given
-    /// write access. Ignored for other origins.
+    /// Whether players other than the host may despawn an [authored](Origin::Authored) node if they
+    /// have write access. Ignored for other origins.
     pub players_can_despawn: bool,
 }
 
@@ -215,7 +220,7 @@ impl<'de> Deserialize<'de> for Policy {
     }
 }
 
-/// Those of a `SyncedNode` whose inspector nobody has touched.
+/// The default settings of a `SyncedNode` in the inspector.
 impl Default for Policy {
     fn default() -> Self {
         Self {
@@ -229,48 +234,48 @@ impl Default for Policy {
     }
 }
 
-/// Who has a permission.
+/// The set of players who have a permission.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Access {
     /// The owner.
     Owner,
     /// Every player.
     Anyone,
-    /// The server, and a player who hosts it.
+    /// The server and the host.
     Server,
-    /// Players who have this role, the server, and a player who hosts it.
+    /// Players with this role, the server and the host.
     Role(Role),
 }
 
-/// When a player may take the ownership of a node.
+/// The rule that decides when a player may take ownership of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Transfer {
-    /// While no player owns it.
+    /// Only while no player owns the node.
     WhenFree,
     /// Always, even from another player.
     Always,
-    /// Never; the owner has to give it.
+    /// Never. Only the current owner can transfer ownership.
     ByOwner,
-    /// Always, even from another player, if the player has this role or hosts the server.
+    /// At any time, even from another player, if the player has this role or is the host.
     Role(Role),
 }
 
-/// What happens to a node when its owner leaves.
+/// The action to take on a node when its owner leaves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum OnOwnerLeft {
-    /// It becomes the server's.
+    /// Ownership returns to the server.
     Release,
-    /// It is despawned.
+    /// The node is despawned.
     Despawn,
 }
 
 /// A property and its initial value.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct PropertySpec {
-    /// The property path from the synced node.
+    /// The property path, relative to the synced node.
     #[serde(deserialize_with = "bounded::text")]
     pub path: String,
-    /// How it is replicated.
+    /// How the property is replicated.
     pub lane: Lane,
     /// The value.
     pub value: Value,
@@ -279,12 +284,13 @@ pub struct PropertySpec {
 /// How a property is replicated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Lane {
-    /// Through the log: ordered, exactly once.
+    /// Through the log, in order and exactly once.
     Confirmed,
-    /// By datagram, the latest wins; the value at which it stops changing goes through the log.
+    /// By datagram, where the latest value wins. When the value stops changing, it is committed
+    /// through the log.
     Live,
-    /// As [`Live`](Self::Live), for the transform of a physics body. While nobody owns the node, the player who
-    /// [simulates](Mutation::Simulate) the body sends it.
+    /// Like [`Live`](Self::Live), for the transform of a physics body. While the node is unowned,
+    /// the player who [simulates](Mutation::Simulate) the body sends it.
     Body,
 }
 
@@ -302,13 +308,13 @@ pub struct Transaction {
     /// The preconditions.
     #[serde(deserialize_with = "bounded::list")]
     pub guards: Vec<Guard>,
-    /// The mutations, in order. Each sees the effects of those before.
+    /// The mutations, in order. Each mutation sees the effects of the previous mutations.
     #[serde(deserialize_with = "bounded::list")]
     pub steps: Vec<Mutation>,
 }
 
 impl Transaction {
-    /// The [`memory`] that the transaction counts, in bytes.
+    /// The transaction's [`memory`] cost, in bytes.
     #[must_use]
     pub fn memory_bytes(&self) -> usize {
         let steps: usize = self.steps.iter().map(Mutation::memory_bytes).sum();
@@ -358,7 +364,7 @@ impl Mutation {
 }
 
 impl Spawn {
-    /// The [`memory`] that the node counts, in bytes.
+    /// The node's [`memory`] cost, in bytes.
     #[must_use]
     pub fn memory_bytes(&self) -> usize {
         let property = |spec: &PropertySpec| {
@@ -390,16 +396,16 @@ pub enum Guard {
     OwnerIs {
         /// The node.
         node: NodeId,
-        /// Its owner.
+        /// The expected owner.
         owner: PlayerId,
     },
-    /// The property has this version: no later log entry has written it.
+    /// The property has this version, meaning that no later log entry has written it.
     VersionIs {
         /// The node.
         node: NodeId,
         /// The property.
         property: PropertyId,
-        /// Its version.
+        /// The expected version.
         version: LogIndex,
     },
 }
@@ -409,22 +415,22 @@ pub enum Guard {
 pub enum Rejection {
     /// The node does not exist.
     NodeMissing(NodeId),
-    /// The node exists already.
+    /// The node already exists.
     NodeExists(NodeId),
-    /// The node was despawned; an authored node cannot be spawned again.
+    /// The node is an authored node that was despawned, so it cannot be spawned again.
     NodeDespawned(NodeId),
     /// The id does not belong to the player, or was used before.
     ForeignId(NodeId),
     /// The node would become its own ancestor.
     WouldCycle(NodeId),
-    /// The node belongs to another player.
+    /// The proposing player does not own the node.
     NotOwner {
         /// The node.
         node: NodeId,
         /// The owner.
         owner: PlayerId,
     },
-    /// The node's policy requires the server.
+    /// The node's policy restricts the operation to the server.
     ServerOnly(NodeId),
     /// The player is not in the session.
     PlayerMissing(PlayerId),
@@ -435,15 +441,15 @@ pub enum Rejection {
         /// The property.
         property: PropertyId,
     },
-    /// The guard at this index, from 0, did not hold.
+    /// The guard with this zero-based index failed.
     GuardFailed(u8),
     /// A limit was exceeded.
     TooLarge(Limit),
     /// A rate limit was exceeded; the player may try again later.
     TooMany,
-    /// The game's own rules do not allow it, for this reason.
+    /// The game's rules rejected the transaction for this reason.
     AgainstRules(Reason),
-    /// The game's own rules failed on it.
+    /// The game's rules failed with an error while checking the transaction.
     RulesFailed,
     /// The node's policy requires a role that the player does not have.
     RoleMissing {
@@ -455,8 +461,8 @@ pub enum Rejection {
     /// The node is authored, and its policy does not
     /// [let players despawn it](Policy::players_can_despawn).
     NotDespawnable(NodeId),
-    /// The value [cannot place](Value::can_place_body) the physics body, or has another type than
-    /// the property.
+    /// The value is [not valid for a physics body](Value::can_place_body), or its type differs from
+    /// the property's type.
     InvalidBodyValue(NodeId),
 }
 
@@ -479,38 +485,39 @@ macro_rules! limits {
 limits! {
     /// [`MAX_MUTATION_BYTES`](crate::limits::MAX_MUTATION_BYTES), or
     /// [`MAX_MUTATION_MEMORY_BYTES`](crate::limits::MAX_MUTATION_MEMORY_BYTES).
-    MutationBytes = "the bytes of a mutation, encoded or in memory,",
+    MutationBytes = "transaction size (encoded or in memory)",
     /// [`MAX_VALUE_BYTES`](crate::limits::MAX_VALUE_BYTES), or
     /// [`MAX_VALUE_MEMORY_BYTES`](crate::limits::MAX_VALUE_MEMORY_BYTES).
-    ValueBytes = "the bytes of a value, encoded or in memory,",
+    ValueBytes = "value size (encoded or in memory)",
     /// [`MAX_VALUE_DEPTH`](crate::limits::MAX_VALUE_DEPTH).
-    ValueDepth = "the depth of a value",
+    ValueDepth = "value nesting depth",
     /// [`MAX_PROPERTIES`](crate::limits::MAX_PROPERTIES).
-    Properties = "the properties of a node",
+    Properties = "number of properties per node",
     /// [`MAX_NAME_BYTES`](crate::limits::MAX_NAME_BYTES).
-    NameBytes = "the bytes of a name or path",
-    /// [`MAX_TRANSACTION_STEPS`](crate::limits::MAX_TRANSACTION_STEPS), or no mutation at all.
-    Steps = "the steps (1 to 128) or guards (up to 128) of a transaction",
+    NameBytes = "length of a name or path",
+    /// [`MAX_TRANSACTION_STEPS`](crate::limits::MAX_TRANSACTION_STEPS). Also reported for an empty
+    /// transaction.
+    Steps = "number of steps (1 to 128) or guards (up to 128) in a transaction",
     /// [`MAX_CALL_ARGUMENTS`](crate::limits::MAX_CALL_ARGUMENTS).
-    Arguments = "the arguments of a call",
+    Arguments = "number of arguments in a call",
     /// [`MAX_NODE_BYTES`](crate::limits::MAX_NODE_BYTES), or
     /// [`MAX_NODE_MEMORY_BYTES`](crate::limits::MAX_NODE_MEMORY_BYTES).
-    NodeBytes = "the bytes of a node, encoded or in memory,",
+    NodeBytes = "node size (encoded or in memory)",
     /// [`MAX_WORLD_BYTES`](crate::limits::MAX_WORLD_BYTES), or
     /// [`MAX_WORLD_MEMORY_BYTES`](crate::limits::MAX_WORLD_MEMORY_BYTES).
-    WorldBytes = "the bytes of a world, encoded or in memory,",
+    WorldBytes = "world size (encoded or in memory)",
     /// [`MAX_NODES`](crate::limits::MAX_NODES).
-    Nodes = "the nodes of a world",
+    Nodes = "number of nodes in the world",
     /// [`MAX_TREE_DEPTH`](crate::limits::MAX_TREE_DEPTH).
-    TreeDepth = "the depth of the tree",
-    /// [`MAX_TOUCHED_NODES`](crate::limits::MAX_TOUCHED_NODES): it has to be split.
-    TouchedNodes = "the nodes that a transaction touches",
+    TreeDepth = "tree depth",
+    /// [`MAX_TOUCHED_NODES`](crate::limits::MAX_TOUCHED_NODES). The transaction must be split.
+    TouchedNodes = "number of nodes affected by a transaction",
     /// [`Value::has_sound_numbers`]: one is NaN, or too large for a transform.
-    Numbers = "the numbers of a value",
+    Numbers = "numeric range of a value (NaN, or too large for a transform)",
     /// [`MAX_ROLES`](crate::limits::MAX_ROLES).
-    Roles = "the roles of a player",
-    /// Half of the world's nodes and bytes that other network addresses leave free.
-    Share = "what one network address may put into a world",
+    Roles = "number of roles per player",
+    /// The per-IP quota, which is half of the nodes and bytes that other addresses leave free.
+    Share = "per-IP quota of nodes and bytes",
 }
 
 impl Rejection {
@@ -543,39 +550,43 @@ impl fmt::Display for Rejection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NodeMissing(node) => write!(f, "{node} is not in the session"),
-            Self::NodeExists(node) => write!(f, "{node} is in the session already"),
-            Self::NodeDespawned(node) => write!(f, "{node} was despawned and does not come back"),
-            Self::ForeignId(node) => write!(f, "{node} is not a fresh id of this player"),
-            Self::WouldCycle(node) => write!(f, "{node} cannot hang below itself"),
+            Self::NodeExists(node) => write!(f, "{node} already exists in the session"),
+            Self::NodeDespawned(node) => {
+                write!(f, "{node} was despawned and cannot be spawned again")
+            }
+            Self::ForeignId(node) => write!(
+                f,
+                "the id of {node} was already used or does not belong to this player"
+            ),
+            Self::WouldCycle(node) => write!(f, "{node} cannot be a descendant of itself"),
             Self::NotOwner {
                 node,
                 owner: PlayerId::SERVER,
             } => {
-                write!(f, "{node} is owned by nobody: request its ownership first")
+                write!(f, "{node} has no owner: request ownership first")
             }
             Self::NotOwner { node, owner } => write!(f, "{node} is owned by {owner}"),
             Self::ServerOnly(node) => write!(
                 f,
-                "the rules of {node}, as this session has them, leave this to the server"
+                "the session's policy for {node} allows only the server to do this"
             ),
             Self::PlayerMissing(player) => write!(f, "{player} is not in the session"),
             Self::PropertyMissing { node, property } => write!(f, "{node} has no {property}"),
-            Self::GuardFailed(place) => write!(f, "guard {place} of the transaction did not hold"),
-            Self::TooLarge(limit) => write!(f, "{limit} are outside the limit"),
-            Self::TooMany => {
-                f.write_str("more, or more costly, proposals than a player may make in the time")
-            }
+            Self::GuardFailed(index) => write!(f, "guard {index} of the transaction failed"),
+            Self::TooLarge(limit) => write!(f, "limit exceeded: {limit}"),
+            Self::TooMany => f.write_str(
+                "rate limit exceeded: the player's changes are too frequent or too expensive",
+            ),
             Self::AgainstRules(reason) => reason.fmt(f),
             Self::RulesFailed => {
-                f.write_str("the game's rules failed on it: the server's log says how")
+                f.write_str("the game's rules failed with an error: see the server log")
             }
-            Self::RoleMissing { node, role } => write!(
-                f,
-                "the policy of {node} leaves this to players with the role \"{role}\""
-            ),
+            Self::RoleMissing { node, role } => {
+                write!(f, "the policy of {node} requires the role \"{role}\"")
+            }
             Self::NotDespawnable(node) => write!(
                 f,
-                "{node} is a node of the scene, which only the host can despawn by default: enable players_can_despawn on its SyncedNode"
+                "{node} is part of the loaded scene, so only the host can despawn it by default: enable players_can_despawn on its SyncedNode"
             ),
             Self::InvalidBodyValue(node) => write!(
                 f,

@@ -1,4 +1,4 @@
-//! The networks that clients come from, among which a server's resources are shared.
+//! Groups client IP addresses into networks, which are the unit for per-IP quotas.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -7,12 +7,13 @@ const NETWORK_PREFIX_BITS: u32 = 56;
 /// The prefix length that providers and tunnel brokers assign to a site.
 const SITE_PREFIX_BITS: u32 = 48;
 
-/// An IPv4 address or an IPv6 /56: the addresses of one household.
+/// An IPv4 address or an IPv6 /56 prefix, which typically corresponds to one household.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Network(IpAddr);
 
 impl Network {
-    /// The network of an address; `None` for the server's own machine, whose programs its operator has started.
+    /// Returns the network of an address, or `None` for localhost, whose processes the operator
+    /// controls.
     #[must_use]
     pub fn of(address: IpAddr) -> Option<Self> {
         let network = match address.to_canonical() {
@@ -33,7 +34,7 @@ impl Network {
         }
     }
 
-    /// Its address; the bits after an IPv6 prefix are zero.
+    /// The network's address. For IPv6, the bits after the prefix are zero.
     #[must_use]
     pub const fn address(self) -> IpAddr {
         self.0
@@ -45,15 +46,16 @@ const fn prefix(address: Ipv6Addr, bits: u32) -> IpAddr {
     IpAddr::V6(Ipv6Addr::from_bits(address.to_bits() & mask))
 }
 
-/// As [`is_fair_share`], for all networks of a site together. A site may take three quarters, so
-/// that a network which has taken its half does not lock out its neighbours.
+/// Like [`is_fair_share`], for all networks of a site combined. A site may use three quarters of a
+/// resource, so that one network using its half does not lock out its neighbors.
 #[must_use]
 pub const fn is_fair_site_share(own: usize, left: usize, always: usize) -> bool {
     is_fair_share(own, left.saturating_mul(3), always)
 }
 
-/// Whether a network may have `own` of something of which `left` remain: no more than it leaves to all others, so that a newcomer
-/// always finds some. `always` is what each network may have as long as there is any.
+/// Whether a network may hold `own` units of a resource when `left` units remain free. A network
+/// may hold no more than it leaves free, so capacity always remains for new networks. Up to
+/// `always` units are allowed regardless of how many remain.
 #[must_use]
 pub const fn is_fair_share(own: usize, left: usize, always: usize) -> bool {
     own <= left || own <= always

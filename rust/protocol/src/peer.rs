@@ -1,8 +1,9 @@
-//! The sans-I/O interface between the logic of a cluster's server and its driver: messages between servers, disk writes,
-//! and operators' requests.
+//! The sans-I/O interface between a clustered server's logic and its driver: messages between
+//! servers, disk writes and admin requests.
 //!
-//! It extends [`link`](crate::link), which is about players. A driver passes each event to the logic, drains
-//! [`Logic::poll_output`] and [`PeerLogic::poll_peer_output`], then sleeps as [`Logic`] says.
+//! This extends [`link`](crate::link), which covers client connections. A driver passes each event
+//! to the logic, drains [`Logic::poll_output`] and [`PeerLogic::poll_peer_output`], then sleeps
+//! until [`Logic::poll_deadline`] or the next event.
 
 use bytes::Bytes;
 
@@ -15,20 +16,20 @@ use crate::{
 
 pub use crate::store::PeerAddress;
 
-/// An operator's request. The driver chooses the id; none is reused within a process.
+/// The id of an admin request. The driver chooses it and never reuses it within a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId(pub u64);
 
-/// An input of the logic beside [`Event`](crate::link::Event).
+/// An event that the driver passes to the logic, in addition to [`Event`](crate::link::Event).
 #[derive(Debug, Clone)]
 pub enum PeerEvent {
-    /// A connection to a server is established and authenticated. It replaces an earlier one, whose messages in flight
-    /// may be lost.
+    /// A connection to a server was established and authenticated. It replaces any earlier
+    /// connection, whose in-flight messages may be lost.
     Up {
         /// The peer.
         server: ServerId,
     },
-    /// The connection is closed.
+    /// The connection to a server was closed.
     Down {
         /// The peer.
         server: ServerId,
@@ -40,11 +41,11 @@ pub enum PeerEvent {
         /// The frame, at most [`MAX_PEER_FRAME_BYTES`](crate::limits::MAX_PEER_FRAME_BYTES).
         bytes: Bytes,
     },
-    /// A frame from the bulk lane, which has its own order and a lower priority.
+    /// A frame from the bulk lane, which is ordered independently and has a lower priority.
     Bulk {
         /// The sender.
         server: ServerId,
-        /// The frame, with the same limit.
+        /// The frame, at most [`MAX_PEER_FRAME_BYTES`](crate::limits::MAX_PEER_FRAME_BYTES).
         bytes: Bytes,
     },
     /// A datagram, which may be lost, duplicated or reordered.
@@ -54,26 +55,26 @@ pub enum PeerEvent {
         /// At most [`MAX_DATAGRAM_BYTES`](crate::limits::MAX_DATAGRAM_BYTES).
         bytes: Bytes,
     },
-    /// An operator's request, to be answered by one [`PeerOutput::Respond`].
+    /// An admin request. The logic must answer with exactly one [`PeerOutput::Respond`].
     Request {
         /// The request's id.
         request: RequestId,
         /// The request, as JSON.
         bytes: Bytes,
     },
-    /// All writes up to this one are complete.
+    /// All writes up to and including `write` are complete.
     Stored {
         /// The last completed write.
         write: WriteId,
     },
-    /// A write failed, and no later one will be tried.
+    /// A write failed. No later write will be attempted.
     StoreFailed {
-        /// The error and the file.
+        /// A description of the error, including the file name.
         reason: String,
     },
 }
 
-/// An action that the logic requests beside [`Output`](crate::link::Output).
+/// An action that the logic requests, in addition to [`Output`](crate::link::Output).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PeerOutput {
     /// Maintain connections to these servers, and to no others.
@@ -81,44 +82,44 @@ pub enum PeerOutput {
         /// All other servers of the cluster.
         peers: Vec<PeerAddress>,
     },
-    /// Send a frame on the ordered lane; dropped without a connection.
+    /// Send a frame on the ordered lane. It is dropped if the peer is not connected.
     Frame {
         /// The receiver.
         server: ServerId,
         /// At most [`MAX_PEER_FRAME_BYTES`](crate::limits::MAX_PEER_FRAME_BYTES).
         bytes: Bytes,
     },
-    /// Send a frame on the bulk lane; dropped without a connection.
+    /// Send a frame on the bulk lane. It is dropped if the peer is not connected.
     Bulk {
         /// The receiver.
         server: ServerId,
-        /// The frame, with the same limit.
+        /// The frame, at most [`MAX_PEER_FRAME_BYTES`](crate::limits::MAX_PEER_FRAME_BYTES).
         bytes: Bytes,
     },
-    /// Send a datagram; dropped when the send buffer is full.
+    /// Send a datagram. It is dropped if the send buffer is full.
     Datagram {
         /// The receiver.
         server: ServerId,
         /// At most [`MAX_DATAGRAM_BYTES`](crate::limits::MAX_DATAGRAM_BYTES).
         bytes: Bytes,
     },
-    /// Answer an operator's request.
+    /// Respond to an admin request.
     Respond {
         /// The request's id.
         request: RequestId,
-        /// The answer, as JSON.
+        /// The response, as JSON.
         bytes: Bytes,
     },
     /// Write to the disk, in order.
     Store(StoreWrite),
 }
 
-/// A sans-I/O state machine that is one server of a cluster.
+/// The sans-I/O state machine of one server in a cluster.
 pub trait PeerLogic: Logic {
     /// Handles an event at local time `now`.
     fn handle_peer(&mut self, now: Micros, event: PeerEvent);
 
-    /// The next action, or `None` when there is none for now. A write comes before the messages that depend on it, but is
-    /// complete only at [`PeerEvent::Stored`].
+    /// Returns the next pending action, if any. A write is returned before the messages that depend
+    /// on it, but is only complete after [`PeerEvent::Stored`].
     fn poll_peer_output(&mut self) -> Option<PeerOutput>;
 }

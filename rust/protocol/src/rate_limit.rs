@@ -1,4 +1,4 @@
-//! Rate limits, as token buckets.
+//! Token bucket rate limits.
 
 use crate::time::Micros;
 
@@ -7,12 +7,12 @@ use crate::time::Micros;
 pub struct RateLimit {
     /// The sustained rate, per second.
     pub per_second: u32,
-    /// The most at once, after a pause.
+    /// The maximum burst size, which is available after an idle period.
     pub burst: u32,
 }
 
 impl RateLimit {
-    /// A limit of `per_second` with bursts of up to `burst`.
+    /// Creates a limit of `per_second` with bursts of up to `burst`.
     #[must_use]
     pub const fn new(per_second: u32, burst: u32) -> Self {
         Self { per_second, burst }
@@ -29,7 +29,7 @@ impl RateLimit {
         Self { burst, ..self }
     }
 
-    /// A limit of so many times the rate and the burst.
+    /// Returns a limit with both the rate and the burst multiplied by `factor`.
     #[must_use]
     pub const fn multiplied_by(self, factor: u32) -> Self {
         Self {
@@ -39,20 +39,21 @@ impl RateLimit {
     }
 }
 
-/// Tokens are counted in millionths, so that at one a second exactly one millionth is added per microsecond.
+/// Tokens are counted in millionths, so a rate of one token per second adds exactly one unit per
+/// microsecond.
 const TOKEN: i64 = 1_000_000;
 
-/// A token bucket, full at first.
+/// A token bucket that starts full.
 #[derive(Debug, Clone)]
 pub struct TokenBucket {
     rate: RateLimit,
-    /// In millionths of a token.
+    /// The fill level, in millionths of a token.
     level: i64,
     filled_at: Micros,
 }
 
 impl TokenBucket {
-    /// A bucket that is full at `now`.
+    /// Creates a bucket that is full at `now`.
     #[must_use]
     pub const fn new(rate: RateLimit, now: Micros) -> Self {
         Self {
@@ -62,7 +63,7 @@ impl TokenBucket {
         }
     }
 
-    /// Whether there are `tokens`.
+    /// Whether at least `tokens` tokens are available.
     #[must_use]
     pub fn has(&self, now: Micros, tokens: usize) -> bool {
         micro_tokens(tokens) <= self.level_at(now)
@@ -75,7 +76,7 @@ impl TokenBucket {
         (self.level_at(now) / (burst * TOKEN / 100)).unsigned_abs()
     }
 
-    /// Takes `tokens`, if there are enough.
+    /// Takes `tokens` tokens if that many are available, and returns whether it did.
     pub fn take(&mut self, now: Micros, tokens: usize) -> bool {
         self.fill(now);
         let wanted = micro_tokens(tokens);
@@ -92,7 +93,8 @@ impl TokenBucket {
         self.level = self.level.saturating_add(micro_tokens(tokens)).min(full);
     }
 
-    /// When there will be `tokens`, if none are taken before; there are never more than the burst.
+    /// Returns the time at which `tokens` tokens will be available, assuming that none are taken
+    /// before then. The bucket never holds more than the burst size.
     #[must_use]
     pub fn ready_at(&self, tokens: usize) -> Micros {
         let missing = micro_tokens(tokens).saturating_sub(self.level).max(0);

@@ -1,4 +1,4 @@
-//! Why a server refuses a client.
+//! Reasons for which a server refuses a client.
 
 use std::fmt;
 
@@ -11,52 +11,52 @@ use crate::{bounded, short_text::Reason};
 pub enum Refusal {
     /// The protocol versions differ.
     ProtocolVersion {
-        /// The server's.
+        /// The server's version.
         server: u16,
-        /// The client's.
+        /// The client's version.
         client: u16,
     },
-    /// The games differ.
+    /// The game names or versions differ.
     Game {
-        /// The server's.
+        /// The server's version.
         server: Game,
-        /// The client's.
+        /// The client's version.
         client: Game,
     },
     /// The session is full.
     Full {
-        /// The maximum.
+        /// The maximum number of players.
         players_max: u32,
     },
     /// A name is too long.
     NameTooLong,
-    /// The server asks for a signed token, and this one does not do.
+    /// The server requires a signed token, and the client's token is missing or was not accepted.
     Token(TokenFault),
-    /// Too many players have the same network address.
+    /// Too many players are connected from the same IP address.
     NetworkFull,
-    /// The server's operator has ended the player's stay.
+    /// The server's operator has kicked or banned the player.
     Removed {
-        /// What the operator says about it, maybe nothing.
+        /// The reason that the operator gave, which may be empty.
         reason: Reason,
-        /// After so many minutes the player may join again.
+        /// The number of minutes until the player may join again.
         minutes: u32,
     },
 }
 
-/// What is wrong with a player's signed token.
+/// The reason why a player's signed token was not accepted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TokenFault {
-    /// There is none.
+    /// The client sent no token.
     Missing,
-    /// Its time is over.
+    /// The token has expired.
     Expired,
-    /// Its time has not begun.
+    /// The token is not valid yet.
     TooEarly,
-    /// It is for another session.
+    /// The token was issued for another session.
     OtherSession,
-    /// The server does not know the key that signed it.
+    /// The token was signed with a key that the server does not know.
     UnknownKey,
-    /// It is no token, or its signature is wrong, or it says too little.
+    /// The token is malformed, has an invalid signature or lacks a required claim.
     Invalid,
 }
 
@@ -64,18 +64,18 @@ impl fmt::Display for TokenFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Missing => {
-                "this server wants a signed token, and there is none: connect with the option \"token\""
+                "this server requires a signed token: connect with the option \"token\""
             }
-            Self::Expired => "the player's token has expired: get a new one",
+            Self::Expired => "the player's token has expired: request a new token",
             Self::TooEarly => {
-                "the player's token is not valid yet: the clock of the server, or of who signed it, is wrong"
+                "the player's token is not valid yet: check the clocks of the server and the token issuer"
             }
             Self::OtherSession => "the player's token is for another session",
             Self::UnknownKey => {
                 "the player's token is signed with a key that this server does not know"
             }
             Self::Invalid => {
-                "the player's token is invalid: its signature is wrong, or it lacks what the server needs to know"
+                "the player's token is invalid: its signature is wrong or a required claim is missing"
             }
         })
     }
@@ -86,24 +86,22 @@ impl fmt::Display for Refusal {
         match self {
             Self::ProtocolVersion { server, client } => write!(
                 f,
-                "the server speaks protocol version {server}, this client version {client}: update the older of the two"
+                "the server uses protocol version {server}, but this client uses version {client}: update the older build"
             ),
             Self::Game { server, client } => write!(
                 f,
-                "the server runs {server}, this client {client}: both need the same build of the game"
+                "the server runs {server}, but this client runs {client}: both need the same build of the game"
             ),
             Self::Full { players_max } => {
-                write!(f, "the session is full with {players_max} players")
+                write!(f, "the session is full ({players_max} players)")
             }
-            Self::NetworkFull => f.write_str(
-                "the players of this network address have more than half of the seats that others leave free",
-            ),
-            Self::NameTooLong => f.write_str("the player's or the game's name is too long"),
+            Self::NetworkFull => f.write_str("too many players are connected from this IP address"),
+            Self::NameTooLong => f.write_str("the player name or the game name is too long"),
             Self::Token(fault) => fault.fmt(f),
             Self::Removed { reason, minutes } => {
-                f.write_str("the server's operator has ended this player's stay")?;
+                f.write_str("the server's operator has kicked this player")?;
                 if *minutes > 0 {
-                    write!(f, " for another {minutes} minutes")?;
+                    write!(f, " (banned for {minutes} more minutes)")?;
                 }
                 match reason.as_str() {
                     "" => Ok(()),
@@ -120,7 +118,7 @@ pub struct Game {
     /// The game's name, at most [`MAX_GAME_BYTES`](crate::limits::MAX_GAME_BYTES).
     #[serde(deserialize_with = "bounded::text")]
     pub name: String,
-    /// The game's version: any text, as long at most.
+    /// The game's version, which is an arbitrary string with the same length limit as the name.
     #[serde(deserialize_with = "bounded::text")]
     pub version: String,
 }

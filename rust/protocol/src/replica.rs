@@ -1,6 +1,8 @@
-//! Messages that servers of a cluster store and exchange: log entries, snapshots of a replica, and live values.
+//! Messages that the servers of a cluster store and exchange: log entries, replica snapshots and
+//! live values.
 //!
-//! Each message starts with a version byte, since it is stored on disk, and versions differ during a rolling upgrade.
+//! Each message starts with a version byte, because messages are stored on disk and versions differ
+//! during a rolling upgrade.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -20,29 +22,30 @@ use crate::{
 /// The version of these messages.
 pub const REPLICA_VERSION: u8 = 1;
 
-/// A part of a replica's snapshot: first the world, then player records, then the end.
+/// A part of a replica's snapshot. The world comes first, then the player records, and `End` comes
+/// last.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum ReplicaPart {
     /// The world, as players receive it.
     World(SnapshotPart),
-    /// State of players that only servers have.
+    /// Player state that only servers store.
     PlayerRecords {
-        /// Ordered by player.
+        /// The records, ordered by player id.
         #[serde(deserialize_with = "bounded::list")]
         players: Vec<PlayerRecord>,
     },
     /// The last part.
     End {
-        /// The last player who ever joined.
+        /// The id of the player who joined most recently.
         last_player: PlayerId,
-        /// As [`PlayerRecord::touched_until`], for the bucket that all players share.
+        /// Like [`PlayerRecord::touched_until`], for the bucket that all players share.
         touched_until: Micros,
         /// The digest of the whole replica, to detect errors.
         digest: u64,
     },
-    /// Who has spawned which nodes and tombstones, except what the host has.
+    /// The network that spawned each node and tombstone, excluding nodes spawned by the host.
     Creators {
-        /// Ordered by node.
+        /// The entries, ordered by node id.
         #[serde(deserialize_with = "bounded::list")]
         creators: Vec<(NodeId, NetworkHash)>,
     },
@@ -64,28 +67,31 @@ pub enum ReplicaPart {
     },
 }
 
-/// What servers remember of a player to recognise retries and limit rates. Players do not receive it.
+/// The per-player state that servers use to deduplicate retries and enforce rate limits. It is not
+/// sent to clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlayerRecord {
     /// The player.
     pub player: PlayerId,
     /// Identifies the client when it retries its hello.
     pub key_hash: JoinKeyHash,
-    /// Where the player connects from.
+    /// The network that the player connects from.
     pub network: NetworkHash,
-    /// `None` if the player needed no signed token.
+    /// The claims of the player's token, or `None` if no token was required.
     pub admission: Option<Admission>,
-    /// The number of the newest resume token that the player is known to have; earlier ones are worthless.
+    /// The number of the newest resume token that the player is known to hold. Earlier tokens are
+    /// invalid.
     pub token_used: u32,
-    /// The last proposal that was decided; retries up to it are duplicates.
+    /// The last decided proposal. Proposals up to this sequence number are duplicates.
     pub last_seq: ClientSeq,
     /// The counter of the last node that the player spawned.
     pub last_spawn_counter: u32,
-    /// When the leaky bucket of nodes that the player's transactions touched is empty.
+    /// The time at which the player's leaky bucket of touched nodes will be empty.
     pub touched_until: Micros,
 }
 
-/// Live values and poses that a server has received from its players by datagram, for the other servers.
+/// The latest live values and poses that a server has received from its players, sent to the other
+/// servers.
 #[derive(Debug, Default, Clone, PartialEq, Serialize, Deserialize)]
 pub struct LiveSnapshot {
     /// The latest live values.
@@ -96,25 +102,26 @@ pub struct LiveSnapshot {
     pub poses: Vec<LivePose>,
 }
 
-/// What a server asks the leader for, on behalf of its players. It repeats what is not decided yet when another server leads, or
-/// the connection was lost.
+/// A request from a server to the leader on behalf of a player. The server resends undecided
+/// requests after a leader change or a lost connection.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum LeaderRequest {
-    /// Add a player to the session, unless one with the same key is in it. A player of the same account leaves.
+    /// Add a player to the session, unless a player with the same key is already present. An
+    /// existing player with the same account is removed.
     Join {
         /// The display name.
         #[serde(deserialize_with = "bounded::text")]
         name: String,
-        /// Whether the player has the server's rights.
+        /// Whether the player is the host and has server permissions.
         hosts: bool,
-        /// What the player's signed token says.
+        /// The roles from the player's signed token.
         #[serde(deserialize_with = "bounded::list")]
         roles: Vec<Role>,
-        /// `None` if the player needs no signed token.
+        /// The claims of the player's token, or `None` if no token is required.
         admission: Option<Admission>,
         /// Identifies the client when it retries its hello.
         key_hash: JoinKeyHash,
-        /// Where the player connects from.
+        /// The network that the player connects from.
         network: NetworkHash,
     },
     /// Append a transaction to the log.
@@ -128,14 +135,15 @@ pub enum LeaderRequest {
     Attached {
         /// The player.
         player: PlayerId,
-        /// As [`PlayerRecord::token_used`].
+        /// See [`PlayerRecord::token_used`].
         token_used: u32,
     },
-    /// The player's connection to the sender is lost: it leaves unless it returns in time.
+    /// The player has lost its connection to the sender, and will be removed unless it reconnects
+    /// in time.
     Detached {
         /// The player.
         player: PlayerId,
-        /// How long ago it was lost.
+        /// The time since the connection was lost.
         ago: Micros,
     },
     /// Let the sender write a log of its own for what its players change.
@@ -147,17 +155,18 @@ pub enum LeaderRequest {
     },
 }
 
-/// A player's proposal, on its way from the player's server to the one that writes a log.
+/// A player's proposal, forwarded from the player's server to the leader.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ForwardedProposal {
     /// The player.
     pub player: PlayerId,
     /// The proposal's sequence number.
     pub seq: ClientSeq,
-    /// The player's last proposal that was sent to this log before; 0 if all before it are decided. If the writer has not received that, it
-    /// ignores this one: both will be repeated.
+    /// The player's previous forwarded proposal, or 0 if all earlier proposals are decided. If the
+    /// leader has not received that proposal, it ignores this one, and both are resent.
     pub after: ClientSeq,
-    /// Whether another log may have it. It may be confirmed there, so it must not be refused for lack of room here.
+    /// Whether another log may have it. It may be confirmed there, so it must not be refused for
+    /// lack of room here.
     pub is_copy: bool,
     /// The transaction.
     pub transaction: Transaction,
@@ -166,30 +175,36 @@ pub struct ForwardedProposal {
 /// What servers tell each other about their shards.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum ShardMessage {
-    /// Whether the sender writes its shard. It says so on each new connection, and after each change.
+    /// Whether the sender writes its shard. It says so on each new connection, and after each
+    /// change.
     State(WriterState),
     /// The sender wants to lead its shard, which the receiver leads.
     TransferLeader,
-    /// Append this to the receiver's shard, or refuse it for this reason, which the sender has found in the rules of the scenes.
+    /// Append this to the receiver's shard, or refuse it for this reason, which the sender has
+    /// found in the rules of the scenes.
     Propose(ForwardedProposal, Option<Rejection>),
 }
 
-/// What the leader tells a server about its players. Everything else is in the log.
+/// A message from the leader to a server about that server's players. All other results are
+/// delivered through the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LeaderReply {
-    /// The sender leads and takes requests: everything that is not decided is to be asked for again.
+    /// The sender is the leader and accepts requests. The receiver must resend all undecided
+    /// requests.
     Ready {
-        /// Its term.
+        /// The leader's term.
         term: Term,
     },
-    /// The session has no room for a player.
+    /// A player cannot join because the session is full.
     Full {
-        /// The player's key.
+        /// The hash of the player's join key.
         key_hash: JoinKeyHash,
-        /// Whether there is room for players of other network addresses.
+        /// Whether only the per-IP quota is exhausted, so that players from other addresses can
+        /// still join.
         for_network: bool,
     },
-    /// A proposal is not taken into the log: too many wait for it, or the game's rules do not allow it.
+    /// A proposal was not appended to the log, because the queue is full or the game's rules
+    /// rejected it.
     Refused {
         /// The player.
         player: PlayerId,
@@ -198,12 +213,12 @@ pub enum LeaderReply {
         /// The reason.
         reason: Rejection,
     },
-    /// The player has connected to another server since.
+    /// The player has since connected to another server.
     Moved {
         /// The player.
         player: PlayerId,
     },
-    /// The player's account has joined anew, and the player leaves.
+    /// Another client has joined with the player's account, so the player is removed.
     Replaced {
         /// The player.
         player: PlayerId,
@@ -221,9 +236,9 @@ impl control::Message for ShardMessage {}
 /// Why a message cannot be decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReplicaError {
-    /// An unknown version, perhaps of a newer server.
+    /// The version is unknown. The message may come from a newer server.
     OtherVersion(u8),
-    /// Invalid content.
+    /// The content is invalid.
     Broken(DecodeError),
 }
 
@@ -232,7 +247,7 @@ impl std::fmt::Display for ReplicaError {
         match self {
             Self::OtherVersion(version) => write!(
                 f,
-                "it has version {version}, this program knows version {REPLICA_VERSION}"
+                "unsupported format version {version} (this program supports version {REPLICA_VERSION})"
             ),
             Self::Broken(error) => error.fmt(f),
         }
@@ -244,20 +259,21 @@ impl std::error::Error for ReplicaError {}
 /// Encodes a message with its version.
 ///
 /// # Errors
-/// As [`control::encode`].
+/// Returns the same errors as [`control::encode`].
 pub fn encode(message: &impl control::Message) -> Result<Bytes, DecodeError> {
     let mut bytes = Vec::with_capacity(control::FRAME_BYTES_USUAL);
     bytes.push(REPLICA_VERSION);
     let mut bytes = control::encode_behind(bytes, message)?;
-    // The log keeps it for long.
+    // The log retains these bytes for a long time.
     bytes.shrink_to_fit();
     Ok(bytes.into())
 }
 
-/// Decodes a message with its version. Allocates as little as [`control::decode`].
+/// Decodes a versioned message. Allocation is bounded as in [`control::decode`].
 ///
 /// # Errors
-/// [`ReplicaError`].
+/// Returns [`ReplicaError::OtherVersion`] if the version is unknown, or [`ReplicaError::Broken`] if
+/// the message is malformed.
 pub fn decode<M: control::Message>(bytes: &[u8]) -> Result<M, ReplicaError> {
     match bytes.split_first() {
         Some((&REPLICA_VERSION, message)) => control::decode(message).map_err(ReplicaError::Broken),
@@ -266,7 +282,8 @@ pub fn decode<M: control::Message>(bytes: &[u8]) -> Result<M, ReplicaError> {
     }
 }
 
-/// The timestamp of an encoded [`LogEntry`] of this version that has a transaction, which is not decoded. `None` for all other bytes.
+/// Returns the timestamp of an encoded [`LogEntry`] without decoding its transaction. Returns
+/// `None` if the bytes are not a transaction entry of this version.
 #[must_use]
 pub fn transaction_timestamp(bytes: &[u8]) -> Option<HlcTimestamp> {
     /// The first variant of [`Change`](crate::message::Change).

@@ -1,4 +1,5 @@
-//! Shards: logs that servers of a cluster write beside the session's log. All of them are merged into one order.
+//! Shards: logs that servers of a cluster write beside the session's log. All of them are merged
+//! into one order.
 
 use serde::{Deserialize, Serialize};
 
@@ -26,7 +27,8 @@ pub enum ShardChange {
     },
     /// In a shard: from here on it does not belong to the order, until it is opened again.
     Close,
-    /// Nothing, but each log gets a later timestamp with each leader: closed timestamps are forgotten when all servers restart.
+    /// Nothing, but each log gets a later timestamp with each leader: closed timestamps are
+    /// forgotten when all servers restart.
     Begin,
     /// In the session's log: a subtree is split off, or moves to another shard.
     Assign(Subtree),
@@ -41,7 +43,8 @@ pub enum ShardChange {
 /// A part of the scene tree whose changes go into the shard of one server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Subtree {
-    /// The path of its topmost node below the tree's root, such as `Main/Kitchen`. That node need not be synced.
+    /// The path of its topmost node below the tree's root, such as `Main/Kitchen`. That node need
+    /// not be synced.
     #[serde(deserialize_with = "bounded::text")]
     pub path: String,
     /// The server.
@@ -56,7 +59,8 @@ pub struct Subtree {
 pub enum SplitReason {
     /// Much changes in it. It is merged once it is idle.
     Load,
-    /// Its topmost node [asks for it](crate::mutation::Policy::has_own_shard). It is merged once that node is gone.
+    /// Its topmost node [asks for it](crate::mutation::Policy::has_own_shard). It is merged once
+    /// that node is gone.
     Scene,
     /// The operator wants it, on whichever server.
     Operator,
@@ -76,7 +80,8 @@ pub enum WriterState {
     Writing,
 }
 
-/// What a server knows of the logs. It tells the others, who have to know which entries can still come.
+/// What a server knows of the logs. It tells the others, who have to know which entries can still
+/// come.
 #[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogReport {
     /// Whether the sender wants to know how the receiver's logs stand now.

@@ -1,4 +1,4 @@
-//! Short texts that are kept in place, so that what has one can be copied.
+//! Short strings that are stored inline, so that types containing them can be `Copy`.
 
 use std::fmt;
 
@@ -11,29 +11,29 @@ use crate::limits::{MAX_REASON_BYTES, MAX_ROLE_BYTES};
 
 /// Why a game's rules reject a transaction.
 pub type Reason = ShortText<MAX_REASON_BYTES>;
-/// What a player is in the session, as the game's author names it: "referee".
+/// A role that the game's author assigns to players, such as "referee".
 pub type Role = ShortText<MAX_ROLE_BYTES>;
 
-/// A text of at most so many bytes.
+/// A string of at most `MAX` bytes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct ShortText<const MAX: usize> {
     length: u8,
-    /// Zeros behind the text.
+    /// The text, padded with zeros.
     bytes: [u8; MAX],
 }
 
 impl<const MAX: usize> ShortText<MAX> {
     const FITS: () = assert!(MAX <= u8::MAX as usize);
 
-    /// The whole text, or `None` if it is too long.
+    /// Returns `None` if `text` is too long.
     #[must_use]
     pub fn whole(text: &str) -> Option<Self> {
         (text.len() <= MAX).then(|| Self::new(text))
     }
 
-    /// What is too long is cut off.
+    /// Truncates `text` at a character boundary if it is too long.
     #[must_use]
-    #[expect(clippy::cast_possible_truncation, reason = "the limit fits")]
+    #[expect(clippy::cast_possible_truncation, reason = "MAX fits in a u8")]
     pub fn new(text: &str) -> Self {
         const { Self::FITS };
         let text = &text[..text.floor_char_boundary(MAX)];
@@ -76,14 +76,15 @@ impl<'de, const MAX: usize> Deserialize<'de> for ShortText<MAX> {
     }
 }
 
-/// Takes a text that is not borrowed, too, as one with escapes in a file.
+/// Also accepts strings that cannot be borrowed from the input, such as strings with escape
+/// sequences.
 struct ShortTextVisitor<const MAX: usize>;
 
 impl<const MAX: usize> Visitor<'_> for ShortTextVisitor<MAX> {
     type Value = ShortText<MAX>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "a text of at most {MAX} bytes")
+        write!(f, "a string of at most {MAX} bytes")
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<Self::Value, E> {

@@ -1,42 +1,50 @@
-//! Who simulates a physics body that nobody owns, and how players take it from each other.
+//! Simulation authority over unowned physics bodies, and how it moves between players.
 
 use serde::{Deserialize, Serialize};
 
 use crate::id::{LogIndex, PlayerId};
 
-/// Who simulates a physics body that nobody owns. Where bodies of two players touch, the greater one takes both: who came later.
+/// The simulation authority of an unowned physics body. When bodies of two players collide, the
+/// greater `Simulator` takes both, so the player who interacted most recently wins.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize,
 )]
 pub struct Simulator {
-    /// The last log entry before the player began to touch things. Zero if he touched nothing: the body moves by itself.
+    /// The last log index before the player's interaction began. Zero if the body moves without any
+    /// interaction.
     pub since: LogIndex,
-    /// The player; [`PlayerId::SERVER`] if nobody simulates the body, since it rests.
+    /// The simulating player, or [`PlayerId::SERVER`] if the body is at rest and nobody simulates
+    /// it.
     pub player: PlayerId,
 }
 
-/// Why a player simulates bodies from now on, which decides whether he may.
+/// The grounds on which a player claims simulation authority. They determine whether the claim
+/// succeeds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum SimulationClaim {
-    /// He touches them with a hand, a character or something that he holds: he takes them from anyone.
+    /// The player touches the bodies with a hand, a character or a held object. This claim always
+    /// succeeds.
     Touch {
         /// See [`Simulator::since`].
         since: LogIndex,
     },
-    /// Bodies that he simulates touch them: he takes them from a lesser [`Simulator`].
+    /// Bodies that the player simulates collide with the claimed bodies. This claim succeeds
+    /// against a lesser [`Simulator`].
     Contact {
         /// See [`Simulator::since`].
         since: LogIndex,
     },
-    /// They move, and who should simulate them is gone, or nobody should: he takes them from this one alone.
+    /// The bodies are moving, but their simulator is absent or they have none. This claim succeeds
+    /// only if `from` is still the simulator.
     Takeover {
-        /// The player, or [`PlayerId::SERVER`].
+        /// The expected current simulator, or [`PlayerId::SERVER`] for none.
         from: PlayerId,
     },
 }
 
 impl SimulationClaim {
-    /// Who simulates a body after `player` has claimed it from `current`. A log entry of the future is no reason: at most `now` counts.
+    /// Returns the simulator of a body after `player` has claimed it from `current`. The claim's
+    /// log index is clamped to `now`.
     #[must_use]
     pub fn decide(self, current: Simulator, player: PlayerId, now: LogIndex) -> Simulator {
         let since = |since: LogIndex| Simulator {

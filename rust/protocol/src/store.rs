@@ -6,40 +6,41 @@ use bytes::Bytes;
 
 use crate::id::{GroupId, LogIndex, ReplicaId, ServerId, Term};
 
-/// Sequence number of a write, from 1 without gaps.
+/// The sequence number of a write, counting from 1 without gaps.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct WriteId(pub u64);
 
-/// When a write is complete.
+/// The point at which a write counts as complete.
 #[derive(
     Debug, Default, Clone, Copy, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize,
 )]
 pub enum Durability {
-    /// Once the operating system has it: it survives a crash of the process, not of the machine.
+    /// The write has reached the operating system. It survives a process crash, but not a machine
+    /// crash.
     #[default]
     Memory,
-    /// Once it is flushed to the disk.
+    /// The write has been flushed to disk.
     Disk,
 }
 
 /// An atomic write to one group's storage. The fields are applied in order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoreWrite {
-    /// Its number.
+    /// The sequence number.
     pub id: WriteId,
     /// The Raft group.
     pub group: GroupId,
-    /// When it is complete.
+    /// The required durability.
     pub durability: Durability,
     /// Replaces the snapshot and truncates the log up to its index.
     pub snapshot: Option<Arc<LogSnapshot>>,
-    /// Consecutive entries. They replace everything stored from the first one's index on.
+    /// Consecutive entries. They replace all stored entries from the first entry's index onward.
     pub entries: Vec<RaftEntry>,
     /// Replaces the hard state.
     pub hard_state: Option<HardState>,
 }
 
-/// Raft's persistent state beside the log.
+/// Raft's persistent state other than the log.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct HardState {
     /// The current term.
@@ -50,7 +51,8 @@ pub struct HardState {
     pub committed: LogIndex,
 }
 
-/// An entry of the Raft log. Only some contain a change of the world, so indexes of those have gaps.
+/// An entry in the Raft log. Not every entry changes the world, so the indexes of world changes
+/// have gaps.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RaftEntry {
     /// The log index.
@@ -66,9 +68,9 @@ pub struct RaftEntry {
 /// The type of a Raft entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EntryKind {
-    /// A change of the world; empty at the start of a term.
+    /// A change to the world, or the empty entry at the start of a term.
     Normal,
-    /// A change of the members.
+    /// A membership change.
     Membership,
 }
 
@@ -81,12 +83,13 @@ pub struct LogSnapshot {
     pub term: Term,
     /// The members at that index.
     pub members: Members,
-    /// The encoded replica; any number of parts, each at most [`MAX_FRAME_BYTES`](crate::limits::MAX_FRAME_BYTES).
+    /// The encoded replica, split into parts of at most
+    /// [`MAX_FRAME_BYTES`](crate::limits::MAX_FRAME_BYTES).
     pub parts: Vec<Bytes>,
 }
 
 impl LogSnapshot {
-    /// The one with which a group begins: index 0, members and no parts.
+    /// Returns the initial snapshot of a group, which has index 0, the given members and no parts.
     #[must_use]
     pub const fn initial(members: Members) -> Self {
         Self {
@@ -98,12 +101,13 @@ impl LogSnapshot {
     }
 }
 
-/// The members of a Raft group. During a change (joint consensus) both majorities have to agree.
+/// The members of a Raft group. During a membership change (joint consensus), decisions need a
+/// majority of both the old and the new voters.
 #[derive(Debug, Default, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Members {
     /// The voters.
     pub voters: Vec<ReplicaId>,
-    /// The voters before, during a change.
+    /// The old voters, during a membership change.
     pub outgoing: Vec<ReplicaId>,
     /// Replicas that receive the log and do not vote.
     pub learners: Vec<ReplicaId>,
@@ -126,13 +130,13 @@ impl Members {
 /// The addresses of a server.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct MemberAddress {
-    /// For other servers.
+    /// The address for other servers.
     pub peer: PeerAddress,
-    /// For players, `host:port`.
+    /// The address for clients, as `host:port`.
     pub players: String,
 }
 
-/// A server's address for other servers.
+/// The address at which a server accepts connections from other servers.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub struct PeerAddress {
     /// The server.
@@ -146,16 +150,17 @@ pub struct PeerAddress {
 pub struct StoredGroup {
     /// The group.
     pub group: GroupId,
-    /// Its hard state.
+    /// The group's hard state.
     pub hard_state: HardState,
-    /// The snapshot before the log. A new group has one at index 0, with members and no parts.
+    /// The snapshot that precedes the log. A new group has the [initial](LogSnapshot::initial)
+    /// snapshot.
     pub snapshot: Arc<LogSnapshot>,
     /// The log entries after the snapshot, without gaps.
     pub entries: Vec<RaftEntry>,
 }
 
 impl StoredGroup {
-    /// A new group with these members.
+    /// Creates the state of a new group with these members.
     #[must_use]
     pub fn new(group: GroupId, members: Members) -> Self {
         Self {

@@ -1,4 +1,4 @@
-//! Time in microseconds. The logic reads no clock: each call receives the time.
+//! Time in microseconds. The logic never reads a clock, so callers pass in the current time.
 
 use std::ops::{Add, Sub};
 
@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 /// A point in time, or a duration, in microseconds.
 ///
-/// The context defines the clock: *local time* is monotonic within one process, *session time* is the leader's, since the
-/// Unix epoch.
+/// The clock depends on the context. *Local time* is monotonic within one process. *Session time*
+/// follows the leader's clock and counts from the Unix epoch.
 #[derive(
     Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -35,13 +35,14 @@ impl Micros {
         Self(self.0.saturating_sub(earlier.0))
     }
 
-    /// The signed difference `self - other` in microseconds, exact for clocks less than 292,000 years apart.
+    /// The signed difference `self - other` in microseconds, exact for clocks less than 292,000
+    /// years apart.
     #[must_use]
     pub const fn offset_from(self, other: Self) -> i64 {
         self.0.wrapping_sub(other.0).cast_signed()
     }
 
-    /// This point moved by a signed number of microseconds; saturates.
+    /// Returns this time shifted by a signed number of microseconds, saturating at the bounds.
     #[must_use]
     pub const fn shifted(self, offset_us: i64) -> Self {
         Self(self.0.saturating_add_signed(offset_us))

@@ -12,7 +12,8 @@ use crate::{
 
 /// A Godot Variant.
 ///
-/// NaN never equals itself, so the Godot layer and the servers refuse it: see [`Value::has_sound_numbers`].
+/// NaN never equals itself, so the Godot layer and the servers reject it. See
+/// [`Value::has_sound_numbers`].
 #[derive(Debug, Clone, PartialEq, Default)]
 pub enum Value {
     /// `null`.
@@ -82,29 +83,33 @@ pub enum Value {
 
 const _: () = assert!(size_of::<Value>() + 24 <= memory::VALUE_BYTES);
 
-/// The state of a physics body, in global coordinates. In two dimensions all is in the x-y plane, and 100 pixels are a metre.
+/// The state of a physics body, in global coordinates. A 2D body lies in the x-y plane, with 100
+/// pixels per meter.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub struct BodyState {
-    /// In metres.
+    /// The position in meters.
     pub position: [f32; 3],
     /// A unit quaternion: x, y, z, w.
     pub rotation: [f32; 4],
-    /// In metres per second.
+    /// The linear velocity in meters per second.
     pub linear_velocity: [f32; 3],
-    /// In radians per second.
+    /// The angular velocity in radians per second.
     pub angular_velocity: [f32; 3],
 }
 
 impl BodyState {
-    /// The highest linear and angular speed: above what engines simulate.
+    /// The maximum linear and angular speed. It is higher than any speed that physics engines
+    /// simulate.
     pub const SPEED_MAX: f32 = 10_000.0;
-    /// How far from the origin a body may be, along each axis. Beyond, a coordinate is off by more than a metre.
+    /// The maximum distance of a body from the origin along each axis. Beyond it, the rounding
+    /// error of a coordinate exceeds a meter.
     pub const POSITION_MAX: f32 = 1e7;
-    /// By how much the squared length of a rotation may differ from 1.
+    /// The maximum difference between the squared length of a rotation and 1.
     const ROTATION_ERROR_MAX: f32 = 0.01;
 
-    /// Whether a physics engine can have computed it: the body is within [`Self::POSITION_MAX`], its speeds within [`Self::SPEED_MAX`], and
-    /// its rotation is one.
+    /// Whether a physics engine could have produced this state: the position is within
+    /// [`Self::POSITION_MAX`], the speeds are within [`Self::SPEED_MAX`], and the rotation is a
+    /// unit quaternion.
     #[must_use]
     pub fn is_plausible(&self) -> bool {
         let squares = |parts: &[f32]| parts.iter().map(|part| part * part).sum::<f32>();
@@ -119,11 +124,13 @@ impl BodyState {
 }
 
 impl Value {
-    /// The largest number in a basis or a transform. Engines compute with its cube.
+    /// The maximum magnitude of an element of a basis or transform. Engines compute its cube, which
+    /// must not overflow.
     pub const TRANSFORM_MAX: f32 = 1e12;
 
-    /// Whether an engine can show it: NaN does not even equal itself, and a body with a boundless transform is lost. Packed arrays may
-    /// hold any number.
+    /// Whether the value contains no NaN and no transform element above [`Self::TRANSFORM_MAX`].
+    /// NaN does not equal itself, and an unbounded transform breaks physics. Packed arrays are not
+    /// checked.
     #[must_use]
     pub fn has_sound_numbers(&self) -> bool {
         let are_numbers = |parts: &[f32]| !parts.iter().any(|part| part.is_nan());
@@ -196,7 +203,7 @@ impl Value {
         }
     }
 
-    /// Decodes the next value within a budget of memory.
+    /// Decodes the next value within a memory budget.
     pub(crate) fn decode(
         reader: &mut Reader<'_>,
         budget: &mut MemoryBudget,
@@ -205,11 +212,11 @@ impl Value {
         Self::decode_at(reader, budget, 0, 0)
     }
 
-    /// Decodes a value that takes all `bytes`. Allocates at most one [`Value`] for each byte.
+    /// Decodes a value that spans all of `bytes`. Allocates at most one [`Value`] per input byte.
     ///
     /// # Errors
-    /// Any [`DecodeError`] but `BadMessage`; `TooLong` past [`MAX_VALUE_BYTES`] or
-    /// [`MAX_VALUE_MEMORY_BYTES`].
+    /// Returns [`DecodeError::TooLong`] if the value exceeds [`MAX_VALUE_BYTES`] or
+    /// [`MAX_VALUE_MEMORY_BYTES`], or another [`DecodeError`] if it is malformed.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, DecodeError> {
         if bytes.len() > MAX_VALUE_BYTES {
             return Err(DecodeError::TooLong {
@@ -218,20 +225,21 @@ impl Value {
             });
         }
         let mut reader = Reader::new(bytes);
-        let mut budget = MemoryBudget::new("the memory of a value", MAX_VALUE_MEMORY_BYTES);
+        let mut budget = MemoryBudget::new("value memory", MAX_VALUE_MEMORY_BYTES);
         let value = Self::decode(&mut reader, &mut budget)?;
         reader.finish()?;
         memory::charge_message(budget.used())?;
         Ok(value)
     }
 
-    /// The [`memory`] that the value counts, in bytes.
+    /// The value's [`memory`] cost, in bytes.
     #[must_use]
     pub fn memory_bytes(&self) -> usize {
         memory::VALUE_BYTES + self.heap_bytes()
     }
 
-    /// Whether the value's memory depends on its content: it is a string, an array or a dictionary.
+    /// Whether the value's memory cost depends on its content, as it does for strings, arrays and
+    /// dictionaries.
     #[must_use]
     pub const fn has_variable_size(&self) -> bool {
         matches!(self.tag(), 4..=6 | 18..=29)
@@ -330,7 +338,7 @@ impl Value {
         1 + content
     }
 
-    /// The nesting of arrays and dictionaries: 0 for other values.
+    /// The nesting depth of arrays and dictionaries, or 0 for other values.
     #[must_use]
     pub fn depth(&self) -> usize {
         match self {
@@ -346,8 +354,8 @@ impl Value {
         }
     }
 
-    /// `reserved` bytes at the end belong to the enclosing arrays and dictionaries. A container is
-    /// charged before it is allocated.
+    /// The last `reserved` bytes of the input belong to the enclosing arrays and dictionaries. A
+    /// container is charged to the budget before it is allocated.
     fn decode_at(
         reader: &mut Reader<'_>,
         budget: &mut MemoryBudget,
@@ -527,7 +535,7 @@ impl Encoded for BodyState {
     }
 }
 
-/// Numbers are as long encoded as in memory.
+/// Numbers have the same size when encoded as in memory.
 fn packed_len<T: Copy>(items: &[T]) -> usize {
     varint_len(items.len()) + size_of_val(items)
 }
@@ -536,12 +544,12 @@ const fn packed_memory<T: Copy>(items: &[T]) -> usize {
     memory::ARRAY_BYTES + 2 * size_of_val(items)
 }
 
-/// An array without the heap memory of its items.
+/// The cost of an array, excluding the heap memory of its items.
 const fn array_memory(items: usize) -> usize {
     memory::ARRAY_BYTES + items * memory::VALUE_BYTES
 }
 
-/// A dictionary without the heap memory of its keys and values.
+/// The cost of a dictionary, excluding the heap memory of its keys and values.
 const fn dictionary_memory(pairs: usize) -> usize {
     memory::DICTIONARY_BYTES + pairs * (memory::ENTRY_BYTES + 2 * memory::VALUE_BYTES)
 }
@@ -580,7 +588,7 @@ fn take_packed<T: Encoded>(
     take_items(count, |_| T::take(reader))
 }
 
-/// Reads `count` items; `item` receives the number of items after the one that it reads.
+/// Reads `count` items. Each call of `item` receives the number of items that remain after it.
 fn take_items<T>(
     count: usize,
     mut item: impl FnMut(usize) -> Result<T, DecodeError>,
@@ -592,9 +600,9 @@ fn take_items<T>(
     Ok(items)
 }
 
-/// Reads the length of an array. It is refused before any allocation when its items cannot fit the remaining bytes, less
-/// those `reserved` for the enclosing arrays. So a value never allocates more than one item for each of its bytes, and an
-/// array is allocated once.
+/// Reads the length of an array. Fails before allocating if the items cannot fit in the remaining
+/// input, excluding the bytes `reserved` for enclosing arrays. A value therefore allocates at most
+/// one item per input byte, and each array is allocated once.
 fn take_count(
     reader: &mut Reader<'_>,
     reserved: usize,
@@ -607,10 +615,10 @@ fn take_count(
     Ok(count)
 }
 
-/// Longer values are rare: texts, lists, transforms with a scale.
+/// An initial buffer capacity that fits most values. Strings, arrays and transforms may be longer.
 const VALUE_BYTES_USUAL: usize = 32;
 
-/// Messages contain a value as encoded bytes, since serde's recursion has no limit of depth.
+/// Messages embed a value as encoded bytes, because serde does not limit recursion depth.
 impl Serialize for Value {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut bytes = Vec::with_capacity(VALUE_BYTES_USUAL);

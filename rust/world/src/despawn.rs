@@ -1,7 +1,7 @@
-//! Despawns nodes, and detaches the nodes that they only carried.
+//! Despawns nodes, and detaches the nodes that they carry.
 //!
-//! A descendant *belongs* to a despawned node if it entered the world below that node, or if a
-//! spawner of that node spawned it. Every other descendant was reparented there: it is *carried*.
+//! A descendant *belongs* to a despawned node if it was spawned below that node or by one of that
+//! node's spawners. Any other descendant was reparented there, and is said to be *carried*.
 
 use std::collections::BTreeSet;
 
@@ -15,9 +15,9 @@ use crate::{effect::Effect, node::Node, tree::Tree};
 /// Whether despawned authored nodes can be spawned again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Tombstones {
-    /// They cannot: each leaves a tombstone.
+    /// Each node leaves a tombstone and cannot be spawned again.
     Add,
-    /// They can.
+    /// The nodes leave no tombstones and can be spawned again.
     Omit,
 }
 
@@ -71,7 +71,7 @@ pub(crate) fn despawn(
 }
 
 fn belongs_to(node: &Node, is_despawned: impl Fn(NodeId) -> bool) -> bool {
-    // A late joiner cannot instantiate a scene whose spawner is gone.
+    // A late joiner cannot instantiate a scene whose spawner no longer exists.
     let loses_spawner = match node.origin() {
         Origin::Scene { spawner, .. } => is_despawned(spawner.within),
         Origin::Authored | Origin::Part => false,

@@ -6,8 +6,8 @@
 //! matter, and a change costs one subtraction and one addition. The log index, decided proposals
 //! and spawn counters are not part of it.
 //!
-//! A hash chains [`mix`] over its content in words of eight bytes. Two different worlds collide with a probability of
-//! 2^-64; the digest is not cryptographic.
+//! A hash chains [`mix`] over its content in words of eight bytes. Two different worlds collide
+//! with a probability of 2^-64; the digest is not cryptographic.
 
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId, SpawnerId, mix},
@@ -32,7 +32,7 @@ pub(crate) struct NodeHeader<'a> {
     pub(crate) simulator: Simulator,
 }
 
-/// `properties` are the path and lane of each.
+/// `properties` yields the path and lane of each property.
 pub(crate) fn hash_header<'a>(
     header: &NodeHeader<'_>,
     properties: impl Iterator<Item = (&'a str, Lane)>,
@@ -85,7 +85,7 @@ pub(crate) fn hash_tombstone(id: NodeId) -> u64 {
     hasher.0
 }
 
-/// Hashes what only servers know: `totals` of the world, and the records of its players.
+/// Hashes the server-only state: the world's `totals` and the player records.
 pub(crate) fn hash_records(totals: [u64; 3], players: impl Iterator<Item = PlayerRecord>) -> u64 {
     let mut hasher = Hasher::new(Domain::Records);
     hasher.numbers(totals);

@@ -1,4 +1,4 @@
-//! What a log entry changed.
+//! The effects of applying a log entry.
 
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
@@ -6,10 +6,11 @@ use synced_protocol::{
     simulation::Simulator,
 };
 
-/// A change of the world, without values: look them up in the world or the applied entry.
+/// A change to the world. Effects carry no values, which must be looked up in the world or in the
+/// applied entry.
 ///
-/// Effects are in order, but the world already has the state after the whole entry. A node that the same entry spawned
-/// and despawned has both effects and does not exist.
+/// Effects are listed in order, but the world already reflects the whole entry. A node that is
+/// spawned and despawned in the same entry has both effects and no longer exists.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
     /// A node was spawned.
@@ -17,7 +18,7 @@ pub enum Effect {
         /// The node.
         node: NodeId,
     },
-    /// A node was despawned; its descendants come before it.
+    /// A node was despawned. The effects for its descendants come first.
     Despawned {
         /// The node.
         node: NodeId,
@@ -27,16 +28,16 @@ pub enum Effect {
         /// The node.
         node: NodeId,
     },
-    /// A node was moved out of a carrier that is despawned next.
+    /// A carried node was moved out of a subtree that is about to be despawned.
     Detached {
         /// The node.
         node: NodeId,
-        /// The topmost despawned node.
+        /// The root of the despawned subtree.
         carrier: NodeId,
         /// The node's new parent. A later step of the same entry may change it again.
         parent: Box<ParentRef>,
     },
-    /// A property was set, perhaps to the same value.
+    /// A property was set, possibly to the same value.
     PropertySet {
         /// The node.
         node: NodeId,
@@ -52,18 +53,18 @@ pub enum Effect {
         /// The new owner.
         to: PlayerId,
     },
-    /// Another player simulates a physics body, or nobody does.
+    /// The simulation authority of a physics body changed.
     SimulatorChanged {
         /// The body.
         node: NodeId,
-        /// Who does now.
+        /// The new simulator.
         to: Simulator,
     },
-    /// A method is to be called.
+    /// A remote procedure call must be delivered.
     Called {
         /// The node.
         node: NodeId,
-        /// The index of the mutation in the transaction, which has the method and its arguments.
+        /// The index of the transaction step that holds the method and its arguments.
         step: usize,
     },
     /// A player joined.
@@ -71,7 +72,7 @@ pub enum Effect {
         /// The player.
         player: PlayerId,
     },
-    /// A player left for good.
+    /// A player left permanently.
     PlayerLeft {
         /// The player.
         player: PlayerId,
@@ -82,8 +83,8 @@ pub enum Effect {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[must_use]
 pub enum ApplyOutcome {
-    /// It was applied.
+    /// The entry was applied.
     Applied,
-    /// It was decided before, and changed nothing.
+    /// The entry had already been decided, and changed nothing.
     Duplicate,
 }

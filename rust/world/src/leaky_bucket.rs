@@ -1,6 +1,8 @@
-//! Leaky buckets that limit how many nodes transactions fill. They use the timestamps of the log, so that all replicas
-//! decide alike. A client, which does not know the levels at its snapshot, accepts more, and therefore every entry that
-//! servers applied.
+//! Leaky buckets that limit the rate at which transactions touch nodes.
+//!
+//! The buckets use log timestamps, so all replicas reach the same decision. A client starts with
+//! empty buckets because snapshots omit the levels. It is therefore more permissive, and accepts
+//! every entry that the servers applied.
 
 use synced_protocol::{
     limits::{
@@ -10,8 +12,8 @@ use synced_protocol::{
     time::Micros,
 };
 
-/// A bucket, stored as the time at which it is empty. Each player has one, and all players share one for what exceeds
-/// their guaranteed part.
+/// A leaky bucket, represented by the time at which it will be empty. Each player has a bucket.
+/// Usage beyond a player's guaranteed part also fills a shared bucket.
 #[derive(Debug, Default, Clone, Copy)]
 pub(crate) struct TouchBucket {
     empty_at: Micros,
@@ -26,7 +28,7 @@ impl TouchBucket {
         self.empty_at
     }
 
-    /// How many nodes the player's next transaction may touch.
+    /// Returns the number of nodes that the player's next transaction may touch.
     pub(crate) fn available(self, now: Micros, shared: Self) -> usize {
         if self.empty_at.max(shared.empty_at) <= now {
             return MAX_TOUCHED_NODES;
@@ -38,7 +40,7 @@ impl TouchBucket {
         available.min(MAX_TOUCHED_NODES.saturating_sub(own))
     }
 
-    /// Adds the nodes that a transaction touched, applied or rejected.
+    /// Adds the nodes that a transaction touched, whether it was applied or rejected.
     pub(crate) fn fill(&mut self, now: Micros, nodes: usize, shared: &mut Self) {
         if nodes == 0 {
             return;

@@ -1,12 +1,12 @@
 //! The replicated scene tree, as a deterministic state machine.
 //!
-//! Leader, followers and clients apply the same log entries in the same order with [`World::apply`] and reach the same
-//! state, which [`World::digest`] verifies. Permissions, guards and limits are checked when an entry is applied, and only
-//! here.
+//! Leader, followers and clients apply the same log entries in the same order with [`World::apply`]
+//! and reach the same state, which [`World::digest`] verifies. Permissions, guards and limits are
+//! checked when an entry is applied, and only here.
 //!
-//! A world from [`World::from_snapshot`] behaves like the original with one exception: it cannot recognise retried
-//! proposals and rate limits from before the snapshot. Servers can, with [`World::player_records`], and do not send such
-//! entries to clients.
+//! A world built by [`World::from_snapshot`] behaves like the original, except that it lacks the
+//! deduplication and rate limit state from before the snapshot. Servers restore that state from
+//! [`World::player_records`], and do not send duplicate or rate-limited entries to clients.
 
 mod despawn;
 mod digest;

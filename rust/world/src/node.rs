@@ -32,10 +32,10 @@ pub struct Node {
     policy: Policy,
     owner: PlayerId,
     simulator: Simulator,
-    /// The network of who has spawned it; unknown like [`Player::last_seq`](crate::Player::last_seq).
+    /// The network of the player who spawned the node. Not included in client snapshots.
     creator: NetworkHash,
     properties: Vec<Property>,
-    /// The maximum size of this node in a snapshot.
+    /// An upper bound on the size of this node in a snapshot.
     bytes: usize,
     memory_bytes: usize,
     header_hash: u64,
@@ -59,9 +59,10 @@ pub(crate) struct VersionedValue {
     pub(crate) hash: u64,
 }
 
-/// The maximum size of ids, tags, counts and lengths in a snapshot: 9 bytes each but for the shortest ones.
+/// An upper bound on the size of a node's ids, tags, counts and lengths in a snapshot. Most of
+/// these fields take up to 9 bytes.
 const NODE_OVERHEAD_BYTES: usize = 82;
-/// The same for a property.
+/// The corresponding upper bound for a property.
 const PROPERTY_OVERHEAD_BYTES: usize = 16;
 
 const _: () = assert!(size_of::<Node>() + 128 <= memory::NODE_BYTES);
@@ -74,7 +75,7 @@ impl Node {
         self.id
     }
 
-    /// Where its scene tree nodes come from.
+    /// How the corresponding Godot node is created.
     #[must_use]
     pub const fn origin(&self) -> Origin {
         self.origin
@@ -86,7 +87,7 @@ impl Node {
         &self.parent
     }
 
-    /// The anchor below which the node was spawned. That node may not exist any more.
+    /// The anchor below which the node was spawned. The anchor may no longer exist.
     #[must_use]
     pub const fn home(&self) -> NodeId {
         self.home
@@ -110,44 +111,45 @@ impl Node {
         self.owner
     }
 
-    /// Who simulates it, if it is a physics body that nobody owns.
+    /// The player who simulates the node, if it is an unowned physics body.
     #[must_use]
     pub const fn simulator(&self) -> Simulator {
         self.simulator
     }
 
-    /// Whether players simulate it while nobody owns it.
+    /// Whether the node is a physics body, which players simulate while it is unowned.
     #[must_use]
     pub fn is_body(&self) -> bool {
         let mut lanes = self.properties.iter().map(Property::lane);
         lanes.any(|lane| lane == Lane::Body)
     }
 
-    /// All properties, by [`PropertyId`].
+    /// All properties, indexed by [`PropertyId`].
     #[must_use]
     pub fn properties(&self) -> &[Property] {
         &self.properties
     }
 
-    /// A property.
+    /// Returns the property with this id, if it exists.
     #[must_use]
     pub fn property(&self, property: PropertyId) -> Option<&Property> {
         self.properties.get(usize::from(property.0))
     }
 
-    /// The size that [`MAX_NODE_BYTES`](synced_protocol::limits::MAX_NODE_BYTES) limits.
+    /// The node's size in bytes, as counted against
+    /// [`MAX_NODE_BYTES`](synced_protocol::limits::MAX_NODE_BYTES).
     #[must_use]
     pub const fn bytes(&self) -> usize {
         self.bytes
     }
 
-    /// The [`memory`] that the node counts, in bytes.
+    /// The node's [`memory`] cost, in bytes.
     #[must_use]
     pub const fn memory_bytes(&self) -> usize {
         self.memory_bytes
     }
 
-    /// The node for a snapshot.
+    /// Returns the node's snapshot entry.
     #[must_use]
     pub fn entry(&self) -> NodeEntry {
         let properties = self.properties.iter().map(|property| PropertySpec {
@@ -172,7 +174,7 @@ impl Node {
         }
     }
 
-    /// Creates a node; `versions` are those of its properties. Overwrites `scratch`.
+    /// Creates a node. `versions` yields the version of each property. Overwrites `scratch`.
     pub(crate) fn build(
         spawn: Spawn,
         versions: impl Iterator<Item = LogIndex>,
@@ -216,7 +218,7 @@ impl Node {
         self.creator = creator;
     }
 
-    /// What it adds to the share of its creator.
+    /// The amount that the node counts toward its creator's quota.
     pub(crate) const fn amount(&self) -> Amount {
         Amount {
             nodes: 1,
@@ -315,13 +317,13 @@ impl Node {
 }
 
 impl Property {
-    /// The property path from the synced node.
+    /// The property path, relative to the synced node.
     #[must_use]
     pub fn path(&self) -> &str {
         &self.path
     }
 
-    /// How it is replicated.
+    /// How the property is replicated.
     #[must_use]
     pub const fn lane(&self) -> Lane {
         self.lane
@@ -333,9 +335,9 @@ impl Property {
         &self.versioned.value
     }
 
-    /// Whether the property can take this value: its numbers are
-    /// [sound](Value::has_sound_numbers), and the value of a physics body keeps its type and
-    /// [can place the body](Value::can_place_body).
+    /// Whether the property can take this value. The value's numbers must be
+    /// [sound](Value::has_sound_numbers). For a physics body, the value must also have the same
+    /// type and be [valid for a body](Value::can_place_body).
     #[must_use]
     pub fn accepts(&self, value: &Value) -> bool {
         if self.lane != Lane::Body {
@@ -370,7 +372,7 @@ impl VersionedValue {
     }
 }
 
-/// Encodes a value into `out` and checks its limits. Returns its memory in bytes.
+/// Encodes a value into `out` and checks its limits. Returns its memory cost in bytes.
 pub(crate) fn encode_value(value: &Value, out: &mut Vec<u8>) -> Result<usize, Rejection> {
     if value.depth() > MAX_VALUE_DEPTH {
         return Err(Rejection::TooLarge(Limit::ValueDepth));
@@ -387,7 +389,7 @@ pub(crate) fn encode_value(value: &Value, out: &mut Vec<u8>) -> Result<usize, Re
     Ok(memory_bytes)
 }
 
-/// The bytes of the roles that a policy names.
+/// Returns the size of the role names in a policy, in bytes.
 fn role_bytes(policy: Policy) -> usize {
     let of_access = |access| match access {
         Access::Role(role) => Some(role),

@@ -1,4 +1,4 @@
-//! Permissions: who may write, call and own a node.
+//! Permission checks for writes, calls and ownership transfers.
 
 use std::collections::BTreeMap;
 
@@ -15,15 +15,15 @@ use crate::{node::Node, player::Player};
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Proposer<'a> {
     pub(crate) player: PlayerId,
-    /// Whether the player has the server's rights.
+    /// Whether the player is the host and has server permissions.
     pub(crate) hosts: bool,
-    /// Whose share of the world it is that the player spawns; none for the host.
+    /// The network whose quota is charged for the player's spawns. The host has no quota.
     pub(crate) network: NetworkHash,
     roles: &'a [Role],
 }
 
 impl<'a> Proposer<'a> {
-    /// The server itself, which may do everything.
+    /// The server itself, which has every permission.
     pub(crate) const SERVER: Self = Self {
         player: PlayerId::SERVER,
         hosts: true,
@@ -31,7 +31,7 @@ impl<'a> Proposer<'a> {
         roles: &[],
     };
 
-    /// A player in the session.
+    /// Looks up a player in the session.
     pub(crate) fn find(players: &'a BTreeMap<PlayerId, Player>, player: PlayerId) -> Option<Self> {
         let known = players.get(&player)?;
         let network = if known.hosts {
@@ -47,7 +47,7 @@ impl<'a> Proposer<'a> {
         })
     }
 
-    /// Whether the node belongs to the player, or to the server that the player hosts.
+    /// Whether the player owns the node. The host also counts as the owner of the server's nodes.
     pub(crate) fn owns(self, node: &Node) -> bool {
         self.player == PlayerId::SERVER
             || node.owner() == self.player
@@ -62,7 +62,7 @@ impl<'a> Proposer<'a> {
         if !self.hosts && is_protected(node) {
             return Err(Rejection::NotDespawnable(node.id()));
         }
-        // The player could take the node first, and a coin should not need that extra step.
+        // The player could take ownership first. Collecting a coin should not need that extra step.
         let is_free = node.origin() == Origin::Authored && node.owner() == PlayerId::SERVER;
         if is_free && self.may_come_to_write(node.policy()) {
             return Ok(());
@@ -70,19 +70,20 @@ impl<'a> Proposer<'a> {
         self.may_write(node)
     }
 
-    /// Whether the player's despawn of a carrier includes this node, which it carries.
+    /// Whether this carried node is despawned too when the player despawns its carrier.
     pub(crate) fn despawns_carried(self, node: &Node) -> bool {
         matches!(node.origin(), Origin::Scene { .. })
             && [self.player, PlayerId::SERVER].contains(&node.owner())
             && self.may_write(node).is_ok()
     }
 
-    /// Whether the player simulates the body, which nobody owns.
+    /// Whether the player has simulation authority over an unowned body.
     pub(crate) fn simulates(self, node: &Node) -> bool {
         node.simulator().player == self.player
     }
 
-    /// Any player may simulate a body that nobody owns, unless only the server or a role may write it.
+    /// Any player may simulate an unowned body, unless write access is restricted to the server or
+    /// a role.
     pub(crate) fn may_simulate(self, node: &Node) -> bool {
         let may_write = match node.policy().write {
             Access::Owner | Access::Anyone => true,
@@ -92,7 +93,8 @@ impl<'a> Proposer<'a> {
         may_write && node.is_body() && node.owner() == PlayerId::SERVER
     }
 
-    /// Whether the player could write a node of this policy that nobody owns, maybe after taking it.
+    /// Whether the player could write an unowned node with this policy, taking ownership first if
+    /// necessary.
     pub(crate) fn may_come_to_write(self, policy: Policy) -> bool {
         match (policy.write, policy.transfer) {
             (Access::Anyone, _) | (Access::Owner, Transfer::WhenFree | Transfer::Always) => true,
@@ -105,7 +107,7 @@ impl<'a> Proposer<'a> {
         self.may(node.policy().call, node)
     }
 
-    /// Whether the player has a permission for something that no player owns.
+    /// Checks a permission on an object that no player owns.
     pub(crate) fn may_use(self, access: Access, node: NodeId) -> Result<(), Rejection> {
         match access {
             Access::Owner | Access::Server if !self.hosts => Err(Rejection::ServerOnly(node)),
@@ -121,8 +123,8 @@ impl<'a> Proposer<'a> {
         let free = node.owner() == PlayerId::SERVER;
         let may = self.owns(node)
             || match node.policy().transfer {
-                // An owner is the authority of RPCs, so the default must not hand out a node
-                // that is reserved for the server or for a role.
+                // The owner is the RPC authority, so the default rule must not grant ownership of a
+                // node that is restricted to the server or a role.
                 Transfer::WhenFree if takes && free => {
                     return match node.policy().write {
                         Access::Owner => Ok(()),

@@ -47,7 +47,7 @@ impl Player {
         digest::hash_player(id, &self.name, self.hosts, &self.roles)
     }
 
-    /// The player for snapshots and the log.
+    /// Returns the player's entry for snapshots and the log.
     #[must_use]
     pub fn entry(&self, id: PlayerId) -> PlayerEntry {
         PlayerEntry {
@@ -64,49 +64,53 @@ impl Player {
         &self.name
     }
 
-    /// Whether the player has the server's rights, see [`Access::Server`](synced_protocol::mutation::Access::Server).
+    /// Whether the player is the host and has server permissions. See
+    /// [`Access::Server`](synced_protocol::mutation::Access::Server).
     #[must_use]
     pub const fn hosts(&self) -> bool {
         self.hosts
     }
 
-    /// What the player's signed token says.
+    /// The roles from the player's signed token.
     #[must_use]
     pub fn roles(&self) -> &[Role] {
         &self.roles
     }
 
-    /// Identifies the client when it retries its hello; unknown like [`Player::last_seq`].
+    /// Identifies the client when it retries its hello. Only servers know this value.
     #[must_use]
     pub const fn key_hash(&self) -> JoinKeyHash {
         self.key_hash
     }
 
-    /// Where the player connects from; unknown like [`Player::last_seq`].
+    /// The network that the player connects from. Only servers know this value.
     #[must_use]
     pub const fn network(&self) -> NetworkHash {
         self.network
     }
 
-    /// What servers remember of the player's signed token; unknown like [`Player::last_seq`].
+    /// The stored claims of the player's signed token. Only servers know this value.
     #[must_use]
     pub const fn admission(&self) -> Option<Admission> {
         self.admission
     }
 
-    /// The number of the newest resume token that the player is known to have; unknown like [`Player::last_seq`].
+    /// The number of the newest resume token that the player is known to hold. Only servers know
+    /// this value.
     #[must_use]
     pub const fn token_used(&self) -> u32 {
         self.token_used
     }
 
-    /// The player's last proposal that was decided in the log. Unknown before the snapshot that a client's world is from.
+    /// The player's last proposal that was decided in the log. On a client, this only reflects
+    /// entries after its snapshot.
     #[must_use]
     pub const fn last_seq(&self) -> ClientSeq {
         self.last_seq
     }
 
-    /// The counter of the last node that the player spawned, 0 for none; unknown like [`Player::last_seq`].
+    /// The counter of the last node that the player spawned, or 0 if there is none. On a client,
+    /// this only reflects entries after its snapshot.
     #[must_use]
     pub const fn last_spawn_counter(&self) -> u32 {
         self.last_spawn_counter

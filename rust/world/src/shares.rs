@@ -1,15 +1,16 @@
-//! What the players of each network address have put into the world.
+//! Per-IP quotas on the nodes and bytes that players add to the world.
 
 use std::collections::BTreeMap;
 
 use synced_protocol::{message::NetworkHash, network::is_fair_share};
 
-/// So many nodes a network may always have, and so many bytes; more only if it leaves as much to all others.
+/// The number of nodes and bytes that a network is always allowed. Beyond that, a network may use
+/// no more than it leaves free.
 const NODES_MIN: usize = 1_024;
 const BYTES_MIN: usize = 1024 * 1024;
 const MEMORY_BYTES_MIN: usize = 4 * 1024 * 1024;
 
-/// Nodes, with tombstones, and their bytes, encoded and in memory.
+/// A number of nodes, including tombstones, with their encoded size and memory cost.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Amount {
     pub(crate) nodes: usize,
@@ -17,17 +18,17 @@ pub(crate) struct Amount {
     pub(crate) memory_bytes: usize,
 }
 
-/// The part of the world that each network has spawned, whoever owns it by now. What the host has spawned is in none.
-/// The networks of one [site](NetworkHash::site) have one share.
+/// The amount that each network has spawned, regardless of who owns the nodes now. Nodes spawned by
+/// the host are not counted. All networks of a [site](NetworkHash::site) share one quota.
 #[derive(Debug, Default, Clone)]
 pub(crate) struct Shares {
     by_network: BTreeMap<NetworkHash, Amount>,
-    /// What was there before the changes since the last savepoint.
+    /// The previous amounts, for rolling back to the last savepoint.
     undo: Vec<(NetworkHash, Amount)>,
 }
 
 impl Shares {
-    /// Replaces an amount of `before` by one of `now`.
+    /// Subtracts `before` from the network's usage and adds `now`.
     pub(crate) fn change(&mut self, network: NetworkHash, before: Amount, now: Amount) {
         if network == NetworkHash::default() {
             return;
@@ -43,7 +44,7 @@ impl Shares {
         }
     }
 
-    /// Whether a network has no more than its share, when so much of the world is free.
+    /// Whether a network is within its quota, given that `left` remains free in the world.
     pub(crate) fn is_fair(&self, network: NetworkHash, left: Amount) -> bool {
         let own = self
             .by_network

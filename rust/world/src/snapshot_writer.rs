@@ -15,18 +15,20 @@ const PART_OVERHEAD_BYTES: usize = 64;
 /// The maximum size of an id or length.
 const NUMBER_BYTES: usize = 9;
 
-/// Iterates over the parts of a snapshot, at least one: parents before children.
+/// Iterates over the parts of a snapshot, with parents before children. There is always at least
+/// one part.
 ///
-/// A part's frame is at most as long as requested, unless a single node is larger, and never longer than
-/// [`MAX_FRAME_BYTES`].
+/// A part's frame does not exceed the requested size unless a single node is larger, and never
+/// exceeds [`MAX_FRAME_BYTES`].
 ///
-/// The writer owns a copy of the world, which shares all nodes that have not changed since, so copying is cheap.
+/// The writer owns a copy of the world. The copy is cheap, because unchanged nodes are shared with
+/// the original.
 #[derive(Debug)]
 pub struct SnapshotWriter {
     world: World,
     hlc: HlcTimestamp,
     budget: usize,
-    /// What the last part has left of the budget.
+    /// The budget that remains in the most recent part.
     room: usize,
     next: Cursor,
 }
@@ -42,7 +44,7 @@ enum Cursor {
 }
 
 impl SnapshotWriter {
-    /// `max_bytes` limits the frame of each part.
+    /// Creates a writer. `max_bytes` limits the frame size of each part.
     #[must_use]
     pub fn new(world: World, hlc: HlcTimestamp, max_bytes: usize) -> Self {
         let budget = max_bytes
@@ -63,7 +65,7 @@ impl SnapshotWriter {
         &self.world
     }
 
-    /// The bytes that are left in the last part.
+    /// The number of unused bytes in the most recent part.
     #[must_use]
     pub const fn room(&self) -> usize {
         self.room
@@ -75,7 +77,7 @@ impl SnapshotWriter {
         empty_part(self.world.log_index(), self.hlc)
     }
 
-    /// Moves on from players to nodes to tombstones when all of a kind are written.
+    /// Advances from players to nodes to tombstones as each section is completed.
     fn skip_finished(&mut self) {
         if let Cursor::Player(from) = self.next
             && self.world.first_player_from(from).is_none()
@@ -169,7 +171,7 @@ enum SnapshotItem<'a> {
 }
 
 impl SnapshotItem<'_> {
-    /// The maximum encoded size, or more for a node that takes much memory.
+    /// An upper bound on the encoded size, increased for a node with a high memory cost.
     fn bytes(&self) -> usize {
         match self {
             Self::Player(_, player) => {

@@ -25,8 +25,8 @@ pub(crate) fn check_spawn(
     }
 }
 
-/// An authored node belongs to the server unless the player hosts: the first player who loads the scene spawns it for
-/// everyone.
+/// Only the host may own an authored node at spawn. Otherwise the server owns it, because the first
+/// player to load the scene spawns it for everyone.
 fn check_owner(proposer: &Proposer<'_>, spawn: &Spawn) -> Result<(), Rejection> {
     let (node, owner) = (spawn.node, spawn.owner);
     if owner == PlayerId::SERVER {
@@ -41,8 +41,8 @@ fn check_owner(proposer: &Proposer<'_>, spawn: &Spawn) -> Result<(), Rejection> 
     Ok(())
 }
 
-/// A player adds parts only to own scenes, and only with own ids: the ids of another player's
-/// future parts are predictable.
+/// Players may add parts only to their own scenes and with their own ids, because the ids of
+/// another player's future parts are predictable.
 fn check_part(tree: &Tree, proposer: &Proposer<'_>, spawn: &Spawn) -> Result<(), Rejection> {
     let player = proposer.player;
     let parent = tree.get(spawn.parent.anchor)?.id();

@@ -175,7 +175,7 @@ impl<'a> TransactionExecutor<'a> {
             return Err(Rejection::PlayerMissing(to));
         }
         let target = self.tree.get(node)?;
-        // Who lets go of a body goes on simulating it.
+        // A player who releases a body keeps simulating it.
         let simulator = match target.owner() {
             _ if to != PlayerId::SERVER || !target.is_body() => Simulator::default(),
             PlayerId::SERVER => target.simulator(),
@@ -255,7 +255,7 @@ impl<'a> TransactionExecutor<'a> {
     }
 }
 
-/// Changes the owner of a node; no effect when it is the same.
+/// Changes the owner of a node. Emits no effect if the owner is unchanged.
 pub(crate) fn change_owner(
     tree: &mut Tree,
     node: NodeId,
@@ -269,7 +269,7 @@ pub(crate) fn change_owner(
     Ok(())
 }
 
-/// Changes who simulates a body; no effect when it is the same.
+/// Changes the simulator of a body. Emits no effect if the simulator is unchanged.
 pub(crate) fn change_simulator(
     tree: &mut Tree,
     node: NodeId,

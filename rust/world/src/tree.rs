@@ -24,7 +24,7 @@ use crate::{
     shares::{Amount, Shares},
 };
 
-/// Visiting this many nodes costs about as much as despawning one.
+/// Visiting this many nodes costs about as much as despawning one node.
 const VISITS_PER_TOUCHED_NODE: usize = 8;
 
 const TOMBSTONE: Amount = Amount {
@@ -39,13 +39,13 @@ const TOMBSTONE: Amount = Amount {
 /// with its anchor; `bytes`, `memory_bytes` and `digest` are the sums over all nodes (and
 /// tombstones, for the digest).
 ///
-/// A failed change may be incomplete: the caller has to [roll back](Tree::roll_back).
+/// A failed change may be partially applied, so the caller must [roll back](Tree::roll_back).
 #[derive(Debug, Default, Clone)]
 pub(crate) struct Tree {
-    /// Copy on write: shared with copies of the world.
+    /// Nodes are copy-on-write and shared between clones of the world.
     nodes: BTreeMap<NodeId, Arc<Node>>,
     children: BTreeSet<(NodeId, NodeId)>,
-    /// With who had spawned them.
+    /// Each tombstone, with the network that spawned the node.
     tombstones: BTreeMap<NodeId, NetworkHash>,
     shares: Shares,
     bytes: usize,
@@ -95,14 +95,14 @@ impl Tree {
         self.nodes.get(&id).map(AsRef::as_ref)
     }
 
-    /// The node in a range of ids, if there is exactly one.
+    /// Returns the node whose id is in this range, if there is exactly one such node.
     pub(crate) fn only_node_in(&self, ids: RangeInclusive<NodeId>) -> Option<NodeId> {
         let mut within = self.nodes.range(ids);
         let (id, _) = within.next()?;
         within.next().is_none().then_some(*id)
     }
 
-    /// The tombstones with these ids, ordered.
+    /// Returns the tombstones in this id range, in order.
     pub(crate) fn tombstones(&self, ids: RangeFrom<NodeId>) -> impl Iterator<Item = NodeId> + '_ {
         self.tombstones.range(ids).map(|(id, _)| *id)
     }
@@ -119,7 +119,8 @@ impl Tree {
         &self.shares
     }
 
-    /// Who has spawned each node or tombstone with a greater id, apart from the host.
+    /// Returns the creator of each node or tombstone with an id greater than `after`. Nodes spawned
+    /// by the host are omitted.
     pub(crate) fn creators(&self, after: NodeId) -> impl Iterator<Item = (NodeId, NetworkHash)> {
         let later = (Bound::Excluded(after), Bound::Unbounded);
         let nodes = self
@@ -134,7 +135,7 @@ impl Tree {
         merge(nodes.filter(known), tombstones.filter(known))
     }
 
-    /// Restores who has spawned a node or tombstone; returns false if there is neither.
+    /// Restores the creator of a node or tombstone. Returns `false` if the id is unknown.
     pub(crate) fn restore_creator(&mut self, id: NodeId, creator: NetworkHash) -> bool {
         let mut amount = TOMBSTONE;
         if let Some(node) = self.get_mut(id) {
@@ -154,7 +155,7 @@ impl Tree {
         self.digest
     }
 
-    /// The nodes touched since the last [`Tree::limit_touched`], beside those that were named.
+    /// The number of nodes touched indirectly since the last [`Tree::limit_touched`].
     pub(crate) const fn touched(&self) -> usize {
         self.touched
     }
@@ -183,8 +184,8 @@ impl Tree {
         self.subtree_where(id, |_, _| true)
     }
 
-    /// As [`Tree::subtree`], without the descendants of nodes for which `descends` is false. It is
-    /// called once for each node of the result, in order.
+    /// Like [`Tree::subtree`], but skips the descendants of nodes for which `descends` returns
+    /// false. `descends` is called once for each node in the result, in order.
     pub(crate) fn subtree_where(
         &mut self,
         id: NodeId,
@@ -203,7 +204,7 @@ impl Tree {
                 let one_too_many = left.map_or(usize::MAX, |left| left + 1);
                 nodes.extend(self.children(nodes[index]).take(one_too_many));
                 if let Err(refused) = self.touch(nodes.len() - before) {
-                    // Counts only the visits, so that a player who retries succeeds eventually.
+                    // Charge only the cost of the visits, so that a retry eventually succeeds.
                     self.touched -= nodes.len() - 1;
                     self.touched += nodes.len() / VISITS_PER_TOUCHED_NODE;
                     return Err(refused);
@@ -225,7 +226,7 @@ impl Tree {
         Ok(())
     }
 
-    /// Checks that another node or tombstone fits.
+    /// Checks that there is capacity for another node or tombstone.
     pub(crate) fn check_capacity(&self) -> Result<(), Rejection> {
         if self.nodes.len() + self.tombstones.len() >= MAX_NODES {
             return Err(Rejection::TooLarge(Limit::Nodes));
@@ -233,8 +234,9 @@ impl Tree {
         Ok(())
     }
 
-    /// Checks that `anchor` exists, is no descendant of `node`, and that the tree does not become
-    /// too deep. The descendants count as touched, because every client's engine has to move them.
+    /// Checks that `anchor` exists and is not a descendant of `node`, and that the tree would not
+    /// become too deep. The descendants count as touched, because every client's engine must move
+    /// them.
     pub(crate) fn check_parent(&mut self, node: NodeId, anchor: NodeId) -> Result<(), Rejection> {
         let depth = self.depth(node, anchor)?;
         let height = match self.node(node) {
@@ -293,7 +295,8 @@ impl Tree {
         }
     }
 
-    /// Prevents that an authored node is spawned again. It counts for who had spawned it.
+    /// Prevents an authored node from being spawned again. The tombstone counts toward the quota of
+    /// `creator`.
     pub(crate) fn add_tombstone(&mut self, id: NodeId, creator: NetworkHash) {
         if self.tombstones.insert(id, creator).is_none() {
             self.shares.change(creator, Amount::default(), TOMBSTONE);
@@ -302,7 +305,7 @@ impl Tree {
         }
     }
 
-    /// Lets all despawned authored nodes be spawned again.
+    /// Allows all despawned authored nodes to be spawned again.
     pub(crate) fn clear_tombstones(&mut self) -> Result<(), Rejection> {
         self.visit(self.tombstones.len())?;
         while let Some((id, creator)) = self.tombstones.pop_first() {
@@ -311,7 +314,7 @@ impl Tree {
         Ok(())
     }
 
-    /// Lets a despawned authored node be spawned again. Returns whether it was despawned.
+    /// Allows a despawned authored node to be spawned again. Returns whether it had a tombstone.
     pub(crate) fn clear_tombstone(&mut self, id: NodeId) -> bool {
         let creator = self.tombstones.remove(&id);
         creator
@@ -330,8 +333,9 @@ impl Tree {
         self.resize(creator, before, now)
     }
 
-    /// Moves a node up to `parent`, whatever the limits: a player's leaving cannot be rejected. The
-    /// path is dropped if it does not fit the node or the world. Returns the new parent.
+    /// Moves a node up to `parent` without checking limits, because a player's departure cannot be
+    /// rejected. The path is dropped if it would exceed the size limit of the node or the world.
+    /// Returns the new parent.
     pub(crate) fn detach(
         &mut self,
         id: NodeId,
@@ -351,7 +355,7 @@ impl Tree {
         Ok(parent)
     }
 
-    /// Returns the node's creator, and its amounts before and after.
+    /// Returns the node's creator, and the node's amounts before and after the change.
     fn set_parent(
         &mut self,
         id: NodeId,
@@ -419,7 +423,7 @@ impl Tree {
         Ok(result)
     }
 
-    /// A node, or what was not there before, has another size.
+    /// Accounts for a node that was added or has changed size.
     fn resize(
         &mut self,
         creator: NetworkHash,
@@ -455,13 +459,14 @@ impl Tree {
         self.shares.change(creator, before, now);
     }
 
-    /// The number of a node's ancestors.
+    /// Returns the number of ancestors of a node.
     pub(crate) fn count_ancestors(&self, id: NodeId) -> usize {
         let parent = |node: &&Node| self.node(node.parent().anchor);
         std::iter::successors(self.node(id), parent).skip(1).count()
     }
 
-    /// The depth of `node` below `anchor`; 1 below the root.
+    /// Returns the depth that `node` would have as a child of `anchor`. Children of the root have
+    /// depth 1.
     fn depth(&mut self, node: NodeId, anchor: NodeId) -> Result<usize, Rejection> {
         let (mut depth, mut at) = (1, anchor);
         while at != NodeId::ROOT {
@@ -475,12 +480,13 @@ impl Tree {
         Ok(depth)
     }
 
-    /// Counts nodes that are visited, not despawned.
+    /// Charges for nodes that are only visited, which is cheaper than despawning them.
     pub(crate) fn visit(&mut self, nodes: usize) -> Result<(), Rejection> {
         self.touch(nodes.div_ceil(VISITS_PER_TOUCHED_NODE))
     }
 
-    /// Counts touched nodes. More than an empty bucket allows is too large at any time.
+    /// Charges for touched nodes. A count that exceeds even an empty bucket is rejected as too
+    /// large, because a retry cannot succeed.
     fn touch(&mut self, nodes: usize) -> Result<(), Rejection> {
         self.touched += nodes;
         if self.touched_max.is_none_or(|max| self.touched <= max) {
@@ -544,7 +550,7 @@ impl Tree {
     }
 }
 
-/// Both in one order by id.
+/// Merges two iterators that are sorted by id.
 fn merge<T>(
     one: impl Iterator<Item = (NodeId, T)>,
     other: impl Iterator<Item = (NodeId, T)>,

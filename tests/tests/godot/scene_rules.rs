@@ -115,7 +115,7 @@ fn assert_minting_is_rejected(player: &mut Player) -> Outcome {
     let (_, code, message): (u64, String, String) =
         player.get("journal.last(\"mutation_rejected\")")?;
     assert_eq!(code, "role_missing");
-    let reason = "/root/Player/Vault/Mint leaves this to players with the role \"minter\"";
+    let reason = "/root/Player/Vault/Mint requires the role \"minter\"";
     assert!(message.contains(reason), "{message}");
     assert_eq!(
         player.count_in_log(MINTING_REFUSED),

@@ -80,7 +80,7 @@ fn a_player_with_the_guides_token_joins_and_others_are_refused_with_a_reason() -
         ann.get("[SyncedSession.get_player_roles(), SyncedSession.get_players()[me]]")?;
     assert_eq!(known, (vec!["admin".to_owned()], "anna".to_owned()));
     for (token, fault, reason) in [
-        ("", "token_missing", "this server wants a signed token"),
+        ("", "token_missing", "this server requires a signed token"),
         ("eyJ…", "token_invalid", "the player's token is invalid"),
     ] {
         server.connect(&mut ben, token)?;
@@ -95,11 +95,11 @@ fn a_player_with_the_guides_token_joins_and_others_are_refused_with_a_reason() -
     ann.until("journal.count(\"session_failed\") == 1")?;
     let (text,): (String,) = ann.get("journal.last(\"session_failed\")")?;
     assert!(
-        text.ends_with("for another 720 minutes: Be kind."),
+        text.ends_with("(banned for 720 more minutes): Be kind."),
         "{text}"
     );
     assert_eq!(ann.get::<String>("SyncedSession.get_fault()")?, "banned");
-    let refused = "refused: this server wants a signed token";
+    let refused = "refused: this server requires a signed token";
     let with_address = |line: &str| line.contains(refused) && line.contains("127.0.0.1:");
     server
         .process

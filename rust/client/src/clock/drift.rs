@@ -1,10 +1,11 @@
-//! Estimates the drift between the leader's clock and this one.
+//! Estimates the drift between the server's clock and the local clock.
 
 use synced_protocol::time::Micros;
 
-/// The interval between two marks.
+/// The interval between two recorded offsets (marks).
 const MARK_INTERVAL: Micros = Micros::from_secs(8);
-/// How many marks are kept: over a minute, offsets that are known to half a millisecond give the rate to about 15 ppm.
+/// The number of marks to keep. Over a minute, offsets accurate to 0.5 ms give the rate to about 15
+/// ppm.
 const MARKS: usize = 8;
 /// The shortest span from which a rate is computed.
 const SPAN_MIN: Micros = Micros::from_secs(24);
@@ -14,12 +15,12 @@ const PPM_MAX: i64 = 500;
 /// Computes the drift rate from earlier offsets.
 #[derive(Debug, Default)]
 pub(super) struct DriftEstimator {
-    /// Local times and offsets in microseconds, the oldest first.
+    /// Pairs of local time and offset in microseconds, oldest first.
     marks: [Option<(Micros, i64)>; MARKS],
     rate: DriftRate,
 }
 
-/// How fast the offset grows, in parts per million.
+/// The rate at which the offset grows, in parts per million.
 #[derive(Debug, Default, Clone, Copy)]
 pub(super) struct DriftRate {
     ppm: i64,
@@ -61,7 +62,7 @@ impl DriftEstimator {
 }
 
 impl DriftRate {
-    /// How much the offset grows in a time span, in microseconds.
+    /// Returns the growth of the offset over `span`, in microseconds.
     pub(super) fn growth_us(self, span: Micros) -> i64 {
         let span_us = i64::try_from(span.0).unwrap_or(i64::MAX);
         span_us.saturating_mul(self.ppm) / 1_000_000

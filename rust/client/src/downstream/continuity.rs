@@ -2,16 +2,16 @@
 
 use synced_protocol::time::Micros;
 
-/// Every sender covers the loss of this many datagrams in a row, unless its rate is capped: their samples are repeated, or left out because
-/// they can be interpolated.
+/// Every sender tolerates this many consecutive lost datagrams unless it is rate limited. Their
+/// samples are either repeated or can be interpolated.
 const COVERED_LOSSES: u64 = 2;
 
 /// The recent intervals between the samples of one controller.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Continuity {
-    /// The longest within a batch.
+    /// The longest interval within a batch.
     interval: Micros,
-    /// From the newest sample of one datagram to that of the next.
+    /// The interval between the newest samples of two consecutive datagrams.
     step: Micros,
 }
 
@@ -34,7 +34,8 @@ impl BatchTimes {
 }
 
 impl Continuity {
-    /// Whether no sample is missing between `before`, the newest one so far, and a batch. `after_gap`: datagrams were lost before it.
+    /// Whether no sample is missing between `before`, the newest sample so far, and a new batch.
+    /// `after_gap` is true if datagrams were lost before the batch.
     pub(super) fn connects(&mut self, before: Micros, times: &BatchTimes, after_gap: bool) -> bool {
         if times.longest_interval > Micros::ZERO {
             self.interval = times.longest_interval;
@@ -42,7 +43,7 @@ impl Continuity {
         if !after_gap && times.last > before {
             self.step = times.last.since(before);
         }
-        // With tolerances of a quarter and a half, since no source is quite regular.
+        // Allow tolerances of 25% and 50%, because no source is perfectly regular.
         let covered = Micros(self.step.0 * (COVERED_LOSSES + 1) * 5 / 4);
         let room = covered.max(Micros(self.interval.0 * 3 / 2));
         times.first.is_some_and(|first| first <= before + room)

@@ -9,8 +9,8 @@ use synced_protocol::{
 
 use crate::limits::LIVE_HEAP_MEMORY_MAX;
 
-/// The largest live value that each property has had, since the game may still show it. The limits
-/// of the world do not count live values.
+/// Tracks the largest live value that each property has had, because the game may still hold it.
+/// The world's limits do not cover live values.
 #[derive(Debug, Default)]
 pub(super) struct HeapBudget {
     largest: BTreeMap<(NodeId, PropertyId), usize>,
@@ -18,7 +18,7 @@ pub(super) struct HeapBudget {
 }
 
 impl HeapBudget {
-    /// Counts a value if it fits. A value of a fixed size always does.
+    /// Charges a value to the budget and returns whether it fits. Fixed-size values always fit.
     pub(super) fn admits(&mut self, key: (NodeId, PropertyId), value: &Value) -> bool {
         if !value.has_variable_size() {
             return true;
@@ -33,7 +33,7 @@ impl HeapBudget {
         fits
     }
 
-    /// Forgets the properties in `keys` for which `is_gone` holds.
+    /// Releases the properties in `keys` for which `is_gone` returns true.
     pub(super) fn release(
         &mut self,
         keys: impl RangeBounds<(NodeId, PropertyId)>,

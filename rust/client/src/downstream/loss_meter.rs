@@ -2,12 +2,13 @@
 
 use synced_protocol::{live::Loss, time::Micros};
 
-/// The length and the number of the time slots that are counted.
+/// The length and number of the time slots in the window.
 const SLOT: Micros = Micros::from_millis(500);
 const SLOTS: usize = 8;
-/// With fewer datagrams the loss is not computed.
+/// The minimum number of datagrams needed to compute a loss rate.
 const DATAGRAMS_MIN: u32 = 100;
-/// A larger gap is no loss: the player was away, or had nothing to send to this one.
+/// Larger gaps do not count as loss. The sender was disconnected, or had nothing to send to this
+/// player.
 const GAP_MAX: u32 = 250;
 
 /// Counts datagrams in a sliding window of time slots.
@@ -34,7 +35,7 @@ impl LossMeter {
         }
     }
 
-    /// The loss up to `now`, if enough datagrams were sent.
+    /// Returns the loss rate up to `now`, if enough datagrams were sent.
     pub(super) fn loss(&mut self, now: Micros) -> Option<Loss> {
         self.slot(now);
         let sum = |part: fn(&LossSlot) -> u32| self.slots.iter().map(part).map(u64::from).sum();
@@ -96,6 +97,10 @@ mod tests {
         meter.record(now, GAP_MAX + 2, GAP_MAX + 1);
         meter.record(now, 1, 0);
         assert_eq!(loss(&mut meter, 400), Some(0));
-        assert_eq!(loss(&mut meter, 9_000), None, "all of it is outdated");
+        assert_eq!(
+            loss(&mut meter, 9_000),
+            None,
+            "all measurements have expired"
+        );
     }
 }

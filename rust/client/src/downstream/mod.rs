@@ -40,9 +40,10 @@ type Key = (NodeId, PropertyId);
 
 /// Turns live datagrams into events.
 ///
-/// Values, aims and joints older than the last one from the same owner are dropped. Samples are emitted once each, in the order of their
-/// arrival. Data from a player who does not own the node here is dropped: the leader may have relayed it before a change of ownership that
-/// has been committed since.
+/// Values, aims and joints are dropped if they are older than the previous ones from the same
+/// owner. Each sample is emitted once, in arrival order. Data from a player who does not own the
+/// node in the local replica is dropped, because the server may have relayed it before an ownership
+/// change was committed.
 #[derive(Debug, Default)]
 pub(crate) struct Downstream {
     config: PlayoutConfig,
@@ -56,11 +57,12 @@ pub(crate) struct Downstream {
 pub(crate) struct ReceivedDatagram<'a> {
     pub(crate) player: PlayerId,
     pub(crate) live: LiveDatagram<'a>,
-    /// When it arrived, in session time.
+    /// The arrival time, in session time.
     pub(crate) at: Micros,
 }
 
-/// When a datagram was sent and when it arrived, in session time, and whether datagrams before it are missing.
+/// The send and arrival times of a datagram in session time, and whether earlier datagrams are
+/// missing.
 #[derive(Debug, Clone, Copy)]
 struct DatagramArrival {
     sent_at: Micros,
@@ -68,12 +70,14 @@ struct DatagramArrival {
     after_gap: bool,
 }
 
-/// Collected from the blocks of a datagram.
+/// Information collected from the blocks of a datagram.
 #[derive(Debug, Default)]
 struct DatagramSummary {
-    /// Whether all batches connect to the samples before them; `None` without batches.
+    /// Whether all batches are contiguous with the previous samples, or `None` if there are no
+    /// batches.
     connected: Option<bool>,
-    /// The maximum time from the newest known stamp of a moving stream until its next one arrived.
+    /// The maximum, over all moving streams, of the time between a stream's previous timestamp and
+    /// the arrival of this datagram.
     lateness: Option<Micros>,
 }
 
@@ -85,10 +89,10 @@ impl Downstream {
         }
     }
 
-    /// Emits what is new in a datagram.
+    /// Emits events for the new data in a datagram.
     ///
     /// # Errors
-    /// If a block cannot be decoded; those before it have been emitted.
+    /// Returns a `DecodeError` if a block is malformed. Earlier blocks have already been emitted.
     pub(crate) fn receive(
         &mut self,
         received: ReceivedDatagram<'_>,
@@ -163,7 +167,8 @@ impl Downstream {
     /// Emits the samples of a snapshot.
     ///
     /// # Errors
-    /// If the batch cannot be decoded; samples before the error have been emitted.
+    /// Returns a `DecodeError` if the batch is malformed. Earlier samples have already been
+    /// emitted.
     pub(crate) fn receive_pose(
         &mut self,
         pose: &LivePose,
@@ -184,8 +189,8 @@ impl Downstream {
         received.map(|_| ())
     }
 
-    /// The recent loss from the leader to this player: the minimum over all senders, since each one's loss includes its own path to the
-    /// leader.
+    /// Returns the recent loss rate from the server to this player. This is the minimum over all
+    /// senders, because each sender's loss includes its own uplink.
     pub(crate) fn loss(&mut self, now: Micros) -> Loss {
         let losses = self.remotes.values_mut();
         losses
@@ -230,8 +235,9 @@ impl Downstream {
         }
     }
 
-    /// A new connection is up: datagrams missed in the meantime are not lost. After a short interruption the statistics of each player are
-    /// kept, so that the playout delay stays as it was.
+    /// Handles a new connection. Datagrams missed while disconnected do not count as lost. After a
+    /// short interruption, each player's statistics are kept so that the playout delay does not
+    /// change.
     pub(crate) fn connected(&mut self, after: Interruption) {
         match after {
             Interruption::Short => self
@@ -242,14 +248,14 @@ impl Downstream {
         }
     }
 
-    /// The world was replaced: forgets nodes that are not in it.
+    /// Drops the state of nodes that are missing from a replacement world.
     pub(crate) fn replaced(&mut self, world: &World) {
         self.values.retain(|key, _| is_live(world, *key));
         self.heap.release(.., |key| !is_live(world, key));
         self.trackers.retain(world);
     }
 
-    /// Emits what is new in a block.
+    /// Emits events for the new data in a block.
     fn receive_block(
         &mut self,
         (node, block): (NodeId, BlockKind<'_>),
@@ -284,7 +290,7 @@ impl Downstream {
             } => {
                 let key = (node, property);
                 let before = self.values.get(&key).copied();
-                // A host or server may relay values that it should have refused.
+                // A host or server may relay values that it should have rejected.
                 if world.accepts_live(node, property, &value)
                     && self.heap.admits(key, &value)
                     && self.advance(key, stamp)
@@ -303,7 +309,7 @@ impl Downstream {
         Ok(())
     }
 
-    /// Updates the newest stamp; returns `false` if this one is not newer.
+    /// Updates the newest timestamp. Returns `false` if `stamp` is not newer.
     fn advance(&mut self, key: Key, stamp: Micros) -> bool {
         match self.values.get_mut(&key) {
             Some(newest) if *newest >= stamp => false,
@@ -318,8 +324,8 @@ impl Downstream {
         }
     }
 
-    /// Stamps of the new owner or simulator count from the moment of the change, since its clock may be a little behind that of the
-    /// player before.
+    /// Accepts timestamps of the new owner or simulator from the time of the change, because its
+    /// clock may be slightly behind the previous sender's.
     fn sender_changed(&mut self, node: NodeId, at: Micros) {
         self.trackers.forget(node);
         for (_, stamp) in self.values.range_mut(keys_of(node)) {
@@ -338,7 +344,8 @@ impl Downstream {
 }
 
 impl DatagramSummary {
-    /// Measures the lateness of a stream that advanced to `newest`, if it is in motion: if the step is no longer than `span`.
+    /// Measures the lateness of a stream that advanced to `newest`. Only moving streams count,
+    /// meaning those whose step is no longer than `span`.
     fn observe_motion(
         &mut self,
         before: Option<Micros>,
@@ -360,7 +367,8 @@ fn simulates(world: &World, player: PlayerId, node: NodeId) -> bool {
     player != PlayerId::SERVER && node.is_some_and(|node| node.simulator().player == player)
 }
 
-/// Whether a body's owner has let go of it and goes on simulating it: then the same player sends it as before.
+/// Whether the owner released the body and continues to simulate it, so that the sender is
+/// unchanged.
 fn was_released(effects: &[Effect], node: NodeId, by: PlayerId) -> bool {
     let is_release = |effect: &Effect| matches!(*effect, Effect::OwnerChanged { node: other, from, .. } if (other, from) == (node, by));
     effects.iter().any(is_release)

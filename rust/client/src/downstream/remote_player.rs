@@ -1,4 +1,4 @@
-//! Loss, jitter and playout delay of one other player.
+//! Loss, jitter and playout delay for one remote player.
 
 use synced_protocol::{live::Loss, time::Micros};
 
@@ -10,7 +10,8 @@ use crate::{config::PlayoutConfig, playout::PlayoutDelay, stats::Counters};
 pub(super) struct RemotePlayer {
     /// `None` before the connection's first datagram.
     window: Option<SequenceWindow>,
-    /// Whether the newest datagram is the connection's first: its lateness is due to the interruption, not to the network.
+    /// Whether the newest datagram is the first on this connection. Its lateness is caused by the
+    /// interruption and does not reflect the network.
     is_first: bool,
     loss: LossMeter,
     delay: PlayoutDelay,
@@ -26,7 +27,7 @@ impl RemotePlayer {
         }
     }
 
-    /// Counts a datagram; returns whether datagrams before it are missing, or may be.
+    /// Counts a datagram, and returns whether earlier datagrams may be missing.
     pub(super) fn count(&mut self, now: Micros, sequence: u32, counters: &mut Counters) -> bool {
         self.is_first = self.window.is_none();
         let window = self
@@ -37,19 +38,19 @@ impl RemotePlayer {
         self.is_first || outcome.after_gap
     }
 
-    /// The connection was interrupted: an unknown number of datagrams was missed.
+    /// Records an interruption, during which an unknown number of datagrams was missed.
     pub(super) const fn interrupted(&mut self) {
         self.window = None;
     }
 
-    /// No sample is missing in spite of the latest gap.
+    /// Records that the latest gap lost no samples.
     pub(super) fn heal(&mut self, counters: &mut Counters) {
         if let Some(window) = &mut self.window {
             window.heal(counters);
         }
     }
 
-    /// Records the lateness of data in motion; returns the playout delay if it has changed.
+    /// Records the lateness of moving data, and returns the playout delay if it has changed.
     pub(super) fn arrived(&mut self, now: Micros, lateness: Micros) -> Option<Micros> {
         if self.is_first {
             return None;

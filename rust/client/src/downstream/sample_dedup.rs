@@ -6,7 +6,8 @@ use synced_protocol::time::Micros;
 
 use crate::playout::HISTORY;
 
-/// How many sample times are remembered for each controller: half a second at 1 kHz. Older samples are dropped.
+/// The number of sample times remembered per controller, which is half a second at 1 kHz. Older
+/// samples are dropped.
 pub(super) const DEDUP_TIMES_MAX: usize = 512;
 
 /// Remembers the times of the latest samples.
@@ -16,13 +17,13 @@ pub(super) struct SampleDedup {
     times: VecDeque<Micros>,
 }
 
-/// How a sample compares to those before it.
+/// The position of a sample relative to previously received samples.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum SampleOrder {
     Newest,
-    /// It arrived after a newer one.
+    /// The sample arrived after a newer sample.
     Late,
-    /// It was received before, or is too old to tell.
+    /// The sample was already received, or is too old to check.
     Duplicate,
 }
 
@@ -38,7 +39,7 @@ impl SampleDedup {
             return SampleOrder::Duplicate;
         }
         let is_newest = index == self.times.len();
-        // The oldest goes first, or the capacity would double.
+        // Remove the oldest time first, so that the capacity does not double.
         let is_full = self.times.len() == DEDUP_TIMES_MAX;
         if is_full {
             self.times.pop_front();

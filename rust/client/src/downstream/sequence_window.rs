@@ -2,18 +2,19 @@
 
 use crate::stats::Counters;
 
-/// A datagram that is missing is counted as lost at once, and recorded as finally lost when it is this far behind the newest.
+/// A missing datagram is provisionally counted as lost. The loss becomes final once it is this far
+/// behind the newest datagram.
 const WINDOW: u32 = u64::BITS;
 
 /// The sequence numbers received from one player.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct SequenceWindow {
     next: u32,
-    /// How many of the window's numbers follow the first one received.
+    /// The number of window positions since the first received sequence number.
     known: u32,
-    /// A bit for each number that was received; the lowest is the newest.
+    /// One bit per received sequence number. The lowest bit is the newest.
     received: u64,
-    /// A bit for each number that was lost without a missing sample.
+    /// One bit per lost datagram whose samples were all recovered.
     healed: u64,
     /// The size of the gap before the newest number.
     gap: u32,
@@ -22,16 +23,16 @@ pub(super) struct SequenceWindow {
 /// The result of receiving a sequence number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct SequenceOutcome {
-    /// Whether there is a gap before it.
+    /// Whether a gap precedes the sequence number.
     pub(super) after_gap: bool,
-    /// How many numbers have left the window.
+    /// The number of sequence numbers that left the window.
     pub(super) decided: u32,
-    /// How many of those were never received.
+    /// The number of those sequence numbers that were never received.
     pub(super) lost: u32,
 }
 
 impl SequenceWindow {
-    /// An empty window that expects this number next.
+    /// Creates an empty window that expects `sequence` next.
     pub(super) const fn before(sequence: u32) -> Self {
         Self {
             next: sequence,
@@ -66,14 +67,15 @@ impl SequenceWindow {
         }
     }
 
-    /// No sample is missing in spite of the latest gap.
+    /// Records that the latest gap lost no samples.
     pub(super) fn heal(&mut self, counters: &mut Counters) {
         counters.live_healed += u64::from(self.gap);
         let numbers = self.gap.min(WINDOW - 1);
         self.healed |= ((1 << numbers) - 1) << 1;
     }
 
-    /// Moves the window on; returns how many numbers left it, and how many of them were never received.
+    /// Advances the window. Returns how many sequence numbers left it, and how many of them were
+    /// never received.
     fn advance(&mut self, numbers: u32) -> (u32, u32) {
         let left = (self.known.saturating_add(numbers)).saturating_sub(WINDOW);
         let shift = numbers.min(WINDOW);
@@ -85,7 +87,7 @@ impl SequenceWindow {
         (left, left - received)
     }
 
-    /// A datagram that was counted as lost has arrived after all.
+    /// Handles a late datagram that had been counted as lost.
     fn late(&mut self, back: u32, counters: &mut Counters) {
         let Some(bit) = 1_u64.checked_shl(back).filter(|_| back < self.known) else {
             return;
@@ -108,7 +110,7 @@ mod tests {
 
     use super::*;
 
-    /// How many are lost after these numbers, in this order.
+    /// Returns the loss count after receiving these sequence numbers in order.
     fn lost(numbers: &[u32]) -> u64 {
         let mut counters = Counters::default();
         let mut window = SequenceWindow::before(numbers[0]);

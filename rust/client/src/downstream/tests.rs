@@ -1,4 +1,4 @@
-//! Which events a player's datagrams cause, while the world changes.
+//! Tests the events that a player's datagrams produce while the world changes.
 
 use synced_protocol::{
     id::{ClientSeq, LogIndex, SpawnerId},
@@ -28,7 +28,7 @@ struct DownstreamTest {
     world: World,
     counters: Counters,
     seqs: BTreeMap<PlayerId, u64>,
-    /// When datagrams are sent and received.
+    /// The send and receive time of datagrams.
     now: Micros,
 }
 

@@ -36,7 +36,7 @@ pub(super) struct SampleBatch<'a> {
     pub(super) node: NodeId,
     pub(super) bytes: &'a [u8],
     pub(super) sent_at: Micros,
-    /// Whether datagrams before it are missing.
+    /// Whether earlier datagrams are missing.
     pub(super) after_gap: bool,
 }
 
@@ -45,7 +45,7 @@ pub(super) struct SampleBatch<'a> {
 pub(super) struct ReceivedBatch {
     pub(super) newest_before: Option<Micros>,
     pub(super) newest: Option<Micros>,
-    /// Whether no sample is missing before it.
+    /// Whether the batch is contiguous with the previous samples.
     pub(super) connects: bool,
 }
 
@@ -59,8 +59,9 @@ impl TrackerStreams {
     ) -> Result<ReceivedBatch, DecodeError> {
         let node = batch.node;
         if self.samples.len() >= REMOTE_TRACKERS_MAX && !self.samples.contains_key(&node) {
-            // No game has this many controllers. Some samples are emitted twice afterwards, which
-            // a trajectory ignores; refusing the new node would let one player silence newcomers.
+            // No real game has this many controllers. Clearing may emit some samples twice, which
+            // trajectories ignore. Refusing the new node instead would let one player block
+            // everyone who joins later.
             self.samples.clear();
         }
         let SampleStream { dedup, continuity } = self.samples.entry(node).or_default();
@@ -84,8 +85,8 @@ impl TrackerStreams {
         })
     }
 
-    /// Emits an aim that is newer than the last, even if it is unchanged: the game may have dropped it when the node was reparented or
-    /// unsubscribed.
+    /// Emits an aim if it is newer than the previous aim, even if it is unchanged. The game may
+    /// have dropped it when the node was reparented or unsubscribed.
     pub(super) fn receive_aim(
         &mut self,
         node: NodeId,
@@ -99,7 +100,7 @@ impl TrackerStreams {
         }
     }
 
-    /// Emits joints that are newer than the last.
+    /// Emits joints if they are newer than the previous joints.
     pub(super) fn receive_joints(
         &mut self,
         node: NodeId,
@@ -116,14 +117,14 @@ impl TrackerStreams {
         Ok(())
     }
 
-    /// The node was despawned or has another owner.
+    /// Drops the state of a node that was despawned or changed owner.
     pub(super) fn forget(&mut self, node: NodeId) {
         self.samples.remove(&node);
         self.aims.remove(&node);
         self.joints.remove(&node);
     }
 
-    /// Keeps only the nodes of a world.
+    /// Keeps only the nodes that exist in `world`.
     pub(super) fn retain(&mut self, world: &World) {
         self.samples.retain(|node, _| world.node(*node).is_some());
         self.aims.retain(|node, _| world.node(*node).is_some());

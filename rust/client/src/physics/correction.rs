@@ -1,78 +1,78 @@
-//! Corrects the own simulation of a body smoothly toward that of the player whose simulation counts.
+//! Smoothly corrects the local simulation of a body toward the authoritative simulation.
 
 use glam::{Quat, Vec3};
 use synced_protocol::{time::Micros, value::BodyState};
 
-/// After this time, a third of an error is left.
+/// The time constant of a correction. About a third of the error remains after this time.
 const SMOOTHING: Micros = Micros::from_millis(80);
-/// Metres per second. A correction moves a body at most this much faster than its velocity.
+/// The maximum speed that a correction adds to a body, in meters per second.
 const SPEED_MAX: f32 = 1.08;
-/// Metres. A body that is further off jumps: on its way it would hit other bodies.
+/// A body with a larger error, in meters, is teleported. Moving it there could hit other bodies.
 const TELEPORT_DISTANCE: f32 = 1.0;
-/// Smaller errors are left to the confirmed values at rest.
+/// Smaller errors are not corrected until the body's resting pose is confirmed.
 const DISTANCE_MIN: f32 = 0.5e-3;
 const ANGLE_MIN: f32 = 1e-3;
 
-/// In metres and in radians per second.
+/// The speed below which a body is almost at rest, in meters per second and radians per second.
 const SLOW: f32 = 0.1;
-/// 1 cm, and 1 degree.
+/// The largest error that may be corrected in one step: 1 cm and 1 degree.
 const JUMP_DISTANCE: f32 = 0.01;
 const JUMP_ANGLE: f32 = 0.0175;
 
-/// Metres and radians. Physics may move a body this much further in a tick than its velocities
-/// explain, when it separates the body from another.
+/// The extra movement per tick, in meters and radians, that physics may apply when it separates
+/// overlapping bodies.
 const UNEXPLAINED_DISTANCE: f32 = 0.025;
 const UNEXPLAINED_ANGLE: f32 = 0.1;
-/// Metres. The assumed distance from a body's origin to its centre of mass, around which it turns.
+/// The assumed distance from a body's origin to its center of mass, in meters.
 const LEVER: f32 = 0.5;
 
 /// A displacement and a rotation of a body about its origin.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub struct BodyOffset {
-    /// In metres.
+    /// The displacement in meters.
     pub distance: Vec3,
-    /// Applied after the body's own rotation.
+    /// The rotation, applied after the body's own rotation.
     pub rotation: Quat,
 }
 
-/// What is left of the last error of a body.
+/// The remaining error of a body.
 #[derive(Debug, Default)]
 pub struct BodyCorrection {
     left: BodyOffset,
 }
 
 impl BodyOffset {
-    /// What moves a body from one state to another.
+    /// Returns the offset that moves a body from one state to another.
     #[must_use]
     pub fn between(from: &BodyState, to: &BodyState) -> Self {
         let rotation = |state: &BodyState| Quat::from_array(state.rotation).normalize();
         let turn = (rotation(to) * rotation(from).conjugate()).normalize();
         Self {
             distance: Vec3::from(to.position) - Vec3::from(from.position),
-            // The shorter way round.
+            // Take the shortest path.
             rotation: if turn.w < 0.0 { -turn } else { turn },
         }
     }
 
-    /// Whether nobody would see the difference.
+    /// Whether the offset is too small to be visible.
     #[must_use]
     pub fn is_negligible(&self) -> bool {
         self.distance.length() < DISTANCE_MIN && self.angle() < ANGLE_MIN
     }
 
-    /// Whether a body may jump by it, since it is small.
+    /// Whether the offset is small enough to apply in one step.
     #[must_use]
     pub fn is_unnoticed(&self) -> bool {
         self.distance.length() < JUMP_DISTANCE && self.angle() < JUMP_ANGLE
     }
 
-    /// Whether a body has to jump by it, because it is too large to correct smoothly.
+    /// Whether the offset is too large to correct smoothly, so that the body must be teleported.
     #[must_use]
     pub fn is_far(&self) -> bool {
         self.distance.length() > TELEPORT_DISTANCE
     }
 
-    /// In radians.
+    /// The rotation angle in radians.
     #[must_use]
     pub fn angle(&self) -> f32 {
         2.0 * self.rotation.xyz().length().clamp(0.0, 1.0).asin()
@@ -87,17 +87,18 @@ impl BodyOffset {
 }
 
 impl BodyCorrection {
-    /// Replaces the error: the body is in the state `here`, and has to be in the state `there`.
+    /// Sets the error to the difference between the local state `here` and the authoritative state
+    /// `there`.
     pub fn aim(&mut self, here: &BodyState, there: &BodyState) {
         self.left = BodyOffset::between(here, there);
     }
 
-    /// Forgets the error: this player's simulation counts now.
+    /// Clears the error, because the local simulation has become authoritative.
     pub fn clear(&mut self) {
         self.left = BodyOffset::default();
     }
 
-    /// By how much to move the body in a physics tick of this length. `None` once nothing is left.
+    /// Returns the offset to apply in a physics tick of this length, or `None` if no error remains.
     pub fn step(&mut self, tick: Micros) -> Option<BodyOffset> {
         if self.left.is_negligible() {
             return None;
@@ -114,8 +115,8 @@ impl BodyCorrection {
     }
 }
 
-/// Whether a body is about to rest where it rests for another player, too. Correcting it would keep what it lies on or carries awake. Where
-/// it rests is confirmed in the end.
+/// Whether a body is about to come to rest in nearly the same pose locally and remotely. Correcting
+/// it would keep touching bodies awake, and its resting pose will be confirmed anyway.
 #[must_use]
 pub fn nearly_rests_alike(here: &BodyState, there: &BodyState) -> bool {
     let is_slow = |state: &BodyState| {
@@ -142,7 +143,7 @@ pub fn is_discontinuous(before: &BodyState, after: &BodyState, step: Micros) -> 
         || moved.angle() > UNEXPLAINED_ANGLE + turn
 }
 
-/// Where a body is some time after a state, moving on in a straight line.
+/// Extrapolates a body's state linearly by the duration `after`.
 #[must_use]
 pub fn extrapolated(state: &BodyState, after: Micros) -> BodyState {
     let seconds = after.as_secs_f64() as f32;
@@ -171,7 +172,7 @@ mod tests {
         }
     }
 
-    /// The offsets until nothing is left.
+    /// Returns the correction steps until no error remains.
     fn steps(here: &BodyState, there: &BodyState) -> Vec<BodyOffset> {
         let mut correction = BodyCorrection::default();
         correction.aim(here, there);

@@ -1,9 +1,9 @@
-//! Decides whether a script's push of a body makes this player its simulator.
+//! Decides whether a script's push gives this player simulation authority over a body.
 //!
-//! An impulse from a character, a raycast or an explosion leaves no contact. It shows only as a
-//! change of velocity between two physics steps. Some scripts push on every machine, such as that
-//! of a jump pad. The simulator's stream then contains the same push, and the body stays with that
-//! player.
+//! An impulse from a character, a raycast or an explosion produces no contact. It only appears as a
+//! velocity change between two physics steps. Some scripts, such as a jump pad, apply the push on
+//! every machine. The simulator's stream then contains the same push, and authority does not
+//! change.
 
 use glam::Vec3;
 use synced_protocol::{
@@ -13,27 +13,28 @@ use synced_protocol::{
     value::BodyState,
 };
 
-/// Metres per second. A smaller change of velocity is a rounding error.
+/// Smaller velocity changes, in meters per second, are rounding errors.
 const CHANGE_MIN: f32 = 1e-3;
-/// A change takes a body from its simulator from this size on, plus a fraction of the speed.
-/// Scripts that limit the speed on every machine change it by less.
+/// A push claims a body if the velocity change is at least this much plus a fraction of the speed.
+/// Scripts that limit the speed on every machine cause smaller changes.
 const CLAIM_MIN: f32 = 0.02;
 const CLAIM_SPEED_FRACTION: f32 = 0.03;
-/// Metres. Converts an angular velocity to a speed.
+/// The radius in meters that is used to convert an angular velocity to a speed.
 const RADIUS: f32 = 0.1;
 /// A push after a longer pause begins a new series.
 const SERIES_PAUSE: Micros = Micros::from_millis(500);
-/// How long the simulator's stream has to show the same push.
+/// The time within which the simulator's stream must show the same push.
 const TRIAL: Micros = Micros::from_millis(120);
-/// The stream is compared with its velocity from one to two of these intervals before the push.
+/// The baseline for comparison is the stream's velocity from one to two of these intervals before
+/// the push.
 const HISTORY_INTERVAL: Micros = Micros::from_millis(50);
 
-/// The velocities of a body, or a change of them.
+/// The linear and angular velocity of a body, or a change in them.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub struct Velocities {
-    /// Metres per second.
+    /// The linear velocity in meters per second.
     pub linear: Vec3,
-    /// Radians per second.
+    /// The angular velocity in radians per second.
     pub angular: Vec3,
 }
 
@@ -72,25 +73,26 @@ pub struct PushContext {
     pub log_index: LogIndex,
     /// This player.
     pub me: PlayerId,
-    /// The other player who simulates the body while nobody owns it.
+    /// The remote player who simulates the body, if it is unowned.
     pub rival: Option<Simulator>,
 }
 
-/// The pushes of one body by scripts of this player.
+/// Tracks the pushes that local scripts apply to one body.
 #[derive(Debug, Default)]
 pub struct LocalPushes {
     series: Option<Series>,
     trial: Option<Trial>,
     /// No trial begins before this local time.
     next_trial_at: Micros,
-    /// Velocities of the stream as they were shown, the older one first.
+    /// Recently played velocities from the stream, oldest first.
     shown: [Velocities; 2],
     shown_at: Micros,
-    /// The newest velocities of the stream, which are shown later.
+    /// The newest received velocities, which have not been played yet.
     received: Velocities,
 }
 
-/// Pushes without a long pause. Of two players who keep pushing, the later one simulates the body.
+/// A run of pushes without a long pause. If two players keep pushing, the player who started later
+/// simulates the body.
 #[derive(Debug, Clone, Copy)]
 struct Series {
     since: LogIndex,
@@ -98,7 +100,7 @@ struct Series {
     last_at: Micros,
 }
 
-/// A push that may turn out to be the simulator's too.
+/// A push that is waiting to see whether the simulator's stream contains it too.
 #[derive(Debug, Clone, Copy)]
 struct Trial {
     ends_at: Micros,
@@ -129,14 +131,14 @@ impl LocalPushes {
         }
     }
 
-    /// This player simulates the body in this tick. That continues the series, so that a script
-    /// which pushes on every machine does not take the body straight back.
+    /// Records that this player simulates the body in this tick. This extends the series, so that a
+    /// script that pushes on every machine does not immediately reclaim the body.
     pub fn simulated(&mut self, now: Micros, log_index: LogIndex) {
         self.extend_series(now, log_index);
         self.forget_stream();
     }
 
-    /// Another player streams the body from now on, or nobody does.
+    /// Resets the stream state after the remote simulator has changed.
     pub fn forget_stream(&mut self) {
         *self = Self {
             series: self.series,
@@ -144,12 +146,12 @@ impl LocalPushes {
         };
     }
 
-    /// A state of the simulator's stream has arrived.
+    /// Records a state received from the simulator.
     pub fn received(&mut self, state: &BodyState) {
         self.received = state.into();
     }
 
-    /// A state of the simulator's stream is shown.
+    /// Records a state that was played from the simulator's stream.
     pub fn shown(&mut self, now: Micros, state: &BodyState) {
         if now.since(self.shown_at) >= HISTORY_INTERVAL {
             self.shown = [self.shown[1], state.into()];
@@ -157,14 +159,14 @@ impl LocalPushes {
         }
     }
 
-    /// Whether this player has pushed or simulated the body a moment ago.
+    /// Whether this player has recently pushed or simulated the body.
     #[must_use]
     pub fn is_recent(&self, now: Micros) -> bool {
         let series = self.series;
         series.is_some_and(|series| now.since(series.last_at) <= TRIAL)
     }
 
-    /// Whether a series of pushes has begun a moment ago.
+    /// Whether a series of pushes began recently.
     #[must_use]
     pub fn is_new(&self, now: Micros) -> bool {
         let series = self.series;
@@ -177,8 +179,8 @@ impl LocalPushes {
         self.trial.is_some()
     }
 
-    /// Decides a push whose time is over. Returns the start of its series if the simulator has not
-    /// pushed the body too: this player then claims it.
+    /// Decides a push whose trial has ended. If the simulator's stream did not contain the push,
+    /// returns the start of its series, with which this player claims the body.
     pub fn decide(&mut self, now: Micros) -> Option<LogIndex> {
         let trial = self.trial.take_if(|trial| now >= trial.ends_at)?;
         self.next_trial_at = now + SERIES_PAUSE;
@@ -251,7 +253,10 @@ mod tests {
             assert!(!pushes.is_undecided());
         }
         push(&mut pushes, ms(4_000), 9, 0.2);
-        assert!(pushes.is_undecided(), "after a pause it is a new push");
+        assert!(
+            pushes.is_undecided(),
+            "a push after a pause starts a new series"
+        );
     }
 
     #[test]

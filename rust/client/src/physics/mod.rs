@@ -1,8 +1,9 @@
-//! Physics bodies that all players simulate: what one player decides about a body, and how the others follow.
+//! Networked physics: the decisions that one player makes about a body, and how other players
+//! follow them.
 //!
-//! Everyone simulates every body that nobody holds, so that a touch has its effect at once. One player's simulation counts, and
-//! corrects that of the others. This follows Glenn Fiedler's "Networked Physics in Virtual Reality", with the leader of the session as
-//! the arbiter.
+//! Every client simulates every body that is not being held, so interactions take effect
+//! immediately. One player's simulation is authoritative and corrects the others. This follows
+//! Glenn Fiedler's "Networked Physics in Virtual Reality", with the server as the arbiter.
 
 mod correction;
 mod local_push;

@@ -1,4 +1,4 @@
-//! The motion of a body as another player streams it, until it is shown.
+//! The playout buffer for a body's motion streamed by another player.
 
 use std::collections::VecDeque;
 
@@ -9,36 +9,39 @@ use crate::teleport::TeleportMark;
 
 /// Half a second at 240 ticks a second.
 const CAPACITY: usize = 120;
-/// States from before a confirmed jump are expected for this long after the newest known state.
+/// States from before a confirmed teleport may have timestamps up to this long after the newest
+/// known state.
 const STALE: Micros = Micros::from_millis(50);
 
 /// How another player moves a body.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum BodyMotion {
-    /// By physics.
+    /// The body is moved by physics.
     Simulated(BodyState),
-    /// By physics, after a teleport. Only returned, for the first state with a new
-    /// [`TeleportMark`].
+    /// The body is moved by physics, and was just teleported. This is only an output, for the first
+    /// state with a new [`TeleportMark`].
     Teleported(BodyState),
-    /// By hand or by a script: its transform is streamed like any property.
+    /// The body is moved by a hand or a script, and its transform is streamed like any other
+    /// property.
     Held,
 }
 
-/// Received motions that are not shown yet, the oldest first.
+/// Received motions that have not been played yet, oldest first.
 #[derive(Debug, Default)]
 pub struct ReceivedMotion {
     motions: VecDeque<(Micros, BodyMotion)>,
-    /// When the newest state of physics was sent.
+    /// The timestamp of the newest physics state.
     simulated_at: Micros,
     /// The mark of the state that was shown last.
     mark: TeleportMark,
-    /// The stamp of the newest state when the last jump was confirmed.
+    /// The timestamp of the newest state at the time the last teleport was confirmed.
     before_jump: Option<Micros>,
 }
 
 impl ReceivedMotion {
-    /// Adds a motion with the session time at which it was sent. Later ones come later. But one of several properties that place a body
-    /// may be repeated long after physics has taken over, and then counts no more.
+    /// Adds a motion with the session time at which it was sent. Motions normally arrive in order.
+    /// However, a pose property may be refreshed long after physics has taken over, and is then
+    /// ignored.
     pub fn push(&mut self, stamp: Micros, motion: BodyMotion) {
         let is_stale = self.before_jump.is_some_and(|before| {
             stamp <= before + STALE && TeleportMark::of(stamp) == TeleportMark::of(before)
@@ -60,8 +63,8 @@ impl ReceivedMotion {
         self.motions.push_back((stamp, motion));
     }
 
-    /// Takes out all motions up to a session time. Returns the last of them, as it is at that time.
-    /// Physics advances by `time_scale` seconds in a second of session time.
+    /// Removes all motions up to a session time, and returns the last motion extrapolated to that
+    /// time. Physics advances by `time_scale` seconds per second of session time.
     pub fn take_until(&mut self, shown_at: Micros, time_scale: f64) -> Option<BodyMotion> {
         let due = self.motions.iter();
         let due = due.take_while(|(stamp, _)| *stamp <= shown_at).count();
@@ -81,27 +84,27 @@ impl ReceivedMotion {
         )
     }
 
-    /// Drops the states of physics up to a session time: this player simulates the body meanwhile. A hand may keep still after it has
-    /// taken the body, and then sends nothing more.
+    /// Drops the physics states up to a session time, because this player is simulating the body.
+    /// `Held` motions are kept, because a hand that holds the body still sends no further updates.
     pub fn skip_until(&mut self, shown_at: Micros) {
         self.motions
             .retain(|(stamp, motion)| *stamp > shown_at || *motion == BodyMotion::Held);
     }
 
-    /// Whether all has been shown.
+    /// Whether all motions have been played.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.motions.is_empty()
     }
 
-    /// The session has confirmed a jump of the body. A tick's stamp can be a frame ahead of the
-    /// commit's time, so a state from before the jump may still arrive, and is then ignored.
+    /// Handles a confirmed teleport of the body. A tick's timestamp can be a frame ahead of the
+    /// commit's time, so states from before the teleport may still arrive. They are ignored.
     pub fn jump_confirmed(&mut self) {
         self.clear();
         self.before_jump = Some(self.simulated_at);
     }
 
-    /// Forgets what another player sent, but not that physics had taken over.
+    /// Drops the received motions, but remembers when physics took over.
     pub fn clear(&mut self) {
         self.motions.clear();
         self.mark = TeleportMark::default();

@@ -3,25 +3,26 @@
 use glam::{Quat, Vec3};
 use synced_protocol::{time::Micros, value::BodyState};
 
-/// After so long without moving, a body rests, even if physics goes on to push it to and fro: so stacks neither creep nor jitter. At the top
-/// of its path it stands still for less long. Its velocity does not count, since a vehicle on its springs always has some.
+/// A body that has not moved for this long is at rest, even if physics keeps nudging it, so stacks
+/// neither creep nor jitter. A thrown body is still for less time at its apex. Velocity is ignored,
+/// because a vehicle on its suspension always has some.
 const STILL: Stay = Stay {
     time: Micros::from_millis(433),
     distance: 2e-3,
     angle: 5e-3,
 };
-/// A tall tower sways by little for minutes. It rests sooner.
+/// A looser threshold for tall towers, which would otherwise sway slightly for minutes.
 const CALM: Stay = Stay {
     time: Micros::from_secs(2),
     distance: 1e-2,
     angle: 2e-2,
 };
 
-/// For how long a body has to stay near one place.
+/// How long a body must remain near one pose to be at rest.
 #[derive(Debug, Clone, Copy)]
 struct Stay {
     time: Micros,
-    /// In metres and in radians, from where the count began.
+    /// The tolerances in meters and radians, relative to the pose at which timing began.
     distance: f32,
     angle: f32,
 }
@@ -40,13 +41,14 @@ struct StayCounter {
 }
 
 impl RestDetector {
-    /// Reads the body's state after physics has moved it for this `time`, which passes slowly in slow motion. Returns whether it rests.
+    /// Updates the detector after physics has advanced by `time`, which is scaled in slow motion.
+    /// Returns whether the body is at rest.
     pub fn is_at_rest(&mut self, state: &BodyState, time: Micros) -> bool {
         let is_still = self.still.count(state, time, STILL);
         self.calm.count(state, time, CALM) || is_still
     }
 
-    /// The body was put to rest in this state.
+    /// Records that the body was put to rest in this state.
     pub const fn begin_at(&mut self, state: &BodyState) {
         self.still = StayCounter {
             since: *state,
@@ -58,7 +60,7 @@ impl RestDetector {
         };
     }
 
-    /// Begins to count anew.
+    /// Restarts the timers.
     pub const fn restart(&mut self) {
         self.still.time = Micros::ZERO;
         self.calm.time = Micros::ZERO;
@@ -79,7 +81,7 @@ impl StayCounter {
     fn has_left(&self, state: &BodyState, stay: Stay) -> bool {
         let distance = Vec3::from(state.position).distance(self.since.position.into());
         let [now, before] = [state, &self.since].map(|state| Quat::from_array(state.rotation));
-        // Of the sine of half the angle between the two.
+        // Twice the sine of half the angle approximates the angle between the rotations.
         let turned = 2.0 * (before.conjugate() * now).xyz().length();
         distance > stay.distance || turned > stay.angle || before.length_squared() < 0.5
     }
@@ -97,7 +99,7 @@ mod tests {
         }
     }
 
-    /// The tick in which it rests, of `hz` a second.
+    /// Returns the tick in which the body comes to rest, at `hz` ticks per second.
     fn rests_at(hz: f32, mut state: impl FnMut(f32) -> BodyState) -> Option<u32> {
         let mut detector = RestDetector::default();
         let tick_length = Micros((1e6 / hz) as u64);
@@ -135,7 +137,7 @@ mod tests {
 
     #[test]
     fn a_body_at_the_top_of_its_path_does_not_rest() {
-        // On the moon too, with many ticks a second.
+        // This also holds with lunar gravity and high tick rates.
         for (hz, gravity) in [(60.0, 9.8), (120.0, 1.6), (1_000.0, 1.6)] {
             let fall = |tick: f32| (tick - 500.0) / hz;
             let height = |tick| 10.0 - 0.5 * gravity * fall(tick).powi(2);

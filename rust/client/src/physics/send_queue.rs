@@ -1,26 +1,28 @@
-//! Chooses the bodies whose states are sent, within a byte budget: a player's connection has to carry the whole scene.
+//! Chooses which body states to send within a bandwidth budget, because each player's connection
+//! must carry the whole scene.
 
 use synced_protocol::{time::Micros, value::BodyState};
 
-/// What all players together may send of bodies, in bytes a second. With hands and packet headers a player should receive less than
-/// 256 kbit/s, the figure of Fiedler's "Networked Physics in Virtual Reality".
+/// The bandwidth for bodies that all players share, in bytes per second. Including hands and packet
+/// headers, a player should receive less than 256 kbit/s, the target in Fiedler's "Networked
+/// Physics in Virtual Reality".
 const BYTES_PER_SECOND: f32 = 13_500.0;
-/// A body in a datagram, on average.
+/// The average size of a body in a datagram.
 const BODY_BYTES: f32 = 26.0;
-/// If not all bodies can be sent, as many are sent together as a datagram takes, or those for which there is budget after so long: a player
-/// who sends nothing for longer counts as gone.
+/// When the budget does not cover all bodies, they are batched until a datagram is full or the
+/// maximum pause has passed. A player who is silent for longer is considered absent.
 const BATCH_BYTES: f32 = 900.0;
 const PAUSE_MAX: Micros = Micros::from_millis(60);
-/// Unused budget is kept for so much.
+/// The maximum unused budget that can accumulate.
 const CREDIT_BYTES_MAX: f32 = 1_100.0;
 
-/// How much more urgent a change of the velocity by 1 m/s makes a body than the passing of a tick does.
+/// The priority added by a velocity change of 1 m/s, relative to the priority added per tick.
 const IMPACT_WEIGHT: f32 = 8.0;
-/// The urgency that a single impact adds, at most.
+/// The maximum priority that a single impact adds.
 const IMPACT_MAX: f32 = 60.0;
 
-/// How urgently a body has to be sent. It grows in each tick until the body is sent, and more when something hits the body, since other
-/// players cannot foresee that.
+/// The priority accumulator of a body. It grows each tick until the body is sent. Impacts add more,
+/// because other players cannot predict them.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct SendPriority {
     urgency: f32,
@@ -28,7 +30,7 @@ pub struct SendPriority {
 }
 
 impl SendPriority {
-    /// A tick has passed. Returns the urgency.
+    /// Advances by one tick and returns the priority.
     pub fn grow(&mut self, state: &BodyState) -> f32 {
         let change = state.linear_velocity.iter().zip(self.velocity);
         let squares = change.map(|(now, before)| (now - before).powi(2));
@@ -38,7 +40,7 @@ impl SendPriority {
         self.urgency
     }
 
-    /// The body is sent in this tick.
+    /// Resets the priority after the body was sent.
     pub const fn sent(&mut self) {
         self.urgency = 0.0;
     }
@@ -69,8 +71,8 @@ impl<K> SendQueue<K> {
         self.waiting.push((urgency, key, state));
     }
 
-    /// Ends a tick of a `length`, in which other players move `others` bodies. Returns what to send: everything if the budget allows, else
-    /// now and then the most urgent.
+    /// Ends a tick of the given `length`, in which other players move `others` bodies. Returns all
+    /// bodies if the budget allows, or otherwise a periodic batch of the highest-priority bodies.
     pub fn take(
         &mut self,
         length: Micros,
@@ -109,7 +111,8 @@ mod tests {
     const TICK: Micros = Micros(16_667);
     const TICKS: usize = 600;
 
-    /// How often each of `count` bodies is sent in ten seconds. The first is hit in each tick.
+    /// Returns how often each of `count` bodies is sent in ten seconds. The first body is hit in
+    /// every tick.
     fn times_sent(count: usize, others: usize) -> BTreeMap<usize, usize> {
         let mut queue = SendQueue::default();
         let mut priorities = vec![SendPriority::default(); count];

@@ -2,20 +2,22 @@
 
 use synced_protocol::time::Micros;
 
-/// The clock jumps if its error is larger: after a scene has loaded, or in a new session.
+/// The clock jumps if its error is larger than this, such as after loading a scene or joining a new
+/// session.
 const ERROR_MAX: Micros = Micros::from_millis(500);
-/// Seconds in which the clock aims to remove its error.
+/// The time in seconds over which the clock aims to remove its error.
 const CORRECTION_SECONDS: f64 = 1.0;
-/// Seconds in which the rate follows. A quarter of the above, so that the clock does not overshoot.
+/// The time constant of rate changes, in seconds. It is a quarter of the correction time, so that
+/// the clock does not overshoot.
 const RATE_SECONDS: f64 = CORRECTION_SECONDS / 4.0;
 /// The clock runs faster or slower by at most this fraction.
 const RATE_MAX: f64 = 0.2;
 
 /// Assigns a time to each physics tick, in even steps.
 ///
-/// A physics engine derives the velocity of a platform from its movement in one tick, so an uneven
-/// step throws off the cargo. [`TickClock`](super::TickClock) is right at once after a hitch; this
-/// clock changes its rate gradually instead.
+/// A physics engine derives a platform's velocity from its movement in one tick, so an uneven step
+/// throws off the cargo. [`TickClock`](super::TickClock) corrects itself immediately after a hitch,
+/// while this clock changes its rate gradually.
 #[derive(Debug, Default)]
 pub struct SmoothTickClock {
     /// The number of the last tick that was measured, and its time.
@@ -26,7 +28,7 @@ pub struct SmoothTickClock {
 }
 
 impl SmoothTickClock {
-    /// The time of the tick with this number. `None` before the first measurement.
+    /// Returns the time of the given tick, or `None` before the first measurement.
     #[must_use]
     pub fn time(&self, tick: u64) -> Option<Micros> {
         let (last, time) = self.last?;
@@ -34,7 +36,8 @@ impl SmoothTickClock {
         Some(time + Micros(passed.round() as u64))
     }
 
-    /// Adjusts the clock, once a frame: the last tick, of this `length`, was due at `measured`.
+    /// Adjusts the clock. Call it once per frame with the last `tick`, the time `measured` at which
+    /// that tick was due, and its `length`.
     pub fn measure(&mut self, tick: u64, measured: Micros, length: Micros) {
         let time = self.time(tick);
         let time = time.filter(|time| measured.offset_from(*time).unsigned_abs() <= ERROR_MAX.0);
@@ -60,7 +63,8 @@ mod tests {
     const START: Micros = Micros::from_secs(1_000_000);
     const LENGTH: Micros = Micros(16_667);
 
-    /// The time of each tick and its error, when each measurement is late by some microseconds.
+    /// Returns the time and error of each tick, when each measurement is late by `lateness`
+    /// microseconds.
     fn run(lateness: impl Fn(u64) -> u64) -> Vec<(Micros, i64)> {
         let mut clock = SmoothTickClock::default();
         clock.measure(0, START, LENGTH);

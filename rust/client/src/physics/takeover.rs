@@ -1,15 +1,15 @@
-//! Decides which player takes over the bodies of one who has fallen silent.
+//! Decides which player takes over the bodies of an unresponsive player.
 
 use synced_protocol::{id::PlayerId, time::Micros};
 
-/// After this time without news of a body that another player simulates, the first of the others takes it over. Neither a hitch nor two lost
-/// packets take as long.
+/// After this long without an update for a remotely simulated body, the first remaining player
+/// takes it over. This is longer than a frame hitch or two lost packets.
 pub const SILENCE_MAX: Micros = Micros::from_millis(200);
-/// Each of the others waits so much longer than the one before.
+/// Each further player waits this much longer than the previous player.
 const RANK_DELAY: Micros = Micros::from_millis(40);
 
-/// Whether player `me` takes over from `silent`, who has sent nothing for some time. `players` are all in the session: the first of them
-/// does it first.
+/// Whether player `me` takes over from player `silent`, who has sent nothing for `silence`.
+/// `players` lists all players in the session, in takeover order.
 #[must_use]
 pub fn takes_over(
     me: PlayerId,

@@ -2,18 +2,20 @@
 
 use synced_protocol::time::Micros;
 
-/// The clock follows if it is further off: after a hitch, or while the game is paused.
+/// The clock jumps if its error is larger than this, such as after a hitch or while the game is
+/// paused.
 const STEP: Micros = Micros::from_millis(50);
-/// The part of a smaller error that each tick corrects.
+/// Each tick corrects a smaller error by 1/`SHARE`.
 const SHARE: i64 = 16;
 
-/// Tells for which time the state of the bodies holds. An engine runs several ticks at once, or none in a frame, so the time at which it
-/// does is off by up to a frame.
+/// Provides the timestamp for the state of bodies in a physics tick. An engine may run several
+/// ticks or none in a frame, so the time at which a tick runs is off by up to a frame.
 #[derive(Debug, Default)]
 pub struct TickClock(Micros);
 
 impl TickClock {
-    /// A tick of a `length` runs at `now`. Returns its time, which always grows.
+    /// Returns the time of a tick of the given `length` that runs at `now`. The result always
+    /// increases.
     pub fn tick(&mut self, now: Micros, length: Micros) -> Micros {
         let expected = self.0 + length;
         let error = now.offset_from(expected);

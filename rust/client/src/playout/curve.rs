@@ -1,6 +1,7 @@
 //! Hermite interpolation between two samples of a controller.
 //!
-//! The sender leaves out samples that the receiver can interpolate, so both must compute exactly the same curve.
+//! The sender leaves out samples that the receiver can interpolate, so both must compute exactly
+//! the same curve.
 
 use glam::{Quat, Vec3};
 use synced_protocol::{
@@ -11,16 +12,17 @@ use synced_protocol::{
 use super::rotation;
 use crate::limits::BATCH_INTERVAL_MAX;
 
-/// How far a trajectory is extrapolated beyond its last sample; there it stops.
+/// The maximum time for which a trajectory is extrapolated beyond its last sample.
 pub const EXTRAPOLATION_MAX: Micros = Micros::from_millis(50);
-/// For how long it is extrapolated at full speed. From there on it slows down evenly.
+/// The time for which a trajectory is extrapolated at full speed. After that it decelerates
+/// uniformly.
 pub const EXTRAPOLATION_FULL: Micros = Micros::from_millis(20);
-/// Samples further apart than this are interpolated linearly: their velocities say nothing about the time between them. It covers three
-/// batches at [`BATCH_INTERVAL_MAX`].
+/// Samples further apart than this are interpolated linearly, because their velocities do not
+/// describe the motion in between. This spans three batches at [`BATCH_INTERVAL_MAX`].
 pub const HERMITE_SPAN_MAX: Micros = Micros::from_millis(150);
-/// Metres per second. A faster movement is a jump.
+/// Faster movement, in meters per second, is treated as a jump.
 pub const SPEED_M_S_MAX: f32 = 50.0;
-/// Metres. A shorter distance is never a jump, however short the time.
+/// A shorter distance, in meters, is never treated as a jump.
 pub const JUMP_M_MIN: f32 = 0.1;
 
 const _: () = assert!(HERMITE_SPAN_MAX.0 >= 3 * BATCH_INTERVAL_MAX.0);
@@ -45,12 +47,12 @@ enum CurveShape {
     Linear {
         turn: Vec3,
     },
-    /// No interpolation: the controller is suddenly elsewhere.
+    /// No interpolation, because the controller teleported.
     Jump,
 }
 
 impl Curve {
-    /// The curve between two samples; `to` is the later one.
+    /// Creates the curve from the sample `from` to the later sample `to`.
     #[must_use]
     pub fn between(from: &InputFrame, to: &InputFrame) -> Self {
         let span = to.sampled_at.since(from.sampled_at);
@@ -68,8 +70,8 @@ impl Curve {
         matches!(self.shape, CurveShape::Jump)
     }
 
-    /// The interpolated sample at a time, with the curve's velocities. At the samples' own times it is exactly them; outside of their
-    /// interval it is the nearer one.
+    /// Returns the interpolated sample at `time`, with the curve's velocities. At or beyond either
+    /// end of the curve, returns that end's sample unchanged.
     #[must_use]
     pub fn at(&self, time: Micros) -> InputFrame {
         if time <= self.from.sampled_at {
@@ -176,7 +178,8 @@ impl CurveShape {
     }
 }
 
-/// The samples' velocities, or a constant one if both are zero: a source that does not measure velocities sends 0.
+/// Returns the samples' velocities, or the constant velocity `even` if both are zero. Sources that
+/// do not measure velocity send zero.
 fn or_even(known: [Vec3; 2], even: Vec3) -> [Vec3; 2] {
     if known == [Vec3::ZERO; 2] {
         [even; 2]
@@ -185,7 +188,7 @@ fn or_even(known: [Vec3; 2], even: Vec3) -> [Vec3; 2] {
     }
 }
 
-/// Extrapolates from the last sample, ever slower, for [`EXTRAPOLATION_MAX`]; then it stands still.
+/// Extrapolates from the last sample, decelerating to a stop at [`EXTRAPOLATION_MAX`].
 ///
 /// `sampled_at` of the result is the time up to which it was extrapolated.
 #[must_use]
@@ -210,7 +213,8 @@ pub fn extrapolate(last: &InputFrame, time: Micros) -> InputFrame {
     }
 }
 
-/// A cubic Hermite spline from `a` to `b` at `t` from 0 to 1. `da` and `db` are its derivatives at the ends.
+/// A cubic Hermite spline from `a` to `b` at `t` from 0 to 1. `da` and `db` are its derivatives at
+/// the ends.
 #[must_use]
 pub fn hermite(a: Vec3, da: Vec3, b: Vec3, db: Vec3, t: f32) -> Vec3 {
     if t >= 1.0 {
@@ -221,7 +225,7 @@ pub fn hermite(a: Vec3, da: Vec3, b: Vec3, db: Vec3, t: f32) -> Vec3 {
     a + (b - a) * to_b + da * (t3 - 2.0 * t2 + t) + db * (t3 - t2)
 }
 
-/// The derivative of [`hermite`] by `t`.
+/// The derivative of [`hermite`] with respect to `t`.
 fn hermite_slope(a: Vec3, da: Vec3, b: Vec3, db: Vec3, t: f32) -> Vec3 {
     let t2 = t * t;
     (b - a) * (6.0 * t - 6.0 * t2) + da * (3.0 * t2 - 4.0 * t + 1.0) + db * (3.0 * t2 - 2.0 * t)
@@ -301,7 +305,7 @@ mod tests {
                 prop_assert!(near.position.distance(end.position) < 1e-4);
                 prop_assert!(angle(near.orientation, end.orientation) < 1e-3);
                 let seconds = span_us as f32 * 1e-6;
-                // How much a cubic's derivative changes in a microsecond.
+                // An upper bound on the change of a cubic's derivative in one microsecond.
                 let change = |way: f32, speed: f32| 2e-6 * (6.0 * way / seconds + 6.0 * speed) / seconds + 1e-2;
                 let max = change(0.14, 35.0);
                 prop_assert!(near.linear_velocity.distance(end.linear_velocity) < max);

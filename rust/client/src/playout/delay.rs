@@ -10,42 +10,45 @@ use crate::config::PlayoutConfig;
 pub const WINDOW: Micros = Micros::from_secs(4);
 /// The maximum number of arrivals in the window: slightly more than [`WINDOW`] at 250 per second.
 pub const ARRIVALS_MAX: usize = 1_024;
-/// With fewer arrivals there is no recommendation.
+/// The minimum number of arrivals needed to recommend a delay.
 pub const ARRIVALS_MIN: usize = 16;
-/// One in so many arrivals is ignored, and at least one: a single stall is not typical of the network.
+/// One in this many arrivals, and at least one, is discarded as an outlier. A single stall is not
+/// typical of the network.
 pub const STALL_ONE_IN: usize = 500;
-/// The buffer may be empty for one part in so many of the time.
+/// The buffer may be empty for 1/N of the time, where N is this value.
 pub const LATE_TIME_ONE_IN: u64 = 200;
-/// Added for the time between an arrival and the frame that shows it.
+/// The margin added for the time between an arrival and the frame that shows it.
 pub const MARGIN: Micros = Micros(1_500);
 /// How often the delay is recomputed.
 pub const CHECK_INTERVAL: Micros = Micros::from_millis(50);
-/// A smaller increase is not reported.
+/// The smallest increase that is reported.
 pub const RISE_MIN: Micros = Micros(500);
-/// The delay decreases only after a shorter one was sufficient for this long.
+/// The delay decreases only after a shorter delay has been sufficient for this long.
 pub const FALL_DELAY: Micros = Micros::from_secs(2);
 
 /// Recommends a playout delay for one player's streams.
 ///
-/// An arrival's *lateness* is the time since the newest stamp before it. With a shorter delay than that, the buffer was empty just before
-/// the arrival, for as long as the delay was too short. The recommended delay keeps that below one part in [`LATE_TIME_ONE_IN`] of the
-/// time, apart from stalls, plus a margin. It increases at once, and decreases when a noticeably shorter one was sufficient for
-/// [`FALL_DELAY`].
+/// The *lateness* of an arrival is the time since the previous newest timestamp. If the delay is
+/// shorter than the lateness, the buffer ran empty for the difference. The recommended delay keeps
+/// the buffer empty for less than 1/[`LATE_TIME_ONE_IN`] of the time, ignoring stalls, and adds a
+/// margin. It increases immediately, and decreases once a noticeably shorter delay has been
+/// sufficient for [`FALL_DELAY`].
 #[derive(Debug)]
 pub struct PlayoutDelay {
     config: PlayoutConfig,
-    /// Time and lateness of each arrival, the oldest first.
+    /// The time and lateness of each arrival, oldest first.
     arrivals: VecDeque<(Micros, Micros)>,
     scratch: Vec<Micros>,
     next_check_at: Micros,
     delay: Option<Micros>,
     jitter: Micros,
-    /// Since when a shorter delay was sufficient, and the longest that was needed since.
+    /// The time since which a shorter delay has been sufficient, and the longest delay needed since
+    /// then.
     lower_since: Option<(Micros, Micros)>,
 }
 
 impl PlayoutDelay {
-    /// No recommendation yet.
+    /// Creates an estimator that has no recommendation yet.
     #[must_use]
     pub fn new(config: PlayoutConfig) -> Self {
         Self {
@@ -71,7 +74,8 @@ impl PlayoutDelay {
         self.jitter
     }
 
-    /// Records that data in motion arrived at `now`, with this lateness. Returns the recommended delay if it has changed.
+    /// Records that moving data arrived at `now` with this lateness. Returns the recommended delay
+    /// if it has changed.
     pub fn arrived(&mut self, now: Micros, lateness: Micros) -> Option<Micros> {
         if self.arrivals.len() == ARRIVALS_MAX {
             self.arrivals.pop_front();
@@ -92,7 +96,7 @@ impl PlayoutDelay {
         }
     }
 
-    /// The delay that is sufficient for all but a small part of the time.
+    /// Returns the delay that is sufficient for all but a small fraction of the time.
     fn needed(&mut self, now: Micros) -> Option<Micros> {
         let (started_at, _) = self.arrivals.front()?;
         let budget = now.since(*started_at).0 / LATE_TIME_ONE_IN;
@@ -135,14 +139,15 @@ impl PlayoutDelay {
     }
 }
 
-/// The 99th percentile minus the median, of latenesses in descending order.
+/// Returns the 99th percentile minus the median. `latenesses` must be in descending order.
 fn jitter(latenesses: &[Micros]) -> Micros {
     let [late, usual] = [100, 2].map(|part| latenesses.get(latenesses.len() / part));
     late.zip(usual)
         .map_or(Micros::ZERO, |(late, usual)| *late - *usual)
 }
 
-/// The smallest delay that the latenesses exceed by no more than `budget` microseconds in total; they are in descending order.
+/// Returns the smallest delay that `latenesses` exceed by at most `budget` microseconds in total.
+/// `latenesses` must be in descending order.
 fn smallest_delay(latenesses: &[Micros], budget: u64) -> Option<Micros> {
     let mut delay = *latenesses.first()?;
     let mut left = budget;
@@ -158,7 +163,7 @@ fn smallest_delay(latenesses: &[Micros], budget: u64) -> Option<Micros> {
     Some(delay - Micros(left / longer.count().max(1) as u64))
 }
 
-/// A smaller decrease is not reported.
+/// Returns the smallest decrease that is reported.
 fn fall_min(delay: Micros) -> Micros {
     Micros(delay.0 / 10).max(Micros(1_000))
 }

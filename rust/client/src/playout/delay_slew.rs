@@ -1,15 +1,15 @@
-//! Slews the playout delay towards the recommended one.
+//! Slews the playout delay toward the recommended delay.
 
 use synced_protocol::time::Micros;
 
 /// How much faster or slower than real time playout may run, in percent.
 pub const SLEW_PERCENT_MAX: u64 = 5;
 
-/// Changes the playout delay so slowly that it is not noticed: by at most [`SLEW_PERCENT_MAX`] of the elapsed time. So playout never runs
-/// backwards.
+/// Changes the playout delay imperceptibly, by at most [`SLEW_PERCENT_MAX`] percent of the elapsed
+/// time. Playout therefore never runs backwards.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DelaySlew {
-    /// When the slew began, on the clock that [`Self::shown_at`] is called with.
+    /// The start of the slew, on the clock that is passed to [`Self::shown_at`].
     from: Micros,
     delay: Micros,
     target: Micros,
@@ -35,7 +35,7 @@ impl DelaySlew {
         }
     }
 
-    /// Sets a delay at once, when nothing is shown yet.
+    /// Sets the delay immediately. Use it before playout has started.
     pub const fn jump(&mut self, delay: Micros) {
         self.delay = delay;
         self.target = delay;
@@ -52,7 +52,7 @@ impl DelaySlew {
         }
     }
 
-    /// The session time to show at a time: earlier by the delay.
+    /// Returns the session time to show at `now`, which is `now` minus the delay.
     #[must_use]
     pub fn shown_at(&self, now: Micros) -> Micros {
         now - self.delay_at(now)

@@ -5,16 +5,17 @@ use synced_protocol::value::Value;
 
 /// The maximum cosine between two axes of a basis that is decomposed into rotation and scale.
 const SKEW_MAX: f32 = 1e-3;
-/// How far the square of a length may be from 1 for a rotation.
+/// The maximum difference between the squared length of a rotation and 1.
 const UNIT_ERROR_MAX: f32 = 1e-4;
-/// How far an axis may turn or grow, in relation to its length, for a basis to be interpolated by its axes alone.
+/// The maximum change of an axis, relative to its length, for which a basis is interpolated
+/// directly by its axes.
 const NEAR_MAX: f32 = 0.25;
 
-/// Interpolates from `a` at `t` = 0 to `b` at 1: rotations by slerp, all else linearly. `None` for types that cannot be interpolated, and
-/// for two different types.
+/// Interpolates from `a` at `t` = 0 to `b` at `t` = 1, using slerp for rotations and linear
+/// interpolation otherwise. Returns `None` if the types differ or cannot be interpolated.
 ///
-/// At 0 and 1, and beyond, it is exactly `a` or `b`. A basis whose axes are not orthogonal is interpolated axis by axis.
-/// A basis that becomes its mirror image changes in one step, at 1.
+/// The result is exactly `a` for `t` <= 0 and exactly `b` for `t` >= 1. A non-orthogonal basis is
+/// interpolated axis by axis. A basis that changes handedness switches in one step, at `t` = 1.
 #[must_use]
 pub fn interpolate(a: &Value, b: &Value, t: f32) -> Option<Value> {
     let inner = between(a, b, t.clamp(0.0, 1.0))?;
@@ -27,7 +28,8 @@ pub fn interpolate(a: &Value, b: &Value, t: f32) -> Option<Value> {
     })
 }
 
-/// How far apart two places are, in metres, of which one has 100 pixels; 0 if the values are no places.
+/// Returns the distance between two positions in meters, at 100 pixels per meter in 2D. Returns 0
+/// if the values are not positions.
 #[must_use]
 pub fn distance(a: &Value, b: &Value) -> f32 {
     let pixels = |a: [f32; 2], b: [f32; 2]| 0.01 * (a[0] - b[0]).hypot(a[1] - b[1]);
@@ -44,7 +46,7 @@ pub fn distance(a: &Value, b: &Value) -> f32 {
     }
 }
 
-/// Whether it is a position, a rotation or a transform.
+/// Whether the value is a position, a rotation or a transform.
 #[must_use]
 pub const fn is_spatial(value: &Value) -> bool {
     matches!(
@@ -95,15 +97,16 @@ fn mix_basis(a: &[f32; 9], b: &[f32; 9], t: f32) -> [f32; 9] {
     }
     let is_mirrored = |basis| Mat3::from_cols_array(basis).determinant() < 0.0;
     if is_mirrored(a) != is_mirrored(b) {
-        // No rotation leads to a mirror image: a flipped sprite would tumble.
+        // No rotation produces a mirror image. Interpolating would make a flipped sprite tumble.
         return *a;
     }
     let parts = RotationScale::of(a).zip(RotationScale::of(b));
     parts.map_or_else(|| lerp(a, b, t), |(a, b)| a.mix(&b, t).basis())
 }
 
-/// Interpolates between two orthogonal bases that differ little, as those of successive frames do: less than half a degree from slerp,
-/// in a third of the time. The axes stay exactly orthogonal.
+/// Interpolates between two similar orthogonal bases, such as those of successive frames. The
+/// result is within half a degree of slerp and takes a third of the time. The axes stay exactly
+/// orthogonal.
 fn mix_near(a: &[f32; 9], b: &[f32; 9], t: f32) -> Option<[f32; 9]> {
     let [a, b] = [a, b].map(Mat3::from_cols_array);
     let lengths = [a, b].map(|basis| squared_lengths(&basis));
@@ -184,7 +187,7 @@ impl RotationScale {
             axes.y_axis.dot(axes.z_axis),
             axes.z_axis.dot(axes.x_axis),
         );
-        // The length of a very short axis is rounded.
+        // A very short axis may not normalize exactly, because its length is rounded.
         let is_unit = |axis: Vec3| (axis.length_squared() - 1.0).abs() <= UNIT_ERROR_MAX;
         let are_units = is_unit(axes.x_axis) && is_unit(axes.y_axis) && is_unit(axes.z_axis);
         let right_angled = are_units && cosines.abs().max_element() <= SKEW_MAX;
@@ -212,7 +215,7 @@ impl RotationScale {
     }
 }
 
-/// The x axis rotates the shorter way and the y axis keeps its angle to it, as in Godot.
+/// The x axis rotates along the shortest path and the y axis keeps its relative angle, as in Godot.
 fn mix_2d(a: &[f32; 6], b: &[f32; 6], t: f32) -> [f32; 6] {
     let [a_polar, b_polar] = [a, b].map(|[xx, xy, yx, yy, ..]| Axes2::of([*xx, *xy], [*yx, *yy]));
     let is_flipped = a_polar.to_y * b_polar.to_y < 0.0;
@@ -225,7 +228,8 @@ fn mix_2d(a: &[f32; 6], b: &[f32; 6], t: f32) -> [f32; 6] {
     [x[0], x[1], y[0], y[1], origin[0], origin[1]]
 }
 
-/// Two axes in polar coordinates: the angle of the first, the angle from there to the second, and their lengths.
+/// Two axes in polar coordinates: the angle of the first, the angle from there to the second, and
+/// their lengths.
 #[derive(Debug, Clone, Copy)]
 struct Axes2 {
     angle: f32,
@@ -260,7 +264,7 @@ impl Axes2 {
     }
 }
 
-/// The same angle between -pi and pi.
+/// Wraps an angle to the range from -pi to pi.
 fn wrapped(angle: f32) -> f32 {
     use std::f32::consts::{PI, TAU};
     (angle + PI).rem_euclid(TAU) - PI

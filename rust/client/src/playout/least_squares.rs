@@ -1,13 +1,14 @@
-//! Weighted least squares: the derivative of noisy values at the newest one.
+//! Estimates the derivative of noisy values at the newest value, by weighted least squares.
 //!
-//! The values are fitted by shifted Legendre polynomials, with the oldest value at 0 and the newest at 1. These are nearly orthogonal here,
-//! so the cubic term can be shrunk by itself where it is mostly noise.
+//! The values are fitted with shifted Legendre polynomials, with the oldest value at 0 and the
+//! newest at 1. The polynomials are nearly orthogonal over the samples, so the cubic term can be
+//! shrunk independently when it is mostly noise.
 
 use glam::DVec3;
 
-/// The maximum number of polynomials: up to the cubic one.
+/// The maximum number of polynomials, up to and including the cubic.
 const TERMS_MAX: usize = 4;
-/// There must be this many values per polynomial, or the fit follows the noise.
+/// The minimum number of values per polynomial. With fewer, the fit follows the noise.
 const VALUES_PER_TERM: usize = 2;
 /// The cubic term must exceed its expected noise by this factor before it counts.
 const CAUTION: f64 = 3.0;
@@ -27,7 +28,7 @@ pub(super) struct LeastSquares {
 }
 
 impl LeastSquares {
-    /// For `count` values, the oldest of which has the age `longest`.
+    /// Creates a fit for `count` values, the oldest of which has age `longest`.
     pub(super) fn new(count: usize, longest: f64) -> Self {
         let least = count.min(2);
         Self {
@@ -67,7 +68,8 @@ impl LeastSquares {
         Some(slope / self.longest)
     }
 
-    /// Gaussian elimination without pivoting: the matrix is positive definite, since all values have different ages.
+    /// Gaussian elimination without pivoting: the matrix is positive definite, since all values
+    /// have different ages.
     fn solve(&self) -> [DVec3; TERMS_MAX] {
         let (mut matrix, mut right) = (self.matrix, self.right);
         for pivot in 0..self.terms {
@@ -91,8 +93,8 @@ impl LeastSquares {
         found
     }
 
-    /// A shrinkage factor for the cubic term (after James and Stein, 1961): near 1 where it is far above the noise that the residuals show,
-    /// 0 where it is not.
+    /// Returns a shrinkage factor for the cubic term (after James and Stein, 1961). It is near 1 if
+    /// the term is far above the noise in the residuals, and 0 if the term is within the noise.
     fn share_above_noise(&self, found: &[DVec3; TERMS_MAX]) -> f64 {
         let explained: f64 = found
             .iter()
@@ -102,7 +104,8 @@ impl LeastSquares {
         let freedom = (self.count - self.terms) as f64;
         let mean_square = (self.squares - explained).max(0.0) / (3.0 * self.weight);
         let noise = mean_square * self.count as f64 / freedom;
-        // Of N values at equal intervals the k-th coefficient has (2k + 1) / N times their variance, on each of three axes.
+        // For N evenly spaced values, the k-th coefficient has (2k + 1) / N times their variance on
+        // each of the three axes.
         let highest = (2 * TERMS_MAX - 1) as f64;
         let from_noise = 3.0 * noise * highest / self.count as f64;
         (1.0 - CAUTION * from_noise / found[TERMS_MAX - 1].length_squared()).max(0.0)

@@ -1,4 +1,5 @@
-//! Interpolates values whose type alone does not determine how: angles and other cyclic numbers.
+//! Interpolates values that need more than their type to be interpolated correctly, such as angles
+//! and other cyclic numbers.
 
 use std::f64::consts::TAU;
 
@@ -7,7 +8,8 @@ use synced_protocol::value::Value;
 
 use super::interpolate::interpolate;
 
-/// Radians. Euler angles are interpolated one by one unless two of them change by more than this.
+/// Euler angles are interpolated separately, unless two of them change by more than this many
+/// radians.
 const EULER_STEP_MAX: f64 = 0.5;
 
 /// The meaning of a property's numbers.
@@ -18,9 +20,9 @@ pub enum Meaning {
     Plain,
     /// An angle, or a `Vector3` of Euler angles in this order, in radians.
     Radians(EulerOrder),
-    /// The same in degrees.
+    /// Like `Radians`, in degrees.
     Degrees(EulerOrder),
-    /// A number from 0 to 1 whose two ends are the same, such as a hue.
+    /// A number that wraps around from 1 to 0, such as a hue.
     Cycle,
 }
 
@@ -63,7 +65,7 @@ impl EulerOrder {
 }
 
 impl Meaning {
-    /// Interpolates like [`interpolate`], but cyclic numbers take the shorter way.
+    /// Interpolates like [`interpolate`], but cyclic numbers take the shortest path.
     #[must_use]
     pub fn interpolate(self, a: &Value, b: &Value, t: f32) -> Option<Value> {
         let (period, order) = match self {
@@ -95,9 +97,9 @@ fn shortest_step(from: f64, to: f64, period: f64) -> f64 {
     (to - from + period / 2.0).rem_euclid(period) - period / 2.0
 }
 
-/// Two angles flip by half a turn when the third passes a right angle, although the rotation hardly
-/// changes. Only a quaternion interpolates that correctly. Smaller steps keep the owner's numbers,
-/// which a script may have counted beyond one turn.
+/// When one Euler angle passes 90°, the other two flip by 180° even though the rotation barely
+/// changes. Only a quaternion interpolates that correctly. For smaller steps the owner's angles are
+/// preserved, because a script may have accumulated more than one revolution.
 fn mix_euler([a, b]: [[f32; 3]; 2], t: f32, period: f64, order: EulerOrder) -> [f32; 3] {
     let steps = [0, 1, 2].map(|axis| shortest_step(a[axis].into(), b[axis].into(), period));
     let to_radians = TAU / period;

@@ -1,15 +1,16 @@
 //! The playout buffer: interpolates and extrapolates other players' live data.
 //!
 //! ```text
-//! arrivals of a player -> PlayoutDelay -> DelaySlew -> the session time to show of this player
+//! arrivals of a player -> PlayoutDelay -> DelaySlew -> the session time to show for this player
 //! samples -> Trajectory  -> PoseSmoother  -> the controller at that time
 //! values  -> ValueBuffer -> ValueSmoother -> the property at that time (both in a ValueStream)
 //! ```
 //!
-//! The game shows a session time slightly in the past, so that the samples before and after it have usually arrived. All streams of one
-//! player have the same delay, so that a hand and what it holds stay together.
+//! The game shows a session time slightly in the past, so that the samples on both sides of it have
+//! usually arrived. All streams of a player have the same delay, so that a hand and the object it
+//! holds stay together.
 //!
-//! Nothing here allocates once its buffers have grown, except values that are on the heap themselves.
+//! Once its buffers have grown, this module only allocates for values that own heap memory.
 
 mod curve;
 mod delay;

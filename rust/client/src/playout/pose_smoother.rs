@@ -5,16 +5,17 @@ use synced_protocol::{input::InputFrame, time::Micros};
 
 use super::{rotation, trajectory::Trajectory};
 
-/// The time constant with which an error decays (to 1/e); after five times that it is invisible.
+/// The time constant with which an error decays to 1/e. The error is invisible after five time
+/// constants.
 pub const SMOOTHING: Micros = Micros::from_millis(20);
-/// Metres. A larger error is not smoothed, but shown as a jump.
+/// Larger errors, in meters, are shown as a jump instead of being smoothed.
 pub const SMOOTHED_M_MAX: f32 = 1.0;
 
 /// Shows a trajectory without visible corrections.
 ///
-/// A pose beyond the last sample was extrapolated, and a late sample changes the past. In both cases the difference between the last pose
-/// that was shown and the pose now known for that time is added to the following poses, and decays. A jump of the controller itself is
-/// shown as a jump.
+/// Extrapolated poses can turn out to be wrong, and late samples change the past. In both cases,
+/// the difference between the last shown pose and the corrected pose for that time is added to the
+/// following poses as a decaying offset. A real jump of the controller is still shown as a jump.
 #[derive(Debug, Clone, Default)]
 pub struct PoseSmoother {
     last: Option<LastShown>,
@@ -33,18 +34,19 @@ struct LastShown {
 }
 
 impl PoseSmoother {
-    /// A smoother that has not shown anything yet.
+    /// Creates a smoother with no history.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Resets it, for another controller or owner.
+    /// Resets the smoother for another controller or owner.
     pub fn clear(&mut self) {
         *self = Self::default();
     }
 
-    /// The pose to show at a session time, which must not decrease. Velocities are those of the trajectory.
+    /// The pose to show at a session time, which must not decrease. Velocities are those of the
+    /// trajectory.
     pub fn show(&mut self, trajectory: &Trajectory, at: Micros) -> Option<InputFrame> {
         let (truth, newest) = trajectory.sample_at(at).zip(trajectory.newest())?;
         if let Some(last) = self.last {

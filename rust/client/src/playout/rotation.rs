@@ -1,7 +1,8 @@
 //! Rotation vectors: an axis times an angle, in radians.
 //!
-//! The left Jacobian of SO(3) maps the derivative of a curve of rotation vectors to its angular velocity, and its inverse maps back (Sola,
-//! Deray and Atchuthan, "A micro Lie theory for state estimation in robotics", equations 145 and 146).
+//! The left Jacobian of SO(3) maps the derivative of a curve of rotation vectors to its angular
+//! velocity, and its inverse maps back (Sola, Deray and Atchuthan, "A micro Lie theory for state
+//! estimation in robotics", equations 145 and 146).
 
 use glam::{Quat, Vec3};
 
@@ -25,14 +26,14 @@ pub(super) fn log(rotation: Quat) -> Vec3 {
 
 /// The exponential: the rotation of a rotation vector.
 pub(super) fn exp(turn: Vec3) -> Quat {
-    // If the square is subnormal, the axis is lost.
+    // The axis cannot be recovered if the squared length is subnormal.
     if turn.length_squared() < f32::MIN_POSITIVE {
         return Quat::IDENTITY;
     }
     Quat::from_scaled_axis(turn)
 }
 
-/// The rotation vector from one orientation to another, the shorter way.
+/// Returns the rotation vector from one orientation to another, along the shortest path.
 pub(crate) fn turn_between(from: Quat, to: Quat) -> Vec3 {
     log(to * from.conjugate())
 }

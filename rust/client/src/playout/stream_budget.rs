@@ -5,7 +5,8 @@ use synced_protocol::value::Value;
 use super::value_stream::ValueStream;
 use crate::limits::PLAYOUT_MEMORY_MAX;
 
-/// The memory that is pushed between two checks. A buffer's capacity grows by at most twice that.
+/// The amount of memory pushed between two checks. A buffer's capacity grows by at most twice this
+/// amount.
 const CHECK_INTERVAL_BYTES: usize = PLAYOUT_MEMORY_MAX / 4;
 
 /// Keeps streams within [`PLAYOUT_MEMORY_MAX`]. Values with timestamps in the future are never
@@ -16,8 +17,8 @@ pub struct StreamBudget {
 }
 
 impl StreamBudget {
-    /// Counts a value that is about to be pushed to one of `streams`, and now and then shrinks the
-    /// largest of them if they exceed the limit. `stream_of` returns the stream of an item.
+    /// Charges a value that is about to be pushed to one of `streams`. Periodically shrinks the
+    /// largest streams if the total exceeds the limit. `stream_of` returns the stream of an item.
     pub fn charge<T>(
         &mut self,
         value: &Value,
@@ -50,7 +51,7 @@ mod tests {
     use super::*;
     use crate::playout::Meaning;
 
-    /// Pushes 64 values to each stream, but plays none. Returns the most surplus memory.
+    /// Pushes 64 values to each stream without playing any. Returns the peak surplus memory.
     fn fill(streams: &mut [ValueStream], value_of: impl Fn(usize) -> Value) -> usize {
         let (mut budget, mut most) = (StreamBudget::default(), 0);
         for stamp in (1..=64).map(Micros) {

@@ -6,7 +6,7 @@ use synced_protocol::{input::InputFrame, time::Micros};
 
 use super::curve::{Curve, extrapolate};
 
-/// The length of a trajectory.
+/// The duration that a trajectory covers.
 pub const HISTORY: Micros = Micros::from_secs(2);
 /// The maximum number of samples: slightly more than [`HISTORY`] at 1 kHz.
 pub const TRAJECTORY_SAMPLES_MAX: usize = 2_048;
@@ -14,12 +14,12 @@ pub const TRAJECTORY_SAMPLES_MAX: usize = 2_048;
 /// The latest samples of one controller, which may arrive in any order.
 #[derive(Debug, Clone, Default)]
 pub struct Trajectory {
-    /// Sorted by time, without duplicates; none is older than [`HISTORY`] before the newest.
+    /// The samples, sorted by time and without duplicates. They span at most [`HISTORY`].
     frames: VecDeque<InputFrame>,
 }
 
 impl Trajectory {
-    /// An empty trajectory. It allocates while it grows to its full length.
+    /// Creates an empty trajectory. It allocates until it reaches its full length.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
@@ -44,7 +44,7 @@ impl Trajectory {
         true
     }
 
-    /// Removes all samples: the node has another owner or was reparented.
+    /// Removes all samples, such as after the node changed owner or was reparented.
     pub fn clear(&mut self) {
         self.frames.clear();
     }
@@ -61,17 +61,19 @@ impl Trajectory {
         self.frames.front()
     }
 
-    /// The samples between two session times, both inclusive, the oldest first.
+    /// Returns the samples between two session times, inclusive, oldest first.
     pub fn range(&self, from: Micros, to: Micros) -> Iter<'_, InputFrame> {
         let first = self.frames.partition_point(|frame| frame.sampled_at < from);
         let end = self.index_after(to).max(first);
         self.frames.range(first..end)
     }
 
-    /// The controller at a session time: interpolated by a [`Curve`] between two samples, extrapolated by [`extrapolate`] after the newest,
-    /// and the oldest sample before that. `None` without samples.
+    /// Returns the controller's state at a session time, or `None` if there are no samples. The
+    /// state is interpolated with a [`Curve`] between samples, extrapolated with [`extrapolate`]
+    /// after the newest sample, and equal to the oldest sample before it.
     ///
-    /// `sampled_at` of the result is the time that it is valid for, and its velocities are those of the curve.
+    /// The result's `sampled_at` is the time for which it is valid, and its velocities come from
+    /// the curve.
     #[must_use]
     pub fn sample_at(&self, session_time: Micros) -> Option<InputFrame> {
         let after = self.index_after(session_time);
@@ -85,7 +87,8 @@ impl Trajectory {
         })
     }
 
-    /// Whether the controller jumped after one session time and until another.
+    /// Whether the controller jumped in the interval from `after` (exclusive) to `until`
+    /// (inclusive).
     #[must_use]
     pub fn jumped(&self, after: Micros, until: Micros) -> bool {
         let first = self.index_after(after);
@@ -97,7 +100,8 @@ impl Trajectory {
         })
     }
 
-    /// The index of the first sample after a time. The newest is compared first, since it is usually before that time.
+    /// Returns the index of the first sample after `time`. Checks the newest sample first, because
+    /// it is usually earlier than `time`.
     fn index_after(&self, time: Micros) -> usize {
         match self.frames.back() {
             Some(newest) if newest.sampled_at > time => self

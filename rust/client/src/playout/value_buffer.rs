@@ -8,16 +8,18 @@ use synced_protocol::{time::Micros, value::Value};
 use super::{interpolate::distance, meaning::Meaning};
 use crate::teleport::TeleportMark;
 
-/// Values further apart than this are not interpolated over the whole time: the owner sent nothing in between because nothing changed.
+/// The maximum time over which two values are interpolated. A longer gap means that the value did
+/// not change, so the owner sent nothing.
 pub const INTERPOLATION_SPAN_MAX: Micros = Micros::from_millis(100);
 
-/// Metres. A shorter way is never a jump, however short the time.
+/// A shorter distance, in meters, is never treated as a jump.
 const JUMP_M_MIN: f32 = 1.0;
-/// Metres per second. Only a faster movement is a jump.
+/// Slower movement, in meters per second, is never treated as a jump.
 const JUMP_M_PER_S_MIN: f32 = 50.0;
-/// A movement is a jump if it goes so many times as far as the one before, or back: a shot flies fast all the time, and on.
+/// A fast step is a jump if it is this many times longer than the previous step, or reverses
+/// direction. A projectile is not a jump, because it keeps its speed and direction.
 const JUMP_STEPS_MIN: f32 = 4.0;
-/// A number has wrapped around if it goes back by this many of its recent steps at once.
+/// A number has wrapped around if it moves backwards by this many times its recent step size.
 const WRAP_STEPS_MIN: f32 = 10.0;
 /// The recent step of a number shrinks by at most this factor with each value, so that a smooth
 /// turning point does not count as a wrap.
@@ -26,8 +28,9 @@ const STEP_DECAY: f32 = 0.75;
 /// The latest values of one property with their times.
 #[derive(Debug, Clone)]
 pub struct ValueBuffer {
-    /// Sorted by time, without duplicates. Usually two to four, and beside each other for the cache: a game has a thousand of these buffers
-    /// and reads each in every frame.
+    /// The values, sorted by time and without duplicates. There are usually two to four, stored
+    /// inline for cache locality, because a game reads about a thousand of these buffers every
+    /// frame.
     values: SmallVec<[TimedValue; 4]>,
     capacity: usize,
     meaning: Meaning,
@@ -39,12 +42,12 @@ pub struct ValueBuffer {
 struct TimedValue {
     stamp: Micros,
     value: Value,
-    /// Whether it is elsewhere than the value before without having moved there, as after a teleport.
+    /// Whether the value is discontinuous with the previous value, as after a teleport.
     is_jump: bool,
 }
 
 impl ValueBuffer {
-    /// A buffer for at most `capacity` values, but at least two.
+    /// Creates a buffer for up to `capacity` values. The minimum capacity is two.
     #[must_use]
     pub fn new(capacity: usize) -> Self {
         Self {
@@ -55,7 +58,7 @@ impl ValueBuffer {
         }
     }
 
-    /// The same buffer for values with this meaning.
+    /// Sets the meaning of the buffer's values.
     #[must_use]
     pub fn with_meaning(self, meaning: Meaning) -> Self {
         Self { meaning, ..self }
@@ -65,8 +68,8 @@ impl ValueBuffer {
         self.meaning
     }
 
-    /// Adds a value, and drops the oldest if the buffer is full. A value that is not newer than the newest is ignored.
-    /// A new [`TeleportMark`] in the timestamp makes the value a jump.
+    /// Adds a value, and drops the oldest if the buffer is full. A value that is not newer than the
+    /// newest is ignored. A new [`TeleportMark`] in the timestamp makes the value a jump.
     pub fn push(&mut self, stamp: Micros, value: Value) {
         if self.newest().is_some_and(|(newest, _)| newest >= stamp) {
             return;
@@ -87,13 +90,14 @@ impl ValueBuffer {
         });
     }
 
-    /// Drops the values that [`sample_at`](Self::sample_at) does not need for this session time or a later one.
+    /// Drops the values that [`sample_at`](Self::sample_at) does not need for this session time or
+    /// a later one.
     pub fn forget_before(&mut self, session_time: Micros) {
         let older = self.index_before(session_time).unwrap_or(0);
         self.values.drain(..older);
     }
 
-    /// Removes all values: a confirmed one replaces them.
+    /// Removes all values, such as when a confirmed value replaces them.
     pub fn clear(&mut self) {
         self.values.clear();
         self.recent_step = 0.0;
@@ -125,10 +129,11 @@ impl ValueBuffer {
         jumps.any(|jump| jump.stamp > after && jump.stamp <= until)
     }
 
-    /// The value at a session time: interpolated between two values at most [`INTERPOLATION_SPAN_MAX`] apart; else the last one before that
-    /// time; before the first, the first. `None` without values. Nothing is between the two ends of a jump.
+    /// Returns the value at a session time, or `None` if the buffer is empty. Values up to
+    /// [`INTERPOLATION_SPAN_MAX`] apart are interpolated, except across a jump. Otherwise the
+    /// result is the last value before that time, or the first value if there is none before it.
     ///
-    /// Between two values that are further apart, only the last part of the time is interpolated.
+    /// If two values are further apart, only the final part of the gap is interpolated.
     #[must_use]
     pub fn sample_at(&self, session_time: Micros) -> Option<Cow<'_, Value>> {
         let Some(before) = self.index_before(session_time) else {
@@ -145,7 +150,7 @@ impl ValueBuffer {
         Some(mixed.map_or(Cow::Borrowed(&from.value), Cow::Owned))
     }
 
-    /// Whether a number of unknown meaning starts over, as a script's own angle or timer does.
+    /// Whether a number of unknown meaning has wrapped around, as a script's angle or timer may.
     fn wraps(&mut self, value: &Value) -> bool {
         let (Some((_, Value::Float(last))), Value::Float(value)) = (self.newest(), value) else {
             return false;
@@ -180,7 +185,7 @@ impl ValueBuffer {
     }
 }
 
-/// The part of the time between two values in which it is interpolated.
+/// Returns the part of the gap between two values over which they are interpolated.
 fn interpolation_span(from: Micros, to: Micros) -> Micros {
     to.since(from).min(INTERPOLATION_SPAN_MAX)
 }

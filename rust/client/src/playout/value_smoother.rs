@@ -6,18 +6,19 @@ use synced_protocol::{time::Micros, value::Value};
 
 use super::{meaning::Meaning, value_buffer::ValueBuffer};
 
-/// How long it takes until the shown value is the known one again.
+/// The time that the shown value takes to converge to the corrected value.
 pub const CATCH_UP: Micros = Micros::from_millis(80);
 
 /// Shows a buffer's values without visible corrections.
 ///
-/// A value that arrives after its time was shown changes what should have been shown. From there the shown value approaches the known one
-/// in small steps. Types that cannot be interpolated change at once, and so does what has jumped meanwhile.
+/// A value that arrives late changes what should already have been shown. The shown value then
+/// converges to the corrected value in small steps. Jumps and types that cannot be interpolated
+/// change immediately.
 #[derive(Debug, Clone, Default)]
 pub struct ValueSmoother {
-    /// Present while what was shown may prove wrong, or has.
+    /// The last shown state. Kept while it may still need correction, or is being corrected.
     last: Option<LastShown>,
-    /// When the shown value is the known one again.
+    /// The time at which the current correction ends.
     catching_up: Option<Micros>,
 }
 
@@ -26,25 +27,25 @@ struct LastShown {
     at: Micros,
     /// The buffer's value at that time, as it was known then.
     known: Value,
-    /// The shown value, if it was another.
+    /// The shown value, if it differed from `known`.
     shown: Option<Value>,
     /// The time of the newest value that was known then.
     newest: Micros,
 }
 
 impl ValueSmoother {
-    /// A smoother that has not shown anything yet.
+    /// Creates a smoother with no history.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Resets it, for another value or owner.
+    /// Resets the smoother for another value or owner.
     pub fn clear(&mut self) {
         *self = Self::default();
     }
 
-    /// Whether the shown value still differs from the known one.
+    /// Whether a correction is in progress.
     #[must_use]
     pub const fn is_catching_up(&self) -> bool {
         self.catching_up.is_some()
@@ -55,12 +56,12 @@ impl ValueSmoother {
         let known = buffer.sample_at(at).map(Cow::into_owned)?;
         let (newest, _) = buffer.newest()?;
         let last = self.last.take();
-        // The newest value may have been ahead of what was shown, and the jump in between.
+        // The shown time may have been ahead of the newest value, with a jump in between.
         let last = last.filter(|last| !buffer.jumped(last.newest.min(last.at), at));
         if last.is_none() {
             self.catching_up = None;
         }
-        // Values before the newest one do not change any more.
+        // Values before the newest value can no longer change.
         if let Some(last) = last.as_ref().filter(|last| last.at > last.newest) {
             self.correct(last, buffer);
         }
@@ -85,7 +86,8 @@ impl ValueSmoother {
         }
     }
 
-    /// Moves the shown value towards the known one, in proportion to the elapsed part of the remaining time.
+    /// Moves the shown value toward the known value, by the fraction of the remaining time that has
+    /// elapsed.
     fn approach(
         &mut self,
         last: LastShown,
@@ -206,7 +208,8 @@ mod tests {
                 }
                 let shown = float(smoother.show(&buffer, at_ms(now - 30)));
                 if let Some(before) = before {
-                    // The values' own rate, at most 0.07 per millisecond, and the last step of a correction.
+                    // The bound is the values' own rate, at most 0.07 per millisecond, plus the
+                    // last step of a correction.
                     let last_step = frame_ms as f64 / CATCH_UP.as_secs_f64() / 1e3;
                     let max = 0.07 * frame_ms as f64 + 1.5 * last_step.max(0.07);
                     prop_assert!((shown - before).abs() <= max, "{before} to {shown}");

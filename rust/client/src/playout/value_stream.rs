@@ -1,13 +1,13 @@
-//! The values that another player streams of one property.
+//! The playout stream of one property that another player sends.
 
 use synced_protocol::{time::Micros, value::Value};
 
 use super::{meaning::Meaning, value_buffer::ValueBuffer, value_smoother::ValueSmoother};
 
-/// How many values are buffered: half a second at 120 frames a second.
+/// The number of buffered values, which is half a second at 120 frames per second.
 const CAPACITY: usize = 64;
 
-/// Buffers a property's values, and shows each at its time.
+/// Buffers a property's values and plays each value at its timestamp.
 #[derive(Debug, Clone)]
 pub struct ValueStream {
     buffer: ValueBuffer,
@@ -17,7 +17,7 @@ pub struct ValueStream {
 }
 
 impl ValueStream {
-    /// An empty stream for values with this meaning.
+    /// Creates an empty stream for values with this meaning.
     #[must_use]
     pub fn new(meaning: Meaning) -> Self {
         Self {
@@ -33,7 +33,8 @@ impl ValueStream {
         self.is_playing = true;
     }
 
-    /// What to show at a session time, which must not decrease; `None` once all has been shown.
+    /// Returns the value to show at a session time, which must not decrease. Returns `None` once
+    /// all values have been played.
     pub fn play(&mut self, shown_at: Micros) -> Option<Value> {
         if !self.is_playing {
             return None;
@@ -50,7 +51,7 @@ impl ValueStream {
         &mut self.buffer
     }
 
-    /// Forgets all values. Returns the newest, unless all has been shown.
+    /// Clears the stream. Returns the newest value unless it has already been played.
     pub fn end(&mut self) -> Option<Value> {
         let newest = self.buffer.newest().filter(|_| self.is_playing);
         let newest = newest.map(|(_, value)| value.clone());

@@ -5,26 +5,29 @@ use synced_protocol::{input::InputFrame, time::Micros};
 
 use super::{curve::Curve, least_squares::LeastSquares, rotation};
 
-/// The interval at which a curve is resampled, as samples usually have it.
+/// The interval at which a curve is resampled, which matches the usual sample interval.
 const STEP: Micros = Micros::from_millis(1);
 
 /// An estimated velocity.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub struct FittedVelocity {
-    /// Metres per second.
+    /// The linear velocity in meters per second.
     pub linear: Vec3,
-    /// Radians per second: an axis times a rate.
+    /// The angular velocity in radians per second, as the rotation axis scaled by the rate.
     pub angular: Vec3,
 }
 
-/// The velocity at the newest sample: the derivative there of a cubic that is fitted to the poses of the last `window` by weighted least
-/// squares. The oldest sample is first. `None` without samples.
+/// Estimates the velocity at the newest sample, by fitting a cubic to the poses in the last
+/// `window` with weighted least squares. `frames` is ordered oldest first. Returns `None` if there
+/// are no samples.
 ///
-/// Each sample is weighted by the time that it covers. Between samples that are far apart the interpolated curve is used, and with it their
-/// measured velocities, which do not count otherwise unless there is only one sample. The cubic term counts only as far as it exceeds the
-/// noise, and with few samples the polynomial has a lower degree. Samples before a jump are ignored.
+/// Each sample is weighted by the time that it covers. Large gaps are filled from the interpolated
+/// curve. Measured velocities only affect the result through that curve, or when there is a single
+/// sample. The cubic term is used only to the extent that it exceeds the noise, and the degree is
+/// lower when there are few samples. Samples before a jump are ignored.
 ///
-/// For a throw at 5 m/s, with noise of 0.3 mm at 1 kHz and a window of 50 ms, the error is below 2 % in 99 of 100 cases.
+/// For a throw at 5 m/s, with noise of 0.3 mm at 1 kHz and a window of 50 ms, the error is below 2%
+/// in 99 of 100 cases.
 #[must_use]
 pub fn fit_velocity<'a, I>(frames: I, window: Micros) -> Option<FittedVelocity>
 where
@@ -72,8 +75,8 @@ fn age_of(frame: &InputFrame, newest: &InputFrame) -> f64 {
     newest.sampled_at.since(frame.sampled_at).as_secs_f64()
 }
 
-/// Resamples the interpolated curve between samples that are far apart, since senders leave out samples that can be interpolated. The
-/// newest comes first.
+/// Fills large gaps by resampling the interpolated curve, because senders omit samples that can be
+/// interpolated. Yields the newest sample first.
 #[derive(Clone)]
 struct SamplePoints<I> {
     samples: I,

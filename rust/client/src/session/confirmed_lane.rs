@@ -49,7 +49,7 @@ impl Session {
         }
     }
 
-    /// After a reconnection the leader repeats rejections that may have been received before.
+    /// After a reconnection, the server resends rejections that may already have been received.
     pub(super) fn handle_rejected(&mut self, wire_seq: ClientSeq, reason: Rejection) {
         match self.proposals.resolve(wire_seq) {
             Ok(Some(pending)) if pending.is_told_rejected => {}
@@ -85,7 +85,8 @@ impl Session {
         }
     }
 
-    /// Applies a commit to the replica and emits its events; `false` if the replica diverged.
+    /// Applies a commit to the replica and emits its events. Returns `false` if the replica has
+    /// diverged.
     fn apply(&mut self, commit: Commit, own: Option<ClientSeq>) -> bool {
         let end = CommitEnd {
             log_index: commit.log_index,
@@ -109,7 +110,7 @@ impl Session {
 
     fn after_commit(&mut self, end: &CommitEnd) {
         self.meter.counters.commits += 1;
-        // Commits that were missed while disconnected would count as slow.
+        // Commits that were missed while disconnected would distort the latency statistics.
         let ordered_at = end.hlc.physical();
         if let Some(clock) = self.clock.as_ref().filter(|_| ordered_at >= self.up_since) {
             let received_at = clock.session_time(end.received_at);
@@ -157,14 +158,15 @@ impl Session {
             .is_some_and(|node| world.may_stream(player, node))
     }
 
-    /// Reports proposals that were decided while disconnected, and whose outcome the leader does not repeat.
+    /// Reports proposals that were decided while disconnected and whose outcome the server does not
+    /// resend.
     pub(super) fn report_unknown_outcomes(&mut self, last_wire_seq: ClientSeq) {
         while let Some(pending) = self.proposals.pop_decided(last_wire_seq) {
             self.emit(SessionEvent::OutcomeUnknown { seq: pending.seq });
         }
     }
 
-    /// The wire's number of this player's own proposal.
+    /// Returns the wire sequence number if this player proposed the change.
     fn own_seq(&self, change: &Change) -> Option<ClientSeq> {
         match change {
             Change::Transaction { player, seq, .. } if Some(*player) == self.player() => Some(*seq),

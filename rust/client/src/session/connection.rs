@@ -15,7 +15,7 @@ use crate::{
     event::{EndReason, SessionEvent},
 };
 
-/// Beyond any log, so that the leader sends a whole snapshot.
+/// A cursor beyond any log, which makes the server send a full snapshot.
 const NO_CURSOR: LogIndex = LogIndex(u64::MAX);
 
 impl Session {
@@ -53,7 +53,7 @@ impl Session {
         self.send_frame(connection, frame);
     }
 
-    /// A connection was closed or could not be established.
+    /// Handles a connection that was closed or could not be established.
     pub(super) fn closed(&mut self, connection: ConnectionId, reason: CloseReason) {
         self.connection_failed(connection);
         self.connections.remove(connection);
@@ -71,13 +71,14 @@ impl Session {
         self.drop_connection(CloseCode::HandshakeTimeout);
     }
 
-    /// The server violated the protocol. The replica may be wrong now.
+    /// Handles a protocol violation by the server, after which the replica cannot be trusted.
     pub(super) fn protocol_error(&mut self) {
         self.is_replica_invalid = true;
         self.drop_connection(CloseCode::Malformed);
     }
 
-    /// Ends the session, and tells the server not to wait for a reconnection. Nothing is sent over a connection that is not up.
+    /// Ends the session, and notifies the server so that it does not wait for a reconnection.
+    /// Nothing is sent if the connection is not established.
     pub(super) fn give_up(&mut self, code: CloseCode, reason: EndReason) {
         if let Some(connection) = self.connection()
             && !matches!(self.phase, Phase::Connecting { .. })
@@ -89,14 +90,15 @@ impl Session {
 
     pub(super) fn refused(&mut self, refusal: Refusal) {
         let reason = match refusal {
-            // Who is in the session still needs no token.
+            // A player who is still in the session needs no token, so this player must have been
+            // removed.
             Refusal::Token(_) if self.has_joined() => EndReason::Expired,
             refusal => EndReason::Refused(refusal),
         };
         self.close_and_end(CloseCode::Done, reason);
     }
 
-    /// Sends pending proposals before it leaves.
+    /// Sends pending proposals, then leaves the session.
     pub(super) fn leave(&mut self) {
         if let Phase::Up { connection } = self.phase {
             self.send_proposals(connection);
@@ -177,7 +179,7 @@ impl Session {
         }
     }
 
-    /// The connection is lost, or the attempt has failed.
+    /// Handles a lost connection or a failed attempt.
     pub(super) fn lost(&mut self, reason: CloseReason) {
         if let Some((server, _)) = self.reported_server.filter(|_| self.is_served()) {
             self.cluster.lost(server);
@@ -200,7 +202,8 @@ impl Session {
         }
     }
 
-    /// Schedules the next attempt and reports it to the game; `None` if the retry policy allows none.
+    /// Schedules the next attempt and reports it to the game. Returns `None` if the retry policy
+    /// allows no more attempts.
     pub(super) fn schedule_attempt(&mut self, reason: &CloseReason) -> Option<NextAttempt> {
         let policy = self.config.retry;
         let allowed = if self.has_joined() {
@@ -238,8 +241,8 @@ impl Session {
     }
 }
 
-/// Whether another attempt could succeed. Refusals and orderly closes are final, an untrusted server stays untrusted,
-/// and a superseded client would supersede the other one in turn.
+/// Whether another attempt could succeed. Refusals and orderly closes are final, an untrusted
+/// server stays untrusted, and a superseded client would only displace its replacement.
 fn is_retryable(reason: &CloseReason) -> bool {
     !matches!(
         reason,

@@ -1,4 +1,4 @@
-//! Server discovery: tries the known servers until one of them serves this player.
+//! Server discovery: tries the known servers until a server accepts this player.
 
 use synced_protocol::{
     id::ServerId,
@@ -14,14 +14,14 @@ use crate::{
     limits::{FAILOVER_GRACE, NAMED_SERVER_TIMEOUT, SUSPICION_MIN},
 };
 
-/// The error when servers were found, but none of them can serve.
-const NOBODY_SERVES: &str = "no server of the session serves at the moment";
+/// The error for when servers are reachable but none of them accepts players.
+const NOBODY_SERVES: &str = "no server in the cluster is accepting players";
 
 /// A way to reach a server.
 enum Route {
-    /// Over a connection that is up or being established.
+    /// An existing connection that is up or being established.
     Existing(ConnectionId),
-    /// Over a new connection.
+    /// A new connection.
     New(Option<ServerId>, Target),
 }
 
@@ -47,7 +47,8 @@ impl Session {
         }
     }
 
-    /// The server that is asked now was named by another one: it serves, unless it cannot be reached from here.
+    /// Shortens the timeout for a server that another server recommended. It should accept the
+    /// player, unless it is unreachable from this client.
     fn expect_soon(&mut self) {
         let latest = self.now + NAMED_SERVER_TIMEOUT;
         let connection = self.connection();
@@ -72,8 +73,8 @@ impl Session {
         }
     }
 
-    /// How long the server that is asked has to answer. While a player's game goes on, that is short at first, since the next server may
-    /// answer at once.
+    /// Returns the response timeout for the server being tried. During a game the timeout starts
+    /// short, because the next server may respond immediately.
     pub(super) fn answer_timeout(&mut self) -> Micros {
         let timeout = self.config.handshake_timeout;
         if !self.has_joined() || !self.cluster.has_several_servers() {
@@ -83,7 +84,7 @@ impl Session {
         timeout.min(self.discovery.answer_timeout() + round_trip + round_trip)
     }
 
-    /// The round trip to the current server, or the last one; zero if it is unknown.
+    /// Returns the round-trip time to the current or most recent server, or zero if it is unknown.
     fn round_trip(&mut self) -> Micros {
         let clock = self.clock.as_mut();
         let round_trip = clock.and_then(|clock| clock.ping_now(self.now));
@@ -105,12 +106,13 @@ impl Session {
         update
     }
 
-    /// The current server, or the one that was asked, does not serve this player.
+    /// Handles a redirect from the current server or from the server being tried.
     pub(super) fn redirected(&mut self, connection: ConnectionId, message: &Leader) {
         let update = self.learn_leader(connection, message);
         let sends_away = message.go_to.is_some();
         if message.serves && !sends_away && matches!(self.phase, Phase::HelloSent { .. }) {
-            // It said so before it received the hello, whose answer follows.
+            // The server sent this status before it received the hello. The response to the hello
+            // will follow.
             return;
         }
         self.meter.counters.redirects += 1;
@@ -120,7 +122,7 @@ impl Session {
         }
         self.discovery.prefer(message.go_to);
         let reason = CloseReason::Unreachable(NOBODY_SERVES.to_owned());
-        // Who sends it away serves it if the other server does not answer.
+        // The redirecting server will accept the player if the other server does not respond.
         if sends_away || update == LeaderUpdate::Changed {
             self.discovery.start_over();
         }
@@ -132,7 +134,8 @@ impl Session {
         }
     }
 
-    /// Another server may serve, while this session looks for one: tries the best route again, unless it is being tried.
+    /// Retries the best route after learning that another server may be available, unless that
+    /// route is already being tried.
     pub(super) fn follow(&mut self) {
         if let Some(connection) = self.connection() {
             let current = self.connections.get(connection);
@@ -151,7 +154,8 @@ impl Session {
         self.restart_discovery(self.discovery.backoff_after_redirect());
     }
 
-    /// Another server says that this session's has failed, or leads no more: it must answer soon.
+    /// Starts a short response timeout, because another server reports that the current server has
+    /// failed or lost leadership.
     pub(super) fn suspect_server(&mut self) {
         if self.suspected_until.is_none() {
             let round_trip = self.round_trip();
@@ -159,7 +163,7 @@ impl Session {
         }
     }
 
-    /// The server that this session uses, or asks, has sent something.
+    /// Records a message from the current server or from the server being tried.
     pub(super) fn server_heard(&mut self) {
         self.suspected_until = None;
         if self.is_served() {
@@ -167,7 +171,7 @@ impl Session {
         }
     }
 
-    /// The server has not answered: the session continues at another.
+    /// Abandons an unresponsive server and continues the session on another server.
     pub(super) fn abandon_server(&mut self) {
         self.suspected_until = None;
         if self.is_served()
@@ -179,7 +183,7 @@ impl Session {
         }
     }
 
-    /// The connection is lost or the attempt has failed, and there are other servers.
+    /// Handles a lost connection or a failed attempt when other servers are available.
     pub(super) fn continue_discovery(&mut self, reason: CloseReason) {
         let wait = self.discovery.failed(self.now, reason.clone());
         let search = self.discovery.search();
@@ -210,7 +214,7 @@ impl Session {
         }
     }
 
-    /// Whether some route was not tried yet. The next attempt then need not wait for long.
+    /// Whether an untried route remains, in which case the next attempt needs only a short delay.
     fn has_untried_route(&self) -> bool {
         let routes = self.routes();
         let mut servers = routes.iter().map(|route| self.server_at(route));
@@ -225,8 +229,9 @@ impl Session {
         Some(unreported.started_at + self.report_loss_after()?)
     }
 
-    /// First connected servers that serve, then the leader, then connected servers that may know more, then the other servers of the
-    /// cluster, then the configured addresses.
+    /// Returns the routes in order of preference: connected servers that accept players, the
+    /// leader, other connected servers, the remaining servers of the cluster, and finally the
+    /// configured addresses.
     fn routes(&self) -> Vec<Route> {
         let leader = self.cluster.leader();
         let connected = self.connections.iter();
@@ -286,8 +291,8 @@ impl Session {
         self.phase = Phase::Waiting { until };
     }
 
-    /// How long a session may be without a server before that is reported. Before the first join it is the handshake timeout, and without
-    /// limit while the snapshot arrives.
+    /// Returns how long the session may be without a server before the loss is reported. Before the
+    /// first join this is the handshake timeout. There is no limit while the snapshot is arriving.
     fn report_loss_after(&self) -> Option<Micros> {
         match self.phase {
             _ if self.has_joined() => Some(FAILOVER_GRACE),

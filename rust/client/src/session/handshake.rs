@@ -67,8 +67,9 @@ impl Session {
         }
     }
 
-    /// A `Leader` message looked like the answer to the first hello, so there was a second one, and now both are welcomed. The stream
-    /// starts again at the cursor of the second hello, though the replica has advanced since.
+    /// Handles a second welcome. This happens when an unprompted `Leader` message was mistaken for
+    /// the response to the first hello, so a second hello was sent. The stream restarts at the
+    /// second hello's cursor, although the replica has advanced since then.
     fn welcomed_again(&mut self, connection: ConnectionId, welcome: Welcome) {
         self.replayed_until = self.log_index();
         let reason = CloseReason::ByUs(CloseCode::Done);
@@ -87,7 +88,7 @@ impl Session {
             self.give_up(CloseCode::Done, EndReason::Expired);
             return;
         }
-        // What was shown as confirmed is not reverted while another server may have it.
+        // Do not revert confirmed state while another server may still have it.
         if self.cluster.has_several_servers() && welcome.log_index < self.log_index() {
             self.decline(connection);
             return;
@@ -120,7 +121,8 @@ impl Session {
         }
     }
 
-    /// Rejects a server that follows a leader whose term is over, or that lacks commits which this player has received.
+    /// Rejects a server that reports an outdated term, or that lacks commits which this client has
+    /// already received.
     fn decline(&mut self, connection: ConnectionId) {
         self.connection_failed(connection);
         self.close(connection, CloseCode::Done);
@@ -252,7 +254,7 @@ impl Session {
     }
 }
 
-/// Whether the server runs in a player's game.
+/// Whether a player hosts the server.
 fn is_hosted(world: &World) -> bool {
     world.players().any(|(_, player)| player.hosts())
 }

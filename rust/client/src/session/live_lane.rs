@@ -41,7 +41,7 @@ impl Session {
         }
     }
 
-    /// A malformed datagram is counted and dropped; the next one makes up for it.
+    /// Malformed datagrams are counted and dropped. The next datagram replaces the lost data.
     pub(super) fn handle_datagram(&mut self, bytes: &Bytes) {
         if !matches!(self.phase, Phase::Joining(_) | Phase::Up { .. }) {
             return;
@@ -197,8 +197,8 @@ impl Session {
     }
 }
 
-/// Queues a live event, unless the game is so far behind that later ones replace it. A playout delay is always queued, since it is not
-/// repeated.
+/// Queues a live event, or drops it if the game is too far behind. Playout delay events are always
+/// queued, because they are not repeated.
 fn emit_live_event(events: &mut EventQueue, unread: &mut u64, event: SessionEvent) {
     let is_delay = matches!(event, SessionEvent::PlayoutDelay { .. });
     if is_delay || events.takes_live() {

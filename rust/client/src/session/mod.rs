@@ -2,14 +2,19 @@
 //!
 //! ```text
 //! Waiting -> Connecting -> HelloSent -> Joining -> Up
-//!    ^            |           |           |        |       the welcome resumes a session: HelloSent -> Up
-//!    +------------+-----------+-----------+--------+       the connection is lost, or the server serves no more: back to Waiting
+//!    ^            |           |           |        |
+//!    +------------+-----------+-----------+--------+
 //!                             |           |        |
-//!                             +-----------+--------+-> Ended   refused, expired, left, or no more attempts
+//!                             +-----------+--------+-> Ended
 //! ```
 //!
-//! In a cluster every server serves players. There are also hot standby connections to other servers, which tell when this one may have
-//! failed. If it does not answer then, the session continues at another.
+//! A resumed session goes directly from `HelloSent` to `Up`. The session returns to `Waiting` when
+//! the connection is lost or the server stops accepting players. It ends when it is refused or has
+//! expired, when the player leaves, or when no attempts remain.
+//!
+//! In a cluster, every server accepts players. The client also keeps hot standby connections to
+//! other servers, which report when the current server may have failed. If it then does not
+//! respond, the session continues on another server.
 
 mod confirmed_lane;
 mod connection;
@@ -54,7 +59,8 @@ use crate::{
 /// The interval between two [`SessionEvent::Stats`].
 pub const STATS_INTERVAL: Micros = Micros::from_secs(1);
 
-/// The client's logic for one player. Drive it as [`Logic`] describes, pass it the game's commands, and its events to the game.
+/// The client logic for one player. Drive it as described in [`Logic`], pass it the game's
+/// commands, and forward its events to the game.
 #[derive(Debug)]
 pub struct Session {
     config: SessionConfig,
@@ -64,22 +70,23 @@ pub struct Session {
     identity: Option<Identity>,
     /// The world as it was sent to the game.
     replica: Option<World>,
-    /// The replica may be wrong: the next connection requests a whole snapshot.
+    /// Whether the replica cannot be trusted, so that the next connection must request a full
+    /// snapshot.
     is_replica_invalid: bool,
     backoff: Backoff,
     connections: Connections,
     cluster: ClusterView,
     discovery: ServerDiscovery,
     standby_backoff: StandbyBackoff,
-    /// Commits up to here may be repeated, and are ignored.
+    /// Commits up to this index may be received again, and are ignored.
     replayed_until: LogIndex,
     reported_server: Option<(ServerId, Term)>,
     clock: Option<ClockSync>,
     /// Session time when the current connection was welcomed.
     up_since: Micros,
-    /// When the server was last heard that serves this player, or the last one that did.
+    /// The time of the last message from the current or most recent server.
     heard_at: Micros,
-    /// While this session's server is said to have failed: when it must have answered.
+    /// The response deadline, while the current server is suspected to have failed.
     suspected_until: Option<Micros>,
     proposals: Proposals,
     /// The game's rules, if their decisions are predicted.
@@ -99,7 +106,7 @@ pub struct Session {
 
 #[derive(Debug)]
 enum Phase {
-    /// Until the next attempt.
+    /// Waiting for the next attempt.
     Waiting { until: Micros },
     /// The connection is being established.
     Connecting { connection: ConnectionId },
@@ -112,7 +119,7 @@ enum Phase {
     Joining(Box<Joining>),
     /// The world is complete, and commits follow.
     Up { connection: ConnectionId },
-    /// For good.
+    /// The session has ended permanently.
     Ended,
 }
 
@@ -142,13 +149,13 @@ struct Identity {
     /// A server that has restarted without its state may assign the same id to another player.
     incarnation: u64,
     token: ResumeToken,
-    /// Whether the game was told of the join.
+    /// Whether the join has been reported to the game.
     joined: bool,
 }
 
 impl Session {
-    /// A session that connects as soon as it is driven. The key must be random and unique to this session; the seed is for the backoff's
-    /// jitter.
+    /// Creates a session that connects as soon as it is driven. `key` must be random and unique to
+    /// this session. `seed` seeds the backoff jitter.
     #[must_use]
     pub fn new(config: SessionConfig, key: JoinKey, seed: u64) -> Self {
         Self {
@@ -187,7 +194,8 @@ impl Session {
         }
     }
 
-    /// Handles a command of the game at local time `now`. Its output follows after the next [`Logic::handle`].
+    /// Handles a command from the game at local time `now`. Any output becomes available after the
+    /// next [`Logic::handle`].
     pub fn command(&mut self, now: Micros, command: SessionCommand) {
         self.now = self.now.max(now);
         if self.is_finished() {
@@ -206,7 +214,7 @@ impl Session {
             SessionCommand::AttachTracker { node, feed } => self.attach(node, feed),
             SessionCommand::DetachTracker { node } => self.upstream.detach(node),
             SessionCommand::Interest { node, wanted } => self.interests.set(node, wanted),
-            // Proposals go first: relaying live data would delay the leader.
+            // Send proposals first, because relaying live data would delay them on the server.
             SessionCommand::EndFrame if self.proposals.has_unsent() => {}
             SessionCommand::EndFrame => self.upstream.end_frame(self.now),
             SessionCommand::Leave => self.leave(),
@@ -218,13 +226,14 @@ impl Session {
         self.events.pop_front()
     }
 
-    /// How many events are queued for the game.
+    /// The number of events queued for the game.
     #[must_use]
     pub fn queued_events(&self) -> usize {
         self.events.len()
     }
 
-    /// The replica of the world. The game's scene equals it once the game has applied all queued events.
+    /// The replica of the world. The game's scene equals it once the game has applied all queued
+    /// events.
     #[must_use]
     pub const fn world(&self) -> Option<&World> {
         self.replica.as_ref()
@@ -254,7 +263,7 @@ impl Session {
         self.emit(SessionEvent::Stats(Box::new(stats)));
     }
 
-    /// Does everything that is due.
+    /// Runs all work that is due.
     fn tick(&mut self) {
         if self.events.has_overflowed() {
             self.give_up(

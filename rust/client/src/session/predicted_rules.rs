@@ -8,12 +8,12 @@ use synced_protocol::{
 };
 use synced_world::World;
 
-/// The rules that the server has, too.
+/// A local copy of the rules that the server runs.
 pub trait PredictedRules: fmt::Debug + Send {
-    /// Decides on a transaction of this player, and may change values in it.
+    /// Predicts the decision on one of this player's transactions, and may change its values.
     ///
     /// # Errors
-    /// Why the server will reject it.
+    /// Returns the [`Rejection`] that the server is expected to send.
     fn decide(
         &mut self,
         world: &World,

@@ -1,7 +1,7 @@
-//! Client-side prediction of what the game's rules decide on this player's writes.
+//! Client-side prediction of how the game's rules will decide this player's writes.
 //!
-//! The server decides, and a proposal is sent whatever is predicted. Where the prediction was wrong, the confirmed value is shown when it
-//! arrives, as after another player's write.
+//! The server is authoritative, so proposals are sent regardless of the prediction. If a prediction
+//! is wrong, the confirmed value is shown when it arrives, as it is for another player's write.
 
 use synced_protocol::{
     id::ClientSeq,
@@ -11,7 +11,7 @@ use synced_protocol::{
 use super::{Session, predicted_rules::PredictedRules};
 use crate::event::SessionEvent;
 
-/// What will become of a proposal, if not just what was proposed.
+/// The predicted outcome of a proposal that will not be confirmed unchanged.
 #[derive(Debug)]
 pub(super) enum Prediction {
     Rejected(Rejection),
@@ -19,12 +19,13 @@ pub(super) enum Prediction {
 }
 
 impl Session {
-    /// Predicts by these rules from now on.
+    /// Sets the rules used for prediction.
     pub fn predict_by(&mut self, rules: Box<dyn PredictedRules>) {
         self.rules = Some(rules);
     }
 
-    /// Predicts what becomes of a write, unless others of this player are undecided: they would change the answer.
+    /// Predicts the outcome of a write. Makes no prediction while other proposals of this player
+    /// are undecided, because they could change the outcome.
     pub(super) fn predict(&mut self, transaction: &Transaction) -> Option<Prediction> {
         let player = self.player()?;
         let (rules, world) = (self.rules.as_mut()?, self.replica.as_ref()?);
@@ -39,7 +40,7 @@ impl Session {
         }
     }
 
-    /// Tells the game of the values that the server will confirm instead of the proposed ones.
+    /// Reports the values that the server is expected to confirm in place of the proposed values.
     pub(super) fn emit_predicted(&mut self, seq: ClientSeq, decided: Transaction) {
         for step in decided.steps {
             let Mutation::SetProperties { node, properties } = step else {

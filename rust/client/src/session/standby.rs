@@ -1,4 +1,5 @@
-//! Hot standby connections to other servers: they tell when this session's server may have failed, and are already up to take over.
+//! Hot standby connections to other servers. They report when the current server may have failed,
+//! and allow a failover without a new handshake.
 
 use bytes::Bytes;
 use synced_protocol::{
@@ -18,7 +19,8 @@ use crate::{
 };
 
 impl Session {
-    /// Closes connections that have timed out or are not needed, and opens missing standby connections.
+    /// Closes connections that have timed out or are not needed, and opens missing standby
+    /// connections.
     pub(super) fn maintain_connections(&mut self) {
         while let Some(connection) = self.connections.expired(self.now) {
             self.connection_failed(connection);
@@ -32,7 +34,7 @@ impl Session {
         }
     }
 
-    /// When to retry the next failed server.
+    /// Returns the time at which to retry the next failed server.
     pub(super) fn standby_deadline(&self) -> Option<Micros> {
         let has_room = self.standby_connections().count() < self.standby_max();
         let unconnected_servers = self.unconnected_servers().filter(|_| has_room);
@@ -42,7 +44,7 @@ impl Session {
     }
 
     pub(super) fn open(&mut self, server: Option<ServerId>, to: Target) -> ConnectionId {
-        // With a single server the driver's own timeout applies.
+        // For a standalone server, the driver's own timeout applies.
         let deadline = self.now + self.config.handshake_timeout;
         let deadline = self.cluster.has_several_servers().then_some(deadline);
         let connection = self.connections.open(server, deadline);
@@ -50,14 +52,15 @@ impl Session {
         connection
     }
 
-    /// Asks a standby server to announce every change.
+    /// Subscribes to cluster status changes on a standby connection.
     pub(super) fn send_watch(&mut self, connection: ConnectionId) {
         if let Ok(frame) = self.connections.encode(connection, &ClientMessage::Watch) {
             self.send_frame(connection, frame);
         }
     }
 
-    /// The server at the other end is known now. Of two connections to one server one is closed.
+    /// Records which server a connection leads to. If there are now two connections to that server,
+    /// one is closed.
     pub(super) fn identify(&mut self, connection: ConnectionId, server: ServerId) {
         let is_in_cluster = self.cluster.has(server);
         let before = self
@@ -113,7 +116,8 @@ impl Session {
         }
     }
 
-    /// Whether this session's server may have failed: it led and no longer does, or another server cannot reach it.
+    /// Checks whether the current server may have failed, because it lost leadership or another
+    /// server cannot reach it.
     fn check_server(&mut self, led_before: Option<ServerId>, message: &Leader) {
         let own = self
             .connection()
@@ -173,7 +177,8 @@ impl Session {
         }
     }
 
-    /// An earlier hello was welcomed first: that connection is used, and the one that was waited for is closed.
+    /// Handles a welcome for an earlier hello. That connection is used, and the connection being
+    /// tried is closed.
     fn welcomed_by_earlier_hello(&mut self, connection: ConnectionId, welcome: Welcome) {
         if self.is_served() {
             self.close(connection, CloseCode::Done);
@@ -190,7 +195,8 @@ impl Session {
         self.welcomed(connection, welcome);
     }
 
-    /// During server discovery more connections are kept, since those servers may soon serve.
+    /// Returns a connection that can be closed. More connections are kept during server discovery,
+    /// because those servers may soon accept players.
     fn unneeded(&self) -> Option<ConnectionId> {
         if self.is_served() {
             self.removed_from_cluster()
@@ -207,7 +213,8 @@ impl Session {
             .find(|connection| self.server_of(*connection).is_some_and(is_stray))
     }
 
-    /// If there are too many connections, that to the server which is least likely to lead.
+    /// If there are too many connections, returns the connection to the server that is least likely
+    /// to become leader.
     fn least_likely_to_lead(&self, asked: usize) -> Option<ConnectionId> {
         if self.standby_connections().count() <= self.standby_max() + asked {
             return None;
@@ -228,7 +235,7 @@ impl Session {
         Some((server, self.cluster.address(server)?.to_owned()))
     }
 
-    /// Servers without a connection that did not fail lately.
+    /// Returns the unconnected servers that have not failed recently.
     pub(super) fn reachable_servers(&self) -> impl Iterator<Item = ServerId> {
         self.unconnected_servers()
             .filter(|server| self.standby_backoff.until(*server) <= self.now)

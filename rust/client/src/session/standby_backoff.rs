@@ -1,4 +1,4 @@
-//! Backoff for failed standby connections, for each server.
+//! Per-server backoff for failed standby connections.
 
 use std::collections::BTreeMap;
 

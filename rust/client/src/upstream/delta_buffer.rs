@@ -1,4 +1,5 @@
-//! The newest value of each live property that this player owns, and which of them to send.
+//! Buffers the newest value of each live property that this player owns, and schedules the values
+//! for sending.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -16,20 +17,20 @@ type Key = (NodeId, PropertyId);
 
 /// The typical size of a block with a value, to estimate when a datagram is full.
 const USUAL_BLOCK_BYTES: usize = 1 + 3 + 12;
-/// Values are due after half of the refresh interval, and this many checks are made in each: so none is refreshed later than the whole
-/// interval.
+/// The number of checks per refresh interval. Values are due after half the interval, so every
+/// value is refreshed within the full interval.
 const REFRESH_CHECKS: u64 = 4;
-/// The default, until the leader sets it.
+/// The default refresh interval, used until the server sets it.
 const REFRESH_INTERVAL: Micros = Micros::from_secs(1);
 
-/// The minimum, whatever the leader sets.
+/// The lower limit on the refresh interval that the server sets.
 const REFRESH_INTERVAL_MIN: Micros = Micros::from_millis(100);
 
 /// Live values by property, and the order in which to send them.
 #[derive(Debug)]
 pub(super) struct DeltaBuffer {
     values: BTreeMap<Key, BufferedValue>,
-    /// Each changed property once, the earliest change first.
+    /// The changed properties, without duplicates, earliest change first.
     changed: VecDeque<Key>,
     refresh_interval: Micros,
     refresh_at: Micros,
@@ -38,9 +39,9 @@ pub(super) struct DeltaBuffer {
 #[derive(Debug)]
 struct BufferedValue {
     value: Value,
-    /// When the owner set it, in session time.
+    /// The time at which the owner set the value, in session time.
     stamp: Micros,
-    /// When it changed, in local time, if it was not sent since.
+    /// The local time of the change, if it has not been sent yet.
     changed_at: Option<Micros>,
     sent_at: Micros,
 }
@@ -57,7 +58,7 @@ impl Default for DeltaBuffer {
 }
 
 impl DeltaBuffer {
-    /// `false` if the value is too large, or if there are too many.
+    /// Sets a value. Returns `false` if it is too large or there are too many values.
     pub(super) fn set(&mut self, now: Micros, key: Key, stamp: Micros, value: Value) -> bool {
         if validation::check_value(&value).is_err() {
             return false;
@@ -118,7 +119,7 @@ impl DeltaBuffer {
         self.refresh_interval = interval.max(REFRESH_INTERVAL_MIN);
     }
 
-    /// Schedules values for sending whose last sending is too long ago.
+    /// Schedules the values that are due for a refresh.
     pub(super) fn refresh(&mut self, now: Micros) {
         if now < self.refresh_at {
             return;
@@ -132,12 +133,12 @@ impl DeltaBuffer {
         self.refresh_at = now + Micros(self.refresh_interval.0 / REFRESH_CHECKS);
     }
 
-    /// When to call [`Self::refresh`] next.
+    /// Returns the time of the next [`Self::refresh`].
     pub(super) fn refresh_at(&self) -> Option<Micros> {
         (!self.values.is_empty()).then_some(self.refresh_at)
     }
 
-    /// When the oldest unsent change was made.
+    /// The time of the oldest unsent change.
     pub(super) fn oldest_change(&self) -> Option<Micros> {
         self.values.get(self.changed.front()?)?.changed_at
     }
@@ -151,7 +152,8 @@ impl DeltaBuffer {
         self.changed.len() * USUAL_BLOCK_BYTES
     }
 
-    /// Writes the property that changed first. A value that fits into no datagram is dropped.
+    /// Writes the property that changed first. A value that is too large for any datagram is
+    /// dropped.
     pub(super) fn write(
         &mut self,
         now: Micros,
@@ -246,7 +248,7 @@ mod tests {
                     let node = block.node.resolve(PlayerId::SERVER, |_| None);
                     ((node.unwrap(), property), value)
                 }
-                _ => panic!("nothing but values was written"),
+                _ => panic!("expected only value blocks"),
             }
         });
         blocks.collect()
@@ -349,6 +351,6 @@ mod tests {
         let mut set = |node| deltas.set(NOW, (NodeId(node), PropertyId(0)), NOW, Value::Nil);
         assert!((0..LIVE_VALUES_MAX as u64).all(&mut set));
         assert!(!set(LIVE_VALUES_MAX as u64));
-        assert!(set(0), "an existing one can change");
+        assert!(set(0), "an existing value can still change");
     }
 }

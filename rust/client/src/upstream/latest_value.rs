@@ -1,4 +1,4 @@
-//! Sends a value of which only the newest counts, with a minimum and a maximum interval.
+//! Sends only the newest value from a source, with a minimum and a maximum interval.
 
 use rtrb::Consumer;
 use synced_protocol::time::Micros;
@@ -8,7 +8,7 @@ use synced_protocol::time::Micros;
 pub(super) struct LatestValue<T> {
     source: Consumer<T>,
     current: Option<Stamped<T>>,
-    /// From when on it may be sent, in local time.
+    /// The local time from which the value may be sent.
     waiting_since: Option<Micros>,
     sent_at: Option<Micros>,
     interval: SendInterval,
@@ -17,7 +17,7 @@ pub(super) struct LatestValue<T> {
 /// How often a value is sent.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct SendInterval {
-    /// The minimum time between two sendings.
+    /// The minimum time between two sends.
     pub(super) min: Micros,
     /// An unchanged value is sent again after this time.
     pub(super) repeat: Option<Micros>,
@@ -46,7 +46,8 @@ impl<T> LatestValue<T> {
         self.source = source;
     }
 
-    /// Reads the newest value of the source. `take` returns `None` for a value that is not worth sending.
+    /// Reads the newest value of the source. `take` returns `None` for a value that is not worth
+    /// sending.
     pub(super) fn read(&mut self, now: Micros, take: impl Fn(T, Option<&T>) -> Option<Stamped<T>>) {
         let mut newest = None;
         while let Ok(value) = self.source.pop() {
@@ -67,7 +68,7 @@ impl<T> LatestValue<T> {
         }
     }
 
-    /// Since when it has been waiting, if it may be sent now.
+    /// Returns the time since which the value has been waiting, if it may be sent now.
     pub(super) fn oldest(&self, now: Micros) -> Option<Micros> {
         self.waiting_since.filter(|since| *since <= now)
     }
@@ -81,7 +82,7 @@ impl<T> LatestValue<T> {
         self.sent_at = Some(now);
     }
 
-    /// Sends the value again: receivers may not have it.
+    /// Schedules the value to be resent, because receivers may not have it.
     pub(super) fn resend(&mut self, now: Micros) {
         self.waiting_since = self.current.as_ref().map(|_| now);
         self.sent_at = None;
@@ -154,7 +155,7 @@ mod tests {
         assert_eq!(sent, [(0, 2), (33, 4), (200, 5), (450, 5)]);
     }
 
-    /// What is sent when 1 was sent, 2 is in the source, and then `happens` runs.
+    /// Sends 1, puts 2 in the source and runs `happens`. Returns the values sent afterward.
     fn sent_after(happens: impl FnOnce(&mut LatestValue<u64>)) -> Vec<(u64, u64)> {
         let (mut producer, mut latest) = latest();
         let take = |value, _: Option<&u64>| {

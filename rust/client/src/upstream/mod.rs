@@ -1,9 +1,10 @@
-//! Sends this player's live data, property changes and tracker samples, and decides the send rate.
+//! Sends this player's live property values and tracker samples, and controls the send rate.
 //!
-//! They are collected and sent together when the oldest has waited for
-//! [`send_interval`](crate::config::LiveConfig::send_interval), or when a datagram is full. Without trackers, changes are sent
-//! at the end of the frame that made them, unless a datagram was sent within that time or the frame also made a proposal. The oldest data
-//! is written first, so that nothing starves under the rate limit.
+//! Data is batched until the oldest item has waited for
+//! [`send_interval`](crate::config::LiveConfig::send_interval) or a datagram is full. Without
+//! trackers, changes are sent at the end of their frame, unless a datagram was sent within the
+//! interval or the frame also made a proposal. The oldest data is written first, so nothing starves
+//! under the rate limit.
 
 mod delta_buffer;
 mod latest_value;
@@ -43,10 +44,11 @@ use crate::{
     stats::SessionMeter,
 };
 
-/// Datagrams are allocated in chunks of this size; a chunk is freed when all of its datagrams are sent.
+/// Datagrams are allocated in chunks of this size; a chunk is freed when all of its datagrams are
+/// sent.
 const CHUNK_BYTES: usize = 32 * 1024;
 
-/// The live lane from this player to the leader.
+/// The live lane from this client to its server.
 #[derive(Debug)]
 pub(crate) struct Upstream {
     config: LiveConfig,
@@ -58,14 +60,14 @@ pub(crate) struct Upstream {
     writer: LiveWriter,
     chunk: BytesMut,
     sequence: u32,
-    /// When to read the trackers next.
+    /// The time at which to read the trackers next.
     tick_at: Micros,
     flushed_at: Micros,
-    /// Whether the collected changes need not wait for others.
+    /// Whether the frame has ended, so that pending changes can be sent without further batching.
     has_frame_ended: bool,
 }
 
-/// What to write next.
+/// The next block to write.
 #[derive(Debug, Clone, Copy)]
 enum NextBlock {
     Delta,
@@ -97,7 +99,7 @@ impl Upstream {
         }
     }
 
-    /// Sets a live value. `false` if it is too large, or if there are too many.
+    /// Sets a live value. Returns `false` if it is too large or there are too many values.
     pub(crate) fn set(
         &mut self,
         now: Micros,
@@ -118,18 +120,18 @@ impl Upstream {
         self.deltas.superseded(key, at);
     }
 
-    /// The game's frame has ended: until the next one there are no further changes, except samples.
+    /// Records the end of the game's frame. Only samples can arrive before the next frame.
     pub(crate) fn end_frame(&mut self, now: Micros) {
         let has_waited = now.since(self.flushed_at) >= self.config.send_interval;
         self.has_frame_ended = has_waited && self.trackers.is_empty();
     }
 
-    /// Sends the node's values again: other players may have missed them.
+    /// Resends the node's values, because other players may have missed them.
     pub(crate) fn resend(&mut self, now: Micros, node: NodeId) {
         self.deltas.resend(now, node);
     }
 
-    /// `false` when there are too many trackers.
+    /// Attaches a tracker. Returns `false` if there are too many trackers.
     pub(crate) fn attach(&mut self, node: NodeId, feed: TrackerFeed) -> bool {
         if let Some(tracker) = self
             .trackers
@@ -154,14 +156,14 @@ impl Upstream {
         }
     }
 
-    /// A node was despawned.
+    /// Removes a despawned node.
     pub(crate) fn remove(&mut self, node: NodeId) {
         self.deltas.forget(node);
         self.trackers.retain(|tracker| tracker.node() != node);
     }
 
-    /// The world was replaced: drops removed nodes, and values of nodes that this player does not own any more. A node that is in neither
-    /// world may be one whose spawn is pending.
+    /// Handles a replaced world by dropping removed nodes and the values of nodes that this player
+    /// no longer owns. Nodes in neither world are kept, because their spawn may be pending.
     pub(crate) fn replaced(&mut self, player: PlayerId, before: &World, world: &World) {
         let gone = |id: NodeId| before.node(id).is_some() && world.node(id).is_none();
         self.trackers.retain(|tracker| !gone(tracker.node()));
@@ -171,8 +173,9 @@ impl Upstream {
         });
     }
 
-    /// A new connection is up. Values that were sent since the server before it was last heard, at `heard_at`, are sent again at once, and
-    /// all others within `refresh_interval` of their last sending. After a long interruption old samples are dropped.
+    /// Handles a new connection. Values sent since the last message from the previous server, at
+    /// `last_received_at`, are resent immediately. All other values are resent within
+    /// `refresh_interval`. After a long interruption, old samples are dropped.
     pub(crate) fn connected(
         &mut self,
         now: Micros,
@@ -189,18 +192,19 @@ impl Upstream {
         self.tick_at = now;
     }
 
-    /// Updates the redundancy from the measured loss, up to the leader and down to `others` players.
+    /// Updates the redundancy from the measured loss on the uplink and on the downlinks of `others`
+    /// players.
     pub(crate) fn learn_loss(&mut self, now: Micros, up: Loss, peers: Loss, others: usize) {
         self.redundancy
             .learn(now, end_to_end_loss(up, peers, others));
     }
 
-    /// How many previous batches each datagram repeats.
+    /// The number of previous batches that each datagram repeats.
     pub(crate) fn redundancy(&self, now: Micros) -> u8 {
         self.redundancy.within(self.bytes.percent(now))
     }
 
-    /// Writes what is due and passes each datagram to `send`.
+    /// Writes all data that is due and passes each datagram to `send`.
     pub(crate) fn poll(
         &mut self,
         now: Micros,
@@ -218,7 +222,7 @@ impl Upstream {
         }
     }
 
-    /// When to poll next.
+    /// Returns the time of the next poll.
     pub(crate) fn poll_deadline(&self) -> Option<Micros> {
         let tick = (!self.trackers.is_empty()).then_some(self.tick_at);
         let waiting = self
@@ -265,7 +269,7 @@ impl Upstream {
         self.trackers.retain(|tracker| !tracker.is_done());
     }
 
-    /// Ticks stay regular when the driver wakes late, unless it missed a whole one.
+    /// Keeps ticks regular when the driver wakes late, unless it missed a whole tick.
     fn advance_tick(&mut self, now: Micros) {
         let pace = self.config.send_interval;
         let next = self.tick_at + pace;

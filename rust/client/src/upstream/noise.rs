@@ -1,7 +1,9 @@
 //! Estimates the sensor noise of a resting controller, which is not worth sending.
 //!
-//! A hand has almost no third derivative within a millisecond, so the third difference of consecutive samples is noise, with twenty times
-//! its variance. Sent exactly, the noise of a controller on a table would take many times the bytes of a throw, and nobody would see it.
+//! Hand motion has almost no third derivative within a millisecond, so the third difference of
+//! consecutive samples is noise, with 20 times the noise variance. Sending the noise of a
+//! controller on a table exactly would use many times the bandwidth of a throw, with no visible
+//! benefit.
 
 use glam::Vec3;
 use synced_protocol::{
@@ -11,22 +13,25 @@ use synced_protocol::{
 
 use crate::playout::turn_between;
 
-/// Over longer intervals movement cannot be told from noise.
+/// Over longer intervals, movement cannot be distinguished from noise.
 const INTERVAL_MAX: Micros = Micros::from_millis(3);
-/// The third difference of independent noise has (1 + 9 + 9 + 1) times its variance, on each of three axes.
+/// The third difference of independent noise has (1 + 9 + 9 + 1) times its variance, on each of
+/// three axes.
 const THIRD_DIFFERENCE: f32 = 3.0 * 20.0;
-/// The weight of one sample in the moving average of the variance, and the factor by which it may exceed that average: a drum hit is no
-/// noise.
+/// The weight of one sample in the moving average of the variance, and the factor at which outliers
+/// such as drum hits are clamped.
 const VARIANCE_WEIGHT: f32 = 1.0 / 64.0;
 const OUTLIER: f32 = 4.0;
-/// Metres and radians. Smaller noise does not matter.
+/// The noise floor, in meters and radians.
 const NOISE_MIN_M: f32 = 2e-5;
 const NOISE_MIN_RAD: f32 = 1e-4;
 /// The weight of one sample in the moving average of the velocity.
 const VELOCITY_WEIGHT: f32 = 1.0 / 16.0;
-/// Noise hardly ever moves a sample by more standard deviations than this from the curve through others.
+/// Noise rarely moves a sample further than this many standard deviations from the curve through
+/// its neighbors.
 const DEVIATIONS: f32 = 5.0;
-/// Metres and radians per second. A faster controller does not rest, and the velocity of a throw is fitted to all its samples.
+/// The maximum speed of a resting controller, in meters per second and radians per second. Faster
+/// motion keeps full precision, because a throw's velocity is fitted to all its samples.
 const REST_SPEED_MAX_M_S: f32 = 0.3;
 const REST_SPEED_MAX_RAD_S: f32 = 2.0;
 
@@ -58,7 +63,7 @@ pub(super) struct NoiseEstimator {
 #[derive(Debug, Default)]
 struct NoiseChannel {
     steps: [Vec3; 2],
-    /// How many of the differences are from consecutive samples.
+    /// The number of entries in `steps` that come from consecutive samples.
     known: usize,
     /// The variance of the noise, on one axis.
     variance: f32,
@@ -84,7 +89,7 @@ impl NoiseEstimator {
         self.angle.learn(turned, seconds, NOISE_MIN_RAD);
     }
 
-    /// The maximum error for a precision: at rest the noise is added.
+    /// Returns the error bounds for a precision. At rest, the bounds are widened by the noise.
     pub(super) fn bounds(&self, precision: Precision) -> ErrorBounds {
         let mut bounds = ErrorBounds::of(precision);
         let rests = self.position.velocity.length() < REST_SPEED_MAX_M_S
@@ -98,7 +103,7 @@ impl NoiseEstimator {
 }
 
 impl NoiseChannel {
-    /// `floor` is the minimum noise when outliers are limited.
+    /// `floor` is the minimum noise level used when clamping outliers.
     fn learn(&mut self, step: Vec3, seconds: f32, floor: f32) {
         let [older, old] = self.steps;
         self.steps = [old, step];
@@ -143,7 +148,8 @@ mod tests {
         Vec3::new(axis(0), axis(1), axis(2))
     }
 
-    /// A second of a controller at 1 kHz: the resulting estimate, and the largest position error on the way.
+    /// Simulates one second of a controller at 1 kHz. Returns the final estimate and the widest
+    /// error bounds seen.
     fn learned(position: impl Fn(f32) -> Vec3, noise: f32) -> (NoiseEstimator, ErrorBounds) {
         let mut learned = NoiseEstimator::default();
         let mut widest = ErrorBounds::of(Precision::Fine);

@@ -1,18 +1,19 @@
-//! Forward error correction: how many previous batches each datagram repeats.
+//! Forward error correction: chooses the number of previous batches that each datagram repeats.
 
 use synced_protocol::{live::Loss, time::Micros};
 
 use crate::config::LiveConfig;
 
-/// The part of all batches that may be lost in spite of the repetitions.
+/// The fraction of batches that may be lost despite the redundancy.
 pub(super) const RESIDUAL_LOSS_MAX: f32 = 2e-3;
-/// The time constant for an increase of the loss.
+/// The time constant for rising loss.
 const RISE_TIME: Micros = Micros::from_secs(1);
-/// The time constant for a decrease.
+/// The time constant for falling loss.
 const FALL_TIME: Micros = Micros::from_secs(4);
-/// A measurement is weighted by the time since the one before, up to this.
+/// A measurement is weighted by the time since the previous measurement, up to this limit.
 const MEASUREMENT_SPAN_MAX: Micros = Micros::from_secs(1);
-/// Fill levels of the rate limit's bucket, in percent: at or below the first nothing is repeated, from the second on as much as wanted.
+/// Fill levels of the rate limiter's bucket, in percent. Redundancy is disabled at or below the
+/// first level, and unrestricted at or above the second.
 const LEVEL_NONE: u64 = 25;
 const LEVEL_ALL: u64 = 75;
 
@@ -27,7 +28,7 @@ pub(super) struct Redundancy {
 }
 
 impl Redundancy {
-    /// For a configuration within its limits.
+    /// `config` must already be clamped to its limits.
     pub(super) const fn new(config: &LiveConfig) -> Self {
         Self {
             min: config.redundancy_min,
@@ -38,7 +39,7 @@ impl Redundancy {
         }
     }
 
-    /// Updates the loss, from 0 to 1, from this player to the others.
+    /// Updates the end-to-end loss rate, a fraction from 0 to 1.
     pub(super) fn learn(&mut self, now: Micros, loss: f32) {
         let span = now.since(self.learned_at).min(MEASUREMENT_SPAN_MAX);
         let time = if loss > self.loss {
@@ -53,7 +54,8 @@ impl Redundancy {
         self.target = (self.min..self.max).find(enough).unwrap_or(self.max);
     }
 
-    /// The redundancy at a fill level of the rate limit's bucket, in percent: near the limit less is repeated.
+    /// Returns the redundancy for a fill level of the rate limiter's bucket, in percent. Redundancy
+    /// is reduced near the rate limit.
     pub(super) fn within(&self, level: u64) -> u8 {
         let share = level.clamp(LEVEL_NONE, LEVEL_ALL) - LEVEL_NONE;
         let target = u64::from(self.target) * share / (LEVEL_ALL - LEVEL_NONE);
@@ -61,15 +63,18 @@ impl Redundancy {
     }
 }
 
-/// The part of the batches that is lost if each is sent once and repeated so often.
+/// Returns the fraction of batches that is lost if each batch is sent once and repeated `repeats`
+/// times.
 fn residual(loss: f32, repeats: u8) -> f32 {
     loss.powi(i32::from(repeats) + 1)
 }
 
-/// The loss of this player's datagrams, up to the leader and down to the other player with the worst connection.
+/// Returns the end-to-end loss of this player's datagrams, from this client through the server to
+/// the player with the worst connection.
 ///
-/// Players measure the loss by the sender's sequence numbers. A single receiver has only this sender, so its measurement includes both
-/// directions. With several, each reports the minimum over all senders, which is nearly its own path alone.
+/// Receivers measure loss from the sender's sequence numbers. A single receiver has only this
+/// sender, so its measurement covers both hops. With several players, each reports the minimum over
+/// all senders, which approximates its own downlink.
 pub(super) fn end_to_end_loss(up: Loss, peers: Loss, others: usize) -> f32 {
     let (up, peers) = (up.ratio(), peers.ratio());
     if others <= 1 {

@@ -7,17 +7,20 @@ use synced_protocol::input::InputFrame;
 use super::{noise::ErrorBounds, thinning::mark_between};
 use crate::limits::{REDUNDANCY_MAX, TRACKER_BACKLOG_MAX};
 
-/// The maximum number of batches that are still repeated: each datagram adds one and completes another.
+/// The maximum number of batches that are still repeated: each datagram adds one and completes
+/// another.
 const BATCHES_MAX: usize = REDUNDANCY_MAX as usize + 1;
 
-/// How often the selection is refined: a sample that is needed after one pattern of loss may slightly worsen the curve after another.
+/// The number of refinement passes. A sample that one loss pattern needs may slightly worsen the
+/// curve for another pattern.
 const PASSES: usize = 2;
 
 /// The recent samples of one tracker, sent and unsent.
 #[derive(Debug)]
 pub(super) struct ResendBuffer {
     frames: Vec<InputFrame>,
-    /// The last sample that was sent often enough: receivers who missed only repeated ones have it.
+    /// The newest sample that is no longer repeated. Receivers have it unless they lost more
+    /// datagrams than the redundancy covers.
     anchor: Option<InputFrame>,
     /// Batches that are still repeated, the oldest first; `frames` begins with their samples.
     sent: [SentBatch; BATCHES_MAX],
@@ -31,18 +34,19 @@ pub(super) struct ResendBuffer {
 #[derive(Debug, Clone, Copy, Default)]
 struct SentBatch {
     samples: usize,
-    /// How often it was sent, or could have been.
+    /// The number of times the batch was sent or had the chance to be sent.
     times_sent: u8,
 }
 
-/// What to put into the next datagram.
+/// Options for the next datagram.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct SendOptions {
-    /// How many previous batches to repeat.
+    /// The number of previous batches to repeat.
     pub(super) redundancy: u8,
     /// The maximum number of new samples.
     pub(super) new: usize,
-    /// The error within which repeated samples may be left out for interpolation; `None` repeats all.
+    /// The error bounds within which repeated samples may be omitted, or `None` to repeat all
+    /// samples.
     pub(super) thinning: Option<ErrorBounds>,
 }
 
@@ -83,10 +87,12 @@ impl ResendBuffer {
         &self.frames[self.sent_count()..]
     }
 
-    /// Selects samples of previous batches and new ones; also returns how many of them are repeated.
+    /// Selects repeated and new samples for the next datagram. Also returns the number of repeated
+    /// samples.
     ///
-    /// A receiver that missed some of those batches has the sample before them and now gets the first new one. Repeated samples that the
-    /// curve between these two passes through are left out.
+    /// A receiver that missed some of the repeated batches has the sample before them, and now
+    /// receives the first new sample. Repeated samples that lie on the curve between those two are
+    /// omitted.
     pub(super) fn select(&mut self, options: SendOptions) -> (&[InputFrame], usize) {
         let skipped = self.count.saturating_sub(usize::from(options.redundancy));
         let start = self.sample_count(..skipped);
@@ -109,8 +115,8 @@ impl ResendBuffer {
         (&self.selected, repeated)
     }
 
-    /// Leaves out repeated samples that can be interpolated by a receiver who missed the last batch, or the last two, and so on. The first
-    /// sample is one that receivers have.
+    /// Omits repeated samples that a receiver can interpolate after missing the last batch, the
+    /// last two batches, and so on. Receivers already have the first sample.
     fn thin_repeated(&mut self, skipped: usize, bounds: ErrorBounds) {
         self.kept.clear();
         self.kept.resize(self.selected.len(), false);
@@ -132,8 +138,8 @@ impl ResendBuffer {
             .retain(|_| kept.next().is_none_or(|kept| *kept));
     }
 
-    /// The samples that [`Self::select`] returned for the same options were sent: drops batches that were not included, or were sent often
-    /// enough.
+    /// Records that the samples from [`Self::select`] with the same options were sent. Drops
+    /// batches that were not included or have been repeated often enough.
     pub(super) fn mark_sent(&mut self, options: SendOptions) {
         let redundancy = options.redundancy;
         self.forget(self.count.saturating_sub(usize::from(redundancy)));
@@ -346,8 +352,9 @@ mod tests {
             (60..70).for_each(|datagram| take(&mut buffer, datagram));
             let received: Vec<_> = received.into_values().collect();
             let worst = worst_error(&frames, &received, bounds);
-            // Each datagram selects its repeated samples anew, so a curve may go through samples of two selections: in ten thousand cases
-            // its error was up to a third larger than that of either.
+            // Each datagram selects its repeated samples independently, so a curve may combine
+            // samples from two selections. In ten thousand cases, its error was up to a third
+            // larger than that of either selection.
             prop_assert!(worst <= 1.5, "{worst}");
         }
     }

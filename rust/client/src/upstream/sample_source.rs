@@ -56,8 +56,8 @@ impl SampleSource {
         self.source.is_abandoned() && self.source.is_empty()
     }
 
-    /// Reads the source and returns the samples to send, in session time. Samples that are not newer than the one before, or not finite,
-    /// are dropped. Without `thinning` all others are returned.
+    /// Reads the source and returns the samples to send, in session time. Samples that are out of
+    /// order or not finite are dropped. Without `thinning`, all other samples are returned.
     pub(super) fn read(
         &mut self,
         now: Micros,
@@ -93,7 +93,8 @@ impl SampleSource {
         }
     }
 
-    /// A sample that is left out counts as sent now, with those that it is interpolated from.
+    /// An omitted sample counts as sent now, together with the samples that it is interpolated
+    /// from.
     fn thin(&mut self, session_now: Micros, meter: &mut SessionMeter) {
         mark_kept(&self.read, self.bounds(), &mut self.kept);
         let left_out = self.read.iter().zip(&self.kept).filter(|(_, kept)| !**kept);

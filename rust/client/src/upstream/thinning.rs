@@ -1,7 +1,8 @@
 //! Sample thinning: leaves out samples that the receiver can interpolate.
 //!
-//! The samples are split recursively at the one with the largest interpolation error, until all errors are within bounds (after Ramer,
-//! 1972, and Douglas and Peucker, 1973, with a Hermite curve instead of a line).
+//! The samples are split recursively at the sample with the largest interpolation error, until all
+//! errors are within bounds. This is the Ramer-Douglas-Peucker algorithm with a Hermite curve
+//! instead of a line.
 
 use synced_protocol::input::{Controls, InputFrame};
 
@@ -14,8 +15,9 @@ const STICK_ERROR_MAX: f32 = 1.0 / 127.0;
 /// The maximum size of the stack of unsplit parts.
 const DEPTH_MAX: usize = 64;
 
-/// Marks the samples to send; the others can be interpolated within the bounds. The first one was sent before or is the first of all; the
-/// newest is where the next call continues. Both are marked.
+/// Marks the samples that must be sent so that the rest can be interpolated within the bounds. The
+/// first and last samples are always marked, because they connect this call to the previous and
+/// next calls.
 pub(super) fn mark_kept(frames: &[InputFrame], bounds: ErrorBounds, kept: &mut Vec<bool>) {
     kept.clear();
     kept.resize(frames.len(), false);
@@ -26,7 +28,8 @@ pub(super) fn mark_kept(frames: &[InputFrame], bounds: ErrorBounds, kept: &mut V
     }
 }
 
-/// Marks further samples to send between those that are already marked, which include the first and the last.
+/// Marks additional samples to send between the marked samples. The first and last samples must
+/// already be marked.
 pub(super) fn mark_between(frames: &[InputFrame], bounds: ErrorBounds, kept: &mut [bool]) {
     let mut from = 0;
     for to in 1..kept.len() {

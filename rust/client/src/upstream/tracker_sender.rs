@@ -21,17 +21,17 @@ use crate::{
     stats::SessionMeter,
 };
 
-/// The last batches are repeated after this many flushes without a new sample. So a source slower than the flushes does not cause more
-/// datagrams.
+/// The last batches are repeated only after this many flushes without a new sample, so that a slow
+/// source does not cause extra datagrams.
 const REPEAT_AFTER_TICKS: u64 = 5;
-/// A smaller movement of the aim, relative to the grip, is ignored. Metres and radians.
+/// Smaller movements of the aim relative to the grip are ignored, in meters and radians.
 const AIM_STEP_M: f32 = 5e-4;
 const AIM_STEP_RAD: f32 = 2e-3;
 
 /// Sends one controller's data in session time.
 ///
-/// Each datagram repeats some previous batches, so that the loss of as many datagrams in a row loses no sample. Without new samples the
-/// last batches are still repeated as often.
+/// Each datagram repeats N previous batches, so up to N consecutive datagrams can be lost without
+/// losing a sample. When the samples stop, the last batches are still repeated N times.
 #[derive(Debug)]
 pub(super) struct TrackerSender {
     node: NodeId,
@@ -43,7 +43,8 @@ pub(super) struct TrackerSender {
     waiting_since: Option<Micros>,
     sent_at: Micros,
     is_finishing: bool,
-    /// Whether the current datagram has a batch already: two would be lost together.
+    /// Whether the current datagram already has a batch. Two batches in one datagram would be lost
+    /// together.
     is_in_datagram: bool,
 }
 
@@ -55,7 +56,7 @@ pub(super) enum TrackerStream {
     Joints,
 }
 
-/// When and how samples are written.
+/// The current time and redundancy for writing samples.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct WriteContext {
     pub(super) now: Micros,
@@ -99,7 +100,8 @@ impl TrackerSender {
         self.is_finishing = false;
     }
 
-    /// The tracker was detached: it is done when its last samples were sent as often as all others.
+    /// Marks the tracker as detached. It is done once its last samples have been sent with full
+    /// redundancy.
     pub(super) const fn finish(&mut self) {
         self.is_finishing = true;
     }
@@ -108,8 +110,8 @@ impl TrackerSender {
         (self.is_finishing || self.samples.is_finished()) && self.buffer.is_empty()
     }
 
-    /// A new connection is up: the aim, which may never change, is sent again. After a long interruption old samples and joints are
-    /// dropped.
+    /// Handles a new connection. The aim is resent, because it may never change. After a long
+    /// interruption, old samples and joints are dropped.
     pub(super) fn connected(&mut self, now: Micros, after: Interruption) {
         self.aim.resend(now);
         if after == Interruption::Short {
@@ -152,12 +154,12 @@ impl TrackerSender {
         });
     }
 
-    /// A new datagram begins.
+    /// Starts a new datagram.
     pub(super) const fn begin_datagram(&mut self) {
         self.is_in_datagram = false;
     }
 
-    /// The stream that has been waiting longest, and since when.
+    /// Returns the stream that has waited longest, and the time at which it started waiting.
     pub(super) fn oldest(&self, now: Micros) -> Option<(Micros, TrackerStream)> {
         let samples = self.waiting_since.filter(|_| !self.is_in_datagram);
         let samples = samples.map(|since| (since, TrackerStream::Samples));
@@ -196,8 +198,8 @@ impl TrackerSender {
         }
     }
 
-    /// Writes new samples after repeated ones. If they do not fit into an empty datagram, fewer are repeated, and then fewer new ones are
-    /// sent.
+    /// Writes repeated samples followed by new samples. If they do not fit in an empty datagram,
+    /// reduces the repeated samples first and then the new samples.
     fn write_samples(
         &mut self,
         context: WriteContext,
@@ -247,7 +249,8 @@ impl TrackerSender {
     }
 }
 
-/// The maximum number of new samples in a batch, so that later datagrams have room for its repetitions.
+/// The maximum number of new samples in a batch, so that later datagrams have room for its
+/// repetitions.
 fn new_max(redundancy: u8) -> usize {
     MAX_BATCH_FRAMES / (usize::from(redundancy) + 1)
 }

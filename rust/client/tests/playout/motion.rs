@@ -63,7 +63,7 @@ impl Motion {
             .collect()
     }
 
-    /// The maximum speed within the first second, in metres per second.
+    /// The maximum speed within the first second, in meters per second.
     pub(crate) const fn speed_max(self) -> f32 {
         match self {
             Self::Ballistic => 8.0,
@@ -159,7 +159,7 @@ pub(crate) fn noise(seed: u64) -> Vec3 {
     Vec3::new(axis(0), axis(1), axis(2))
 }
 
-/// By the sine of the half angle, since the cosine of a small angle is 1 in `f32`.
+/// Uses the sine of the half angle, because the cosine of a small angle rounds to 1 in `f32`.
 pub(crate) fn angle_between(a: Quat, b: Quat) -> f32 {
     2.0 * (a.inverse() * b).xyz().length().min(1.0).asin()
 }

@@ -7,7 +7,8 @@ use synced_protocol::{id::mix, input::InputFrame, time::Micros};
 
 use crate::motion::{MOTIONS, Motion, START, angle_between, at_ms};
 
-/// The arrivals of a motion's samples: batches of four every 4 ms, with jitter of up to `jitter_ms` and some lost.
+/// The arrivals of a motion's samples: batches of four every 4 ms, with jitter of up to `jitter_ms`
+/// and some lost.
 fn arrivals(
     motion: Motion,
     jitter_ms: u64,
@@ -66,7 +67,8 @@ proptest! {
         let motion = MOTIONS[motion];
         for [before, after] in shown(motion, (jitter_ms, loss_percent, seed), frame_us, delay_us) {
             let seconds = frame_us as f32 * 1e-6;
-            // An extrapolation error after at most 35 ms at full speed decays, and each frame corrects a part of it.
+            // An extrapolation error after at most 35 ms at full speed decays, and each frame
+            // corrects a part of it.
             let share = 1.0 - (-seconds / SMOOTHING.as_secs_f64() as f32).exp();
             let max = motion.speed_max() * (1.6 * seconds + 0.05 * share) + 1e-5;
             let leap = before.position.distance(after.position);
@@ -84,7 +86,7 @@ fn samples_that_arrive_in_time_are_shown_unchanged() {
     }
 }
 
-/// A moving hand whose samples are missing for 40 ms, while it turns around.
+/// A moving hand whose samples are missing for 40 ms while it reverses direction.
 struct StalledHand {
     trajectory: Trajectory,
     smoother: PoseSmoother,

@@ -105,7 +105,7 @@ fn a_range_of_a_trajectory_can_be_fitted_directly() {
     assert!(found.is_some());
 }
 
-/// A motion's samples as another player receives them: one per batch, quantised.
+/// A motion's samples as another player receives them: one per batch, quantized.
 fn quantised(motion: Motion, until: Micros, interval: Micros) -> Vec<InputFrame> {
     let all = motion.samples(until - Micros::from_millis(60), until, interval);
     let mut received = Vec::new();

@@ -22,7 +22,7 @@ use synced_protocol::{
     value::Value,
 };
 
-/// Pings and statistics.
+/// The allowance for pings and statistics.
 const PER_SECOND_MAX: u64 = 16;
 
 /// A session in which the other player has a hand.
@@ -36,7 +36,7 @@ fn session() -> ScriptedServer {
     script
 }
 
-/// Counts of one second.
+/// The counts for one second.
 #[derive(Debug, Default)]
 struct Second {
     allocations: u64,

@@ -29,7 +29,7 @@ use synced_protocol::{
 /// An input from the server, the driver or the game.
 #[derive(Debug, Clone)]
 enum Input {
-    /// Over one of the connections.
+    /// A frame on the connection with this index.
     Frame(usize, Bytes),
     /// A valid frame with one byte changed.
     Damaged(Bytes, usize, u8),
@@ -99,7 +99,7 @@ fn messages() -> impl Strategy<Value = ServerMessage> {
     ]
 }
 
-/// Leader messages, true or false.
+/// Generates leader messages, both truthful and false.
 fn leaders() -> impl Strategy<Value = Leader> {
     let server = || (0..6_u16).prop_map(ServerId);
     let servers = prop::collection::vec(server(), 0..6);
@@ -294,7 +294,7 @@ impl TestDriver {
         self.session.handle(self.now, event);
     }
 
-    /// Wakes the session at its deadlines; fails if it repeats the same one again and again.
+    /// Wakes the session at its deadlines, and fails if it keeps returning the same deadline.
     fn run_for(&mut self, span: Micros) {
         let end = self.now + span;
         let mut at_once = 0;
@@ -302,7 +302,7 @@ impl TestDriver {
             at_once = if next <= self.now { at_once + 1 } else { 0 };
             assert!(
                 at_once < 10,
-                "the session never comes to rest at {:?}",
+                "the session is busy-looping at {:?}",
                 self.now
             );
             self.now = self.now.max(next);

@@ -31,12 +31,12 @@ fn rejected(seq: u64) -> ServerMessage {
 /// Messages that violate the protocol once a session is up.
 fn nonsense() -> Vec<(&'static str, ServerMessage)> {
     vec![
-        ("an index that goes back", commit(10, spawn_cup(1))),
+        ("a decreasing log index", commit(10, spawn_cup(1))),
         ("a snapshot part", ServerMessage::Snapshot(snapshot(11))),
         ("a second welcome", resumed(0)),
-        ("a decision about what was never proposed", rejected(5)),
+        ("a rejection of an unknown proposal", rejected(5)),
         (
-            "an own commit that was never proposed",
+            "a commit of an unknown proposal",
             commit(11, transaction(ME, 5, paint(NodeId(1), 1))),
         ),
     ]
@@ -57,7 +57,7 @@ fn a_protocol_violation_closes_the_connection_and_resets_the_replica() {
         assert_eq!(resume.token, TOKEN);
         assert!(
             resume.cursor > LogIndex(1 << 60),
-            "no leader can resume from there"
+            "the cursor forces a full snapshot"
         );
     }
     let mut script = ScriptedServer::up();
@@ -142,7 +142,7 @@ fn after_a_loss_the_session_resumes_and_resends_undecided_proposals() {
     assert_eq!(
         script.closed_with(),
         None,
-        "a repeated rejection is no error"
+        "a repeated rejection is not an error"
     );
     let decided: Vec<_> = script.game.decisions.keys().copied().collect();
     assert_eq!(decided, [ClientSeq(1), ClientSeq(2)]);

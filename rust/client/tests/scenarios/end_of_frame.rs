@@ -1,4 +1,4 @@
-//! Tests what is sent at the end of a game's frame, and in which order.
+//! Tests the data that is sent at the end of a game's frame, and its order.
 
 use crate::common::{
     paint,

@@ -97,7 +97,11 @@ fn own_datagrams_are_ignored_and_invalid_ones_are_counted() {
         (counters.live_received, counters.datagrams_malformed),
         (0, 2)
     );
-    assert_eq!(script.closed_with(), None, "the next datagram heals it");
+    assert_eq!(
+        script.closed_with(),
+        None,
+        "a malformed datagram does not close the connection"
+    );
 }
 
 #[test]

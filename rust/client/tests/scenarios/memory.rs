@@ -1,4 +1,5 @@
-//! Each holder of a hostile server's data stays within its part of `HOSTILE_SERVER_MEMORY_MAX`.
+//! Each component that stores data from a hostile server stays within its part of
+//! `HOSTILE_SERVER_MEMORY_MAX`.
 
 use allocation_counter::measure;
 use synced_client::{
@@ -34,7 +35,7 @@ fn dictionaries(count: usize) -> Value {
     Value::Array(vec![Value::Dictionary(Vec::new()); count])
 }
 
-/// The event of a frame with a call whose argument takes half a mebibyte.
+/// Returns a generator of frame events, each with a call whose argument costs 512 KiB.
 fn large_call(script: &ScriptedServer) -> impl Fn(u64) -> Event + use<> {
     let connection = script.connection();
     move |number| {

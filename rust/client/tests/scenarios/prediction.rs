@@ -1,4 +1,4 @@
-//! What the game's rules here predict, against a scripted server.
+//! Tests client-side prediction of the game's rules against a scripted server.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ use crate::common::{
     scripted::{ME, ScriptedServer, commit, events, spawn_cup, transaction},
 };
 
-/// A colour is at most 9, and from 100 on there is none.
+/// Rules that clamp a color to 9 and reject colors of 100 or more.
 #[derive(Debug)]
 struct AtMostNine;
 
@@ -78,7 +78,7 @@ fn a_predicted_rejection_is_told_at_once_and_not_again() {
     script.propose(1, paint(authored_cup().node, 100));
     let told = BTreeMap::from([(ClientSeq(1), Decision::Rejected(too_large()))]);
     assert_eq!(script.game.decisions, told);
-    assert_eq!(script.proposed(), [1], "the server decides all the same");
+    assert_eq!(script.proposed(), [1], "the proposal is still sent");
     script.send(&rejected(1));
     assert_eq!(script.game.decisions, told);
 }

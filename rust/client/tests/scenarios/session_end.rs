@@ -45,7 +45,11 @@ fn leaving_sends_a_message_and_closes_and_needs_no_connection() {
     script.session.command(script.now, SessionCommand::Leave);
     script.event(Event::Woken);
     let leave = encode(&ClientMessage::Leave).unwrap();
-    assert_eq!(script.frames(), [leave], "behind the hello");
+    assert_eq!(
+        script.frames(),
+        [leave],
+        "the leave message follows the hello"
+    );
     assert_eq!(script.closed_with(), Some(CloseCode::Done));
 
     let mut script = ScriptedServer::up();

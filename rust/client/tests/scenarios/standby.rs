@@ -40,7 +40,8 @@ fn leader_message(from: u16, term: u64, leader: Option<u16>) -> Leader {
     }
 }
 
-/// A session that is joined to server 1, the leader in term 3, with standby connections to servers 2 and 3.
+/// A session that is joined to server 1, the leader in term 3, with standby connections to servers
+/// 2 and 3.
 struct ScriptedCluster {
     script: ScriptedServer,
     leader: ConnectionId,
@@ -97,7 +98,7 @@ impl ScriptedCluster {
     /// A standby server announces another leader, and the former one does not answer.
     fn lose_leader(&mut self, connection: ConnectionId, message: Leader) {
         self.send(connection, &ServerMessage::Leader(message));
-        assert_eq!(self.closed(), [], "it may serve all the same");
+        assert_eq!(self.closed(), [], "the old leader may still serve players");
         self.script.now = self.script.now + SUSPICION_MIN;
         self.script.event(Event::Woken);
         self.script.event(Event::Woken);
@@ -214,7 +215,10 @@ fn a_server_that_does_not_answer_is_soon_followed_by_the_next() {
     assert!(cluster.sent_hello(second));
     cluster.script.advance(FAILOVER_GRACE);
     assert_eq!(cluster.closed(), [(second, CloseCode::HandshakeTimeout)]);
-    assert!(cluster.sent_hello(third), "and before the loss is reported");
+    assert!(
+        cluster.sent_hello(third),
+        "the next server is tried before the loss is reported"
+    );
     assert_eq!(cluster.script.game.attempts.len(), 1);
 }
 
@@ -225,7 +229,7 @@ fn a_server_that_takes_players_is_found_though_all_others_take_none() {
     }
 }
 
-/// Servers 2 to 4 take no players, though one of them may lead, and server 1 is lost.
+/// Server 1 is lost, and servers 2 to 4 accept no players, although one of them may be the leader.
 fn find_the_fifth(leader: Option<u16>) {
     let takes_none = |server| {
         ServerMessage::Leader(Leader {
@@ -276,7 +280,7 @@ fn messages_of_an_old_term_or_without_a_leader_cause_no_change() {
     cluster.send(third, &ServerMessage::Leader(leader_message(3, 4, None)));
     assert_eq!(cluster.closed(), []);
     cluster.send(third, &ServerMessage::Leader(leader_message(3, 5, Some(1))));
-    assert_eq!(cluster.closed(), [], "it is connected already");
+    assert_eq!(cluster.closed(), [], "the connection already exists");
     assert!(!cluster.sent_hello(second) && !cluster.sent_hello(third));
 }
 
@@ -287,7 +291,10 @@ fn a_welcome_of_an_old_term_is_declined() {
     cluster.lose_leader(second, leader_message(2, 4, Some(2)));
     assert!(cluster.sent_hello(second));
     cluster.send(third, &ServerMessage::Leader(leader_message(3, 5, Some(3))));
-    assert!(!cluster.sent_hello(third), "the second serves, too");
+    assert!(
+        !cluster.sent_hello(third),
+        "the second server also accepts players"
+    );
     let leader = leader_message(2, 4, Some(2));
     let ServerMessage::Welcome(stale) = resumed(0) else {
         panic!()
@@ -376,7 +383,7 @@ fn a_server_that_leads_again_is_asked_over_the_same_connection() {
     let mut cluster = ScriptedCluster::up();
     let leader = cluster.leader;
     cluster.send(leader, &ServerMessage::Leader(leader_message(1, 4, None)));
-    assert!(!cluster.sent_hello(leader), "others may know more");
+    assert!(!cluster.sent_hello(leader), "other servers are tried first");
     cluster.send(
         leader,
         &ServerMessage::Leader(leader_message(1, 5, Some(1))),
@@ -436,7 +443,7 @@ fn after_a_redirect_a_slow_snapshot_does_not_time_out() {
     script.outputs.clear();
     script.send_first(&ServerMessage::Leader(leader_message(1, 3, Some(2))));
     let second = script.connect();
-    assert_eq!(first.key, second.key, "it is the same client");
+    assert_eq!(first.key, second.key, "the join key is unchanged");
     script.send_first(&ServerMessage::Welcome(Welcome {
         leader: leader_message(2, 3, Some(2)),
         ..welcome(ME, 10)

@@ -20,7 +20,7 @@ use synced_protocol::{
 use synced_server_core::config::{LIVE_VALUES_BYTES_MAX, POSES_BYTES_MAX};
 use synced_world::{SnapshotWriter, World};
 
-// No snapshot that a server can write is refused.
+// The client accepts every snapshot that a server can write.
 const _: () = assert!(
     LIVE_VALUES_BYTES_MAX + POSES_BYTES_MAX + MAX_NODES * PROPERTY_BYTES
         <= SNAPSHOT_LIVE_MEMORY_MAX

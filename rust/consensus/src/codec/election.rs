@@ -1,4 +1,4 @@
-//! Encodes vote requests and responses, for pre-votes too.
+//! Encodes vote and pre-vote requests and responses.
 
 use synced_protocol::{bytes_io::Reader, error::DecodeError};
 
@@ -8,17 +8,17 @@ const PRE_VOTE: u8 = 1;
 const LEADER_TRANSFER: u8 = 2;
 const REJECTED: u8 = 4;
 
-/// Asks for a vote (Raft: RequestVote).
+/// Raft's RequestVote RPC.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct VoteRequest {
-    /// Whether this is a pre-vote, which changes no term.
+    /// Whether this is a pre-vote, which does not change the term.
     pub(crate) pre_vote: bool,
     /// Whether the candidate campaigns because of a leader transfer.
     pub(crate) leader_transfer: bool,
     pub(crate) term: u64,
     /// Index and term of the candidate's last entry.
     pub(crate) last: (u64, u64),
-    /// Index and term of the last entry that it knows to be committed.
+    /// Index and term of the last entry that the candidate knows to be committed.
     pub(crate) committed: (u64, u64),
 }
 

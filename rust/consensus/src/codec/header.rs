@@ -1,4 +1,4 @@
-//! Message header, and the hello by which two servers agree on a protocol version.
+//! The message header, and the hello that negotiates the protocol version between two servers.
 
 use synced_protocol::{bytes_io::Reader, error::DecodeError};
 
@@ -7,7 +7,8 @@ use super::{varint::flag, versions::PeerVersions};
 /// Marks a [`PeerHello`], in place of the version.
 const HELLO: u8 = 0;
 
-/// Protocol version, and incarnations of sender and receiver. The connection tells which servers they are.
+/// The protocol version, and the incarnations of sender and receiver. The server ids are implied by
+/// the connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Header {
     /// The version of the messages that follow, from 1.
@@ -32,9 +33,9 @@ pub(crate) struct PeerHello {
 /// The start of a frame or datagram.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Preamble {
-    /// Nothing follows.
+    /// A hello, which no messages follow.
     Hello(PeerHello),
-    /// Messages follow, to the end.
+    /// A header, followed by messages up to the end of the input.
     Messages(Header),
 }
 
@@ -69,7 +70,7 @@ impl PeerHello {
 }
 
 impl Preamble {
-    /// Reads the start of a frame or datagram; rejects versions outside `versions`.
+    /// Reads the start of a frame or datagram. Rejects versions outside `versions`.
     pub(crate) fn read(
         reader: &mut Reader<'_>,
         versions: PeerVersions,
@@ -82,7 +83,7 @@ impl Preamble {
                 to: reader.u32()?,
             })),
             tag => Err(DecodeError::BadTag {
-                what: "version of the peer protocol",
+                what: "peer protocol version",
                 tag,
             }),
         }

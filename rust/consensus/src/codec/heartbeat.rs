@@ -1,4 +1,4 @@
-//! Encodes heartbeats; those of all groups to one server share a datagram.
+//! Encodes heartbeats. The heartbeats of all groups to one server share a datagram.
 
 use synced_protocol::{
     bytes_io::{Reader, put_varint},
@@ -14,19 +14,20 @@ pub(crate) const MAX_HEARTBEATS: usize = 256;
 /// Maximum size of one heartbeat.
 pub(crate) const HEARTBEAT_BYTES_MAX: usize = 5 + 9 + 9;
 
-/// Heartbeat of one group, or the response to it.
+/// The heartbeat of one group, or a heartbeat response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Heartbeat {
     pub(crate) group: GroupId,
     pub(crate) term: u64,
-    /// From the leader: its last committed entry that the follower has. From the follower: the last entry that it knows to be committed.
+    /// In a heartbeat, the leader's commit index, capped at the follower's match index. In a
+    /// response, the follower's commit index.
     pub(crate) committed: u64,
 }
 
 /// Heartbeats that were sent at the same time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct HeartbeatBatch {
-    /// When the leader sent them, by its own clock. The responses repeat it.
+    /// The send time on the leader's clock. Responses echo it.
     pub(crate) sent_at: Micros,
     pub(crate) heartbeats: Vec<Heartbeat>,
 }

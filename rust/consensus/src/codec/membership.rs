@@ -13,20 +13,22 @@ use synced_protocol::{
 use super::varint::flag;
 use crate::members::check;
 
-/// Maximum number of replicas in a list. While a server is replaced, both its incarnations are members.
+/// Maximum number of replicas in a list. While a server is replaced, both its incarnations are
+/// members.
 pub(crate) const MAX_REPLICAS: usize = 2 * MAX_SERVERS;
 
 /// A membership change, as stored in the log (raft-rs: `ConfChangeV2`).
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub(crate) struct MembershipChange {
-    /// Whether this enters joint consensus: both the old and the new voters must agree until a change without steps ends it.
+    /// Whether this enters joint consensus: both the old and the new voters must agree until a
+    /// change without steps ends it.
     pub(crate) joint: bool,
     pub(crate) steps: Vec<(MembershipStep, ReplicaId)>,
     /// Addresses of servers that are new or have moved.
     pub(crate) addresses: Vec<MemberAddress>,
 }
 
-/// The change of one replica.
+/// A change to one replica's membership.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum MembershipStep {
     AddVoter,
@@ -50,13 +52,13 @@ impl MembershipChange {
         out.into()
     }
 
-    /// Decodes a change. No bytes at all are the change that leaves joint consensus.
+    /// Decodes a change. Empty input is the change that leaves joint consensus.
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         if bytes.is_empty() {
             return Ok(Self::default());
         }
         let mut reader = Reader::new(bytes);
-        let joint = flag(&mut reader, "change of members")?;
+        let joint = flag(&mut reader, "membership change")?;
         let count = reader.varint("steps", MAX_REPLICAS)?;
         let steps = (0..count)
             .map(|_| read_step(&mut reader))

@@ -1,7 +1,7 @@
 //! Encodes and decodes the Raft messages between servers.
 //!
-//! `wire.md` in this folder specifies the format. Decoding never panics: any bytes give a value or an error, and at most about twenty times
-//! their length is allocated.
+//! `wire.md` in this directory specifies the format. Decoding never panics. Any input produces a
+//! value or an error, and allocates at most about 20 times its length.
 
 mod election;
 mod header;
@@ -37,10 +37,10 @@ pub(crate) mod tests;
 pub(crate) enum Message {
     /// A message of one group.
     Group(GroupId, GroupMessage),
-    /// Heartbeats of the groups that the sender leads, with the length of its ticks.
+    /// The sender's tick length, and the heartbeats of the groups that it leads.
     Heartbeats(Micros, HeartbeatBatch),
-    /// Responses to heartbeats, with the leader's time from the heartbeat and the sender's leader stickiness: how long it votes for nobody
-    /// else from now on.
+    /// Heartbeat responses, which echo the leader's send time. The duration is the sender's leader
+    /// stickiness, for which it promises not to vote for another candidate.
     HeartbeatResponses(Micros, HeartbeatBatch),
 }
 
@@ -51,19 +51,20 @@ pub(crate) enum GroupMessage {
     AppendResponse(AppendResponse),
     VoteRequest(VoteRequest),
     VoteResponse(VoteResponse),
-    /// The leader of this term tells the receiver to campaign at once.
+    /// The leader of this term asks the receiver to start an election immediately.
     TimeoutNow {
         term: u64,
     },
     SnapshotOffer(SnapshotOffer),
     SnapshotChunk(SnapshotChunk),
     SnapshotResponse(SnapshotResponse),
-    /// The leader of this term tells a follower up to where its log is committed.
+    /// The leader of this term sends a follower its commit index.
     Committed {
         term: u64,
         index: u64,
     },
-    /// The leader of this term has nothing to do from `sent_at` on, by its own clock. Its log ends at `index`, and all of it is committed.
+    /// The leader of this term became quiescent at `sent_at` on its own clock. Its log ends at
+    /// `index` and is fully committed.
     Quiesce {
         term: u64,
         index: u64,
@@ -88,7 +89,7 @@ pub(crate) mod tag {
 }
 
 impl Message {
-    /// Decodes the next message; the reader must be reading `frame`.
+    /// Decodes the next message. `reader` must be reading from `frame`.
     pub(crate) fn read(reader: &mut Reader<'_>, frame: &Bytes) -> Result<Self, DecodeError> {
         match reader.u8()? {
             tag::HEARTBEATS => {
@@ -149,7 +150,7 @@ impl GroupMessage {
             },
             tag => {
                 return Err(DecodeError::BadTag {
-                    what: "message between servers",
+                    what: "peer message",
                     tag,
                 });
             }

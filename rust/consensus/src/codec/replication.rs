@@ -25,7 +25,8 @@ const MAX_ENTRY_BYTES: usize = MAX_FRAME_BYTES;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct AppendEntries {
     pub(crate) term: u64,
-    /// Index and term of the entry before the first. There is always one, because entry 1 is created with the group.
+    /// Index and term of the entry that precedes `entries`. It always exists, because entry 1 is
+    /// created with the group.
     pub(crate) previous: (u64, u64),
     pub(crate) committed: u64,
     pub(crate) entries: Vec<RaftEntry>,
@@ -35,10 +36,11 @@ pub(crate) struct AppendEntries {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct AppendResponse {
     pub(crate) term: u64,
-    /// The last entry that matches the leader's log, or the missing one if rejected.
+    /// The last index that matches the leader's log, or the missing index if the request was
+    /// rejected.
     pub(crate) index: u64,
     pub(crate) committed: u64,
-    /// If rejected: index and term from which to try again (raft-rs: `reject_hint`).
+    /// For a rejection, the index and term from which to retry (raft-rs: `reject_hint`).
     pub(crate) rejected: Option<(u64, u64)>,
 }
 
@@ -106,9 +108,7 @@ fn read_entry(
     };
     let term = bounded_u64(reader, "term")?;
     if term < previous_term || term == 0 || term > sent_in {
-        return Err(DecodeError::OutOfRange {
-            what: "term of an entry",
-        });
+        return Err(DecodeError::OutOfRange { what: "entry term" });
     }
     let length = reader.varint("entry", MAX_ENTRY_BYTES)?;
     let data = frame.slice_ref(reader.take(length)?);

@@ -18,7 +18,7 @@ pub(crate) const MAX_SNAPSHOT_CHUNKS: usize = 4_096;
 /// Maximum size of a snapshot, all chunks together.
 pub(crate) const MAX_SNAPSHOT_BYTES: u64 = 64 * 1024 * 1024;
 
-/// Announces a snapshot, and announces it again to resume an interrupted transfer.
+/// Announces a snapshot. It is resent to resume an interrupted transfer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SnapshotOffer {
     /// The leader's term.
@@ -40,12 +40,12 @@ pub(crate) struct SnapshotPosition {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SnapshotChunk {
     pub(crate) position: SnapshotPosition,
-    /// From 0.
+    /// The chunk number, starting at 0.
     pub(crate) number: u32,
     pub(crate) bytes: Bytes,
 }
 
-/// How many chunks the follower has, counted from the first.
+/// Acknowledges the number of consecutive chunks that the follower has received.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SnapshotResponse {
     pub(crate) position: SnapshotPosition,
@@ -62,7 +62,7 @@ impl SnapshotPosition {
         let index = bounded_u64(reader, "index")?;
         if index == 0 {
             return Err(DecodeError::OutOfRange {
-                what: "index of a snapshot",
+                what: "snapshot index",
             });
         }
         Ok(Self {

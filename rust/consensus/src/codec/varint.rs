@@ -2,7 +2,7 @@
 
 use synced_protocol::{bytes_io::Reader, error::DecodeError};
 
-/// Exclusive limit of terms and indexes, so that incrementing one never overflows.
+/// The exclusive upper limit for terms and indexes, so that incrementing them never overflows.
 pub(crate) const INDEX_LIMIT: u64 = 1 << 62;
 
 /// Appends a number as LEB128.

@@ -1,18 +1,19 @@
-//! Versions of the peer protocol, and how two servers agree on one.
+//! Peer protocol versions and version negotiation.
 
 /// The newest supported version.
 pub const PEER_VERSION: u8 = 1;
-/// The oldest supported version: the previous one, as soon as there is one.
+/// The oldest supported version. It will be the previous version once there is more than one.
 pub const PEER_VERSION_MIN: u8 = 1;
 
 const _: () = assert!(PEER_VERSION_MIN == PEER_VERSION || PEER_VERSION_MIN + 1 == PEER_VERSION);
 
-/// The range of versions that a server supports. Two servers use the newest common one.
+/// The range of versions that a server supports. Two servers use the newest version that both
+/// support.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct PeerVersions {
-    /// The oldest.
+    /// The oldest supported version.
     pub min: u8,
-    /// The newest.
+    /// The newest supported version.
     pub max: u8,
 }
 

@@ -1,4 +1,4 @@
-//! Peer discovery: which servers this one must be connected to.
+//! Peer discovery: determines which servers to connect to.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,8 @@ use crate::{
     group::Group,
 };
 
-/// Servers remembered by a non-member. When there are more, the ones received longest ago are dropped.
+/// The number of servers that a non-member remembers. Beyond this, the least recently received
+/// servers are dropped.
 const KNOWN_SERVERS_MAX: usize = MAX_REPLICAS;
 
 impl Consensus {
@@ -30,8 +31,8 @@ impl Consensus {
         }
     }
 
-    /// The addresses of a group's members, for [`Consensus::receive_roster`] of a server that may not know them; `None` if this server does
-    /// not.
+    /// Encodes the addresses of a group's members for [`Consensus::receive_roster`] on another
+    /// server. Returns `None` if this server does not know the members.
     #[must_use]
     pub fn roster(&self, group: GroupId) -> Option<Bytes> {
         let members = self.groups.get(&group)?.members();
@@ -43,10 +44,10 @@ impl Consensus {
         Some(out.into())
     }
 
-    /// Handles the addresses of the members, sent by another server. Only a non-member uses them.
+    /// Handles member addresses sent by another server. Only a non-member uses them.
     ///
     /// # Errors
-    /// The bytes are not from [`Consensus::roster`].
+    /// Returns a [`DecodeError`] if the bytes are not a valid roster from [`Consensus::roster`].
     pub fn receive_roster(&mut self, now: Micros, roster: &[u8]) -> Result<(), DecodeError> {
         let mut reader = Reader::new(roster);
         let servers = read_addresses(&mut reader)?;
@@ -70,7 +71,8 @@ impl Consensus {
         }
     }
 
-    /// All other current and future members. For a non-member also the initial members, and those in received rosters.
+    /// Returns all other current and future members. A non-member also connects to the initial
+    /// members and to the servers in received rosters.
     fn wanted_connections(&self) -> BTreeMap<ServerId, &PeerAddress> {
         let outside = self.groups.values().any(Group::is_nonmember);
         let known_servers = self.known_servers.iter().filter(|_| outside);
@@ -113,7 +115,7 @@ mod tests {
         }
     }
 
-    /// Server 1 of three. It is a member in incarnation 0 only.
+    /// Returns server 1 of three, which is a member only in incarnation 0.
     fn consensus_of(incarnation: u32) -> Consensus {
         let mut stored = new_store();
         let members = Members {
@@ -125,7 +127,7 @@ mod tests {
         Consensus::new(config, Micros::ZERO, vec![stored]).unwrap()
     }
 
-    /// The servers that it requests connections to, if they have changed.
+    /// Returns the requested connections, if they have changed.
     fn requested(consensus: &mut Consensus) -> Option<Vec<u16>> {
         let mut requested = None;
         while let Some(output) = consensus.poll_output() {
@@ -151,7 +153,11 @@ mod tests {
         let roster_bytes = member.roster(GROUP).unwrap();
         assert_eq!(roster_bytes, roster(1..=3));
         outsider.receive_roster(Micros(1), &roster_bytes).unwrap();
-        assert_eq!(requested(&mut outsider), None, "it knew these");
+        assert_eq!(
+            requested(&mut outsider),
+            None,
+            "these servers were already known"
+        );
         for consensus in [&mut member, &mut outsider] {
             consensus
                 .receive_roster(Micros(2), &roster([4, 5]))

@@ -35,7 +35,8 @@ impl Consensus {
         Ok(())
     }
 
-    /// Whether a message is addressed to this incarnation and comes from the sender's latest one.
+    /// Whether a message is addressed to this incarnation and comes from the sender's latest
+    /// incarnation.
     fn is_for_this_incarnation(&mut self, from: ServerId, header: Header) -> bool {
         header.to == self.config.replica.incarnation()
             && from != self.config.replica.server()
@@ -57,7 +58,7 @@ impl Consensus {
                     group.receive_heartbeat(io, from, (sent_at, tick), heartbeat)
                 })
             }
-            // A response cannot be to a heartbeat from the future.
+            // Reject responses that echo a send time in the future.
             Message::HeartbeatResponses(_, heartbeats) if heartbeats.sent_at > self.now => {
                 self.rejected_messages += 1
             }

@@ -29,13 +29,14 @@ use crate::{
     status::{GroupStatus, LogPosition},
 };
 
-/// Interval of hellos to peers that may not have received one.
+/// The interval at which hellos are resent to peers that may have missed them.
 const HELLO_INTERVAL: Micros = Micros::from_millis(100);
 
 /// All Raft groups of one server, without I/O.
 ///
-/// The driver passes in what has happened, calls [`Consensus::advance`], handles everything from [`Consensus::poll_event`] and
-/// [`Consensus::poll_output`], then sleeps until [`Consensus::poll_deadline`] or the next input.
+/// The driver passes in its inputs, calls [`Consensus::advance`], drains [`Consensus::poll_event`]
+/// and [`Consensus::poll_output`], then sleeps until [`Consensus::poll_deadline`] or the next
+/// input.
 pub struct Consensus {
     config: RaftConfig,
     now: Micros,
@@ -49,7 +50,7 @@ pub struct Consensus {
     known_servers: Vec<MemberAddress>,
     requested_connections: Option<Vec<PeerAddress>>,
     next_hello: Micros,
-    /// Malformed messages, and messages for unknown groups.
+    /// The number of messages that were malformed or for unknown groups.
     rejected_messages: u64,
     stale_messages: u64,
 }
@@ -68,10 +69,11 @@ impl fmt::Debug for Consensus {
 }
 
 impl Consensus {
-    /// Starts from what was stored, at local time `now`. Committed entries are reported as events.
+    /// Starts from the stored state at local time `now`. Committed entries are reported as events.
     ///
     /// # Errors
-    /// A setting is out of range, or the stored log is invalid.
+    /// Returns [`ConsensusError::Config`] if a setting is out of range, or
+    /// [`ConsensusError::Stored`] if the stored log is invalid.
     pub fn new(
         config: RaftConfig,
         now: Micros,
@@ -103,11 +105,12 @@ impl Consensus {
         Ok(consensus)
     }
 
-    /// Founds another group with these voters, who must be the same on every server; others start without any of its log, and get it
-    /// once they are members. A group that is there already stays as it is.
+    /// Creates a group with these voters, which must be the same on every server. Other servers
+    /// start with an empty log, and receive the log once they become members. Does nothing if the
+    /// group already exists.
     ///
     /// # Errors
-    /// These cannot be the voters of a group.
+    /// Returns [`ConsensusError::Stored`] if the voters are invalid.
     pub fn found_group(
         &mut self,
         group: GroupId,
@@ -117,11 +120,11 @@ impl Consensus {
             return Ok(());
         }
         if !voters.contains(&self.config.replica) {
-            // The store has to know the group before its first vote or entry.
+            // The group must exist in the store before its first vote or entry.
             let (_, mut io) = self.split();
             Group::store_empty(&mut io, group);
         }
-        // They have to stay connected for this group, even when they have left the others.
+        // The voters must stay connected for this group, even after they leave the other groups.
         let address = |voter: &ReplicaId| {
             let mut known = self.groups.values().flat_map(|it| &it.members().addresses);
             known.find(|it| it.peer.server == voter.server()).cloned()
@@ -141,7 +144,10 @@ impl Consensus {
         let group = Group::start(stored, &mut self.split().1)?;
         match self.groups.insert(id, group) {
             None => Ok(()),
-            Some(_) => Err(ConsensusError::Stored(id, "it is there twice".to_owned())),
+            Some(_) => Err(ConsensusError::Stored(
+                id,
+                "the group is stored twice".to_owned(),
+            )),
         }
     }
 
@@ -174,26 +180,28 @@ impl Consensus {
         self.now = now;
     }
 
-    /// A connection to a peer was established.
+    /// Handles a newly established connection to a peer.
     pub fn peer_up(&mut self, now: Micros, server: ServerId) {
         self.set_now(now);
         self.peers.connected(server);
     }
 
-    /// The connection to a peer was lost.
+    /// Handles a lost connection to a peer.
     pub fn peer_down(&mut self, now: Micros, server: ServerId) {
         self.set_now(now);
         self.peers.disconnected(server);
         self.for_each_group(|group, io| group.peer_down(io, server));
     }
 
-    /// Handles bytes from a peer, from any lane. `now` must be read from the clock after they arrived.
+    /// Handles bytes from a peer, from any lane. `now` must be read from the clock after they
+    /// arrived.
     ///
     /// # Errors
-    /// The bytes are malformed. That is counted, and everything from the first malformed message on is ignored.
+    /// Returns a [`DecodeError`] if a message is malformed. The error is counted, and the rest of
+    /// the input is ignored.
     #[expect(
         clippy::needless_pass_by_value,
-        reason = "entries are kept as slices of it"
+        reason = "log entries keep slices of the buffer"
     )]
     pub fn receive(
         &mut self,
@@ -207,15 +215,17 @@ impl Consensus {
         received
     }
 
-    /// All writes up to this one are stored, as durably as configured.
+    /// Reports that all writes up to and including `write` are stored with the configured
+    /// durability.
     pub fn stored(&mut self, now: Micros, write: WriteId) {
         self.set_now(now);
         self.for_each_group(|group, io| group.stored(io, write));
     }
 
-    /// A write failed, and no later one will be attempted: all groups stop taking part. Where this server leads, the most up-to-date voter
-    /// is told to take over.
-    #[expect(clippy::needless_pass_by_value, reason = "it comes in an event")]
+    /// Reports that a write failed and no later write will be attempted. All groups stop
+    /// participating. In groups that this server leads, the most up-to-date voter is asked to take
+    /// over.
+    #[expect(clippy::needless_pass_by_value, reason = "the caller owns the string")]
     pub fn store_failed(&mut self, now: Micros, reason: String) {
         self.set_now(now);
         self.for_each_group(|group, io| group.fail(io, reason.clone()));
@@ -234,7 +244,7 @@ impl Consensus {
         self.update_connections();
     }
 
-    /// Tells the leader of a group whether there is nothing to do. It has fewer heartbeats then.
+    /// Marks a group as idle or active. The leader of an idle group sends fewer heartbeats.
     pub fn rest(&mut self, group: GroupId, now: Micros, is_idle: bool) {
         self.set_now(now);
         let (groups, mut io) = self.split();
@@ -243,8 +253,9 @@ impl Consensus {
         }
     }
 
-    /// Tells the leader of a group that nobody needs it for now: it has no ticks then, until somebody [wakes](Self::wake) it or proposes
-    /// something. If a follower still lacks entries, nothing happens.
+    /// Quiesces a group that this server leads. The group stops ticking until it is
+    /// [woken](Self::wake) or receives a proposal. Does nothing if a follower is still missing
+    /// entries.
     pub fn quiesce(&mut self, group: GroupId, now: Micros) {
         self.set_now(now);
         let (groups, mut io) = self.split();
@@ -253,7 +264,7 @@ impl Consensus {
         }
     }
 
-    /// Ends the quiescence of a group on this server. If its leader is gone, there will be another.
+    /// Wakes a quiescent group on this server. If its leader has failed, an election follows.
     pub fn wake(&mut self, group: GroupId, now: Micros) {
         self.set_now(now);
         if let Some(group) = self.groups.get_mut(&group) {
@@ -261,11 +272,14 @@ impl Consensus {
         }
     }
 
-    /// Proposes an entry of 1 to [`MAX_FRAME_BYTES`](synced_protocol::limits::MAX_FRAME_BYTES) bytes. Its index is final unless leadership
-    /// is lost, which [`RaftEvent::Following`] reports. Proposals between two polls are sent as one batch.
+    /// Proposes an entry of 1 to [`MAX_FRAME_BYTES`](synced_protocol::limits::MAX_FRAME_BYTES)
+    /// bytes. Its index is final unless leadership is lost, which [`RaftEvent::Following`] reports.
+    /// Proposals between two polls are sent as one batch.
     ///
     /// # Errors
-    /// This server is not the leader, too many bytes are uncommitted, or the size is invalid.
+    /// Returns [`ProposeError::NotLeader`] if this server is not the leader,
+    /// [`ProposeError::InFlight`] if too many bytes are uncommitted, or [`ProposeError::Size`] if
+    /// the size is invalid.
     pub fn propose(&mut self, group: GroupId, data: Bytes) -> Result<LogIndex, ProposeError> {
         match self.groups.get_mut(&group) {
             Some(group) => group.propose(&self.config, data),
@@ -273,7 +287,8 @@ impl Consensus {
         }
     }
 
-    /// Chooses whether proposals wait for [`Self::send_proposals`] until there are 64 KiB of them, even if nothing is in flight.
+    /// Chooses whether proposals wait for [`Self::send_proposals`] until there are 64 KiB of them,
+    /// even if nothing is in flight.
     pub const fn hold_proposals(&mut self, holds: bool) {
         self.holds_proposals = holds;
     }
@@ -299,7 +314,7 @@ impl Consensus {
         self.events.pop_front()
     }
 
-    /// The local time at which [`Consensus::advance`] must be called at the latest.
+    /// Returns the local time by which [`Consensus::advance`] must be called.
     #[must_use]
     pub fn poll_deadline(&self) -> Option<Micros> {
         let has_peers = self.requested_connections.as_ref();
@@ -308,9 +323,12 @@ impl Consensus {
         ticks.chain(has_peers.then_some(self.next_hello)).min()
     }
 
-    /// Answers [`RaftEvent::SnapshotWanted`] with the state after some event; `index` is the last entry with data that it contains. At
-    /// most 4,096 parts, each at most [`MAX_FRAME_BYTES`](synced_protocol::limits::MAX_FRAME_BYTES), 64 MiB in total. A larger state is not
-    /// taken, and that is counted.
+    /// Responds to [`RaftEvent::SnapshotWanted`] with the state machine's state. `index` is the
+    /// last entry with data that the state includes.
+    ///
+    /// A snapshot may have up to 4,096 parts of at most
+    /// [`MAX_FRAME_BYTES`](synced_protocol::limits::MAX_FRAME_BYTES) each, and 64 MiB in total.
+    /// Larger snapshots are discarded and counted.
     pub fn snapshot(&mut self, group: GroupId, index: LogIndex, parts: Vec<Bytes>) {
         let (groups, mut io) = self.split();
         if let Some(group) = groups.get_mut(&group) {
@@ -318,10 +336,13 @@ impl Consensus {
         }
     }
 
-    /// Transfers leadership to a server, or to the most up-to-date voter, and returns which. Proposals are rejected meanwhile.
+    /// Transfers leadership to `to`, or to the most up-to-date voter if `to` is `None`, and returns
+    /// the target. Proposals are rejected during the transfer.
     ///
     /// # Errors
-    /// This server is not the leader, or the other one cannot become it.
+    /// Returns [`ChangeError::NotLeader`] if this server is not the leader,
+    /// [`ChangeError::NoSuchGroup`] if the group is unknown, or [`ChangeError::InvalidTransferee`]
+    /// or [`ChangeError::NoTransferee`] if there is no eligible target.
     pub fn transfer(
         &mut self,
         group: GroupId,
@@ -334,11 +355,13 @@ impl Consensus {
         group.transfer(&mut io, to)
     }
 
-    /// Changes the voters. New servers join as learners and become voters once they have caught up, in the background. Each step is
-    /// reported by [`RaftEvent::MembersChanged`].
+    /// Changes the voters. New servers join as learners and become voters once they have caught up,
+    /// in the background. Each step is reported by [`RaftEvent::MembersChanged`].
     ///
     /// # Errors
-    /// This server is not the leader, or the requested members are invalid.
+    /// Returns [`ChangeError::NotLeader`] if this server is not the leader,
+    /// [`ChangeError::NoSuchGroup`] if the group is unknown, or [`ChangeError::Members`] if the
+    /// requested members are invalid.
     pub fn change_members(
         &mut self,
         group: GroupId,
@@ -353,7 +376,8 @@ impl Consensus {
         Ok(())
     }
 
-    /// Whether this server holds the leader lease at local time `now`: no other leader can have been elected.
+    /// Whether this server holds the leader lease at local time `now`, which guarantees that no
+    /// other leader has been elected.
     #[must_use]
     pub fn holds_lease(&self, group: GroupId, now: Micros) -> bool {
         self.groups
@@ -361,7 +385,7 @@ impl Consensus {
             .is_some_and(|group| group.holds_lease(now))
     }
 
-    /// The status of a group; `None` if this server does not have it.
+    /// Returns the status of a group, or `None` if the group is unknown.
     #[must_use]
     pub fn status(&self, group: GroupId) -> Option<GroupStatus> {
         let mut status = self.groups.get(&group)?.status(self.now);
@@ -376,7 +400,7 @@ impl Consensus {
         self.groups.get(&group).map(Group::position)
     }
 
-    /// The members of a group; `None` if this server does not have it.
+    /// Returns the members of a group, or `None` if the group is unknown.
     #[must_use]
     pub fn members(&self, group: GroupId) -> Option<&Members> {
         self.groups.get(&group).map(Group::members)
@@ -402,7 +426,7 @@ impl Consensus {
         self.peers.versions(server)
     }
 
-    /// The configuration that it was started with.
+    /// The configuration that this server was started with.
     #[must_use]
     pub const fn config(&self) -> &RaftConfig {
         &self.config

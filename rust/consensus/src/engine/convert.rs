@@ -17,8 +17,8 @@ use crate::codec::{
 /// The context by which raft-rs marks vote requests of a leader transfer.
 const CAMPAIGN_TRANSFER: &[u8] = b"CampaignTransfer";
 
-/// Converts an entry for raft-rs. A membership change goes into `context`: raft-rs would parse `data` itself, and its parser must not read
-/// bytes from the network.
+/// Converts an entry for raft-rs. A membership change goes into `context`: raft-rs would parse
+/// `data` itself, and its parser must not read bytes from the network.
 pub(crate) fn entry_into(entry: RaftEntry) -> Entry {
     let mut out = Entry {
         index: entry.index.0,
@@ -54,7 +54,7 @@ pub(crate) fn entry_from(entry: &Entry) -> RaftEntry {
     }
 }
 
-/// Converts a message for raft-rs; `None` for those that are handled elsewhere, as heartbeats are.
+/// Converts a message for raft-rs. Returns `None` for messages that are handled elsewhere.
 pub(crate) fn message_into(from: ReplicaId, message: GroupMessage) -> Option<Message> {
     let mut out = match message {
         GroupMessage::AppendEntries(append) => append_into(append),
@@ -131,7 +131,8 @@ fn vote_response_into(response: VoteResponse) -> Message {
     out
 }
 
-/// Converts a message from raft-rs; `None` for snapshots and heartbeats, which are handled elsewhere.
+/// Converts a message from raft-rs. Returns `None` for snapshots and heartbeats, which are handled
+/// elsewhere.
 pub(crate) fn message_from(message: &Message) -> Option<GroupMessage> {
     let pre_vote = matches!(
         message.get_msg_type(),

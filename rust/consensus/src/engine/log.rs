@@ -1,7 +1,7 @@
 //! The Raft log in memory, as raft-rs's [`Storage`].
 //!
-//! It has every entry on disk and, beyond that, some entries that the snapshot covers, so that followers that lag a little need no
-//! snapshot.
+//! The log holds every entry that is on disk. It also retains some entries that the snapshot
+//! covers, so that slightly lagging followers do not need a snapshot.
 
 use std::{cell::Cell, collections::VecDeque, sync::Arc};
 
@@ -16,18 +16,18 @@ use synced_protocol::{
 
 use crate::members::contains;
 
-/// Approximate memory of an entry beside its data, in bytes.
+/// The approximate memory overhead of an entry, in bytes.
 const ENTRY_OVERHEAD_BYTES: usize = 128;
 
-/// How many times more compacted entries are kept while a follower still needs them.
+/// The factor by which retention of compacted entries grows while a follower still needs them.
 const LAG_FACTOR: usize = 4;
 
 /// The log of one group.
 #[derive(Debug)]
 pub(crate) struct RaftLog {
-    /// Without gaps, from `start` on.
+    /// The consecutive entries after `start`.
     entries: VecDeque<Entry>,
-    /// Index and term of the entry before the first; never after the snapshot.
+    /// Index and term of the entry that precedes `entries`. It is never after the snapshot.
     start: (u64, u64),
     snapshot: Arc<LogSnapshot>,
     hard_state: HardState,
@@ -84,7 +84,7 @@ impl RaftLog {
         self.entries.get(usize::try_from(position).ok()?)
     }
 
-    /// The term of an entry in the log, or of the one before the first.
+    /// Returns the term of an entry in the log, or of the entry just before the log.
     pub(crate) fn term_of(&self, index: u64) -> Option<u64> {
         if index == self.start.0 {
             return Some(self.start.1);
@@ -92,19 +92,20 @@ impl RaftLog {
         self.at(index).map(|entry| entry.term)
     }
 
-    /// The last entry before the next one with data for the state machine, from `index` on and up to `last`.
+    /// Advances `index` past entries that have no data for the state machine, up to `last`.
     pub(crate) fn skip_without_data(&self, index: u64, last: u64) -> u64 {
         let has_data = |entry: &Entry| {
             entry.get_entry_type() == EntryType::EntryNormal && !entry.data.is_empty()
         };
-        // Those that the snapshot covers may be gone.
+        // Entries that the snapshot covers may have been compacted.
         let from = index.max(self.snapshot.index.0);
         let mut after = from + 1..=last;
         let next = after.find(|index| self.at(*index).is_none_or(has_data));
         next.map_or(from.max(last), |next| next - 1)
     }
 
-    /// Appends consecutive entries and drops any existing ones from the first new index on. Returns how many bytes are new.
+    /// Appends consecutive entries and drops any existing ones from the first new index on. Returns
+    /// how many bytes are new.
     pub(crate) fn append(&mut self, entries: &[Entry]) -> usize {
         let Some(first) = entries.first() else {
             return 0;
@@ -132,8 +133,8 @@ impl RaftLog {
         *self = Self::new(snapshot, Vec::new(), std::mem::take(&mut self.hard_state));
     }
 
-    /// Compacts the log up to a snapshot of this replica's own state. At most `kept_max` bytes of the covered entries stay, or
-    /// [`LAG_FACTOR`] times as many while a follower needs entries after `min_matched`.
+    /// Compacts the log up to a local snapshot. Retains at most `kept_max` bytes of the covered
+    /// entries, or [`LAG_FACTOR`] times as much while a follower needs entries after `min_matched`.
     pub(crate) fn compact(
         &mut self,
         snapshot: Arc<LogSnapshot>,
@@ -189,7 +190,7 @@ pub(crate) fn conf_state(members: &Members) -> ConfState {
     }
 }
 
-/// The metadata by which raft-rs knows a snapshot.
+/// Returns a snapshot's metadata for raft-rs.
 pub(crate) fn snapshot_metadata(snapshot: &LogSnapshot) -> Snapshot {
     let mut out = Snapshot::default();
     let metadata = out.mut_metadata();

@@ -1,14 +1,16 @@
-//! Election timeout that adapts to how long live leaders were silent lately.
+//! An election timeout that adapts to recent gaps in contact with live leaders.
 //!
-//! A leader or follower that is short of processor time causes silences that do not mean a dead leader. If they are frequent, a follower
-//! waits longer than they lasted before it campaigns or grants a pre-vote; otherwise the configured timeout applies, so that a dead leader
-//! is replaced soon. It tells the leader how long it will vote for nobody else, and keeps to that if its timeout is shorter again.
+//! A leader or follower that is short of CPU time causes gaps in contact (silences) even though the
+//! leader is alive. If silences are frequent, a follower waits longer than their recent length
+//! before it campaigns or grants a pre-vote. Otherwise the configured timeout applies, so a dead
+//! leader is replaced quickly. The follower promises the leader not to vote for that long, and
+//! keeps the promise even if its timeout shrinks.
 
 use synced_protocol::time::Micros;
 
 /// A silence is remembered for one to two windows.
 const WINDOW: Micros = Micros::from_secs(1);
-/// So many of the longest silences are ignored: on a busy machine there is always one.
+/// The number of longest silences to ignore. A busy machine always has an outlier.
 const IGNORED_SILENCES: u32 = 1;
 /// The longest timeout, in ticks of the configured length. Longer silences count as this long.
 pub(super) const TICKS_MAX: usize = 64;
@@ -16,9 +18,9 @@ pub(super) const TICKS_MAX: usize = 64;
 /// Histogram of the silences of live leaders.
 #[derive(Debug)]
 pub(super) struct AdaptiveTimeout {
-    /// Silences by their length in ticks, in the current window and the previous one.
+    /// Counts of silences by length in ticks, for the current and previous windows.
     windows: [[u32; TICKS_MAX]; 2],
-    /// When the current window began.
+    /// The start of the current window.
     since: Micros,
 }
 
@@ -30,14 +32,16 @@ impl AdaptiveTimeout {
         }
     }
 
-    /// Records that a leader was silent for this much longer than its ticks, and then heard again, while this replica did not campaign.
+    /// Records that a message from the leader arrived `silence` later than expected, without this
+    /// replica having campaigned.
     pub(super) fn record_silence(&mut self, now: Micros, silence: Micros, tick: Micros) {
         self.rotate(now);
         let ticks = usize::try_from(silence.0 / tick.0).unwrap_or(TICKS_MAX);
         self.windows[0][ticks.min(TICKS_MAX - 1)] += 1;
     }
 
-    /// The timeout in ticks, at least `least`: 1.5 times the longest silence that is not ignored.
+    /// Returns the timeout in ticks, which is 1.5 times the longest silence that is not ignored,
+    /// and at least `least`.
     pub(super) fn ticks(&self, now: Micros, least: usize) -> usize {
         let windows = match now.since(self.since) {
             age if age < WINDOW => self.windows.as_slice(),

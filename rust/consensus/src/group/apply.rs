@@ -39,7 +39,8 @@ impl Group {
         self.start_serving(io, term);
     }
 
-    /// Once an entry of the leader's own term is committed, all earlier ones are too (Raft, section 8).
+    /// Once an entry of the leader's own term is committed, all earlier ones are too (Raft, section
+    /// 8).
     fn start_serving(&mut self, io: &mut GroupIo<'_>, term: u64) {
         let Some(leadership) = self
             .leadership
@@ -53,7 +54,7 @@ impl Group {
         self.emit(io, RaftEvent::Leading { term: Term(term) });
     }
 
-    /// Applies a membership change. An invalid one is ignored, by every replica alike.
+    /// Applies a membership change. Every replica ignores an invalid change in the same way.
     fn apply_change(&mut self, io: &mut GroupIo<'_>, index: u64, change: &[u8]) {
         let Ok(change) = MembershipChange::decode(change) else {
             return;

@@ -1,8 +1,11 @@
-//! Election timer, campaigns, and leader stickiness: a replica that has heard a leader votes for nobody else for a while.
+//! The election timer, campaigns and leader stickiness. Leader stickiness means that a replica
+//! grants no votes for a while after contact with a leader.
 //!
-//! raft-rs counts ticks, which start at any time and may be late. Two things need a clock: leader stickiness, on which the leader lease
-//! depends, and the order in which followers campaign, which decides how long an election takes. So a follower's ticks restart whenever it
-//! hears the leader, and raft-rs gets the tick that starts a campaign only after leader stickiness has ended.
+//! raft-rs counts ticks, which have an arbitrary phase and may be late. Two things need a real
+//! clock: leader stickiness, on which the leader lease depends, and the order in which followers
+//! campaign, which determines how long an election takes. A follower therefore restarts its ticks
+//! on every message from the leader, and withholds the tick that starts a campaign until leader
+//! stickiness has ended.
 
 use raft::StateRole;
 use synced_protocol::{id::ReplicaId, time::Micros};
@@ -27,13 +30,14 @@ impl Group {
         }
     }
 
-    /// When the next tick is due. A leader without followers has nothing to time, nor has a quiescent group.
+    /// Returns the time of the next tick. A leader without followers and a quiescent group need no
+    /// ticks.
     pub(crate) fn next_tick(&self) -> Option<Micros> {
         let is_idle = self.is_serving() && self.is_alone() && self.target_members.is_none();
         (!is_idle && !self.is_quiescent()).then(|| self.election.next_tick())
     }
 
-    /// Tells a leader whether there is nothing to do: its heartbeats are rare then.
+    /// Marks the group as idle or active. An idle leader sends fewer heartbeats.
     pub(crate) fn rest(&mut self, io: &mut GroupIo<'_>, is_idle: bool) {
         if self.is_leader() {
             self.election.set_idle(io, is_idle);
@@ -83,22 +87,23 @@ impl Group {
         }
     }
 
-    /// A single voter wins at once, and raft-rs does not expect unstored entries then.
+    /// A single voter wins immediately, and raft-rs does not expect unstored entries at that point.
     fn may_campaign(&self, io: &GroupIo<'_>) -> bool {
         !self.election.sticks_to_leader(io)
             && !self.has_unstored_snapshot()
             && (self.unstored.is_empty() || members::all_voters(&self.members).len() > 1)
     }
 
-    /// Whether to ignore a vote request: there is a leader, or this replica may have responded to one before it restarted. Pre-votes are
-    /// also ignored while this replica would not campaign itself.
+    /// Whether to ignore a vote request, because there is a current leader or this replica may have
+    /// made a promise to a leader before it restarted. Pre-votes are also ignored while this
+    /// replica would not campaign itself.
     pub(super) fn ignores_vote_request(&self, io: &GroupIo<'_>, pre_vote: bool) -> bool {
         self.election.sticks_to_leader(io)
             || (pre_vote && self.election.has_recent_contact(io))
             || (self.is_leader() && self.leader_transfer.is_none())
     }
 
-    /// Stops leading without telling anyone; the followers' election timeouts expire.
+    /// Steps down without notifying the followers, whose election timeouts will expire.
     pub(super) fn step_down(&mut self) {
         let term = self.term();
         self.engine.raft.become_follower(term, raft::INVALID_ID);

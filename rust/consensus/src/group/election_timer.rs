@@ -8,39 +8,40 @@ use super::{
 };
 use crate::{config::RaftConfig, members};
 
-/// Maximum number of missed ticks to run after a stall. Waiting messages are then handled before a leader is taken for dead.
+/// The maximum number of missed ticks to run after a stall. This lets queued messages be handled
+/// before the leader is presumed dead.
 const CATCH_UP_TICKS_MAX: u64 = 2;
 
-/// A longer gap in local time may be a jump of the clock.
+/// A longer gap in local time may be a clock jump.
 const CLOCK_JUMP_MIN: Micros = Micros::from_millis(200);
 
-/// How many times the election timeout doubles at most.
+/// The maximum number of times that the election timeout doubles.
 pub(super) const TIMEOUT_DOUBLINGS_MAX: u32 = 5;
 
-/// How many times longer the ticks are while the cluster has nothing to do.
+/// The factor by which ticks are longer while the cluster is idle.
 const RESTING_TICK_FACTOR: u64 = 20;
 
 /// Timers and counters for elections.
 #[derive(Debug)]
 pub(super) struct ElectionTimer {
-    /// The present length of a tick. A follower's is that of its leader.
+    /// The current tick length. A follower uses its leader's tick length.
     tick: Micros,
-    /// Whether this replica leads and there is nothing to do.
+    /// Whether this replica is the leader of an idle group.
     is_idle: bool,
-    /// When the next tick is due.
+    /// The time of the next tick.
     next_tick: Micros,
-    /// When this replica last heard a leader, or started.
+    /// The time of the last contact with a leader, or the start time.
     last_contact: Micros,
     /// The last known leader.
     last_leader: Option<ReplicaId>,
-    /// Campaigns since a leader was heard.
+    /// The number of campaigns since the last contact with a leader.
     campaigns: u32,
     /// Campaigns that won the pre-vote but not the election.
     failed_elections: u32,
     adaptive_timeout: AdaptiveTimeout,
-    /// Until when this replica votes for nobody else, as it has told a leader.
+    /// The time until which this replica has promised a leader not to vote for another candidate.
     no_votes_until: Micros,
-    /// When the heartbeat that is being answered was sent, by the leader's clock.
+    /// The send time of the heartbeat being answered, on the leader's clock.
     heartbeat_sent_at: Micros,
 }
 
@@ -64,7 +65,8 @@ impl ElectionTimer {
         self.next_tick
     }
 
-    /// Begins anew after quiescence, as if the leader had just been heard: it may be there, and wakes too.
+    /// Restarts the timer after quiescence as if the leader had just made contact, because the
+    /// leader may be alive and waking too.
     pub(super) const fn restart(&mut self, now: Micros) {
         self.next_tick = now;
         self.last_contact = now;
@@ -74,7 +76,7 @@ impl ElectionTimer {
         self.tick
     }
 
-    /// Takes over the length of the leader's ticks, within the limits of this replica's own.
+    /// Adopts the leader's tick length, clamped to this replica's limits.
     pub(super) fn follow_tick(&mut self, config: &RaftConfig, tick: Micros) {
         self.tick = tick.clamp(config.tick, resting_tick(config));
     }
@@ -87,7 +89,7 @@ impl ElectionTimer {
         self.heartbeat_sent_at
     }
 
-    /// How many ticks to run now.
+    /// Returns the number of ticks that are due.
     pub(super) fn due_ticks(&mut self, now: Micros) -> u64 {
         if now < self.next_tick {
             return 0;
@@ -97,8 +99,8 @@ impl ElectionTimer {
         due_ticks.min(CATCH_UP_TICKS_MAX)
     }
 
-    /// Local time goes on. If it is far past the next tick, the clock may have jumped there, as after a suspended process: then the leader's
-    /// has not, and what it was promised lasts so much longer here.
+    /// Detects forward clock jumps, such as after the process was suspended. The leader's clock may
+    /// not have jumped, so the promise not to vote is extended by the size of the jump.
     pub(super) fn notice_time(&mut self, before: Micros, now: Micros) {
         let late = now.since(self.next_tick.max(before));
         if late >= CLOCK_JUMP_MIN && self.no_votes_until > before {
@@ -106,8 +108,9 @@ impl ElectionTimer {
         }
     }
 
-    /// Chooses the length of the leader's ticks, and with it of its followers'. They are longer while there is nothing to do, and where
-    /// heartbeats are answered late, as on a busy machine: the lease has to last until then.
+    /// Chooses the tick length for the leader and its followers. Ticks are longer while the group
+    /// is idle. They also grow when heartbeat responses are late, as on a busy machine, because the
+    /// lease must last until the responses arrive.
     pub(super) fn pace_leader(&mut self, io: &GroupIo<'_>) {
         let config = io.config;
         self.tick = if self.is_idle {
@@ -119,8 +122,8 @@ impl ElectionTimer {
         };
     }
 
-    /// Records that a quorum has answered a newer heartbeat than the one sent at `before`. That this leader has waited longer than usual with
-    /// the newer one does not count.
+    /// Records that a quorum has acknowledged a heartbeat sent after `before`. Any delay caused by
+    /// this leader's own longer ticks is not counted.
     pub(super) fn record_quorum_contact(&mut self, io: &GroupIo<'_>, before: Micros) {
         let waited = self.tick.since(io.config.tick);
         let silence = io.now.since(before).since(waited);
@@ -133,8 +136,9 @@ impl ElectionTimer {
         io.now < self.no_votes_until.max(self.last_contact + least)
     }
 
-    /// How long this replica votes for nobody else from now on, for the response to a heartbeat: as long as it would not campaign itself.
-    /// So the lease of a leader on a busy machine, whose heartbeats are late, does not end between them.
+    /// Promises not to vote for as long as this replica would not campaign itself, and returns that
+    /// duration for the heartbeat response. This keeps the lease of a busy leader from expiring
+    /// between late heartbeats.
     pub(super) fn stick_to_leader(&mut self, io: &GroupIo<'_>) -> Micros {
         let stickiness = self.stickiness(io).min(stickiness_max(io.config));
         let until = io.now + stickiness;
@@ -142,22 +146,24 @@ impl ElectionTimer {
         stickiness
     }
 
-    /// Half a tick less than the shortest election timeout, since another follower may have heard the leader that much earlier.
+    /// Returns half a tick less than the shortest election timeout, because another follower may
+    /// have received the leader's message that much earlier.
     fn stickiness(&self, io: &GroupIo<'_>) -> Micros {
         let ticks = self.adapted_timeout(io, io.config.election_ticks as usize);
         ticks_less_half(ticks as u64, self.tick)
     }
 
-    /// The shortest election timeout in ticks of the present length, at least `least`.
+    /// Returns the shortest election timeout in ticks of the current length, and at least `least`.
     fn adapted_timeout(&self, io: &GroupIo<'_>, least: usize) -> usize {
         let adapted = self.adaptive_timeout.ticks(io.now, 0) as u64;
         let adapted = (adapted * io.config.tick.0).div_ceil(self.tick.0);
         least.max(adapted as usize)
     }
 
-    /// The election timeout in ticks. Each voter's is longer than that of the previous one by server number. In the first campaign the last
-    /// leader comes last, and the timeout adapts to recent silences of live leaders. It doubles after each failed election, because votes
-    /// may have come too late.
+    /// Returns the election timeout in ticks. Timeouts are staggered by server id. In the first
+    /// campaign, the previous leader has the longest timeout, and the timeout adapts to recent
+    /// silences of live leaders. It doubles after each failed election, because votes may have
+    /// arrived too late.
     pub(super) fn election_timeout(
         &self,
         io: &GroupIo<'_>,
@@ -190,9 +196,10 @@ impl ElectionTimer {
         }
     }
 
-    /// Records that the leader of the current term was heard, by any message.
+    /// Records any message from the leader of the current term.
     pub(super) fn record_leader_contact(&mut self, io: &GroupIo<'_>, leader: ReplicaId) {
-        // If this replica campaigned meanwhile, it was a partition and not a late leader.
+        // If this replica has campaigned since, the silence was a partition rather than a slow
+        // leader.
         if self.last_leader == Some(leader) && self.campaigns == 0 {
             let silence = io.now.since(self.last_contact);
             let expected = self.tick.since(io.config.tick);
@@ -206,7 +213,7 @@ impl ElectionTimer {
         self.next_tick = io.now + self.tick;
     }
 
-    /// Records that this replica leads.
+    /// Resets the campaign state after this replica has become the leader.
     pub(super) const fn reset_campaigns(&mut self, own: ReplicaId) {
         self.is_idle = false;
         self.last_leader = Some(own);
@@ -238,8 +245,8 @@ impl ElectionTimer {
     }
 }
 
-/// The longest time for which a replica that has heard a leader votes for nobody else, by its own clock. After a restart it votes for nobody
-/// for as long.
+/// The maximum leader stickiness, on the replica's own clock. A replica also grants no votes for
+/// this long after a restart.
 pub(super) const fn stickiness_max(config: &RaftConfig) -> Micros {
     let ticks = if config.election_ticks as usize > TICKS_MAX {
         config.election_ticks as u64

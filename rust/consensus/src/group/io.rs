@@ -10,7 +10,7 @@ use synced_protocol::{
 
 use crate::{config::RaftConfig, event::RaftEvent, peers::PeerTable};
 
-/// What a group uses of its server.
+/// The server's resources that a group uses.
 pub(crate) struct GroupIo<'a> {
     pub(crate) now: Micros,
     pub(crate) config: &'a RaftConfig,
@@ -19,7 +19,7 @@ pub(crate) struct GroupIo<'a> {
     pub(crate) last_write: &'a mut WriteId,
     /// Bytes of the entries that all groups have written since the start.
     pub(crate) written_bytes: &'a mut u64,
-    /// How many of them there may be between two snapshots of a group that has written any.
+    /// The maximum growth of `written_bytes` between two snapshots of a group that has new entries.
     pub(crate) snapshot_span_bytes: u64,
     /// Whether a small batch waits until the driver has it sent.
     pub(crate) holds_proposals: bool,

@@ -1,10 +1,14 @@
-//! Leader lease: the time in which no other leader can have been elected.
+//! The leader lease, during which no other leader can be elected.
 //!
-//! A follower that hears a heartbeat votes for nobody else for a while (see [`stickiness_max`](super::election::stickiness_max)). Its
-//! response says how long, because configurations may differ during a rolling restart that raises the timeout. (Lowering it is unsafe: see
-//! [`RaftConfig::election_ticks`](crate::RaftConfig::election_ticks).) It received the heartbeat after the leader had sent it. So once a
-//! quorum has responded, the lease lasts from the time of sending, by the leader's own clock, minus the possible drift between two clocks.
-//! raft-rs's own lease counts ticks from the time of receipt, which is not exact enough.
+//! A follower that receives a heartbeat grants no votes for a while (see
+//! [`stickiness_max`](super::election::stickiness_max)). Its response includes that duration,
+//! because configurations may differ during a rolling restart that raises the timeout. Lowering the
+//! timeout is unsafe, as [`RaftConfig::election_ticks`](crate::RaftConfig::election_ticks)
+//! explains.
+//!
+//! A heartbeat is always received after it was sent. Once a quorum has responded, the lease
+//! therefore runs from the send time on the leader's clock, minus an allowance for clock drift. The
+//! lease in raft-rs counts ticks from the time of receipt, which is not accurate enough.
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -12,17 +16,17 @@ use synced_protocol::{id::ReplicaId, store::Members, time::Micros};
 
 use crate::members::{all_voters, quorum_reached};
 
-/// Clocks may differ in speed by 1/100, which is a hundred times the drift of quartz.
+/// Clock rates may differ by 1/100, which is 100 times the drift of a quartz oscillator.
 const DRIFT: u64 = 100;
 
 /// Heartbeat responses, and the lease that follows from them.
 #[derive(Debug, Default)]
 pub(super) struct LeaderLease {
-    /// When the latest heartbeat that each replica acknowledged was sent.
+    /// For each replica, the send time of the latest heartbeat that it acknowledged.
     acknowledged: BTreeMap<ReplicaId, Micros>,
-    /// Until when each replica votes for nobody else, by this server's clock.
+    /// For each replica, the time on this server's clock until which it grants no votes.
     no_votes_until: BTreeMap<ReplicaId, Micros>,
-    /// Ticks since each replica was last heard.
+    /// For each replica, the ticks since its last message.
     silence: BTreeMap<ReplicaId, u32>,
     /// Set when a leader transfer begins.
     revoked: bool,
@@ -38,8 +42,8 @@ impl LeaderLease {
         self.revoked = false;
     }
 
-    /// Records the response to a heartbeat sent at `sent_at`: from then on the replica votes for nobody else for `stickiness`, by its
-    /// clock.
+    /// Records the response to a heartbeat sent at `sent_at`. The replica grants no votes for
+    /// `stickiness` after that time, on its own clock.
     pub(super) fn acknowledge(&mut self, replica: ReplicaId, sent_at: Micros, stickiness: Micros) {
         let until = sent_at + (stickiness - Micros(stickiness.0.div_ceil(DRIFT)));
         let latest = self.acknowledged.entry(replica).or_default();
@@ -49,7 +53,7 @@ impl LeaderLease {
         self.record_contact(replica);
     }
 
-    /// Records that a replica was heard.
+    /// Records a message from a replica.
     pub(super) fn record_contact(&mut self, replica: ReplicaId) {
         self.silence.insert(replica, 0);
     }
@@ -63,12 +67,12 @@ impl LeaderLease {
         }
     }
 
-    /// Ticks since a replica was last heard.
+    /// Returns the ticks since the last message from a replica.
     pub(super) fn silence(&self, replica: ReplicaId) -> Option<u32> {
         self.silence.get(&replica).copied()
     }
 
-    /// Ticks since a quorum was last heard.
+    /// Returns the ticks since the last contact with a quorum.
     pub(super) fn quorum_silence(&self, members: &Members, own: ReplicaId) -> u32 {
         let silence = |replica| {
             if replica == own {
@@ -84,7 +88,7 @@ impl LeaderLease {
         self.acknowledged.get(&replica).copied()
     }
 
-    /// When the latest heartbeat was sent that a quorum has answered.
+    /// Returns the send time of the latest heartbeat that a quorum has acknowledged.
     pub(super) fn answered(&self, members: &Members, own: ReplicaId) -> Option<Micros> {
         let answered = |replica| {
             let is_own = replica == own;
@@ -95,7 +99,7 @@ impl LeaderLease {
         quorum_reached(members, answered)
     }
 
-    /// When the lease ends.
+    /// Returns the time at which the lease expires.
     pub(super) fn until(&self, members: &Members, own: ReplicaId) -> Option<Micros> {
         if self.revoked {
             return None;

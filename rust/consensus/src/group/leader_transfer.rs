@@ -1,4 +1,5 @@
-//! Leader transfer (Raft thesis, section 3.10): hands leadership to another voter without an election timeout.
+//! Leader transfer (Raft thesis, section 3.10): hands leadership to another voter without an
+//! election timeout.
 
 use synced_protocol::id::{ReplicaId, ServerId};
 
@@ -29,7 +30,7 @@ impl Group {
         self.wake(io.now);
         self.propose_queued(io);
         self.lease.revoke();
-        // An earlier transferee may still campaign, even if the new one is another.
+        // An earlier transferee may still campaign, even if the target has changed.
         self.leader_transfer.get_or_insert(LeaderTransfer {
             timeout_now_sent: false,
         });
@@ -49,7 +50,7 @@ impl Group {
         others.filter(|voter| self.is_reachable(io, *voter))
     }
 
-    /// Whether a replica is connected and was heard within the election timeout.
+    /// Whether a replica is connected and has sent a message within the election timeout.
     pub(super) fn is_reachable(&self, io: &GroupIo<'_>, replica: ReplicaId) -> bool {
         let silence = self.lease.silence(replica);
         io.peers.is_connected(replica.server())
@@ -76,8 +77,8 @@ impl Group {
         });
     }
 
-    /// Ends a transfer that raft-rs has given up. If TimeoutNow was sent, the transferee may still campaign, so this replica steps down:
-    /// only a new term can give it a lease again.
+    /// Ends a transfer that raft-rs has aborted. If TimeoutNow was sent, the transferee may still
+    /// campaign. This replica then steps down, because it can only regain a lease in a new term.
     pub(super) fn end_leader_transfer(&mut self) {
         if !self.is_leader() || self.engine.raft.lead_transferee.is_some() {
             return;
@@ -98,7 +99,8 @@ impl Group {
         }
     }
 
-    /// Sends TimeoutNow to the best transferee without replicating missing entries first, and steps down.
+    /// Sends TimeoutNow to the best transferee without replicating missing entries first, and steps
+    /// down.
     pub(super) fn hand_over_and_step_down(&mut self, io: &mut GroupIo<'_>) {
         self.record_timeout_now();
         if let Some(transferee) = self.best_transferee(io) {

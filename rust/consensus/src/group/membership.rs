@@ -1,7 +1,8 @@
 //! Membership changes: learners first, then voters by joint consensus (Raft, section 6).
 //!
-//! A new server joins as a learner and becomes a voter once it has caught up. A server with a new incarnation replaces its former one in
-//! the same way, automatically. All voters change at once, and any leader completes a joint consensus that it finds.
+//! A new server joins as a learner and becomes a voter once it has caught up. A new incarnation of
+//! a server automatically replaces the previous incarnation in the same way. All voters change at
+//! once, and a new leader completes any joint consensus in progress.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +20,7 @@ use crate::{
     members::{self, TargetMembers},
 };
 
-/// A learner has caught up if it lacks at most this many committed entries, which is a moment's worth.
+/// A learner has caught up if it lacks at most this many committed entries.
 const CAUGHT_UP_ENTRIES: u64 = 64;
 
 /// The differences between current and desired members.
@@ -27,7 +28,7 @@ const CAUGHT_UP_ENTRIES: u64 = 64;
 struct MembershipPlan {
     /// Replicas that are not members yet.
     learners_to_add: Vec<ReplicaId>,
-    /// Learners that are not wanted any more.
+    /// Learners that are no longer needed.
     learners_to_remove: Vec<ReplicaId>,
     /// The next set of voters, if any is ready.
     voters: Option<BTreeSet<ReplicaId>>,
@@ -66,7 +67,8 @@ impl Group {
         }
     }
 
-    /// Whether nothing is to be done, as on almost every tick: all voters are the latest incarnations and no change is in progress.
+    /// Whether all voters are the latest incarnations and no change is in progress. This is the
+    /// case on almost every tick.
     fn is_settled(&self, io: &GroupIo<'_>) -> bool {
         let members = &self.members;
         let is_latest = |voter: &ReplicaId| {
@@ -101,7 +103,8 @@ impl Group {
         if voters == now {
             return self.finish();
         }
-        // A voter that has lost its store counts as failed until it is replaced, and fewer voters bear fewer failures.
+        // A voter that has lost its store counts as failed until it is replaced, and a smaller
+        // group tolerates fewer failures.
         let is_being_replaced = |voter: &ReplicaId| {
             io.peers.is_connected(voter.server()) && io.peers.replica(voter.server()) > Some(*voter)
         };
@@ -130,7 +133,8 @@ impl Group {
         }
     }
 
-    /// All target servers are voters. Proposes an update of one changed address, if any; otherwise the change is complete.
+    /// Finishes a change once all target servers are voters. Returns an update for one changed
+    /// address, or `None` if the change is complete.
     fn finish(&mut self) -> Option<MembershipChange> {
         let target = self.target_members.as_ref()?;
         let known = &self.members.addresses;
@@ -173,7 +177,8 @@ impl Group {
         plan
     }
 
-    /// The latest replica of each server that should be a voter; `None` if it was never heard from.
+    /// Returns the latest replica of each server that should be a voter, or `None` for a server
+    /// that has never made contact.
     fn target_replicas(&self, io: &GroupIo<'_>) -> Vec<(ServerId, Option<ReplicaId>)> {
         let latest = |server: ServerId| {
             let latest = io.peers.replica(server);
@@ -193,8 +198,8 @@ impl Group {
         }
     }
 
-    /// The next voters. New servers are added together, once all have caught up; a server with a new incarnation replaces its former one as
-    /// soon as it has caught up.
+    /// Returns the next set of voters. New servers are added together once all have caught up. A
+    /// new incarnation replaces the previous incarnation as soon as it has caught up.
     fn next_voters(
         &self,
         target_replicas: &[(ServerId, Option<ReplicaId>)],
@@ -219,8 +224,8 @@ impl Group {
         Some(voters).filter(|voters| voters.iter().ne(self.members.voters.iter()))
     }
 
-    /// Whether a majority of these voters is reachable. Otherwise the change would leave the group without a quorum, unable even to undo
-    /// it.
+    /// Whether a majority of these voters is reachable. Otherwise the change would leave the group
+    /// without a quorum, unable even to undo it.
     fn has_reachable_quorum(&self, io: &GroupIo<'_>, voters: &BTreeSet<ReplicaId>) -> bool {
         let is_latest = |voter: ReplicaId| io.peers.replica(voter.server()) == Some(voter);
         let is_reachable_voter = |voter: ReplicaId| {
@@ -244,24 +249,24 @@ impl Group {
     }
 }
 
-/// Checks that these can be the voters of a group.
+/// Checks that these servers are a valid set of voters.
 fn check(servers: &[MemberAddress]) -> Result<(), String> {
     let ids: BTreeSet<ServerId> = servers.iter().map(|address| address.peer.server).collect();
     if ids.len() != servers.len() {
-        return Err("a server is named twice: name each once".to_owned());
+        return Err("a server is listed twice: remove the duplicate".to_owned());
     }
     if ids.contains(&ServerId(0)) {
-        return Err("servers are numbered from 1".to_owned());
+        return Err("server ids must be at least 1".to_owned());
     }
     if ids.len().is_multiple_of(2) {
         return Err(format!(
-            "{} servers bear no more failures than one fewer would: ask for an odd number",
+            "cannot use {} servers: choose an odd number, because an even number adds no fault tolerance",
             ids.len()
         ));
     }
     if ids.len() > MAX_SERVERS {
         return Err(format!(
-            "{} servers are too many: ask for at most {MAX_SERVERS}",
+            "cannot use {} servers: a cluster has at most {MAX_SERVERS}",
             ids.len()
         ));
     }

@@ -48,15 +48,15 @@ pub(crate) struct Group {
     own: ReplicaId,
     engine: RawNode<RaftLog>,
     members: Members,
-    /// The members since each index, from the snapshot on.
+    /// The membership history since the snapshot, with the index of each change.
     history: Vec<(u64, Members)>,
     /// The last entry that was applied.
     applied: u64,
-    /// The last entry that this replica, as leader, has told its followers to be committed.
+    /// The last commit index that this replica has announced to its followers as leader.
     announced: u64,
     unstored: VecDeque<UnstoredReady>,
     election: ElectionTimer,
-    /// Set while the group has no ticks: since when, by the leader's clock.
+    /// The time at which the group became quiescent, on the leader's clock, if it is quiescent.
     quiescent_since: Option<Micros>,
     lease: LeaderLease,
     stall_detector: StallDetector,
@@ -68,15 +68,16 @@ pub(crate) struct Group {
     leader_transfer: Option<LeaderTransfer>,
     /// The voters that an operator has requested, until the change is complete.
     target_members: Option<Vec<MemberAddress>>,
-    /// Whether the servers to connect to may have changed since the last call of `take_peers_changed`.
+    /// Whether the servers to connect to may have changed since the last call of
+    /// `take_peers_changed`.
     peers_changed: bool,
     outgoing_snapshots: BTreeMap<ReplicaId, OutgoingSnapshot>,
     incoming_snapshot: Option<IncomingSnapshot>,
     /// A complete snapshot from the leader, until raft-rs has accepted it.
     restoring_snapshot: Option<Arc<LogSnapshot>>,
-    /// Set while a snapshot is requested: the last entry that was applied at that time.
+    /// The last applied index at the time of the pending snapshot request, if any.
     snapshot_requested_at: Option<u64>,
-    /// What all groups had written when this one last requested a snapshot.
+    /// The bytes written by all groups when this group last requested a snapshot.
     written_bytes_before: u64,
     counters: RaftCounters,
     failure: Option<String>,
@@ -92,23 +93,23 @@ struct Leadership {
 /// A leader transfer in progress.
 #[derive(Debug)]
 struct LeaderTransfer {
-    /// Whether TimeoutNow was sent. The transferee may receive it late and win an election at any time, so this leader has no lease for the
-    /// rest of the term.
+    /// Whether TimeoutNow was sent. The transferee may receive it late and win an election at any
+    /// time, so this leader has no lease for the rest of the term.
     timeout_now_sent: bool,
 }
 
 /// A `Ready` whose write is not stored yet.
 #[derive(Debug)]
 struct UnstoredReady {
-    /// raft-rs's number for it.
+    /// The `Ready`'s number in raft-rs.
     number: u64,
-    /// The write to wait for, if there is one beside the earlier ones.
+    /// The write to wait for, or `None` if it only waits for earlier writes.
     write: Option<WriteId>,
     /// Messages that may only be sent after the write.
     messages: Vec<EngineMessage>,
-    /// Index of the snapshot in it.
+    /// The index of the included snapshot, if any.
     snapshot: Option<u64>,
-    /// Whether it contains only a vote or a new term.
+    /// Whether the write contains only a vote or a new term.
     is_vote: bool,
 }
 

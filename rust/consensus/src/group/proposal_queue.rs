@@ -11,10 +11,10 @@ const BATCH_BYTES: usize = 64 * 1024;
 /// Proposals that are not committed yet.
 #[derive(Debug, Default)]
 pub(super) struct ProposalQueue {
-    /// Not proposed to raft-rs yet.
+    /// Proposals that have not been passed to raft-rs yet.
     queued: VecDeque<Bytes>,
     queued_bytes: usize,
-    /// Proposed and not committed.
+    /// The size of the proposals that were passed to raft-rs and are not committed yet.
     in_flight_bytes: usize,
     /// Index of the last proposal.
     last: u64,
@@ -35,7 +35,7 @@ impl ProposalQueue {
         self.queued.drain(..).map(entry).collect()
     }
 
-    /// How many are not proposed to raft-rs yet.
+    /// The number of proposals that have not been passed to raft-rs yet.
     pub(super) fn queued(&self) -> usize {
         self.queued.len()
     }

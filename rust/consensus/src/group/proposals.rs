@@ -1,4 +1,5 @@
-//! Batches proposals: proposed at once if nothing is in flight, otherwise together once that is committed.
+//! Batches proposals. A proposal is appended immediately if nothing is in flight. Otherwise
+//! proposals are queued until the entries in flight are committed.
 
 use bytes::Bytes;
 use raft::eraftpb::{Message, MessageType};
@@ -36,7 +37,7 @@ impl Group {
         }
     }
 
-    /// Whether there is a batch, and nothing in flight that it has to wait for.
+    /// Whether a batch is queued and no earlier entries are in flight.
     pub(super) fn has_batch_due(&self, io: &GroupIo<'_>) -> bool {
         let is_idle = self.proposals.is_idle(self.engine.raft.raft_log.committed);
         !io.holds_proposals && self.proposals.queued() > 0 && is_idle && self.is_serving()

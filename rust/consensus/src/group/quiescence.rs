@@ -1,7 +1,9 @@
-//! Quiescence: a group that nobody needs for now has no ticks, and so no heartbeats. CockroachDB does this with its ranges.
+//! Quiescence: an unused group stops ticking and sends no heartbeats, like a quiesced range in
+//! CockroachDB.
 //!
-//! The leader tells its followers when all have the whole log. Any message wakes a replica, as whoever needs the group does; if the leader is
-//! gone by then, the replica that wakes campaigns.
+//! The leader quiesces its followers once all of them have the whole log. A replica wakes on any
+//! message or on an explicit request. If the leader has failed in the meantime, the woken replica
+//! campaigns.
 
 use synced_protocol::{
     id::{LogIndex, ReplicaId},
@@ -16,8 +18,8 @@ use crate::{
 };
 
 impl Group {
-    /// As leader, stops the ticks of all replicas, unless there is something to do. Followers that are not heard do not count: whoever needs
-    /// the group on such a server wakes it there, and it asks for what it lacks.
+    /// Stops the ticks of all replicas if this replica is the leader and no work is pending.
+    /// Unreachable followers are ignored. They catch up when the group is woken on their server.
     pub(crate) fn quiesce(&mut self, io: &mut GroupIo<'_>) {
         let others: Vec<_> = members::all(&self.members)
             .filter(|replica| *replica != self.own)
@@ -54,7 +56,7 @@ impl Group {
             && log.last_index() == log.committed.min(self.applied)
     }
 
-    /// The leader has nothing to do from `sent_at` on, by its own clock.
+    /// Handles the leader's notice that it became quiescent at `sent_at` on its own clock.
     pub(super) fn follow_into_quiescence(
         &mut self,
         leader: ReplicaId,
@@ -71,7 +73,7 @@ impl Group {
         self.quiescent_since.is_some()
     }
 
-    /// Has ticks again, if there were none.
+    /// Resumes ticking if the group was quiescent.
     pub(crate) fn wake(&mut self, now: Micros) {
         if self.quiescent_since.take().is_some() {
             self.engine.raft.election_elapsed = 0;
@@ -79,7 +81,7 @@ impl Group {
         }
     }
 
-    /// A heartbeat wakes a follower, unless its leader sent that before it quiesced.
+    /// Wakes a follower on a heartbeat, unless the leader sent the heartbeat before it quiesced.
     pub(super) fn wake_by_heartbeat(
         &mut self,
         now: Micros,

@@ -1,4 +1,4 @@
-//! Handles raft-rs's `Ready`: stores entries, sends messages, applies what is committed.
+//! Handles raft-rs's `Ready`: stores entries, sends messages and applies committed entries.
 
 use std::sync::Arc;
 
@@ -31,15 +31,16 @@ impl Group {
         self.update_role(io);
     }
 
-    /// As leader, tells the followers at once what is committed: they publish it, too. Those that have not acknowledged it yet are told as
-    /// soon as they have.
+    /// Sends the commit index to the followers immediately, because they also publish commits to
+    /// their players. A follower that has not acknowledged the entries yet is notified when it
+    /// does.
     fn announce_commit(&mut self, io: &mut GroupIo<'_>) {
         let committed = self.engine.raft.raft_log.committed;
         if !self.is_leader() || committed <= self.announced {
             return;
         }
         self.announced = committed;
-        // The next batch says so, too.
+        // The next batch also carries the commit index.
         if self.has_batch_due(io) {
             return;
         }
@@ -83,7 +84,8 @@ impl Group {
     ) -> Option<WriteId> {
         let entries = ready.take_entries();
         *io.written_bytes += self.engine.mut_store().append(&entries) as u64;
-        // A replica that restarts with an earlier commit index has the earlier members, who may be gone by then.
+        // Persist the commit index of a membership change. Otherwise a restarted replica would use
+        // the previous members, which may no longer exist.
         let mut committed = ready.committed_entries().iter();
         let changes_members = committed.any(|it| it.get_entry_type() != EntryType::EntryNormal);
         if snapshot.is_none() && entries.is_empty() && !changes_members && !ready.must_sync() {
@@ -107,7 +109,8 @@ impl Group {
         }
     }
 
-    /// Sends heartbeat responses without waiting for the write, because they promise nothing that must survive a restart.
+    /// Sends heartbeat responses without waiting for the write, because they promise nothing that
+    /// must survive a restart.
     fn send_heartbeat_responses(
         &mut self,
         io: &mut GroupIo<'_>,
@@ -126,7 +129,8 @@ impl Group {
         self.unstored.iter().any(|unstored| unstored.is_vote)
     }
 
-    /// Whether a snapshot from the leader is not stored yet. To campaign, raft-rs would look for the entries that it has replaced, and panic.
+    /// Whether a snapshot from the leader is not stored yet. If raft-rs campaigned now, it would
+    /// look up entries that the snapshot replaced, and panic.
     pub(super) fn has_unstored_snapshot(&self) -> bool {
         self.unstored.iter().any(|it| it.snapshot.is_some())
     }
@@ -139,7 +143,7 @@ impl Group {
         }
     }
 
-    /// All writes up to this one are stored.
+    /// Handles the completion of all writes up to and including `write`.
     pub(crate) fn stored(&mut self, io: &mut GroupIo<'_>, write: WriteId) {
         while let Some(unstored) = self
             .unstored

@@ -52,12 +52,13 @@ impl Group {
         progress.map_or(0, |progress| progress.matched)
     }
 
-    /// Whether this replica leads, and knows that another one, or itself, has stored an entry.
+    /// Whether this replica is the leader and knows that `replica` has stored the entry at `index`.
     pub(crate) fn knows_stored(&self, replica: ReplicaId, index: LogIndex) -> bool {
         self.is_leader() && self.matched(replica) >= index.0
     }
 
-    /// Tells a follower what is committed of the entries that it has. If it is lost, the next heartbeat says so.
+    /// Sends a follower the commit index, capped at its match index. If the message is lost, the
+    /// next heartbeat carries the index.
     pub(super) fn announce_to(&self, io: &mut GroupIo<'_>, follower: ReplicaId) {
         let committed = GroupMessage::Committed {
             term: self.term(),
@@ -103,7 +104,8 @@ impl Group {
         }
     }
 
-    /// Whether raft-rs can handle a message: it panics on some that no correct replica sends.
+    /// Whether raft-rs can handle a message. It panics on some messages that no correct replica
+    /// sends.
     fn is_valid(&self, message: &GroupMessage) -> bool {
         match message {
             GroupMessage::AppendEntries(append) => {
@@ -119,7 +121,8 @@ impl Group {
         }
     }
 
-    /// TimeoutNow is accepted only from the leader of the current term, and not by a single voter, which would win at once.
+    /// TimeoutNow is accepted only from the leader of the current term, and not by a single voter,
+    /// which would win at once.
     fn accepts_timeout_now(&self, from: ReplicaId, term: u64) -> bool {
         let raft = &self.engine.raft;
         term == raft.term
@@ -135,7 +138,8 @@ impl Group {
         }
     }
 
-    /// Handles a heartbeat that the leader sent at `sent_at` by its own clock. This replica's ticks become as long as the leader's.
+    /// Handles a heartbeat that the leader sent at `sent_at` on its own clock, and adopts the
+    /// leader's tick length.
     pub(crate) fn receive_heartbeat(
         &mut self,
         io: &mut GroupIo<'_>,
@@ -150,7 +154,7 @@ impl Group {
         if heartbeat.committed > last && heartbeat.term >= self.term() {
             let has = LogIndex(heartbeat.committed);
             self.fail(io, format!(
-                "this replica's memory ends at {}, though it has acknowledged {has}: found its folder anew, so that it comes back as another",
+                "this replica has lost data: its log ends at {}, but it has acknowledged {has}. Recreate its data directory so that it rejoins as a new replica",
                 LogIndex(last)
             ));
             return;
@@ -176,7 +180,8 @@ impl Group {
             && raft.pending_request_snapshot == raft::INVALID_INDEX
     }
 
-    /// Responds as raft-rs would, without calling it. This is the case for almost every heartbeat.
+    /// Responds as raft-rs would, without calling it. This fast path handles almost every
+    /// heartbeat.
     fn respond_directly(&mut self, io: &mut GroupIo<'_>, from: ReplicaId, sent_at: Micros) {
         let raft = &mut self.engine.raft;
         raft.election_elapsed = 0;
@@ -189,7 +194,7 @@ impl Group {
         io.peers.send_heartbeat_response(from, times, response);
     }
 
-    /// A replica that has stopped taking part can still report who leads.
+    /// A failed replica still tracks the leader, so that it can report it.
     fn receive_heartbeat_as_failed(
         &mut self,
         io: &mut GroupIo<'_>,
@@ -204,7 +209,8 @@ impl Group {
         }
     }
 
-    /// Handles the response to the heartbeat that this leader sent at `sent_at`. The follower votes for nobody else for `stickiness`.
+    /// Handles the response to the heartbeat sent at `sent_at`. The follower promises not to vote
+    /// for another candidate for `stickiness`.
     pub(crate) fn receive_heartbeat_response(
         &mut self,
         io: &mut GroupIo<'_>,
@@ -236,7 +242,7 @@ impl Group {
         self.process_ready(io);
     }
 
-    /// The connection to a server was lost, with all messages in flight.
+    /// Handles a lost connection to a server. All messages in flight are lost.
     pub(crate) fn peer_down(
         &mut self,
         io: &mut GroupIo<'_>,
@@ -252,7 +258,7 @@ impl Group {
         self.process_ready(io);
     }
 
-    /// Stops taking part; a leader transfers its leadership first.
+    /// Stops participating in the group. A leader transfers its leadership first.
     pub(crate) fn fail(&mut self, io: &mut GroupIo<'_>, reason: String) {
         if self.failure.is_some() {
             return;

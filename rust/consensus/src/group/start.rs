@@ -26,7 +26,8 @@ use crate::{
     status::RaftCounters,
 };
 
-/// Index of the snapshot with which a group is created. It is not 0, so that a log of that group always differs from an empty one.
+/// The index of a group's initial snapshot. It is not 0, so that the group's log always differs
+/// from an empty log.
 const INITIAL_INDEX: LogIndex = LogIndex(1);
 const INITIAL_TERM: Term = Term(1);
 /// Maximum bytes of entries in one AppendEntries; a larger entry is sent alone.
@@ -93,7 +94,7 @@ impl Group {
         group.emit(io, RaftEvent::MembersChanged(group.members.clone()));
         group.process_ready(io);
         if group.is_alone() {
-            // Nobody else could lead, and there is no vote to wait for.
+            // The only voter can campaign immediately.
             let _ = group.engine.campaign();
             group.process_ready(io);
         }
@@ -111,7 +112,7 @@ impl Group {
         });
     }
 
-    /// Reports a snapshot, unless it is the initial one, whose state is empty.
+    /// Reports a snapshot, unless it is the empty initial snapshot.
     pub(super) fn report_restored(&self, io: &mut GroupIo<'_>, snapshot: &LogSnapshot) {
         if !snapshot.parts.is_empty() {
             let (index, parts) = (snapshot.index, snapshot.parts.clone());
@@ -120,8 +121,8 @@ impl Group {
     }
 }
 
-/// Gives an initial snapshot its index. A replica that is not among the initial members starts with an empty log, and the leader sends it a
-/// snapshot.
+/// Gives an initial snapshot its index. A replica that is not among the initial members starts with
+/// an empty log, and the leader sends it a snapshot.
 fn with_initial_index(mut stored: StoredGroup, own: ReplicaId) -> StoredGroup {
     if stored.snapshot.index != LogIndex::ZERO {
         return stored;
@@ -166,13 +167,13 @@ fn check(stored: &StoredGroup) -> Result<(), String> {
 fn check_entry(entry: &RaftEntry, last: (LogIndex, Term)) -> Result<(), String> {
     if entry.index != last.0.next() || entry.term < last.1 {
         return Err(format!(
-            "{} of {} follows on {} of {}",
+            "{} of {} cannot follow {} of {}",
             entry.index, entry.term, last.0, last.1
         ));
     }
     if entry.kind == EntryKind::Membership {
         MembershipChange::decode(&entry.data)
-            .map_err(|error| format!("the change of members at {}: {error}", entry.index))?;
+            .map_err(|error| format!("invalid membership change at {}: {error}", entry.index))?;
     }
     Ok(())
 }
@@ -186,7 +187,8 @@ fn engine_hard_state(stored: HardState, snapshot: &LogSnapshot) -> eraftpb::Hard
     }
 }
 
-/// Turns off what raft-rs does by ticks and this crate by the clock: see `election`.
+/// Disables the tick-based features of raft-rs that this crate implements with a clock. See
+/// `election`.
 fn engine_config(config: &RaftConfig, snapshot: &LogSnapshot) -> EngineConfig {
     let election = config.election_ticks as usize;
     let line = config.stagger_ticks as usize * 2 * MAX_SERVERS;

@@ -1,4 +1,5 @@
-//! Fuzzes one server with arbitrary messages: it must not panic, and committed entries must not change.
+//! Fuzzes one server with arbitrary messages: it must not panic, and committed entries must not
+//! change.
 
 use bytes::Bytes;
 use proptest::{collection::vec, prelude::*};
@@ -62,7 +63,7 @@ fn event() -> impl Strategy<Value = HostileEvent> {
     ]
 }
 
-/// Before that, a replica that has just started votes for nobody.
+/// A replica that has just started grants no votes before this time.
 const VOTES_FROM: Micros = Micros::from_millis(64);
 
 fn elect(consensus: &mut Consensus, now: &mut Micros, last: &mut LogIndex, by: u16) {

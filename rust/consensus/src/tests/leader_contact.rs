@@ -1,4 +1,4 @@
-//! Which messages count as contact with the leader, and when a silence ends in a campaign.
+//! Tests which messages count as contact with the leader, and when a silence triggers a campaign.
 
 use synced_protocol::time::Micros;
 
@@ -17,9 +17,9 @@ use crate::{
 fn a_stalled_follower_does_not_campaign_before_it_caught_up() {
     let mut replica = follower(2);
     let woken = CONTACT + Micros::from_millis(500);
-    assert_eq!(replica.advance(woken), [], "it does not campaign");
+    assert_eq!(replica.advance(woken), [], "the follower does not campaign");
     assert_eq!(replica.status().leader.map(|leader| leader.0), Some(2));
-    // Its clock may have jumped, so what it has promised the leader still holds for three and a half ticks.
+    // The clock may have jumped, so the promise to the leader still holds for 3.5 ticks.
     for tick in 1..=3 {
         assert_eq!(replica.status().counters.elections_started, 0);
         replica.advance(woken + Micros::from_millis(tick));
@@ -87,7 +87,8 @@ fn offer(term: u64) -> Message {
     group_message(GroupMessage::SnapshotOffer(offer))
 }
 
-/// Receives a message every three ticks for a while, then nothing; returns the ticks from then until it campaigns, or 0 if it did before.
+/// Delivers a message every three ticks for a while, then stops. Returns the ticks until the
+/// replica campaigns, or 0 if it campaigned earlier.
 fn ticks_until_campaign(replica: &mut TestReplica, message: &Message) -> usize {
     let campaigns = |replica: &mut TestReplica, now: &mut Micros| {
         *now = *now + Micros(1_000);

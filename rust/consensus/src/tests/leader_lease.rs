@@ -1,4 +1,4 @@
-//! When a leader gets its lease, and how long it lasts.
+//! Tests when a leader acquires its lease, and how long the lease lasts.
 
 use synced_protocol::{id::GroupId, limits::MAX_FRAME_BYTES, time::Micros};
 
@@ -11,7 +11,7 @@ use crate::{
     tests::{TestReplica, frame, server},
 };
 
-/// A leader that can serve requests, and the time.
+/// Returns a leader that can serve requests, and the current time.
 fn serving_leader() -> (TestReplica, Micros) {
     let (mut replica, mut now) = (TestReplica::start(Micros::ZERO), Micros::ZERO);
     while replica.status().role != RaftRole::Leader {
@@ -77,7 +77,7 @@ fn respond_with_stickiness(
     );
 }
 
-/// When the lease ends.
+/// Returns the time at which the lease expires.
 fn lease(replica: &TestReplica, now: Micros) -> Micros {
     let holds = |at: &Micros| replica.consensus.holds_lease(GroupId(0), *at);
     let moments = (0..70_000).map(|later| now + Micros(later));
@@ -93,7 +93,7 @@ const LEASE: Micros = Micros(STICKINESS.0 - STICKINESS.0 / 100);
 fn a_lease_starts_when_the_acknowledged_heartbeat_was_sent() {
     let (mut replica, before) = serving_leader();
     let (term, due) = (replica.status().term.0, before + Micros(1_000));
-    assert_eq!(lease(&replica, due), due, "none without a heartbeat");
+    assert_eq!(lease(&replica, due), due, "no lease without a heartbeat");
     let messages = replica.advance(due);
     let times: Vec<Micros> = messages
         .iter()
@@ -166,7 +166,8 @@ fn a_leader_ignores_vote_requests_except_in_a_leader_transfer() {
     }
 }
 
-/// A follower reports its progress, so that it is sent all missing entries, while heartbeats are due.
+/// A follower reports its progress, so that it is sent all missing entries, while heartbeats are
+/// due.
 #[test]
 fn heartbeats_are_sent_before_all_other_messages() {
     let (mut replica, now) = serving_leader();

@@ -1,4 +1,5 @@
-//! Leader stickiness: a replica that has heard a leader votes for nobody else for a while. The leader lease depends on it.
+//! Tests leader stickiness, on which the leader lease depends: a replica grants no votes for a
+//! while after contact with a leader.
 
 use synced_protocol::{id::GroupId, time::Micros};
 
@@ -11,7 +12,7 @@ use crate::{
     tests::TestReplica,
 };
 
-/// When the leader is heard.
+/// The time of contact with the leader.
 pub(crate) const CONTACT: Micros = Micros::from_millis(100);
 /// Five ticks minus half a tick.
 pub(crate) const STICKINESS: Micros = Micros(4_500);
@@ -69,7 +70,7 @@ pub(crate) fn grants(messages: &[Message]) -> bool {
     messages.iter().any(is_grant)
 }
 
-/// A follower that has heard server 2 lead in a term.
+/// Returns a follower that has received a heartbeat from server 2 in this term.
 pub(crate) fn follower(term: u64) -> TestReplica {
     let mut replica = TestReplica::start(Micros::ZERO);
     let messages = replica.receive(CONTACT, 2, &heartbeat(term, Micros(7)));
@@ -79,7 +80,8 @@ pub(crate) fn follower(term: u64) -> TestReplica {
     replica
 }
 
-/// Asserts that no vote is granted until leader stickiness ends, and that one is granted in this term afterwards.
+/// Asserts that no vote is granted until leader stickiness ends, and that a vote is granted in this
+/// term afterward.
 fn assert_sticks_to_leader(start: impl Fn() -> TestReplica, term: u64) {
     for request in [VOTE, PRE_VOTE] {
         for term in [term - 1, term, term + 1] {
@@ -131,7 +133,7 @@ fn a_higher_term_does_not_end_leader_stickiness() {
             );
             replica
         };
-        // In the term that it has learned it has not voted and knows no leader.
+        // In the new term, the replica has not voted and knows no leader.
         assert_sticks_to_leader(higher_term, 5);
         assert_sticks_to_leader(higher_term, 6);
     }
@@ -177,7 +179,7 @@ fn a_repeated_heartbeat_is_answered_with_its_own_time() {
 
 #[test]
 fn a_restarted_replica_grants_no_vote_until_stickiness_ends() {
-    // It may have promised as much before.
+    // The replica may have promised this long before the restart.
     let longest = Micros(63_500);
     let restarted = || TestReplica::restart(follower(2).stored, LAST - (longest - Micros(1)));
     assert_eq!(restarted().status().leader, None);

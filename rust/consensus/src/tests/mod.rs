@@ -1,4 +1,4 @@
-//! Tests of one replica whose two peers are scripted, and their fixture.
+//! Tests of one replica with two scripted peers, and their shared fixture.
 
 mod hostile_peers;
 mod leader_contact;

@@ -247,8 +247,8 @@ fn invalid_target_members_are_rejected_with_advice() {
         }
     };
     assert!(request(vec![1, 2, 3, 4]).contains("odd number"));
-    assert!(request(vec![1, 2, 2]).contains("named twice"));
-    assert!(request(vec![0, 1, 2]).contains("from 1"));
+    assert!(request(vec![1, 2, 2]).contains("listed twice"));
+    assert!(request(vec![0, 1, 2]).contains("at least 1"));
     assert!(request((1..=17).collect()).contains("at most 15"));
     let at_follower = cluster.act(server(2), |c, _| c.change_members(GROUP, target(1..=3)));
     assert!(matches!(at_follower, Err(ChangeError::NotLeader { .. })));

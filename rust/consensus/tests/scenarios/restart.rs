@@ -155,7 +155,7 @@ fn a_replica_that_lost_acknowledged_entries_fails() {
     cluster.run_ms(20);
     let status = cluster.status(server(3));
     assert_eq!(status.role, RaftRole::Failed);
-    assert!(status.failure.unwrap().contains("memory ends at"));
+    assert!(status.failure.unwrap().contains("its log ends at"));
     assert_eq!(cluster.leader(), Some(leader), "the others go on");
     cluster.commit("on");
 }
@@ -234,11 +234,11 @@ fn an_invalid_stored_log_is_rejected_with_the_reason() {
     let invalid = [
         (
             stored(vec![entry(2, 2), entry(4, 4)], 2),
-            "follows on log index 2",
+            "cannot follow log index 2",
         ),
         (
             stored(vec![entry(2, 3), entry(3, 2)], 2),
-            "follows on log index 2",
+            "cannot follow log index 2",
         ),
         (
             stored(vec![entry(2, 5)], 2),
@@ -247,7 +247,7 @@ fn an_invalid_stored_log_is_rejected_with_the_reason() {
         (stored(vec![entry(2, 2)], 3), "log index 3 is committed"),
         (
             stored(vec![membership], 2),
-            "the change of members at log index 2",
+            "membership change at log index 2",
         ),
         (
             StoredGroup {
@@ -256,7 +256,7 @@ fn an_invalid_stored_log_is_rejected_with_the_reason() {
             },
             "has no initial snapshot",
         ),
-        (new_store(GROUP, &[server(1), server(1)]), "named twice"),
+        (new_store(GROUP, &[server(1), server(1)]), "listed twice"),
     ];
     for (stored, expected) in invalid {
         let error = start(stored).unwrap_err().to_string();

@@ -1,4 +1,4 @@
-//! Properties of every decoder for any input. `scripts/fuzz` runs them.
+//! Properties that every decoder must satisfy for arbitrary input. `scripts/fuzz` runs them.
 
 use std::fmt::Debug;
 
@@ -21,7 +21,7 @@ use synced_protocol::{
 
 const RELAYED_HEADER_BYTES: usize = 1 + 4 + 8 + 4 + 8;
 
-/// A frame: re-encoding is no longer, and decodes to the same message.
+/// Checks that a decoded frame re-encodes to no more bytes, and then decodes to the same message.
 pub fn frame<M: Message + Debug>(bytes: &[u8]) {
     if let Ok(message) = control::decode::<M>(bytes) {
         reencode_message(&message, bytes.len());
@@ -32,13 +32,13 @@ pub fn frame<M: Message + Debug>(bytes: &[u8]) {
 }
 
 fn reencode_message<M: Message + Debug>(message: &M, bytes_max: usize) {
-    let frame = control::encode(message).expect("what fitted a frame fits it again");
+    let frame = control::encode(message).expect("a decoded message must fit in a frame");
     assert!(frame.len() <= bytes_max, "{message:?} has grown");
-    let again: M = control::decode(&frame).expect("what was written is read");
+    let again: M = control::decode(&frame).expect("re-encoded bytes must decode");
     assert_eq!(control::encode(&again), Ok(frame), "{message:?}");
 }
 
-/// A value, like [`frame`].
+/// Runs the same checks as [`frame`] on a value.
 pub fn value(bytes: &[u8]) {
     let Ok(value) = Value::from_bytes(bytes) else {
         return;
@@ -47,7 +47,7 @@ pub fn value(bytes: &[u8]) {
     assert!(encoded.len() <= bytes.len(), "{value:?} has grown");
     assert_eq!(value.encoded_len(), encoded.len());
     assert!(value.depth() <= MAX_VALUE_DEPTH);
-    let again = Value::from_bytes(&encoded).expect("what was written is read");
+    let again = Value::from_bytes(&encoded).expect("re-encoded bytes must decode");
     assert_eq!(encode(&again), encoded, "{value:?}");
 }
 
@@ -57,7 +57,7 @@ fn encode(value: &Value) -> Vec<u8> {
     bytes
 }
 
-/// A datagram, like [`frame`]; and the leader can relay what a player sent.
+/// Runs the same checks as [`frame`] on a datagram, and checks that a server can relay it.
 pub fn datagram(bytes: &[u8]) {
     match Datagram::decode(bytes) {
         Err(_) => {}
@@ -96,7 +96,7 @@ fn relay(bytes: &[u8], live: &LiveDatagram<'_>) {
         live: same,
     }) = Datagram::decode(&relayed)
     else {
-        panic!("what was taken from a player is not taken from the leader");
+        panic!("a valid client datagram failed to decode after relaying");
     };
     assert_eq!((from, hlc), (player, stamp));
     let blocks = [live, &same].map(|live| format!("{:?}", live.blocks().collect::<Vec<_>>()));
@@ -104,7 +104,8 @@ fn relay(bytes: &[u8], live: &LiveDatagram<'_>) {
     reencode(&relayed, &same);
 }
 
-/// Re-encodes block by block, as the leader does: no longer, and with the same content.
+/// Re-encodes a datagram block by block, as a server does. The result must have the same content
+/// and must not be longer.
 fn reencode(datagram: &[u8], live: &LiveDatagram<'_>) {
     let mut written = datagram[..RELAYED_HEADER_BYTES].to_vec();
     let (mut heads, mut stamp_block): (_, &[u8]) = (ValueHeaders::default(), &[]);
@@ -117,7 +118,7 @@ fn reencode(datagram: &[u8], live: &LiveDatagram<'_>) {
     }
     assert!(written.len() <= datagram.len());
     let Ok(Datagram::Down { live: again, .. }) = Datagram::decode(&written) else {
-        panic!("what was written is not read");
+        panic!("the re-encoded datagram failed to decode");
     };
     let meant = |live: &LiveDatagram<'_>| -> Vec<_> {
         let blocks = live.blocks().flatten();
@@ -128,7 +129,8 @@ fn reencode(datagram: &[u8], live: &LiveDatagram<'_>) {
     assert_eq!(meant(live), meant(&again));
 }
 
-/// Eight bytes for the datagram's time, then a batch: its samples are valid, and re-encode with the same times.
+/// Decodes an 8-byte send time followed by a batch. The samples must be valid and must re-encode
+/// with the same timestamps.
 pub fn input_batch(bytes: &[u8]) {
     let Some((sent_at, batch)) = bytes.split_first_chunk() else {
         return;
@@ -142,7 +144,7 @@ pub fn input_batch(bytes: &[u8]) {
 
     let mut encoded = Vec::new();
     encode_batch(&frames, Precision::Exact, sent_at, &mut encoded);
-    let again = decode(&encoded, sent_at).expect("what was written is read");
+    let again = decode(&encoded, sent_at).expect("re-encoded bytes must decode");
     let times = [&frames, &again].map(|frames| frames.iter().map(|frame| frame.sampled_at));
     let [before, after] = times;
     assert!(before.eq(after), "{frames:?}\n{again:?}");
@@ -154,14 +156,14 @@ fn decode(batch: &[u8], sent_at: Micros) -> Result<Vec<InputFrame>, DecodeError>
     Ok(frames)
 }
 
-/// A hand's joints: they are valid, and re-encode within the error bound.
+/// Checks that decoded hand joints are valid and re-encode within the error bound.
 pub fn joints(bytes: &[u8]) {
     let Ok(hand) = decode_joints(bytes, Micros::ZERO) else {
         return;
     };
     let mut encoded = Vec::new();
     encode_joints(&hand, &mut encoded);
-    let again = decode_joints(&encoded, Micros::ZERO).expect("what was written is read");
+    let again = decode_joints(&encoded, Micros::ZERO).expect("re-encoded bytes must decode");
     for (joint, same) in hand.joints.iter().zip(&again.joints) {
         assert_sound_pose(&joint.pose);
         assert_sound_pose(&same.pose);

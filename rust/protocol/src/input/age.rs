@@ -1,11 +1,12 @@
-//! The age of a batch's first sample when its datagram is sent, in ticks, as a variable-length number.
+//! The age of a batch's first sample when its datagram is sent, in ticks, as a variable-length
+//! number.
 
 use crate::{
     bits::{BitReader, BitWriter},
     error::DecodeError,
 };
 
-/// The possible lengths in bits; the shortest that fits is used.
+/// The possible widths in bits. The encoder uses the shortest width that fits.
 const WIDTHS: [u32; 4] = [8, 11, 14, 24];
 
 pub(super) fn put_age(ticks: u32, writer: &mut BitWriter<'_>) {

@@ -6,7 +6,7 @@ use crate::{
     error::DecodeError,
 };
 
-/// Which model predicts the samples after the first, and how their residuals are coded.
+/// The model that predicts the samples after the first, and the entropy codes for their residuals.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct BatchCodes {
     pub(super) model: PredictionModel,
@@ -18,7 +18,7 @@ pub(super) struct BatchCodes {
 }
 
 impl BatchCodes {
-    /// For a batch of one sample.
+    /// The codes for a batch with a single sample.
     pub(super) const NONE: Self = Self {
         model: PredictionModel::CONSTANT,
         interval: IntervalCode::NONE,

@@ -40,7 +40,7 @@ impl QuantizedControls {
         }
     }
 
-    /// Writes a flag for each number, and those that differ from `before`.
+    /// Writes a change flag for each field, followed by the field if it differs from `before`.
     pub(super) fn put(self, before: Self, writer: &mut BitWriter<'_>) {
         for ((now, before), bits) in self.0.into_iter().zip(before.0).zip(BITS) {
             writer.put(u32::from(now != before), 1);

@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{bits::BitReader, error::DecodeError, time::Micros};
 
-/// Passes each sample to `each`, the oldest first.
+/// Passes each sample to `each`, oldest first.
 pub(super) fn decode(
     bytes: &[u8],
     sent_at: Micros,

@@ -12,7 +12,8 @@ use super::{
 };
 use crate::{bits::BitWriter, time::Micros};
 
-/// Appends a batch of at most [`MAX_BATCH_FRAMES`](super::MAX_BATCH_FRAMES) samples; nothing without samples.
+/// Appends a batch of at most [`MAX_BATCH_FRAMES`](super::MAX_BATCH_FRAMES) samples. Writes nothing
+/// if `frames` is empty.
 pub(super) fn encode(
     frames: &[InputFrame],
     precision: Precision,

@@ -6,24 +6,25 @@ use crate::{
     error::DecodeError,
 };
 
-/// A single zero bit when they are as expected.
+/// The flags of a sample. They are encoded as a single zero bit if they match the expected flags.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct SampleFlags {
-    /// Whether the sample is coded without prediction: the first of a batch, and each jump.
+    /// Whether the sample is coded without prediction. This applies to the first sample of a batch
+    /// and to every jump.
     pub(super) is_keyframe: bool,
     pub(super) is_jump: bool,
     pub(super) controls: QuantizedControls,
 }
 
 impl SampleFlags {
-    /// Expected of the first sample of a batch.
+    /// The expected flags of the first sample in a batch.
     pub(super) const FIRST: Self = Self {
         is_keyframe: true,
         is_jump: false,
         controls: QuantizedControls::NONE,
     };
 
-    /// Expected of the sample after this one.
+    /// Returns the expected flags of the next sample.
     pub(super) const fn expected_next(self) -> Self {
         Self {
             is_keyframe: false,

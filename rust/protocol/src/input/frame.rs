@@ -4,7 +4,7 @@ use glam::{Quat, Vec3};
 
 use crate::time::Micros;
 
-/// The most samples in a batch.
+/// The maximum number of samples in a batch.
 pub const MAX_BATCH_FRAMES: usize = 64;
 /// The maximum age of a batch's first sample when its datagram is sent.
 pub const MAX_FRAME_AGE: Micros = Micros::from_secs(16);
@@ -12,20 +12,20 @@ pub const MAX_FRAME_AGE: Micros = Micros::from_secs(16);
 /// A sample of a tracked controller, in the space of the tracked node's parent.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub struct InputFrame {
-    /// When the XR runtime measured it, in session time.
+    /// The time at which the XR runtime measured the sample, in session time.
     pub sampled_at: Micros,
-    /// Metres.
+    /// The position in meters.
     pub position: Vec3,
     /// A unit quaternion.
     pub orientation: Quat,
-    /// Metres per second.
+    /// The linear velocity in meters per second.
     pub linear_velocity: Vec3,
-    /// Radians per second: axis times rate.
+    /// The angular velocity in radians per second, as the rotation axis scaled by the rate.
     pub angular_velocity: Vec3,
     /// Buttons and axes.
     pub controls: Controls,
-    /// Whether the pose is discontinuous with the sample before (recentred, tracking regained, teleported): receivers do
-    /// not interpolate between them.
+    /// Whether the pose is discontinuous with the previous sample, such as after recentering,
+    /// regained tracking or a teleport. Receivers do not interpolate across a jump.
     pub is_jump: bool,
 }
 
@@ -34,10 +34,10 @@ pub struct InputFrame {
 pub struct Controls {
     /// One bit per button.
     pub buttons: u16,
-    /// 0 to 1.
+    /// The trigger value, from 0 to 1.
     pub trigger: f32,
-    /// 0 to 1.
+    /// The grip value, from 0 to 1.
     pub grip: f32,
-    /// Each -1 to 1.
+    /// The thumbstick axes, each from -1 to 1.
     pub stick: [f32; 2],
 }

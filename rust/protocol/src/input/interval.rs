@@ -6,7 +6,7 @@ use crate::{
     error::DecodeError,
 };
 
-/// `skipped` + 1 nominal intervals and `jitter` ticks.
+/// An interval of `skipped` + 1 nominal intervals plus `jitter` ticks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct Interval {
     skipped: u32,
@@ -24,7 +24,7 @@ impl Interval {
     }
 
     /// # Errors
-    /// When it is negative or too long.
+    /// Returns the interval in ticks, or an error if it is negative or too long.
     pub(super) fn ticks(self, scale: &StepSizes) -> Result<u32, DecodeError> {
         let nominal = i64::from(scale.nominal_interval());
         let ticks = (i64::from(self.skipped) + 1) * nominal + i64::from(self.jitter);

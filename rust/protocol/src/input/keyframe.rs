@@ -15,7 +15,7 @@ pub(super) struct Keyframe {
     angular: [i32; 3],
 }
 
-/// The bits per number in all keyframes of a batch.
+/// The bit widths shared by all keyframes of a batch.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct KeyframeWidths {
     position: u32,
@@ -72,7 +72,7 @@ impl Keyframe {
 }
 
 impl KeyframeWidths {
-    /// Widens them to fit a keyframe.
+    /// Increases the widths so that `keyframe` fits.
     pub(super) fn fit(&mut self, keyframe: &Keyframe) {
         let widen = |width: u32, vector: [i32; 3]| {
             let widths = vector.map(signed_width);

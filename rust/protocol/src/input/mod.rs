@@ -1,8 +1,9 @@
-//! Controller samples, and the codec of the batches in which datagrams carry them.
+//! Controller samples, and the codec for the batches that carry them in datagrams.
 //!
-//! A batch is decoded by itself. It begins with a keyframe; each further sample is the residual of a prediction, from the
-//! velocities in the samples or by extrapolation, whichever fits the batch better. Residuals are quantized and Rice
-//! coded. [`wire`](crate::wire#input-batches) defines every bit.
+//! Each batch can be decoded independently. It begins with a keyframe, and each later sample is
+//! stored as the residual of a prediction. The prediction uses either the samples' velocities or
+//! extrapolation, whichever fits the batch better. Residuals are quantized and Rice coded.
+//! [`wire`](crate::wire#input-batches) specifies the format.
 
 mod age;
 mod batch_codes;
@@ -38,9 +39,11 @@ pub use joints::{
 pub use pose::Pose;
 pub use precision::Precision;
 
-/// Appends a batch of samples, the oldest first: the last [`MAX_BATCH_FRAMES`] of them; nothing without samples. Clamps
-/// numbers out of range; NaN becomes zero, an invalid orientation the identity. Times become monotonic and no later than
-/// `sent_at`.
+/// Appends a batch with the last [`MAX_BATCH_FRAMES`] samples of `frames`, which are ordered oldest
+/// first. Writes nothing if `frames` is empty.
+///
+/// Out-of-range numbers are clamped, NaN becomes zero, and an invalid orientation becomes the
+/// identity. Timestamps are made monotonic and clamped to `sent_at`.
 pub fn encode_batch(
     frames: &[InputFrame],
     precision: Precision,
@@ -53,10 +56,11 @@ pub fn encode_batch(
     writer.finish();
 }
 
-/// Decodes a batch and passes each sample to `each`, the oldest first.
+/// Decodes a batch and passes each sample to `each`, oldest first.
 ///
 /// # Errors
-/// When the bytes are invalid. Samples before the error have been passed on.
+/// Returns a [`DecodeError`] if the batch is malformed. Samples before the error have already been
+/// passed to `each`.
 pub fn decode_batch(
     bytes: &[u8],
     sent_at: Micros,

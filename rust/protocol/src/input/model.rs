@@ -8,10 +8,10 @@ use crate::{
 /// Predicts a position or an orientation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) enum PoseModel {
-    /// No change.
+    /// Assumes no change.
     #[default]
     Constant,
-    /// The change before continues.
+    /// Assumes that the previous change continues.
     Extrapolated,
     /// Integrates the velocity.
     DeadReckoned,
@@ -20,14 +20,14 @@ pub(super) enum PoseModel {
 /// Predicts a velocity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) enum VelocityModel {
-    /// No change.
+    /// Assumes no change.
     #[default]
     Constant,
-    /// The change before continues.
+    /// Assumes that the previous change continues.
     Extrapolated,
 }
 
-/// The model of each part of a sample.
+/// The prediction model for each component of a sample.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct PredictionModel {
     pub(super) position: PoseModel,

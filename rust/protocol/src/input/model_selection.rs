@@ -32,7 +32,7 @@ struct MotionDelta {
     angular: [f64; 3],
 }
 
-/// In steps, summed over the axes.
+/// The error of each model in steps, summed over the axes.
 #[derive(Debug, Default)]
 struct PredictionErrors {
     constant: f64,
@@ -40,7 +40,8 @@ struct PredictionErrors {
     dead_reckoned: f64,
 }
 
-/// Extrapolation depends on two quantized samples, the constant model on one: the expected additional error per axis.
+/// The expected additional error of extrapolation per axis. Extrapolation depends on two quantized
+/// samples, while the constant model depends on one.
 const EXTRAPOLATION_PENALTY: f64 = 0.3;
 
 impl ModelSelector {
@@ -75,7 +76,7 @@ impl ModelSelector {
         self.before = Some(motion);
     }
 
-    /// The models with the smallest errors; of equal ones, the first.
+    /// Returns the models with the smallest errors. Ties go to the first model.
     pub(super) fn best(&self) -> PredictionModel {
         PredictionModel {
             position: self.position.best_pose(),
@@ -167,7 +168,8 @@ mod tests {
     use super::*;
     use crate::input::Precision;
 
-    /// The best model for ten samples, a millisecond apart, of these positions and velocities in steps.
+    /// Returns the best model for ten samples at 1 ms intervals. Positions and velocities are given
+    /// in steps.
     fn best(position: impl Fn(f64) -> f64, linear: impl Fn(f64) -> f64) -> PredictionModel {
         let scale = StepSizes::of(Precision::Fine);
         let mut selector = ModelSelector::new(scale);

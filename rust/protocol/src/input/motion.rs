@@ -48,12 +48,13 @@ impl Motion {
     }
 }
 
-/// The tick at or before a time.
+/// Returns the last tick at or before `time`.
 pub(super) const fn tick_before(time: Micros, scale: &StepSizes) -> u64 {
     time.0 / scale.tick_us
 }
 
-/// The tick nearest to a sample's time, no later than its datagram and within the maximum age.
+/// Returns the tick nearest to a sample's time, clamped between the maximum age and the datagram's
+/// send time.
 pub(super) fn tick_of(frame: &InputFrame, sent_at: Micros, scale: &StepSizes) -> u64 {
     let newest = tick_before(sent_at, scale);
     let oldest = newest.saturating_sub(max_age_ticks(scale));

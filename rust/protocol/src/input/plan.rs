@@ -1,4 +1,5 @@
-//! The first pass of the encoder: computes all residuals, then chooses the entropy codes that fit them.
+//! The first pass of the encoder: computes all residuals, then chooses the entropy codes that fit
+//! them.
 
 use super::{
     InputFrame, MAX_BATCH_FRAMES,
@@ -19,7 +20,7 @@ use crate::time::Micros;
 /// A sample with a larger residual, in steps, becomes a keyframe.
 const RESIDUAL_MAX: f64 = 2_000.0;
 
-/// Everything to be written of a batch.
+/// The data that the encoder will write for a batch.
 pub(super) struct BatchPlan<'a> {
     /// The age of the first sample when the datagram is sent.
     pub(super) age_ticks: u32,
@@ -30,7 +31,7 @@ pub(super) struct BatchPlan<'a> {
     pub(super) samples: &'a [SamplePlan],
 }
 
-/// What is to be written of a sample after the first.
+/// The data that the encoder will write for a sample after the first.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct SamplePlan {
     pub(super) interval: Interval,
@@ -59,7 +60,7 @@ pub(super) struct Residual {
 }
 
 impl<'a> BatchPlan<'a> {
-    /// Plans the first sample and as many of the `rest` as fit.
+    /// Plans the first sample and as many samples of `rest` as fit.
     pub(super) fn new(
         (first, rest): (&InputFrame, &[InputFrame]),
         sent_at: Micros,

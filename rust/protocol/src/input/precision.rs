@@ -3,7 +3,7 @@
 use super::quaternion::QuaternionGrid;
 use crate::{error::DecodeError, time::Micros};
 
-/// A preset of error bounds, named in each batch.
+/// A preset of error bounds. Each batch records the preset it uses.
 ///
 /// The bounds hold within 32 m of the origin; further away, 32-bit coordinates are less precise.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Hash)]
@@ -18,7 +18,7 @@ pub enum Precision {
 }
 
 impl Precision {
-    /// The maximum error of a decoded position, in metres.
+    /// The maximum error of a decoded position, in meters.
     #[must_use]
     pub const fn position_error_m_max(self) -> f32 {
         match self {
@@ -38,7 +38,7 @@ impl Precision {
         }
     }
 
-    /// The maximum error of a decoded linear velocity, in metres per second.
+    /// The maximum error of a decoded linear velocity, in meters per second.
     #[must_use]
     pub const fn linear_velocity_error_m_s_max(self) -> f32 {
         match self {
@@ -54,7 +54,8 @@ impl Precision {
         2.0 * self.linear_velocity_error_m_s_max()
     }
 
-    /// The maximum error of a decoded time. A sample has the same time in every datagram that repeats it.
+    /// The maximum error of a decoded time. A sample has the same time in every datagram that
+    /// repeats it.
     #[must_use]
     pub const fn time_error_max(self) -> Micros {
         match self {

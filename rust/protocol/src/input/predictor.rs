@@ -1,10 +1,11 @@
 //! Predicts the next sample, identically in encoder and decoder.
 //!
-//! Predictions are in steps but not rounded: with a residual of zero, the prediction itself is the decoded sample. So an
-//! accurate prediction costs no bits, wherever the sample lies between two steps.
+//! Predictions are in steps but not rounded: with a residual of zero, the prediction itself is the
+//! decoded sample. So an accurate prediction costs no bits, wherever the sample lies between two
+//! steps.
 //!
-//! The arithmetic is part of the protocol: additions, multiplications, divisions and square roots of 64-bit floats, which
-//! give the same bits on every machine.
+//! The arithmetic is part of the protocol: additions, multiplications, divisions and square roots
+//! of 64-bit floats, which give the same bits on every machine.
 
 use super::{
     model::{PoseModel, PredictionModel, VelocityModel},
@@ -22,7 +23,7 @@ pub(super) enum MotionVector {
     Position,
 }
 
-/// Provides the residual of each prediction: of velocities, position, orientation, in this order.
+/// Provides the residual for each prediction, in the order velocities, position, orientation.
 pub(super) trait ResidualSource {
     type Error;
     fn vector(
@@ -42,7 +43,7 @@ pub(super) struct Predictor {
     angular: VectorPredictor,
     position: VectorPredictor,
     orientation: [f64; 4],
-    /// In steps per tick; zero unless extrapolated.
+    /// The rotation rate in steps per tick. Zero unless the model is extrapolated.
     turn_rate: [f64; 3],
 }
 
@@ -53,8 +54,8 @@ struct UnitScales {
     turn_per_step: f64,
 }
 
-/// Dead reckoning continues from half way between prediction and sample, which halves the influence of sensor noise and
-/// rounding.
+/// Dead reckoning continues from halfway between the prediction and the sample, which halves the
+/// effect of sensor noise and rounding.
 const DEAD_RECKONING_GAIN: f64 = 0.5;
 
 impl Predictor {
@@ -83,7 +84,8 @@ impl Predictor {
         self.turn_rate = [0.0; 3];
     }
 
-    /// Predicts and corrects the next sample, `ticks` later. After an error, [reset](Self::reset_to) the predictor.
+    /// Predicts and corrects the next sample, `ticks` later. After an error,
+    /// [reset](Self::reset_to) the predictor.
     #[inline]
     pub(super) fn advance<R: ResidualSource>(
         &mut self,

@@ -1,16 +1,18 @@
-//! Quantized orientations: a variant of the "smallest three" encoding, which stores the ratios of the other components to
-//! the largest one.
+//! Quantized orientations: a variant of the "smallest three" encoding, which stores the ratios of
+//! the other components to the largest one.
 //!
-//! This projects the sphere of unit quaternions onto the faces of a hypercube, one for each component that may be the
-//! largest; opposite quaternions are the same orientation. Two orientations differ by an angle of at most twice the
-//! distance of their ratios, so a uniform grid bounds the error everywhere.
+//! This projects the sphere of unit quaternions onto the faces of a hypercube, one for each
+//! component that may be the largest; opposite quaternions are the same orientation. Two
+//! orientations differ by an angle of at most twice the distance of their ratios, so a uniform grid
+//! bounds the error everywhere.
 
 use crate::{
     bits::{BitReader, BitWriter},
     error::DecodeError,
 };
 
-/// The quantization of ratios: `steps` from 0 to 1 keep the error of an orientation below sqrt(3) / steps.
+/// The quantization grid for ratios. With `steps` steps between 0 and 1, the orientation error
+/// stays below sqrt(3) / `steps`.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct QuaternionGrid {
     pub(crate) steps: i32,
@@ -19,9 +21,9 @@ pub(crate) struct QuaternionGrid {
 /// The index of the largest component, and the other three divided by it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct QuantizedQuaternion {
-    /// 0 x, 1 y, 2 z, 3 w.
+    /// The index of the largest component: 0 for x, 1 for y, 2 for z, 3 for w.
     largest: u32,
-    /// In steps, from `-steps` to `steps`.
+    /// The three ratios, each from `-steps` to `steps`.
     ratios: [i32; 3],
 }
 
@@ -41,7 +43,7 @@ impl QuaternionGrid {
         }
     }
 
-    /// The unit quaternion of a point.
+    /// Converts a grid point to a unit quaternion.
     pub(crate) fn dequantize(self, point: QuantizedQuaternion) -> [f64; 4] {
         let largest = point.largest as usize & 3;
         let mut components = [1.0; 4];
@@ -75,12 +77,12 @@ impl QuaternionGrid {
         })
     }
 
-    /// The number of values of a ratio.
+    /// The number of values that a ratio can take.
     const fn values(self) -> u64 {
         2 * self.steps as u64 + 1
     }
 
-    /// The length of an encoded orientation.
+    /// The length of an encoded orientation, in bits.
     pub(crate) const fn bits(self) -> u32 {
         LARGEST_BITS + self.ratios_bits()
     }
@@ -112,10 +114,12 @@ mod tests {
         2.0 * (a.inverse() * b).xyz().length().asin()
     }
 
-    /// A small binary fraction. Between bounds with more digits, proptest now and then fails an assertion of its own.
+    /// A power of two. With range bounds that are not exactly representable, proptest occasionally
+    /// fails an internal assertion.
     const STEP: f32 = 1.0 / 512.0;
 
-    /// Including orientations near the edges, where another component becomes the largest.
+    /// Generates orientations, including cases near the edges where a different component becomes
+    /// the largest.
     fn any_orientation() -> impl Strategy<Value = Quat> {
         let component = prop_oneof![
             -1.0_f32..=1.0,

@@ -1,11 +1,12 @@
 //! Rotations as Gibbs vectors, in arithmetic that gives the same bits on every machine.
 //!
-//! A Gibbs vector is the axis times the tangent of half the angle, so that no sine is needed. Orientations differ by an
-//! angle of at most twice the distance of their vectors.
+//! A Gibbs vector is the axis times the tangent of half the angle, so that no sine is needed.
+//! Orientations differ by an angle of at most twice the distance of their vectors.
 
 use glam::Quat;
 
-/// Rotates `orientation`, of any length, by the Gibbs vector `turn` in the parent's space. The result is not normalized.
+/// Rotates `orientation`, of any length, by the Gibbs vector `turn` in the parent's space. The
+/// result is not normalized.
 #[inline]
 pub(super) fn apply_rotation(orientation: [f64; 4], turn: [f64; 3]) -> [f64; 4] {
     let [x, y, z, w] = orientation;
@@ -18,7 +19,7 @@ pub(super) fn apply_rotation(orientation: [f64; 4], turn: [f64; 3]) -> [f64; 4] 
     ]
 }
 
-/// The Gibbs vector from one orientation to another; infinite for half a turn.
+/// Returns the Gibbs vector from one orientation to another. It is infinite for a 180° rotation.
 #[inline]
 pub(super) fn rotation_between(from: [f64; 4], to: [f64; 4]) -> [f64; 3] {
     let [a, b, c, d] = from;
@@ -31,7 +32,8 @@ pub(super) fn rotation_between(from: [f64; 4], to: [f64; 4]) -> [f64; 3] {
     ]
 }
 
-/// The Gibbs vector of an axis times half the angle, to the third order: exact to 1e-5 for half angles below 0.1 radians.
+/// Converts an axis scaled by the half angle to a Gibbs vector, using a third-order approximation.
+/// Accurate to 1e-5 for half angles below 0.1 radians.
 #[inline]
 pub(super) fn rotation_from_half_angle(half_angle: [f64; 3]) -> [f64; 3] {
     let [a, b, c] = half_angle;

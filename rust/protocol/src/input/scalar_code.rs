@@ -1,11 +1,11 @@
-//! The Rice code of one number in all items of a list.
+//! The Rice code shared by one field of all items in a list.
 
 use crate::{
     bits::{BitReader, BitWriter, rice_bits},
     error::DecodeError,
 };
 
-/// 0 when all numbers are zero and nothing is written, else the Rice parameter plus 1.
+/// The Rice parameter plus 1, or 0 if all numbers are zero and nothing is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct ScalarCode(u32);
 
@@ -13,10 +13,10 @@ const CODE_BITS: u32 = 4;
 const MAX_CODE: u32 = (1 << CODE_BITS) - 1;
 
 impl ScalarCode {
-    /// Nothing is written.
+    /// The code for a field that is always zero and takes no bits.
     pub(super) const ZERO: Self = Self(0);
 
-    /// The code with the fewest bits.
+    /// Returns the code that needs the fewest bits.
     pub(super) fn fitting(numbers: impl Iterator<Item = u32> + Clone) -> Self {
         let (mut sum, mut count) = (0_u64, 0_u64);
         for number in numbers.clone() {

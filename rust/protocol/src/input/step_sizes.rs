@@ -4,7 +4,8 @@ use glam::Vec3;
 
 use super::{Precision, quaternion::QuaternionGrid};
 
-/// Step sizes. A decoded number is off by at most half a step, a vector by half the diagonal of a cube of steps.
+/// Step sizes. A decoded number is off by at most half a step, a vector by half the diagonal of a
+/// cube of steps.
 #[derive(Debug)]
 pub(super) struct StepSizes {
     /// The resolution of time, in microseconds; a divisor of [`NOMINAL_INTERVAL_US`].
@@ -18,7 +19,7 @@ pub(super) struct StepSizes {
 /// The interval between samples of a 1 kHz runtime.
 pub(super) const NOMINAL_INTERVAL_US: u64 = 1_000;
 
-/// The limit of every number, in steps: about 55 km at the finest.
+/// The maximum magnitude of any number, in steps. This is about 55 km at the finest precision.
 const STEPS_MAX: f64 = 1e9;
 
 static EXACT: StepSizes = StepSizes {
@@ -56,12 +57,12 @@ impl StepSizes {
         (NOMINAL_INTERVAL_US / self.tick_us) as u32
     }
 
-    /// The position steps that one step of linear velocity adds per tick.
+    /// The change in position per tick, in steps, caused by one step of linear velocity.
     pub(super) const fn position_per_linear(&self) -> f64 {
         self.linear_m_s * self.tick_us as f64 / (1e6 * self.position_m)
     }
 
-    /// Half the radians that one step of angular velocity adds per tick.
+    /// Half of the rotation per tick, in radians, caused by one step of angular velocity.
     pub(super) const fn half_turn_per_angular(&self) -> f64 {
         self.angular_rad_s * self.tick_us as f64 / 2e6
     }
@@ -84,7 +85,7 @@ pub(super) fn from_steps(steps: [f64; 3], step: f64) -> Vec3 {
     Vec3::from_array(steps.map(|number| (number * step) as f32))
 }
 
-/// Clamps to the limit of every number.
+/// Clamps a number to [`STEPS_MAX`] in both directions.
 pub(super) const fn clamp_steps(steps: f64) -> f64 {
     steps.clamp(-STEPS_MAX, STEPS_MAX)
 }

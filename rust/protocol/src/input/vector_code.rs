@@ -1,4 +1,4 @@
-//! The entropy code of one vector in all samples of a batch.
+//! The entropy code shared by one vector field of all samples in a batch.
 
 use crate::{
     bits::{BitReader, BitWriter, MAX_RICE_PARAMETER, rice_bits, zigzag},
@@ -13,16 +13,16 @@ const _: () = assert!(MAX_PARAMETER <= MAX_RICE_PARAMETER);
 /// How the residuals of a vector are coded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum VectorCode {
-    /// All are zero, and nothing is written.
+    /// All residuals are zero, and nothing is written.
     Zero,
-    /// A flag whether any component is not zero, then Rice codes with parameter 0.
+    /// A flag that is set if any component is nonzero, followed by Rice codes with parameter 0.
     Sparse,
     /// Rice codes with this parameter.
     Rice(u32),
 }
 
 impl VectorCode {
-    /// The code with the fewest bits.
+    /// Returns the code that needs the fewest bits.
     pub(super) fn fitting(vectors: impl Iterator<Item = [i32; 3]> + Clone) -> Self {
         let folded = vectors.map(|vector| vector.map(zigzag));
         let (mut sum, mut count, mut sparse) = (0_u64, 0_u64, 0_u32);

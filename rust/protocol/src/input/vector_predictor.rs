@@ -6,7 +6,7 @@ use super::step_sizes::clamp_steps;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct VectorPredictor {
     pub(super) value: [f64; 3],
-    /// Per tick; zero unless extrapolated.
+    /// The change per tick. Zero unless the model is extrapolated.
     rate: [f64; 3],
 }
 
@@ -14,7 +14,7 @@ pub(super) struct VectorPredictor {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Elapsed {
     pub(super) ticks: f64,
-    /// The reciprocal of `ticks`, and 1 for zero.
+    /// The reciprocal of `ticks`, or 1 if `ticks` is zero.
     pub(super) per_tick: f64,
 }
 
@@ -41,7 +41,8 @@ impl VectorPredictor {
         add_scaled(self.value, self.rate, elapsed.ticks)
     }
 
-    /// The state after a correction. Extrapolation changes the rate so that it would have met the sample.
+    /// Returns the state after a correction. With extrapolation, the rate is adjusted to the value
+    /// that would have predicted the sample.
     #[inline]
     pub(super) fn corrected(
         self,
@@ -62,7 +63,7 @@ impl VectorPredictor {
     }
 }
 
-/// A prediction, its residual, and the part of the residual that is applied.
+/// A prediction, its residual, and the fraction of the residual to apply.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Correction {
     pub(super) predicted: [f64; 3],

@@ -4,7 +4,8 @@ use glam::{Quat, Vec3};
 
 use crate::{bytes_io::Reader, error::DecodeError, input::Pose};
 
-/// An invalid position becomes zero, an invalid orientation the identity.
+/// Appends an aim pose. An invalid position becomes zero, and an invalid orientation becomes the
+/// identity.
 pub(super) fn put(aim: &Pose, out: &mut Vec<u8>) {
     let (position, orientation) = (finite_or_zero(aim.position), unit(aim.orientation));
     let orientation = orientation.unwrap_or(Quat::IDENTITY);

@@ -1,21 +1,23 @@
-//! A block of a live datagram, as it is read.
+//! A decoded block of a live datagram.
 
 use super::NodeRef;
 use crate::{id::PropertyId, input::Pose, time::Micros, value::Value};
 
-/// A block: the smallest unit that the leader relays or drops.
+/// The smallest unit of a datagram that a server relays or drops.
 #[derive(Debug)]
 pub struct Block<'a> {
     /// The node.
     pub node: NodeRef,
     /// The content.
     pub kind: BlockKind<'a>,
-    /// The encoded block, tag included. A value may omit its node and property after another value; when the leader drops
-    /// that one, [`ValueHeaders`](super::ValueHeaders) writes them out.
+    /// The encoded block, including its tag. A value that follows another value may omit its node
+    /// and property. If the server drops the preceding value, [`ValueHeaders`](super::ValueHeaders)
+    /// restores them.
     pub raw: &'a [u8],
     /// The length of a value's header.
     pub(super) header_bytes: usize,
-    /// The encoded timestamp of a value. It has to precede the value, and applies until the next one.
+    /// The encoded timestamp block for a value. It must precede the value, and applies until the
+    /// next timestamp block.
     pub stamp_block: &'a [u8],
 }
 
@@ -31,21 +33,21 @@ pub enum BlockKind<'a> {
     Value {
         /// The property.
         property: PropertyId,
-        /// When its owner had it, in session time.
+        /// The time at which the sender sampled it, in session time.
         stamp: Micros,
         /// The value.
         value: Value,
     },
     /// The aim pose of a tracked controller.
     Aim {
-        /// When its owner had it, in session time.
+        /// The time at which the sender sampled it, in session time.
         stamp: Micros,
-        /// Relative to the grip pose, which the samples contain.
+        /// The aim pose, relative to the grip pose in the samples.
         aim: Pose,
     },
     /// The joints of a tracked hand.
     Joints {
-        /// When they were measured, in session time.
+        /// The time at which the joints were measured, in session time.
         stamp: Micros,
         /// The encoded joints, for [`decode_joints`](crate::input::decode_joints).
         packed: &'a [u8],

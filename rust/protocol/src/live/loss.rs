@@ -1,6 +1,6 @@
 //! Packet loss.
 
-/// A rate of packet loss, in ten-thousandths; more than 10,000 counts as all.
+/// A packet loss rate in units of 0.01%. Values above 10,000 are treated as total loss.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Hash)]
 pub struct Loss(pub u16);
 
@@ -10,7 +10,7 @@ impl Loss {
     /// Total loss.
     pub const ALL: Self = Self(10_000);
 
-    /// `lost` of `sent`; none when nothing was sent.
+    /// Returns the ratio of `lost` to `sent`, or no loss if nothing was sent.
     #[must_use]
     pub fn of(lost: u64, sent: u64) -> Self {
         let whole = u128::from(sent.max(1));
@@ -18,7 +18,7 @@ impl Loss {
         Self(u16::try_from(share).unwrap_or(Self::ALL.0))
     }
 
-    /// From 0 to 1.
+    /// Returns the loss as a fraction from 0 to 1.
     #[must_use]
     pub fn ratio(self) -> f32 {
         f32::from(self.0.min(Self::ALL.0)) / f32::from(Self::ALL.0)

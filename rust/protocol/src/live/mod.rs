@@ -1,10 +1,11 @@
-//! The datagrams between players and the leader: live values, controller samples and clock synchronisation.
+//! Datagrams between clients and their servers: live values, controller samples and clock
+//! synchronization.
 //!
-//! [`wire`](crate::wire#datagrams) defines them. They are written block by block into a reused buffer, and read without
-//! copying.
+//! [`wire`](crate::wire#datagrams) specifies the format. Datagrams are written block by block into
+//! a reused buffer, and read without copying.
 //!
-//! The leader relays blocks without encoding them again. It drops those that the player may not send, down to a single
-//! value, and adds its timestamp.
+//! A server relays blocks without re-encoding them. It drops each block that the player is not
+//! allowed to send, and adds its own timestamp to the datagram.
 
 mod aim;
 mod block;
@@ -26,9 +27,9 @@ use crate::time::Micros;
 
 /// The maximum age of a live value, an aim or a hand's joints when its datagram is sent.
 pub const MAX_VALUE_AGE: Micros = Micros((1 << 21) - 1);
-/// What the leader adds to a player's datagram.
+/// The number of bytes that a server adds to a datagram when relaying it.
 pub const RELAY_OVERHEAD_BYTES: usize = 12;
-/// The largest datagram from a player, so that it fits when the leader relays it.
+/// The maximum size of a client's datagram, which leaves room for the relay header.
 pub const MAX_UP_DATAGRAM_BYTES: usize = crate::limits::MAX_DATAGRAM_BYTES - RELAY_OVERHEAD_BYTES;
 
 const KIND_UP: u8 = 1;
@@ -41,15 +42,17 @@ const BLOCK_INPUT: u8 = 1;
 const BLOCK_STAMP: u8 = 2;
 const BLOCK_AIM: u8 = 3;
 const BLOCK_JOINTS: u8 = 4;
-/// The first tag of values of the same node as the value before.
+/// The first tag for values that belong to the same node as the previous value.
 const BLOCK_VALUE_SAME: u8 = 0x40;
-/// The first tag after those.
+/// The exclusive end of that tag range.
 const BLOCK_VALUE_SAME_END: u8 = BLOCK_VALUE_SAME + 2 * VALUE_PROPERTY;
-/// The first tag of values that name their node, up to 255. The tag's bits are below.
+/// The first tag for values that include a node reference. The range ends at 255, and the following
+/// constants define its bits.
 const BLOCK_VALUE: u8 = 0x80;
-/// How the node is encoded.
+/// The position of the bits that select the form of the node reference.
 const VALUE_NODE_SHIFT: u32 = 5;
-/// Whether the property is named. Else it is the first, or for the same node the next one.
+/// Set if the property id is explicit. Otherwise the property is 0 for a new node, or the next
+/// property for the same node.
 const VALUE_PROPERTY: u8 = 0x10;
-/// How the value is packed; 0 when it is not.
+/// The bits that select the packed format, or 0 if the value is not packed.
 const VALUE_PACKED: u8 = 0x0f;

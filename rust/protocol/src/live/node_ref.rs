@@ -10,11 +10,11 @@ use crate::{
     id::{NodeId, PlayerId},
 };
 
-/// A compressed node id. The sender and the world of the receiver resolve it.
+/// A compressed node id. Resolving it requires the sender's id and the receiver's world.
 ///
-/// Spawned ids are exact. A derived id is shortened to a prefix if that is unique in the sender's world. A receiver whose
-/// world has no such node, or several, has applied another part of the log than the sender; it skips the value and
-/// accepts a later one.
+/// Spawned ids are exact. A derived id is shortened to a prefix if the prefix is unique in the
+/// sender's world. If the receiver finds no match or several, it is at a different log index than
+/// the sender. It then skips the value and waits for a later update.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum NodeRef {
     /// The counter of a node that the sender spawned.
@@ -27,14 +27,14 @@ pub enum NodeRef {
     Id(NodeId),
 }
 
-/// In a world of the maximum size, up to one derived id in 128 has to be sent in full.
+/// In a world of the maximum size, up to 1 in 128 derived ids must be sent in full.
 const PREFIX_BITS: u32 = 24;
 const PREFIX_SHIFT: u32 = 63 - PREFIX_BITS;
 const PREFIX_BYTES: usize = 3;
 const _: () = assert!(PREFIX_BITS as usize == 8 * PREFIX_BYTES);
 const DERIVED: u64 = 1 << 63;
 
-/// The bits of a tag that name the form.
+/// The number of tag bits that select the form.
 pub(super) const FORM_BITS: u32 = 2;
 
 impl From<NodeId> for NodeRef {
@@ -44,8 +44,8 @@ impl From<NodeId> for NodeRef {
 }
 
 impl NodeRef {
-    /// The shortest form of `node` in a datagram from `sender`. `only` finds the node of the sender's world in a range of
-    /// ids, if there is exactly one.
+    /// Returns the shortest form of `node` in a datagram from `sender`. `only` looks up a range of
+    /// ids in the sender's world and returns the node if exactly one matches.
     #[must_use]
     pub fn shortest(
         node: NodeId,
@@ -68,8 +68,8 @@ impl NodeRef {
         }
     }
 
-    /// The node that `sender` refers to. `only` finds the node of the receiver's world in a range of ids, if there is
-    /// exactly one.
+    /// Returns the node that `sender` refers to. `only` looks up a range of ids in the receiver's
+    /// world and returns the node if exactly one matches.
     #[must_use]
     pub fn resolve(
         self,
@@ -105,7 +105,7 @@ impl NodeRef {
         }
     }
 
-    /// Reads the form of this number, from 0 to 3.
+    /// Reads a reference in the given form, from 0 to 3.
     pub(super) fn take(form: u8, reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
         Ok(match form {
             0 => Self::Own(reader.varint_u32("counter")?),
@@ -125,7 +125,7 @@ impl NodeRef {
     }
 }
 
-/// The derived ids with a prefix.
+/// Returns the range of derived ids that have this prefix.
 const fn with_prefix(prefix: u32) -> RangeInclusive<NodeId> {
     let first = DERIVED | (prefix as u64) << PREFIX_SHIFT;
     NodeId(first)..=NodeId(first | ((1 << PREFIX_SHIFT) - 1))
@@ -154,7 +154,7 @@ mod tests {
                 .prop_map(|(player, counter)| NodeId::spawned(PlayerId(player), counter)),
             any::<u32>().prop_map(|counter| NodeId::spawned(ANN, counter)),
             any::<u64>().prop_map(NodeId),
-            // Many with the same prefix.
+            // Many ids with the same prefix.
             (0..4_u64, 0..4_u64).prop_map(|(top, low)| NodeId(DERIVED | top << PREFIX_SHIFT | low)),
         ]
     }

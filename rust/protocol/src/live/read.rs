@@ -20,49 +20,50 @@ use crate::{
 /// A datagram.
 #[derive(Debug)]
 pub enum Datagram<'a> {
-    /// From a player to the leader.
+    /// Live data sent by a client to its server.
     Up(LiveDatagram<'a>),
-    /// Relayed by the leader to a player.
+    /// Live data relayed by a server to a client.
     Down {
         /// The original sender.
         player: PlayerId,
-        /// When the leader relayed it.
+        /// The time at which the server relayed the datagram.
         hlc: HlcTimestamp,
         /// The player's datagram.
         live: LiveDatagram<'a>,
     },
-    /// A client's request for clock synchronisation.
+    /// A client's request for clock synchronization.
     Ping {
         /// The client's local time.
         sent_at: Micros,
-        /// The recent loss of the leader's live datagrams to this client.
+        /// The recent loss rate of live datagrams from the server to this client.
         down_loss: Loss,
     },
-    /// The answer to a ping.
+    /// The response to a ping.
     Pong(Pong),
 }
 
-/// The leader's answer to a ping.
+/// A server's response to a ping.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Pong {
-    /// The local time from the ping.
+    /// The client's local time, echoed from the ping.
     pub ping_sent_at: Micros,
-    /// When the ping arrived, in session time.
+    /// The time at which the ping arrived, in session time.
     pub received_at: Micros,
-    /// When the answer was sent, in session time.
+    /// The time at which the pong was sent, in session time.
     pub sent_at: Micros,
-    /// The recent loss of this client's live datagrams to the leader.
+    /// The recent loss rate of live datagrams from this client to the server.
     pub up_loss: Loss,
-    /// The highest [`down_loss`](Datagram::Ping::down_loss) that any other player has reported recently.
+    /// The highest [`down_loss`](Datagram::Ping::down_loss) that any other player has reported
+    /// recently.
     pub peers_loss: Loss,
 }
 
 /// A player's live datagram.
 #[derive(Debug, Clone, Copy)]
 pub struct LiveDatagram<'a> {
-    /// The sequence number of this player's live datagrams, from 0, wrapping.
+    /// The sequence number among this player's live datagrams. It starts at 0 and wraps around.
     pub sequence: u32,
-    /// When it was sent, in the player's session time.
+    /// The send time, in the sender's estimate of session time.
     pub sent_at: Micros,
     body: &'a [u8],
 }
@@ -71,7 +72,7 @@ impl<'a> Datagram<'a> {
     /// Reads the header of a datagram.
     ///
     /// # Errors
-    /// When the header is invalid.
+    /// Returns a [`DecodeError`] if the datagram is too long, is truncated or has an unknown type.
     pub fn decode(bytes: &'a [u8]) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(bytes);
         let kind = reader.u8()?;
@@ -168,7 +169,7 @@ impl<'a> Iterator for Blocks<'a> {
 }
 
 impl<'a> Blocks<'a> {
-    /// The next block other than a timestamp.
+    /// Reads the next block that is not a timestamp.
     fn take(&mut self) -> Result<Option<Block<'a>>, DecodeError> {
         loop {
             let start = self.reader.rest();
@@ -235,8 +236,7 @@ impl<'a> Blocks<'a> {
 
     fn take_plain_value(&mut self) -> Result<Value, DecodeError> {
         let start = self.reader.rest();
-        let mut budget =
-            MemoryBudget::new("the memory of a live value", MAX_LIVE_VALUE_MEMORY_BYTES);
+        let mut budget = MemoryBudget::new("live value memory", MAX_LIVE_VALUE_MEMORY_BYTES);
         let value = Value::decode(&mut self.reader, &mut budget)?;
         if self.since(start).len() > MAX_LIVE_VALUE_BYTES {
             return Err(DecodeError::TooLong {

@@ -1,4 +1,5 @@
-//! The header of a live value, node and property, delta encoded against the value before.
+//! The header of a live value. It holds the node and property, delta encoded against the previous
+//! value.
 
 use bytes::BufMut;
 
@@ -8,8 +9,8 @@ use super::{
 };
 use crate::{bytes_io::Reader, error::DecodeError, id::PropertyId, limits::MAX_PROPERTIES};
 
-/// Encodes or decodes the headers of a datagram's values. Most nodes have several live properties; only the first value
-/// names the node.
+/// Encodes or decodes the value headers of a datagram. Most nodes have several live properties, so
+/// only the first value includes the node reference.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ValueHeaders {
     /// The node and property of the last value.
@@ -17,8 +18,8 @@ pub struct ValueHeaders {
 }
 
 impl ValueHeaders {
-    /// Appends a received block with the shortest header for its new position. The datagram never grows by dropping
-    /// blocks.
+    /// Appends a received block with the shortest header for its new position. Dropping blocks
+    /// never makes a datagram longer.
     pub fn put_block(&mut self, block: &Block<'_>, out: &mut impl BufMut) {
         let BlockKind::Value { property, .. } = block.kind else {
             out.put_slice(block.raw);
@@ -28,7 +29,7 @@ impl ValueHeaders {
         out.put_slice(&block.raw[block.header_bytes..]);
     }
 
-    /// Appends a header; `packed` is the value's packing, for the tag.
+    /// Appends a header. `packed` is the value's format code for the tag.
     pub(super) fn put(
         &mut self,
         node: NodeRef,
@@ -75,7 +76,8 @@ impl ValueHeaders {
         Ok((node, property))
     }
 
-    /// The property when none is named: the next one of the same node, else the first.
+    /// Returns the property that an omitted id implies: the next property for the same node, or
+    /// property 0 for a new node.
     fn implied_property(self, is_same: bool) -> PropertyId {
         match self.before {
             Some((_, property)) if is_same => PropertyId(property.0.saturating_add(1)),

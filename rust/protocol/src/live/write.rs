@@ -24,7 +24,7 @@ pub struct LiveWriter {
     out: Vec<u8>,
     scratch: Vec<u8>,
     sent_at: Micros,
-    /// The quantization of transforms, if any.
+    /// The precision to which transforms are quantized, if any.
     precision: Option<Precision>,
     /// The age of the values that follow.
     age: usize,
@@ -35,11 +35,11 @@ pub struct LiveWriter {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[must_use]
 pub enum Fit {
-    /// It was added.
+    /// The block was added.
     Written,
-    /// It fits the next datagram.
+    /// The block does not fit in this datagram, but fits in an empty datagram.
     Full,
-    /// It fits no datagram.
+    /// The block is too large for any datagram.
     TooLarge,
 }
 
@@ -57,7 +57,8 @@ impl Default for LiveWriter {
 }
 
 impl LiveWriter {
-    /// Quantizes transforms with this precision. By default, all values are exact.
+    /// Creates a writer that quantizes transforms to this precision. By default, all values are
+    /// exact.
     #[must_use]
     pub fn with_precision(precision: Option<Precision>) -> Self {
         Self {
@@ -77,8 +78,8 @@ impl LiveWriter {
         self.out.extend_from_slice(&sent_at.0.to_le_bytes());
     }
 
-    /// Adds a batch of controller samples, the oldest first: at most the newest
-    /// [`MAX_BATCH_FRAMES`](crate::input::MAX_BATCH_FRAMES).
+    /// Adds a batch of controller samples, ordered oldest first. Only the newest
+    /// [`MAX_BATCH_FRAMES`](crate::input::MAX_BATCH_FRAMES) samples are written.
     pub fn input(&mut self, node: NodeId, frames: &[InputFrame], precision: Precision) -> Fit {
         if frames.is_empty() {
             return Fit::Written;
@@ -138,7 +139,7 @@ impl LiveWriter {
         })
     }
 
-    /// Whether it has no blocks.
+    /// Whether the datagram has no blocks.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.out.len() <= HEADER_BYTES
@@ -162,7 +163,8 @@ impl LiveWriter {
         self.fit(before)
     }
 
-    /// Encodes the value into `scratch` and returns its packing, 0 for none. `None` when it fits no datagram.
+    /// Encodes the value into `scratch` and returns its format code, which is 0 if unpacked.
+    /// Returns `None` if the value is too large for any datagram.
     fn pack(&mut self, value: &Value) -> Option<u8> {
         if let Value::Body(body) = value
             && let Some(packed) = PackedBody::of(body)
@@ -181,7 +183,7 @@ impl LiveWriter {
         fits.then_some(0)
     }
 
-    /// Removes what was added after `before` unless it fits the datagram.
+    /// Truncates the datagram to `before` bytes if it has become too long.
     fn fit(&mut self, before: usize) -> Fit {
         if self.out.len() <= MAX_UP_DATAGRAM_BYTES {
             return Fit::Written;
@@ -191,7 +193,7 @@ impl LiveWriter {
     }
 }
 
-/// Replaces the first byte of a player's datagram when the leader relays it.
+/// Returns the header that replaces the first byte of a client's datagram when a server relays it.
 #[must_use]
 pub fn relay_header(player: PlayerId, hlc: HlcTimestamp) -> [u8; 1 + RELAY_OVERHEAD_BYTES] {
     let mut header = [KIND_DOWN; 1 + RELAY_OVERHEAD_BYTES];

@@ -1,4 +1,4 @@
-//! Decoders accept any bytes without panic, overflow or endless loop.
+//! Decoders handle arbitrary bytes without panicking, overflowing or looping forever.
 
 use proptest::prelude::*;
 use synced_protocol::{

@@ -25,7 +25,7 @@ const NODE: NodeId = NodeId(1);
 const SENT_AT: Micros = Micros::from_secs(1_000_000);
 const PREFACE_BYTES: usize = 6;
 
-/// A message of 11 bytes and one more per id.
+/// Returns a message of 11 bytes plus one byte per id.
 fn small_numbers(ids: usize) -> ServerMessage {
     ServerMessage::Snapshot(SnapshotPart {
         log_index: LogIndex(1),
@@ -226,7 +226,7 @@ fn a_players_datagram_still_fits_when_it_is_relayed() {
         writer.value(node, PropertyId(0), SENT_AT, &value_of_bytes(bytes))
     };
     assert_eq!([write(512), write(512)], [Fit::Written; 2]);
-    // A header of 13 bytes, two blocks of 9 bytes and a value, and 9 bytes more for the third.
+    // A 13-byte header, two blocks of 9 bytes plus a value, and 9 bytes for the third block.
     let room = MAX_UP_DATAGRAM_BYTES - 13 - 2 * (9 + 512) - 9;
     assert_eq!(write(room + 1), Fit::Full);
     assert_eq!(write(room), Fit::Written);
@@ -302,7 +302,8 @@ fn batch_of_age(precision: u32, age_ticks: u32) -> Vec<u8> {
     bytes
 }
 
-/// Two samples, a millisecond less `ticks_less` ticks apart; the first has this age.
+/// Returns a batch of two samples that are 1 ms minus `ticks_less` ticks apart. The first sample
+/// has the given age.
 fn batch_of_interval(precision: u32, age_ticks: u32, ticks_less: i32) -> Vec<u8> {
     let mut bytes = Vec::new();
     let mut bits = BitWriter::new(&mut bytes);

@@ -1,4 +1,4 @@
-//! The limits of decoded memory: of a value, a live value and a message.
+//! The memory limits for decoded values, live values and messages.
 
 use allocation_counter::measure;
 use synced_protocol::{
@@ -35,7 +35,7 @@ fn encoded(value: &Value) -> Vec<u8> {
     bytes
 }
 
-/// The largest value of a shape within a limit of memory, and the next larger one.
+/// Returns the largest value of a shape that fits in the memory limit, and the next larger value.
 fn around(limit: usize, shape: fn(usize) -> Value) -> [Value; 2] {
     let empty = shape(0).memory_bytes();
     let count = (limit - empty) / (shape(1).memory_bytes() - empty);

@@ -1,4 +1,5 @@
-//! When the leader drops blocks of a datagram, the others keep their meaning and get no longer.
+//! When a server drops blocks from a datagram, the remaining blocks keep their meaning and the
+//! datagram does not grow.
 
 use proptest::{prelude::*, sample::subsequence};
 use synced_protocol::{
@@ -28,7 +29,7 @@ fn any_values() -> impl Strategy<Value = Vec<Named>> {
     prop::collection::vec(named, 1..30)
 }
 
-/// Values, and the indexes of those that are relayed.
+/// Generates values, and the indexes of the values to relay.
 fn any_rest() -> impl Strategy<Value = (Vec<Named>, Vec<usize>)> {
     any_values().prop_flat_map(|values| {
         let indexes: Vec<_> = (0..values.len()).collect();

@@ -1,6 +1,6 @@
 //! The codec of controller samples on realistic hand motion: size, error bounds, allocations.
 
-#![expect(clippy::unwrap_used, reason = "so a test fails")]
+#![expect(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod allocations;
 mod motion;

@@ -38,7 +38,7 @@ pub(crate) const REST: Motion = Motion {
 
 pub(crate) const MOVING: [Motion; 4] = [CIRCLE, WAVE, THROW, DRUM];
 
-/// A circle of 25 cm about the shoulder; the wrist rotates along.
+/// A circle with a radius of 25 cm around the shoulder, with the wrist following the rotation.
 fn circle(t: f64) -> (DVec3, DQuat) {
     let angle = 7.8 * t;
     let position = DVec3::new(0.25 * angle.cos(), 1.2 + 0.25 * angle.sin(), -0.4);
@@ -58,7 +58,7 @@ fn wave(t: f64) -> (DVec3, DQuat) {
     (position, turn)
 }
 
-/// Half a metre forward in 0.47 s, back in 0.73 s, each with minimum jerk.
+/// Half a meter forward in 0.47 s, back in 0.73 s, each with minimum jerk.
 fn throw(t: f64) -> (DVec3, DQuat) {
     let t = t.rem_euclid(1.2);
     let way = if t < 0.47 {
@@ -78,7 +78,7 @@ fn minimum_jerk(t: f64) -> f64 {
     t * t * t * (10.0 + t * (6.0 * t - 15.0))
 }
 
-/// Five hits a second; each turns the stick around within two milliseconds.
+/// Five drum hits per second. Each hit reverses the stick's direction within 2 ms.
 fn drum(t: f64) -> (DVec3, DQuat) {
     let phase = (TAU * 2.5 * t).sin();
     let height = (phase * phase + 1e-4).sqrt();
@@ -108,7 +108,8 @@ impl Motion {
         }
     }
 
-    /// `count` samples from `begin` seconds on, a millisecond apart, with a jitter of 0.1 ms.
+    /// Returns `count` samples starting at `begin` seconds, at 1 ms intervals with 0.1 ms of
+    /// jitter.
     pub(crate) fn samples(&self, begin: f64, count: usize, origin: Micros) -> Vec<InputFrame> {
         let mut random = Random(begin.to_bits() | 1);
         let mut samples = Vec::with_capacity(count);
@@ -120,7 +121,7 @@ impl Motion {
     }
 }
 
-/// Adds sensor noise: a third of a millimetre and a tenth of a degree, on each axis.
+/// Adds sensor noise: a third of a millimeter and a tenth of a degree, on each axis.
 pub(crate) fn add_noise(samples: &mut [InputFrame]) {
     let mut random = Random(0x5eed);
     for sample in samples {

@@ -1,5 +1,5 @@
-//! A second, simple decoder of batches, written only from the specification
-//! [`wire`](synced_protocol::wire#input-batches). Both decoders agree.
+//! An independent, simple batch decoder, written only from the specification in
+//! [`wire`](synced_protocol::wire#input-batches). It must agree with the real decoder.
 
 use glam::{DQuat, DVec3};
 use proptest::prelude::*;
@@ -10,7 +10,8 @@ use synced_protocol::{
 
 use crate::motion::{self, MOVING};
 
-/// Tick, steps of position, linear and angular velocity, N, and the bits of the ratios.
+/// For each precision: the tick length, the step sizes of position, linear velocity and angular
+/// velocity, N, and the bit width of the ratios.
 const PRECISIONS: [(u64, f64, f64, f64, i64, u32); 3] = [
     (1, 0.000_055, 0.001, 0.002, 10_000, 43),
     (10, 0.000_11, 0.01, 0.02, 2_500, 37),

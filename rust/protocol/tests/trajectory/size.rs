@@ -36,7 +36,7 @@ fn noisy(motion: &Motion) -> Vec<InputFrame> {
     samples
 }
 
-/// One in `step` samples.
+/// Keeps every `step`th sample.
 fn thinned(samples: Vec<InputFrame>, step: usize) -> Vec<InputFrame> {
     samples.into_iter().step_by(step).collect()
 }

@@ -52,7 +52,7 @@ const EVERYTHING: &str = "
     u0 u0 u0                # position as predicted: half of that velocity for a millisecond
 ";
 
-/// What the encoder writes for [`swing`].
+/// The encoder's output for [`swing`].
 const SWING: &str = "
     4300c440c54b2aaf3400f0ccff8140c1914e5556fdff54c347878c330000e80300608462
     7819a1ffffff972d0000a0020004081000800fef7002
@@ -82,7 +82,7 @@ fn everything() -> [InputFrame; 4] {
         [0.499_95, 1.199_99, -0.299_97],
         [0.5, 0.0, -0.25, 1.0],
     );
-    // The mean of both velocities for 0.9 ms, and a step.
+    // The mean of both velocities applied for 0.9 ms, plus one step.
     let way = Vec3::new(4.01, -2.0, -0.01) * 0.45e-3 + Vec3::new(0.0, 0.000_11, 0.0);
     let second = InputFrame {
         sampled_at: SENT_AT - Micros(10_100),
@@ -115,8 +115,8 @@ fn everything() -> [InputFrame; 4] {
     [first, second, third, fourth]
 }
 
-/// A moving hand: the second orientation is the first one negated, the third has another largest component, the fourth
-/// has no controls.
+/// A moving hand. The second orientation is the negation of the first, the third has a different
+/// largest component, and the fourth sample has no controls.
 fn swing() -> [InputFrame; 4] {
     let mut swing = [
         sample(3500, [0.5, 1.2, -0.3], [0.6, 0.0, 0.0, 0.8]),

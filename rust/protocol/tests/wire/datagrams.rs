@@ -117,7 +117,7 @@ fn a_players_datagram() {
     assert_blocks(&up(&golden));
 }
 
-/// The content after [`PACKED_BLOCK`]: half a turn about y.
+/// The content after [`PACKED_BLOCK`]: a 180° rotation about y.
 const PACKED_BITS: &str = "
     1:2                             # fine
     15:5                            # bits of a coordinate
@@ -377,7 +377,7 @@ fn unknown_datagrams_and_blocks_are_refused() {
             blocks.next(),
             Some(Err(DecodeError::BadTag { what: "block", .. }))
         ));
-        assert!(blocks.next().is_none(), "nothing is read behind a fault");
+        assert!(blocks.next().is_none(), "no block is read after an error");
     }
     for packed in ["8a", "8f"] {
         let bytes = golden(&["01", HEADER, packed, &"00".repeat(64)]);

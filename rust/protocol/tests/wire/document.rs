@@ -1,4 +1,4 @@
-//! The limits in the specification equal the code's.
+//! The limits in the specification match the constants in the code.
 
 use synced_protocol::{input, limits, live};
 

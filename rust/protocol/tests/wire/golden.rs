@@ -21,7 +21,10 @@ pub(crate) fn hex(text: &str) -> Vec<u8> {
                 .split_whitespace()
         })
         .flat_map(|digits| {
-            assert!(digits.len().is_multiple_of(2), "half a byte in {digits}");
+            assert!(
+                digits.len().is_multiple_of(2),
+                "odd number of hex digits in {digits}"
+            );
             (0..digits.len())
                 .step_by(2)
                 .map(|at| u8::from_str_radix(&digits[at..at + 2], 16).unwrap())
@@ -29,7 +32,8 @@ pub(crate) fn hex(text: &str) -> Vec<u8> {
         .collect()
 }
 
-/// Parses bits: `7:3` is the number 7 in 3 bits, `n24` is 24 ones, `u2` is two ones and a zero; `#` starts a comment.
+/// Parses bits: `7:3` is the number 7 in 3 bits, `n24` is 24 ones, `u2` is two ones and a zero; `#`
+/// starts a comment.
 pub(crate) fn bits(text: &str) -> Vec<u8> {
     let mut bytes = Vec::new();
     let mut writer = BitWriter::new(&mut bytes);
@@ -60,7 +64,8 @@ fn number_of(text: &str) -> u64 {
     }
 }
 
-/// Asserts that the message encodes to these bytes, that they decode to it, and that fewer or more do not decode.
+/// Asserts that the message encodes to the golden bytes and decodes from them, and that truncated
+/// or extended input fails to decode.
 pub(crate) fn assert_frame<M: Message + PartialEq + Debug>(message: &M, golden: &str) {
     let golden = hex(golden);
     let encoded = control::encode(message).unwrap();
@@ -74,8 +79,8 @@ pub(crate) fn assert_frame<M: Message + PartialEq + Debug>(message: &M, golden: 
     assert_eq!(control::decode::<M>(&longer), Err(DecodeError::Trailing));
 }
 
-/// Asserts that the last byte is no valid tag: the frame is refused whatever follows. Zeros are valid content of every
-/// tag.
+/// Asserts that the last byte is an invalid tag, so the frame is refused whatever follows. The
+/// padding is zeros, which are valid content for every tag.
 pub(crate) fn assert_no_tag<M: Message + PartialEq + Debug>(frame: &str) {
     let mut bytes = hex(frame);
     bytes.extend([0; 256]);

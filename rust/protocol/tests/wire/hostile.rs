@@ -1,4 +1,5 @@
-//! Decoding allocates at most a small multiple of the input, whatever lengths it claims.
+//! Decoding allocates at most a small multiple of the input size, regardless of the lengths that
+//! the input claims.
 
 use allocation_counter::measure;
 use proptest::prelude::*;
@@ -21,10 +22,10 @@ use crate::{
     mutations::cup,
 };
 
-/// A byte of a value may be an array's item, and arrays are allocated once.
+/// Each byte of a value may be one array item, and arrays are allocated once.
 const VALUE_BYTES_PER_BYTE: usize = size_of::<Value>();
-/// The smallest item relative to its size in memory is a despawn, a mutation in two bytes. While a list grows, its old
-/// half is allocated too.
+/// A despawn has the highest ratio of memory to encoded size, at two bytes per mutation. While a
+/// list grows, its old buffer of half the size is also allocated.
 const FRAME_BYTES_PER_BYTE: usize = 3 * size_of::<Mutation>() / 2;
 /// The initial capacity of nested lists, and the text of an error.
 const FRAME_BYTES_AT_ONCE: usize = 1024;
@@ -55,7 +56,7 @@ fn assert_value_bounded(value: &[u8]) {
     );
 }
 
-/// Messages that together have every list and every string.
+/// Returns messages that together cover every list and string field.
 fn frames() -> Vec<Vec<u8>> {
     let game = || Game {
         name: "cup".to_owned(),
@@ -204,7 +205,7 @@ fn a_large_number_anywhere_in_a_frame_allocates_little() {
     }
 }
 
-/// `beginning`, then `again` as often as it fits.
+/// Returns `beginning` followed by as many repetitions of `again` as fit.
 fn filled(beginning: &str, again: &str, bytes: usize) -> Vec<u8> {
     let mut filled = hex(beginning);
     let again = hex(again);

@@ -1,8 +1,9 @@
 //! Golden bytes of the protocol, written by hand from the specification [`synced_protocol::wire`].
 //!
-//! A change that makes one of these tests fail needs a new protocol version, which `version` sees to.
+//! A change that breaks one of these tests needs a new protocol version. The `version` test
+//! enforces this.
 
-#![expect(clippy::panic, clippy::unwrap_used, reason = "so a test fails")]
+#![expect(clippy::panic, clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod allocations;
 mod batches;

@@ -111,14 +111,14 @@ fn each_mutation() {
     assert_no_tag::<ClientMessage>(&[PROPOSE, "08"].concat());
 }
 
-/// Replaces the line of [`CUP`] with this comment.
+/// Returns [`CUP`] with the line that has this comment replaced by `bytes`.
 fn cup_with(comment: &str, bytes: &str) -> String {
     let lines = CUP.lines().map(|line| match line.split_once('#') {
         Some((_, found)) if found.trim().starts_with(comment) => bytes,
         _ => line,
     });
     let lines: Vec<&str> = lines.collect();
-    assert!(lines.contains(&bytes), "no line of {comment}");
+    assert!(lines.contains(&bytes), "no line has the comment {comment}");
     lines.join("\n")
 }
 

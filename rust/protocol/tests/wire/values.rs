@@ -8,7 +8,7 @@ use synced_protocol::{
 
 use crate::golden::{dump, hex};
 
-/// 1, 2, 3 and so on.
+/// Returns 1.0, 2.0, 3.0 and so on.
 fn floats<const N: usize>() -> [f32; N] {
     std::array::from_fn(|index| index as f32 + 1.0)
 }
@@ -170,7 +170,7 @@ fn an_invalid_type_bool_or_string_is_refused() {
     assert_eq!(refused("04 01 ff"), DecodeError::BadText);
 }
 
-/// A NaN keeps its payload and a zero its sign.
+/// NaN keeps its payload, and zero keeps its sign.
 #[test]
 fn floats_keep_every_bit() {
     for bits in [0x7ff8_0000_0000_0001, 1 << 63, 1] {

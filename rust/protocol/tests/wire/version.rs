@@ -1,13 +1,15 @@
-//! The protocol's version changes with its bytes, so that programs of different builds refuse each other and do not fail later.
+//! The protocol version must change whenever the wire format does, so that incompatible builds
+//! refuse each other during the handshake instead of failing later.
 
 use std::{fs, path::Path};
 
 use synced_protocol::{control::PROTOCOL_VERSION, id::mix};
 
-/// The version, and the digest of all golden bytes in these tests at the time.
+/// The protocol version, and the digest of all golden bytes in these tests at that version.
 const RECORDED: (u16, u64) = (4, 10_947_068_062_074_064_604);
 
-/// The string literals of a test that have nothing but golden bytes, without their comments.
+/// Returns the string literals in a test file that contain only golden bytes, with comments
+/// removed.
 fn golden_bytes(source: &str) -> Vec<String> {
     let literals = source.split('"').skip(1).step_by(2);
     let without_comments = literals.map(|literal| {
@@ -36,11 +38,11 @@ fn other_bytes_have_another_version() {
         .concat()
         .bytes()
         .fold(0, |digest, byte| mix(digest ^ u64::from(byte)));
-    assert!(golden.len() > 100, "they were not found");
+    assert!(golden.len() > 100, "too few golden byte strings were found");
     assert_eq!(
         (PROTOCOL_VERSION, digest),
         RECORDED,
-        "the golden bytes have changed. If a message has other bytes than before, give PROTOCOL_VERSION the next number; if there are only more \
-         tests, leave it. Then write both here"
+        "the golden bytes have changed. If the wire format changed, increment PROTOCOL_VERSION. If tests were only added, \
+         keep the version. Then update RECORDED"
     );
 }

@@ -65,7 +65,11 @@ fn only_tokens_signed_by_the_servers_key_are_accepted() {
     }
     server.stop();
     let log = fs::read_to_string(log).unwrap();
-    for part in ["there is none", "remote=127.0.0.1:", "account=\"anna\""] {
+    for part in [
+        "requires a signed token",
+        "remote=127.0.0.1:",
+        "account=\"anna\"",
+    ] {
         assert!(log.contains(part), "{part}: {log}");
     }
     assert!(!log.contains(&anna), "a token is a secret");

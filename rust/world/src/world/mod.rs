@@ -42,13 +42,13 @@ pub struct World {
 }
 
 impl World {
-    /// An empty world.
+    /// Creates an empty world.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// The index of the last entry, applied or not.
+    /// The index of the last processed entry, whether it was applied or rejected.
     #[must_use]
     pub const fn log_index(&self) -> LogIndex {
         self.log_index
@@ -60,13 +60,13 @@ impl World {
         self.tree.digest().wrapping_add(self.players_digest)
     }
 
-    /// A node.
+    /// Returns the node with this id, if it exists.
     #[must_use]
     pub fn node(&self, id: NodeId) -> Option<&Node> {
         self.tree.node(id)
     }
 
-    /// The node in a range of ids, if there is exactly one.
+    /// Returns the node whose id is in this range, if there is exactly one such node.
     #[must_use]
     pub fn only_node_in(&self, ids: RangeInclusive<NodeId>) -> Option<NodeId> {
         self.tree.only_node_in(ids)
@@ -87,19 +87,19 @@ impl World {
         self.tree.tombstones(NodeId(0)..)
     }
 
-    /// Whether it is an authored node that was despawned, and cannot be spawned again.
+    /// Whether the node is a despawned authored node, which cannot be spawned again.
     #[must_use]
     pub fn is_despawned(&self, node: NodeId) -> bool {
         self.tree.is_tombstone(node)
     }
 
-    /// How many there are of them.
+    /// The number of tombstones.
     #[must_use]
     pub fn count_despawned(&self) -> usize {
         self.tree.count_tombstones()
     }
 
-    /// A player in the session.
+    /// Returns the player with this id, if the player is in the session.
     #[must_use]
     pub fn player(&self, id: PlayerId) -> Option<&Player> {
         self.players.get(&id)
@@ -110,30 +110,33 @@ impl World {
         self.players.iter().map(|(id, player)| (*id, player))
     }
 
-    /// The last player who ever joined, who has the greatest id. A client's world only knows those in its snapshot.
+    /// The highest player id assigned so far. On a client, this ignores players who left before its
+    /// snapshot.
     #[must_use]
     pub const fn last_player(&self) -> PlayerId {
         self.last_player
     }
 
-    /// Whether the node belongs to the player, or to the server that the player hosts.
+    /// Whether the player owns the node. The host also counts as the owner of the server's nodes.
     #[must_use]
     pub fn owns(&self, player: PlayerId, node: &Node) -> bool {
         self.proposer(player)
             .is_some_and(|proposer| proposer.owns(node))
     }
 
-    /// Whether the player could write a node of this policy that nobody owns, maybe after taking it.
+    /// Whether the player could write an unowned node with this policy, taking ownership first if
+    /// necessary.
     #[must_use]
     pub fn may_come_to_write(&self, player: PlayerId, policy: Policy) -> bool {
         self.proposer(player)
             .is_some_and(|proposer| proposer.may_come_to_write(policy))
     }
 
-    /// Checks that the player may spawn with a spawner that leaves it to `access`.
+    /// Checks that the player may use a spawner whose permission is `access`.
     ///
     /// # Errors
-    /// Why not.
+    /// Returns [`Rejection::PlayerMissing`] if the player is not in the session, or
+    /// [`Rejection::ServerOnly`] or [`Rejection::RoleMissing`] if the player lacks the permission.
     pub fn check_spawner(
         &self,
         player: PlayerId,
@@ -145,7 +148,8 @@ impl World {
         proposer.may_use(access, spawner)
     }
 
-    /// Whether the player may send live data for the node: the owner, with write access, or who simulates the body.
+    /// Whether the player may send live data for the node. The player must either own the node and
+    /// have write access, or simulate the body.
     #[must_use]
     pub fn may_stream(&self, player: PlayerId, node: &Node) -> bool {
         let may = |proposer: Proposer<'_>| {
@@ -154,7 +158,8 @@ impl World {
         self.proposer(player).is_some_and(may)
     }
 
-    /// Whether the player may send this live value. A body that nobody owns is streamed by who simulates it, and by nobody else.
+    /// Whether the player may send this live value. Only the simulating player may stream the
+    /// motion of an unowned body.
     #[must_use]
     pub fn may_stream_value(&self, player: PlayerId, node: &Node, property: PropertyId) -> bool {
         let lane = node.property(property).map(Property::lane);
@@ -168,7 +173,7 @@ impl World {
     }
 
     /// Whether the node has this live property, and the property [accepts](Property::accepts) the
-    /// value. The motion of a physics body stands for all properties that place the body.
+    /// value. A body state is accepted in place of any property that sets the body's pose.
     #[must_use]
     pub fn accepts_live(&self, node: NodeId, property: PropertyId, value: &Value) -> bool {
         let property = self.node(node).and_then(|node| node.property(property));
@@ -179,25 +184,27 @@ impl World {
         })
     }
 
-    /// How many nodes the last entry touched beside those that it names: descendants that it
+    /// The number of nodes that the last entry touched indirectly, such as descendants that it
     /// despawned or moved.
     #[must_use]
     pub const fn touched(&self) -> usize {
         self.tree.touched()
     }
 
-    /// Applies the entry at `log_index` atomically and appends its `effects`. Only of [final values](Change::FinalValues)
-    /// each is set or skipped by itself.
+    /// Applies the entry at `log_index` atomically and appends its effects to `effects`. The
+    /// exception is [final values](Change::FinalValues), each of which is set or skipped
+    /// independently.
     ///
-    /// A transaction of [`PlayerId::SERVER`] may write, call and give away every node, but spawns none.
+    /// A transaction from [`PlayerId::SERVER`] may write, call and transfer any node, but cannot
+    /// spawn nodes.
     ///
-    /// An entry up to [`World::log_index`] is a duplicate, and so is a proposal up to the player's last sequence number,
-    /// even if that one was rejected.
+    /// An entry at or below [`World::log_index`] is a duplicate. So is a proposal at or below the
+    /// player's last sequence number, even if the original was rejected.
     ///
     /// # Errors
-    /// Why the entry was rejected; `effects` is then unchanged. [`Rejection::PlayerMissing`] also for a player who leaves
-    /// or has final values without being in the session, or joins with an invalid id or beyond
-    /// [`MAX_PLAYERS`].
+    /// Returns the [`Rejection`] and leaves `effects` unchanged if the entry is rejected.
+    /// [`Rejection::PlayerMissing`] is also returned for a departure or final values of an unknown
+    /// player, and for a join that has an invalid id or exceeds [`MAX_PLAYERS`].
     pub fn apply(
         &mut self,
         log_index: LogIndex,
@@ -314,7 +321,7 @@ impl World {
                 Some(false) => {
                     transaction::change_owner(&mut self.tree, node, PlayerId::SERVER, effects)?;
                 }
-                // It was despawned with an ancestor.
+                // The node was already despawned with an ancestor.
                 None => {}
             }
         }
@@ -323,8 +330,8 @@ impl World {
         Ok(ApplyOutcome::Applied)
     }
 
-    /// Sets each value that can be set and skips the others: since the leader proposed this entry, a node may have been
-    /// despawned, changed its owner or received a newer value.
+    /// Sets each valid value and skips the rest. Since the leader proposed this entry, a node may
+    /// have been despawned, changed owner or received a newer value.
     fn set_final_values(
         &mut self,
         player: PlayerId,
@@ -354,7 +361,7 @@ impl World {
             })
     }
 
-    /// `false` when a limit is exceeded.
+    /// Returns `false` if a limit is exceeded.
     fn set_final_value(&mut self, final_value: &FinalValue) -> bool {
         let version = self.log_index;
         let savepoint = self.tree.savepoint();
@@ -384,7 +391,7 @@ impl World {
         effects: &mut Vec<Effect>,
     ) -> Result<ApplyOutcome, Rejection> {
         if id == PlayerId::SERVER {
-            // No id is left for a node that it spawns.
+            // The maximum spawn counter leaves no ids, so the server cannot spawn nodes.
             let executed = self.execute(id, u32::MAX, transaction, effects);
             return executed.map(|_| ApplyOutcome::Applied);
         }

@@ -1,4 +1,5 @@
-//! Restores a server's replica: state beside the snapshot that recognises retried proposals and limits rates.
+//! Saves and restores the server-only state of a replica, which deduplicates retried proposals and
+//! enforces rate limits.
 
 use std::fmt;
 
@@ -12,7 +13,7 @@ use synced_protocol::{
 use crate::{digest, leaky_bucket::TouchBucket, world::World};
 
 impl World {
-    /// What servers remember of each player, ordered by id.
+    /// Returns the server-only record of each player, ordered by id.
     pub fn player_records(&self) -> impl ExactSizeIterator<Item = PlayerRecord> + '_ {
         self.players.iter().map(|(&player, known)| PlayerRecord {
             player,
@@ -29,7 +30,7 @@ impl World {
     /// Restores the record of a player.
     ///
     /// # Errors
-    /// [`ReplicaMismatch::Player`] when the player is not in the world.
+    /// Returns [`ReplicaMismatch::Player`] if the player is not in the world.
     pub fn restore_player(&mut self, entry: PlayerRecord) -> Result<(), ReplicaMismatch> {
         let player = entry.player;
         let known = self.players.get_mut(&player);
@@ -44,16 +45,17 @@ impl World {
         Ok(())
     }
 
-    /// Who has spawned the next nodes and tombstones after this id, at most `count`; without those of the host.
+    /// Returns the creators of up to `count` nodes and tombstones with ids greater than `after`.
+    /// Nodes spawned by the host are omitted.
     #[must_use]
     pub fn creators(&self, after: NodeId, count: usize) -> Vec<(NodeId, NetworkHash)> {
         self.tree.creators(after).take(count).collect()
     }
 
-    /// Restores who has spawned these nodes.
+    /// Restores the creators of these nodes.
     ///
     /// # Errors
-    /// [`ReplicaMismatch::Node`] when one is not in the world.
+    /// Returns [`ReplicaMismatch::Node`] if a node is not in the world.
     pub fn restore_creators(
         &mut self,
         creators: &[(NodeId, NetworkHash)],
@@ -66,16 +68,16 @@ impl World {
         Ok(())
     }
 
-    /// When the leaky bucket that all players share is empty.
+    /// The time at which the leaky bucket shared by all players will be empty.
     #[must_use]
     pub const fn touched_until(&self) -> Micros {
         self.shared_touched.empty_at()
     }
 
-    /// Restores what is not in the players' records, and verifies the whole replica.
+    /// Restores the state that is not part of the player records, and verifies the whole replica.
     ///
     /// # Errors
-    /// [`ReplicaMismatch::Digest`] when it differs from the original.
+    /// Returns [`ReplicaMismatch::Digest`] if the restored replica differs from the original.
     pub fn finish_restore(
         &mut self,
         last_player: PlayerId,
@@ -95,13 +97,14 @@ impl World {
         }
     }
 
-    /// Skips log indexes up to this one, so that new entries do not reuse any that clients may know. A lower index
-    /// changes nothing.
+    /// Advances the log index, so that new entries do not reuse indexes that clients may have seen.
+    /// A lower index has no effect.
     pub fn skip_to(&mut self, log_index: LogIndex) {
         self.log_index = self.log_index.max(log_index);
     }
 
-    /// A digest of everything that influences later decisions, beyond [`World::digest`]. Computed at each call.
+    /// Returns a digest of all state that affects later decisions, including the state that
+    /// [`World::digest`] omits. It is recomputed on each call.
     #[must_use]
     pub fn replica_digest(&self) -> u64 {
         let totals = [
@@ -119,11 +122,11 @@ impl World {
 /// Why a restored replica differs from the original.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReplicaMismatch {
-    /// A record of a player who is not in the world.
+    /// A record refers to a player who is not in the world.
     Player(PlayerId),
-    /// The creator of a node that is not in the world.
+    /// A creator entry refers to a node that is not in the world.
     Node(NodeId),
-    /// A wrong digest.
+    /// The digests differ.
     Digest {
         /// The digest of the original.
         expected: u64,
@@ -136,15 +139,12 @@ impl fmt::Display for ReplicaMismatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Player(player) => {
-                write!(f, "{player} is in the ledger and not in the world")
+                write!(f, "{player} has a record but is not in the world")
             }
-            Self::Node(node) => write!(
-                f,
-                "the creator of {node} is known, and it is not in the world"
-            ),
+            Self::Node(node) => write!(f, "{node} has a creator record but is not in the world"),
             Self::Digest { expected, found } => write!(
                 f,
-                "the digest is {found:016x}, it should be {expected:016x}"
+                "digest mismatch: expected {expected:016x}, found {found:016x}"
             ),
         }
     }

@@ -11,10 +11,11 @@ use synced_protocol::{
 use crate::{effect::ApplyOutcome, node::Node, spawn::check_id, world::World};
 
 impl World {
-    /// The world of a snapshot. Ignores the live values and input in it.
+    /// Builds a world from a snapshot. Ignores the live values and input batches in the snapshot.
     ///
     /// # Errors
-    /// When a part is invalid, or [`SnapshotError::Incomplete`] when the last one is missing.
+    /// Returns [`SnapshotError::Incomplete`] if the last part is missing, or another
+    /// [`SnapshotError`] if a part is invalid.
     pub fn from_snapshot(
         parts: impl IntoIterator<Item = SnapshotPart>,
     ) -> Result<Self, SnapshotError> {
@@ -38,7 +39,8 @@ impl SnapshotReader {
     /// Adds the next part and returns whether it was the last.
     ///
     /// # Errors
-    /// When the part is invalid; the reader cannot be used again.
+    /// Returns a [`SnapshotError`] if the part is out of order or invalid. The reader must then be
+    /// discarded.
     pub fn add(&mut self, part: SnapshotPart) -> Result<bool, SnapshotError> {
         let log_index = *self.log_index.get_or_insert(part.log_index);
         if self.complete || part.log_index != log_index {
@@ -57,10 +59,10 @@ impl SnapshotReader {
         Ok(self.complete)
     }
 
-    /// The world.
+    /// Returns the completed world.
     ///
     /// # Errors
-    /// [`SnapshotError::Incomplete`] before the last part.
+    /// Returns [`SnapshotError::Incomplete`] if the last part has not been added.
     pub fn finish(mut self) -> Result<World, SnapshotError> {
         let log_index = self.log_index.filter(|_| self.complete);
         self.world.log_index = log_index.ok_or(SnapshotError::Incomplete)?;
@@ -131,18 +133,18 @@ impl SnapshotReader {
     }
 }
 
-/// Why a snapshot is invalid. Always the sender's fault.
+/// An error in a snapshot received from a peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SnapshotError {
-    /// A part of another snapshot, or one after the last.
+    /// A part belongs to a different snapshot, or follows the last part.
     OutOfOrder,
     /// The last part is missing.
     Incomplete,
-    /// A duplicate player, or one with an invalid id.
+    /// A player appears twice or has an invalid id.
     Player(PlayerId),
-    /// A node whose versions do not match its properties.
+    /// A node's number of versions differs from its number of properties.
     Versions(NodeId),
-    /// An invalid node.
+    /// A node is invalid.
     Node {
         /// The node.
         node: NodeId,
@@ -154,11 +156,18 @@ pub enum SnapshotError {
 impl fmt::Display for SnapshotError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::OutOfOrder => f.write_str("a part does not belong to the snapshot before it"),
+            Self::OutOfOrder => {
+                f.write_str("a snapshot part is out of order or belongs to another snapshot")
+            }
             Self::Incomplete => f.write_str("the snapshot's last part is missing"),
-            Self::Player(player) => write!(f, "{player} cannot be in the snapshot, or not twice"),
-            Self::Versions(node) => write!(f, "{node} has not one version for each property"),
-            Self::Node { node, reason } => write!(f, "{node} cannot be in the snapshot: {reason}"),
+            Self::Player(player) => write!(
+                f,
+                "{player} has an invalid id or appears twice in the snapshot"
+            ),
+            Self::Versions(node) => {
+                write!(f, "{node} has different numbers of versions and properties")
+            }
+            Self::Node { node, reason } => write!(f, "invalid {node} in the snapshot: {reason}"),
         }
     }
 }

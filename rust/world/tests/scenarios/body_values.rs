@@ -1,4 +1,4 @@
-//! The values that a physics body can take.
+//! Validation of physics body values.
 
 use synced_protocol::{
     id::PropertyId,

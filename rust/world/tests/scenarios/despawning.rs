@@ -1,4 +1,4 @@
-//! Who may despawn a node of the scene, and what becomes of the nodes that a despawned node
+//! Permissions for despawning authored nodes, and the handling of nodes that a despawned node
 //! carries.
 
 use synced_protocol::{
@@ -29,7 +29,7 @@ fn add_below(session: &mut Session, player: PlayerId, anchor: NodeId, spawn: Spa
     add(session, player, Spawn { parent, ..spawn })
 }
 
-/// A node of the scene that `player` has taken and put below `carrier`.
+/// Returns an authored node that `player` has taken and reparented below `carrier`.
 fn carried_key(session: &mut Session, player: PlayerId, carrier: NodeId) -> NodeId {
     let key = add(session, B, spawn(authored("Key"), Policy::default()));
     session.must(player, steps([give(key, player), reparent(key, carrier)]));
@@ -212,7 +212,7 @@ fn leaving_visits_each_node_once() {
     const NODES: u32 = 8_000;
     const DEPTH: u32 = 40;
     let mut session = Session::with_players();
-    // Chains of carriers whose ids fall towards the root, with a rider at the end of each.
+    // Chains of carriers whose ids decrease toward the root, each ending in a carried node.
     for counter in 1..=NODES {
         let node = add(&mut session, A, instance(A, counter, AVATAR));
         session.now.0 += 1_000_000;

@@ -1,4 +1,4 @@
-//! Invariants of any history.
+//! Invariants that hold for every history.
 
 use crate::common::{Session, history};
 use proptest::{prelude::*, strategy::ValueTree, test_runner::TestRunner};
@@ -23,7 +23,7 @@ fn from_snapshot(world: &World) -> World {
     World::from_snapshot(parts).unwrap()
 }
 
-/// The world as another server restores it.
+/// Returns the world as another server would restore it.
 fn replica_of(world: &World) -> World {
     let mut replica = from_snapshot(world);
     world
@@ -43,7 +43,7 @@ fn assert_is_a_tree(world: &World) {
         let mut at = node.id();
         let mut depth = 0;
         while at != NodeId::ROOT {
-            let parent = world.node(at).expect("every anchor is there").parent();
+            let parent = world.node(at).expect("every anchor exists").parent();
             assert!(world.children(parent.anchor).any(|child| child == at));
             at = parent.anchor;
             depth += 1;
@@ -133,7 +133,7 @@ proptest! {
         let mut replica = None;
         for (step, change) in changes.iter().cloned().enumerate() {
             let result = session.commit(change);
-            let (index, entry) = session.log.last().expect("it was just committed");
+            let (index, entry) = session.log.last().expect("the entry was just committed");
             if let Some(replica) = &mut replica {
                 let mut effects = Vec::new();
                 prop_assert_eq!(World::apply(replica, *index, entry, &mut effects), result);
@@ -183,7 +183,7 @@ proptest! {
         let mut client = None;
         for (step, change) in changes.into_iter().enumerate() {
             let outcome = session.commit(change);
-            let (index, entry) = session.log.last().expect("it was just committed");
+            let (index, entry) = session.log.last().expect("the entry was just committed");
             if let (Some(client), Ok(ApplyOutcome::Applied)) = (&mut client, outcome) {
                 let mut effects = Vec::new();
                 prop_assert_eq!(World::apply(client, *index, entry, &mut effects), outcome);

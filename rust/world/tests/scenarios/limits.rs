@@ -172,7 +172,7 @@ fn a_node_cannot_exceed_its_maximum_size() {
     assert_eq!(session.world.digest(), digest);
     assert_eq!(session.propose(A, set(node, 0, Value::Nil)), Ok(Applied));
     let result = session.propose(A, set(node, 3, value_of(MAX_VALUE_BYTES)));
-    assert_eq!(result, Ok(Applied), "what shrank makes room");
+    assert_eq!(result, Ok(Applied), "shrinking a value frees space");
 }
 
 #[test]

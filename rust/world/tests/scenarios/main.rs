@@ -1,6 +1,10 @@
 //! The replicated tree as a state machine.
 
-#![expect(clippy::expect_used, clippy::unwrap_used, reason = "so a test fails")]
+#![expect(
+    clippy::expect_used,
+    clippy::unwrap_used,
+    reason = "tests fail by panicking"
+)]
 
 mod common;
 

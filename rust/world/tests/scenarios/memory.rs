@@ -1,4 +1,4 @@
-//! The limits of decoded memory: of a value, a node, a world and a network's share.
+//! The memory limits for values, nodes, worlds and per-IP quotas.
 
 use crate::common::*;
 use synced_protocol::{
@@ -33,7 +33,7 @@ fn memory_of(world: &World) -> usize {
     world.nodes().map(Node::memory_bytes).sum()
 }
 
-/// Spawns nodes of half a mebibyte until one is rejected; returns the reason.
+/// Spawns nodes of 512 KiB until a spawn is rejected, and returns the reason.
 fn fill(session: &mut Session, player: PlayerId) -> Rejection {
     let last = session.world.player(player).unwrap().last_spawn_counter();
     let mut spawns =

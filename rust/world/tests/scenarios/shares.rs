@@ -1,4 +1,4 @@
-//! What the players of one network address may put into the world.
+//! Per-IP quotas on the contents of the world.
 
 use crate::common::*;
 use synced_protocol::{
@@ -10,7 +10,7 @@ use synced_protocol::{
 
 const FULL: Rejection = Rejection::TooLarge(Limit::Share);
 
-/// A and B, from different networks, and the host.
+/// Returns a session with the host, and with players A and B on different networks.
 fn from_two_networks() -> Session {
     let mut session = Session::default();
     for (player, network) in [(A, 1), (B, 2), (HOST, 1)] {
@@ -20,7 +20,7 @@ fn from_two_networks() -> Session {
     session
 }
 
-/// Spawns large nodes until that is refused; returns how many bytes the world has then.
+/// Spawns large nodes until a spawn is rejected, and returns the size of the world in bytes.
 fn fill(session: &mut Session, player: synced_protocol::id::PlayerId, counter: &mut u32) -> usize {
     loop {
         *counter += 1;

@@ -1,4 +1,4 @@
-//! Who simulates a physics body.
+//! Simulation authority over physics bodies.
 
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},

@@ -1,4 +1,4 @@
-//! Snapshots: sizes of parts, and invalid ones.
+//! Snapshot part sizes and invalid snapshots.
 
 use crate::common::*;
 use proptest::prelude::*;

@@ -113,7 +113,7 @@ fn the_host_ends_the_whole_world_and_what_was_despawned_begins_anew() {
         session.propose(A, end.clone()),
         Err(Rejection::ServerOnly(NodeId::ROOT))
     );
-    // Takes back all of it.
+    // A failing step rolls back the whole transaction.
     session
         .propose(HOST, steps([end.clone(), despawn(coin)]))
         .unwrap_err();
@@ -233,7 +233,7 @@ fn the_server_lets_some_despawned_nodes_be_spawned_again_and_the_others_stay_awa
     let end = Mutation::EndScene { nodes };
     let refused = session.propose(A, end.clone());
     assert_eq!(refused, Err(Rejection::ServerOnly(cup)));
-    // Takes it back.
+    // A failing step rolls back the change.
     let fails = steps([end.clone(), despawn(coin)]);
     session.propose(SERVER, fails).unwrap_err();
     assert_eq!(session.world.digest(), digest);

@@ -1,4 +1,4 @@
-//! Rate limits of the nodes that transactions touch.
+//! Rate limits on the number of nodes that transactions touch.
 
 use crate::common::*;
 use synced_protocol::{
@@ -13,7 +13,7 @@ use synced_protocol::{
 };
 use synced_world::{ApplyOutcome::Applied, SnapshotWriter, World};
 
-/// Spawns nodes of a player, all below the first one, and returns that.
+/// Spawns `nodes` nodes for a player, all below the first node, and returns the first node.
 fn level(session: &mut Session, player: PlayerId, nodes: usize, policy: Policy) -> NodeId {
     let top = NodeId::spawned(player, 1);
     let counters: Vec<u32> = (1..).take(nodes).collect();
@@ -30,7 +30,7 @@ fn level(session: &mut Session, player: PlayerId, nodes: usize, policy: Policy) 
     top
 }
 
-/// A session with a table, and nodes like [`level`].
+/// Returns a session with a table and the nodes of [`level`].
 fn with_level(nodes: usize) -> (Session, NodeId, NodeId) {
     let mut session = Session::with_players();
     let table = authored("Table");

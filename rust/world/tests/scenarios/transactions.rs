@@ -69,7 +69,7 @@ fn a_rejection_has_the_index_of_the_failed_guard() {
     assert_eq!(
         session.propose(B, guarded),
         Err(Rejection::GuardFailed(2)),
-        "the version has moved on"
+        "the version has changed"
     );
 }
 

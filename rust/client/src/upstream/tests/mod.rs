@@ -156,7 +156,8 @@ fn feed(
     }
 }
 
-/// The sample times that a receiver has if `count` datagrams from index `lost` on are lost.
+/// Returns the sample times that a receiver has if `count` datagrams are lost, starting at index
+/// `lost`.
 fn received_without(test: &UpstreamTest, lost: usize, count: usize, node: NodeId) -> Vec<Micros> {
     let lost = lost..lost + count;
     let others = test

@@ -104,7 +104,7 @@ fn the_number_of_trackers_is_limited() {
     assert!(!attach(&mut test, TRACKERS_MAX as u64));
     assert!(
         attach(&mut test, 0),
-        "an existing one can change its source"
+        "an existing tracker can change its source"
     );
 }
 

@@ -177,7 +177,8 @@ fn under_the_rate_limit_every_property_gets_its_turn() {
             longest = longest.max(*at - before);
         }
     }
-    // 500 values of 21 bytes, with samples in between, fill the limit for a good half second.
+    // 500 values of 21 bytes, interleaved with samples, saturate the rate limit for over half a
+    // second.
     assert!(longest < Micros::from_millis(900), "{longest:?}");
     assert!(
         last_sent

@@ -1,4 +1,4 @@
-//! A model of the game's scene, built from nothing but the session's events.
+//! A model of the game's scene, built only from the session's events.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,7 +25,7 @@ pub struct Mirror {
     pub live_values_received: usize,
     /// Sorted by time.
     pub inputs: BTreeMap<NodeId, Vec<InputFrame>>,
-    /// The same in the order of their arrival.
+    /// The same samples in arrival order.
     pub arrivals: Vec<(NodeId, InputFrame)>,
     pub aims: BTreeMap<NodeId, Vec<Pose>>,
     pub joints: BTreeMap<NodeId, HandJoints>,
@@ -44,11 +44,11 @@ pub struct Mirror {
     pub ended: Option<EndReason>,
     /// Whether the server may have restarted with another history: then log indices may decrease.
     pub another_history: bool,
-    /// How often the host has begun the world anew.
+    /// The number of times that the host has reset the world.
     pub begun_anew: u32,
-    /// What was despawned of a scene and may be there again.
+    /// Despawned authored nodes that can be spawned again.
     pub returned: Vec<NodeId>,
-    /// When each property was last written by a commit.
+    /// The time of the last commit that wrote each property.
     confirmed_at: BTreeMap<(NodeId, PropertyId), Micros>,
     /// Properties written by a commit that has not ended.
     written: Vec<(NodeId, PropertyId)>,
@@ -182,7 +182,7 @@ impl Mirror {
             .map_or(LogIndex::ZERO, |end| end.log_index);
         assert!(
             end.log_index >= before || self.another_history,
-            "commits go forward"
+            "commit indexes increase"
         );
         self.is_commit_open = false;
         for key in std::mem::take(&mut self.written) {
@@ -211,7 +211,7 @@ impl Mirror {
                     owner: spawn.owner,
                     values: values.zip(spawned.versions).collect(),
                 };
-                assert_eq!(self.nodes.insert(spawn.node, node), None, "there already");
+                assert_eq!(self.nodes.insert(spawn.node, node), None, "already exists");
             }
             SessionEvent::Despawned { node } => self.despawn(node),
             SessionEvent::SceneEnded { nodes } => {
@@ -239,10 +239,7 @@ impl Mirror {
                 self.written.push((node, property));
                 let another_history = self.another_history;
                 let slot = &mut self.node(node).values[usize::from(property.0)];
-                assert!(
-                    slot.1 <= version || another_history,
-                    "a version goes forward"
-                );
+                assert!(slot.1 <= version || another_history, "versions increase");
                 *slot = (value, version);
             }
             SessionEvent::OwnerChanged { node, from, to } => {
@@ -269,7 +266,7 @@ impl Mirror {
     }
 
     fn despawn(&mut self, node: NodeId) {
-        assert!(self.nodes.contains_key(&node), "{node} is there");
+        assert!(self.nodes.contains_key(&node), "{node} exists");
         let mut gone = BTreeSet::from([node]);
         while {
             let count = gone.len();
@@ -289,7 +286,7 @@ impl Mirror {
         let mut at = start;
         while let Some(node) = self.nodes.get(&at) {
             at = node.parent.anchor;
-            assert_ne!(at, start, "{start} hangs below itself");
+            assert_ne!(at, start, "{start} is its own ancestor");
         }
     }
 }

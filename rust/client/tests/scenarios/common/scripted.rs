@@ -1,4 +1,4 @@
-//! A scripted server for one session: it sends exactly what the test wants.
+//! A scripted server for one session, which sends exactly the messages that the test specifies.
 
 use bytes::Bytes;
 use synced_client::{Session, SessionConfig, command::SessionCommand, event::SessionEvent};

@@ -1,4 +1,5 @@
-//! Log compaction (Raft, section 7): when to take a snapshot of this replica's state, and which entries to keep.
+//! Log compaction (Raft, section 7): when to take a snapshot of this replica's state, and which
+//! entries to keep.
 
 use std::sync::Arc;
 
@@ -16,7 +17,8 @@ use crate::{
     group::{Group, GroupIo},
 };
 
-/// Servers compact at this many different log lengths, from the configured one to almost twice that.
+/// Servers compact at this many different log lengths, from the configured one to almost twice
+/// that.
 const LOG_LENGTHS: usize = 8;
 
 fn is_small_enough(parts: &[Bytes]) -> bool {
@@ -26,11 +28,12 @@ fn is_small_enough(parts: &[Bytes]) -> bool {
 }
 
 impl Group {
-    /// Requests a snapshot if the log is too long, if a follower needs one, or if the other groups have written much since the last one: all
-    /// share a log on disk, which is kept from the first entry on that no snapshot covers.
+    /// Requests a snapshot if the log is too long, if a follower needs a snapshot, or if other
+    /// groups have written a lot since the last snapshot. All groups share one log on disk, which
+    /// cannot be truncated past the oldest entry that no snapshot covers.
     pub(in crate::group) fn request_snapshot(&mut self, io: &mut GroupIo<'_>) {
         let log = self.engine.store();
-        // Not all servers at the same time, because taking a snapshot keeps one busy for a moment.
+        // Stagger snapshots across servers, because taking a snapshot briefly stalls a server.
         let later = usize::from(self.own.server().0) % LOG_LENGTHS;
         let kept_max = io.config.log_bytes_kept_max;
         let long = log.bytes_since_snapshot() > kept_max + kept_max / LOG_LENGTHS * later;

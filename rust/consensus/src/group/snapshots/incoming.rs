@@ -18,10 +18,10 @@ pub(in crate::group) struct IncomingSnapshot {
     bytes: u64,
 }
 
-/// What was done with a chunk.
+/// The result of receiving a chunk.
 pub(super) enum ChunkResult {
     Appended,
-    /// It is a duplicate, or an earlier one is missing.
+    /// The chunk is a duplicate, or an earlier chunk is missing.
     Ignored,
     /// The snapshot is larger than announced.
     TooLarge,
@@ -70,7 +70,7 @@ impl IncomingSnapshot {
         if self.bytes > self.offer.bytes {
             return ChunkResult::TooLarge;
         }
-        // Copied, to free the frame that contains it.
+        // Copy the chunk, so that the frame containing it can be freed.
         self.parts.push(Bytes::copy_from_slice(&chunk.bytes));
         ChunkResult::Appended
     }

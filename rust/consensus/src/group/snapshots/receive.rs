@@ -77,7 +77,7 @@ impl Group {
         }
     }
 
-    /// Tells the leader how many chunks have arrived, and installs the snapshot once it is complete.
+    /// Acknowledges the received chunks, and installs the snapshot once it is complete.
     fn advance_incoming_snapshot(&mut self, io: &mut GroupIo<'_>) {
         let Some(incoming) = self.incoming_snapshot.as_ref() else {
             return;

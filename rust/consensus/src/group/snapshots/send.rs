@@ -56,8 +56,8 @@ impl Group {
         });
     }
 
-    /// Offers snapshots again that had no response for long. A snapshot counts as sent once the follower has it in its log, because it may
-    /// forget chunks that it has acknowledged.
+    /// Re-offers snapshots whose transfer has timed out. A snapshot only counts as sent once it is
+    /// in the follower's log, because the follower may lose chunks that it has acknowledged.
     pub(in crate::group) fn retry_snapshots(&mut self, io: &mut GroupIo<'_>) {
         let progress = self.engine.raft.prs();
         let in_snapshot = |to: ReplicaId| {

@@ -16,11 +16,12 @@ use crate::{
     },
 };
 
-/// The limit of a bone's components, in steps. Other hands use the independent layout.
+/// The maximum magnitude of a bone component, in steps. Hands that exceed it use the independent
+/// layout.
 const BONE_STEPS_MAX: f64 = 2_000.0;
 const WIDTH_BITS: u32 = 5;
 
-/// A hand as the palm and a bone for each other joint.
+/// A hand, represented as the palm plus one bone for every other joint.
 pub(super) struct BoneChain {
     palm: Palm,
     bones: [Bone; JOINTS],
@@ -33,7 +34,8 @@ struct Palm {
     radius: i32,
 }
 
-/// The transform from a joint's parent to the joint, in the parent's axes: x is across the hand, -z along the bone.
+/// The transform from a joint's parent to the joint, in the parent's axes: x is across the hand, -z
+/// along the bone.
 #[derive(Debug, Clone, Copy, Default)]
 struct Bone {
     offset: [i32; 3],
@@ -44,19 +46,19 @@ struct Bone {
 /// The entropy codes of the bones.
 #[derive(Debug, Clone, Copy)]
 struct BoneCodes {
-    /// Of the offset's x and y.
+    /// The code for the offset's x and y.
     across: ScalarCode,
-    /// Of the offset's z.
+    /// The code for the offset's z.
     along: ScalarCode,
-    /// Of the rotation about x.
+    /// The code for the rotation about x.
     bend: ScalarCode,
-    /// Of the rotation about y and z.
+    /// The code for the rotation about y and z.
     twist: ScalarCode,
     radius: ScalarCode,
 }
 
 impl BoneChain {
-    /// `None` when a joint is too far from its parent or rotated too much.
+    /// Returns `None` if a joint is too far from its parent or is rotated too much.
     pub(super) fn of(hand: &HandInSteps) -> Option<Self> {
         let palm = Palm::of(&hand.0[0]);
         let mut joints = [palm.joint(); JOINTS];
@@ -188,7 +190,7 @@ impl BoneCodes {
         }
     }
 
-    /// In the order of a bone's numbers.
+    /// Returns the codes in the order of a bone's components.
     const fn in_order(&self) -> [ScalarCode; 7] {
         [
             self.across,

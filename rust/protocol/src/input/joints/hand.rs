@@ -29,7 +29,7 @@ pub(super) struct JointInSteps {
     pub(super) position: [f64; 3],
     /// A unit quaternion.
     pub(super) orientation: [f64; 4],
-    /// Rounded, up to [`RADIUS_MAX`].
+    /// The radius, rounded and clamped to [`RADIUS_MAX`].
     pub(super) radius: i32,
 }
 

@@ -1,5 +1,5 @@
-//! The fallback layout for joints that are no plausible hand: fixed-width positions relative to the parent joint, and
-//! absolute orientations.
+//! The fallback layout for joints that do not form a plausible hand. It stores fixed-width
+//! positions relative to the parent joint, and absolute orientations.
 
 use super::{
     hand::{HandInSteps, JointInSteps, ORIENTATIONS, RADIUS_BITS},

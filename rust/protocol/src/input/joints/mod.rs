@@ -1,7 +1,7 @@
 //! The joints of a tracked hand and their encoding.
 //!
-//! Each joint is encoded relative to its parent, since the bones of real hands are alike. Any other set of joints falls
-//! back to a larger layout.
+//! Each joint is encoded relative to its parent, because real hands have similar bones. Joints that
+//! do not resemble a hand fall back to a larger layout.
 
 mod bone_chain;
 mod hand;
@@ -17,15 +17,16 @@ use hand::HandInSteps;
 
 pub use skeleton::{HandJoints, JOINTS, Joint};
 
-/// The largest encoding of a hand whose joints are within 12 cm of their parents. A real hand takes about 120 bytes.
+/// The maximum encoded size of a hand whose joints are within 12 cm of their parents. A real hand
+/// takes about 120 bytes.
 pub const MAX_JOINTS_BYTES: usize = 200;
-/// The maximum position error of a decoded joint, in metres.
+/// The maximum position error of a decoded joint, in meters.
 pub const JOINT_POSITION_ERROR_M_MAX: f32 = 1e-3;
 /// The maximum orientation error of a decoded joint, in radians.
 pub const JOINT_ORIENTATION_ERROR_RAD_MAX: f32 = 0.5_f32.to_radians();
 
-/// Appends a hand's joints without their time. Clamps numbers out of range; NaN becomes zero, an invalid orientation the
-/// identity.
+/// Appends a hand's joints, without the timestamp. Out-of-range numbers are clamped, NaN becomes
+/// zero, and an invalid orientation becomes the identity.
 pub fn encode_joints(hand: &HandJoints, out: &mut Vec<u8>) {
     let (begin, hand) = (out.len(), HandInSteps::of(hand));
     if let Some(chain) = bone_chain::BoneChain::of(&hand) {
@@ -44,10 +45,11 @@ pub fn encode_joints(hand: &HandJoints, out: &mut Vec<u8>) {
     writer.finish();
 }
 
-/// Decodes what [`encode_joints`] has written.
+/// Decodes the output of [`encode_joints`].
 ///
 /// # Errors
-/// When the bytes are invalid.
+/// Returns a [`DecodeError`] if the input is truncated, has trailing bytes or is otherwise
+/// malformed.
 pub fn decode_joints(bytes: &[u8], sampled_at: Micros) -> Result<HandJoints, DecodeError> {
     let mut reader = BitReader::new(bytes);
     let hand = match reader.take(1)? {

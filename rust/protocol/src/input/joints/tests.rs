@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use super::{skeleton::PARENT, *};
 use crate::input::Pose;
 
-/// The root of each finger and its position relative to the wrist, in metres.
+/// The root of each finger and its position relative to the wrist, in meters.
 const ROOTS: [(usize, [f32; 3]); 5] = [
     (2, [-0.025, -0.015, -0.035]),
     (6, [-0.02, 0.0, -0.035]),
@@ -12,13 +12,13 @@ const ROOTS: [(usize, [f32; 3]); 5] = [
     (16, [0.01, 0.0, -0.035]),
     (21, [0.02, -0.005, -0.035]),
 ];
-/// The distance of each other joint from its parent.
+/// The distance of each remaining joint from its parent.
 const BONES_M: [f32; JOINTS] = [
     0.0, 0.0, 0.0, 0.046, 0.032, 0.025, 0.0, 0.063, 0.04, 0.025, 0.022, 0.0, 0.062, 0.045, 0.028,
     0.023, 0.0, 0.056, 0.042, 0.027, 0.022, 0.0, 0.052, 0.032, 0.02, 0.02,
 ];
 
-/// A hand from a child's to a giant's size, with fingers bent and spread as far as possible.
+/// Generates hands from child size to giant size, with fingers bent and spread up to their limits.
 fn human_hand() -> impl Strategy<Value = HandJoints> {
     let turn = prop::array::uniform4(-1.0_f32..1.0);
     let palm = (prop::array::uniform3(-3.0_f32..3.0), turn);

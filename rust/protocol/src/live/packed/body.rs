@@ -11,13 +11,14 @@ use crate::{
     value::BodyState,
 };
 
-/// 1 mm and 0.2 degrees, as [`Precision::Coarse`](crate::input::Precision::Coarse).
+/// A precision of 1 mm and 0.2 degrees, the same as
+/// [`Precision::Coarse`](crate::input::Precision::Coarse).
 const POSITION_STEPS: f32 = 512.0;
 const ROTATIONS: QuaternionGrid = QuaternionGrid { steps: 500 };
-/// 1.6 cm/s and 0.9 degrees per second.
+/// A resolution of 1.6 cm/s and 0.9 degrees per second.
 const VELOCITY_STEPS: f32 = 64.0;
 
-/// The bits per coordinate of a vector, which come before everything else.
+/// The size of each vector's width field. The width fields come first in the encoding.
 const WIDTH_BITS: u32 = 5;
 /// The widths of three vectors, and one bit of padding.
 const HEAD_BYTES: usize = 2;
@@ -31,10 +32,11 @@ pub(in crate::live) struct PackedBody {
 }
 
 impl PackedBody {
-    /// For the tag, after those of [`PackedValue`](super::PackedValue).
+    /// The format code in the tag. It follows the codes of [`PackedValue`](super::PackedValue).
     pub(in crate::live) const CODE: u8 = 9;
 
-    /// `None` when it is not finite, too large, or the rotation is no unit quaternion.
+    /// Returns `None` if the state is not finite or too large, or if the rotation is not a unit
+    /// quaternion.
     pub(in crate::live) fn of(body: &BodyState) -> Option<Self> {
         let rotation = Quat::from_array(body.rotation);
         let is_unit = (rotation.length() - 1.0).abs() <= UNIT_ERROR_MAX;
@@ -149,7 +151,7 @@ mod tests {
         assert_eq!(
             PackedBody::of(&BodyState::default()),
             None,
-            "zero is no rotation"
+            "a zero quaternion is not a valid rotation"
         );
     }
 }

@@ -1,7 +1,7 @@
 //! Quantized transforms, with the error bounds of a [`Precision`].
 //!
-//! Other values are sent unpacked: not finite, too far from the origin, skewed or mirrored, and vectors so short that a
-//! step is a large part of them.
+//! Values are sent unpacked if they are not finite, too far from the origin, skewed or mirrored. So
+//! are short vectors, whose relative quantization error would be large.
 
 mod body;
 mod position;
@@ -27,10 +27,11 @@ use crate::{
     value::Value,
 };
 
-/// The header: the precision, and the bits per coordinate.
+/// The header fields: the precision and the bit width of a coordinate.
 const PRECISION_BITS: u32 = 2;
 const WIDTH_BITS: u32 = 5;
-/// A shorter vector, in steps, is not packed: it may be a scale or a velocity, for which a step is too coarse.
+/// The minimum length of a packed vector, in steps. A shorter vector may be a scale or a velocity,
+/// for which a step is too coarse.
 const VECTOR_STEPS_MIN: i32 = 512;
 
 /// A quantized value.
@@ -53,7 +54,7 @@ enum PackedKind {
 }
 
 impl PackedValue {
-    /// `None` when the value cannot be packed.
+    /// Returns `None` if the value cannot be packed.
     pub(super) fn of(value: &Value, precision: Precision) -> Option<Self> {
         let packed = Self {
             kind: PackedKind::Vector3,
@@ -78,7 +79,7 @@ impl PackedValue {
         }
     }
 
-    /// From 1 to 8, for the tag.
+    /// Returns the format code for the tag, from 1 to 8.
     pub(super) const fn code(&self) -> u8 {
         match (self.kind, self.scale) {
             (PackedKind::Vector3, _) => 1,

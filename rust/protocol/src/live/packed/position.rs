@@ -6,16 +6,16 @@ use crate::{
     input::Precision,
 };
 
-/// The limit of a coordinate. A step is a power of two of a metre, so that 32-bit floats represent every smaller multiple
-/// exactly.
+/// The exclusive limit of a coordinate, in steps. The step size is a power of two, so `f32`
+/// represents every smaller multiple exactly.
 const STEPS_MAX: i32 = 1 << 24;
-/// The bits of a signed coordinate below [`STEPS_MAX`].
+/// The bit width of a signed coordinate below [`STEPS_MAX`].
 const WIDTH_MAX: u32 = 25;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct PackedPosition([i32; 3]);
 
-/// The steps per metre. A coordinate is off by at most half a step.
+/// Returns the number of steps per meter. The error of a coordinate is at most half a step.
 pub(super) const fn steps_per_metre(precision: Precision) -> f32 {
     match precision {
         Precision::Exact => (1 << 14) as f32,
@@ -25,12 +25,12 @@ pub(super) const fn steps_per_metre(precision: Precision) -> f32 {
 }
 
 impl PackedPosition {
-    /// `None` when a coordinate is not finite or reaches [`STEPS_MAX`].
+    /// Returns `None` if a coordinate is not finite or reaches [`STEPS_MAX`].
     pub(super) fn quantize(position: [f32; 3], precision: Precision) -> Option<Self> {
         Self::with_steps(position, steps_per_metre(precision))
     }
 
-    /// As [`quantize`](Self::quantize), with this many steps for 1.
+    /// Like [`quantize`](Self::quantize), with an explicit number of steps per unit.
     pub(super) fn with_steps(vector: [f32; 3], steps_per_unit: f32) -> Option<Self> {
         let steps = vector.map(|number| (number * steps_per_unit).round());
         // Comparisons with NaN are false.

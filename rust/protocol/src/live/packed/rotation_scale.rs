@@ -4,7 +4,8 @@ use glam::{Mat3, Quat, Vec3};
 
 use crate::{bytes_io::Reader, error::DecodeError};
 
-/// The tolerance of lengths (relative) and right angles (cosine), for the rounding errors of repeated rotations.
+/// The tolerance for axis lengths (relative) and right angles (as a cosine). It allows for the
+/// rounding errors of repeated rotations.
 pub(super) const UNIT_ERROR_MAX: f32 = 1e-4;
 
 /// A basis: a rotation after a scale.
@@ -17,23 +18,23 @@ pub(super) struct ScaledRotation {
 /// The lengths of the axes.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum AxisScale {
-    /// All are 1.
+    /// All axes have length 1.
     Identity,
-    /// All are equal.
+    /// All axes have the same length.
     Uniform(f32),
-    /// One per axis.
+    /// Each axis has its own length.
     PerAxis([f32; 3]),
 }
 
 impl ScaledRotation {
-    /// `None` when the basis is skewed or mirrored.
+    /// Returns `None` if the basis is skewed or mirrored.
     pub(super) fn of(basis: &Mat3) -> Option<Self> {
         let columns = [basis.x_axis, basis.y_axis, basis.z_axis];
         let lengths = columns.map(Vec3::length);
         let [x, y, z] = [0, 1, 2].map(|axis| columns[axis] / lengths[axis]);
         let cosines = Vec3::new(x.dot(y), y.dot(z), z.dot(x));
         let unit = Mat3::from_cols(x, y, z);
-        // The length of a very short axis is rounded.
+        // A very short axis may not normalize exactly, because its length is rounded.
         let is_unit = |axis: Vec3| (axis.length_squared() - 1.0).abs() <= UNIT_ERROR_MAX;
         let is_rotation = [x, y, z].into_iter().all(is_unit)
             && cosines.abs().max_element() <= UNIT_ERROR_MAX
@@ -61,7 +62,7 @@ impl AxisScale {
         }
     }
 
-    /// From 0 to 2.
+    /// Returns the format code, from 0 to 2.
     pub(super) const fn code(self) -> u8 {
         match self {
             Self::Identity => 0,

@@ -18,7 +18,8 @@ fn again(value: &Value, precision: Precision) -> Option<(Value, usize)> {
     Some((read.value(), bytes.len()))
 }
 
-/// A small binary fraction. Between bounds with more digits, proptest now and then fails an assertion of its own.
+/// A power of two. With range bounds that are not exactly representable, proptest occasionally
+/// fails an internal assertion.
 const STEP: f32 = 1.0 / 1024.0;
 
 fn any_turn() -> impl Strategy<Value = Quat> {

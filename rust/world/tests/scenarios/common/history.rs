@@ -16,7 +16,7 @@ use synced_world::Node;
 
 use super::Session;
 
-/// Few, so that their transactions conflict.
+/// The number of players is small, so that their transactions conflict.
 const PLAYERS: u32 = 4;
 
 /// Changes with sequence numbers, most of which refer to existing nodes.
@@ -49,7 +49,7 @@ fn joins(id: u32) -> Change {
     }
 }
 
-/// Makes a random change plausible at its index of the history.
+/// Adjusts a random change so that it is plausible at its index in the history.
 fn fit(change: &mut Change, index: u32, known: &mut Vec<NodeId>) {
     match change {
         Change::Transaction {
@@ -129,7 +129,7 @@ fn fit_spawn(spawn: &mut Spawn, player: PlayerId, counter: u32) {
     };
 }
 
-/// Replaces a random id by the root, a known one, or sometimes leaves it.
+/// Usually replaces a random id with the root or a known id.
 fn pick(id: &mut NodeId, known: &[NodeId]) {
     if *id == NodeId::ROOT {
         return;
