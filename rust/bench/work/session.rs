@@ -163,7 +163,7 @@ fn welcome() -> Welcome {
         last_seq: ClientSeq(0),
         last_spawn_counter: 0,
         global_data_update_interval: Micros::from_secs(1),
-        leader: Leader::alone(),
+        leader: Leader::standalone(),
     }
 }
 

@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn an_attempt_ends_with_the_time_limit_but_not_by_an_earlier_loss() {
+    fn the_time_limit_counts_from_the_latest_loss() {
         let limited = RetryPolicy {
             give_up_after: Some(Micros::from_secs(10)),
             ..policy()
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn attempts_are_limited_in_time_since_the_loss() {
+    fn retries_stop_at_the_time_limit() {
         let limited = RetryPolicy {
             give_up_after: Some(Micros::from_secs(10)),
             ..policy()
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn every_session_however_short_restarts_the_time_limit() {
+    fn even_a_short_session_restarts_the_time_limit() {
         let limited = RetryPolicy {
             give_up_after: Some(Micros::from_secs(10)),
             ..policy()

@@ -98,15 +98,15 @@ impl ClockSync {
     /// continuous across servers, so it only jumps if the new server is ahead by more than
     /// [`JUMP_MIN`].
     pub fn restart(&mut self, now: Micros, session_time: Micros) {
-        let heard = session_time.offset_from(now);
+        let offset_us = session_time.offset_from(now);
         self.samples = Ring::default();
         self.pings = Ring::default();
         self.drift = DriftEstimator::default();
         self.started_at = now;
         self.next_ping_at = now;
-        self.may_jump = is_far_ahead(heard, self.slew.offset_at(now));
+        self.may_jump = is_far_ahead(offset_us, self.slew.offset_at(now));
         if self.may_jump {
-            self.slew = OffsetSlew::constant(now, heard);
+            self.slew = OffsetSlew::constant(now, offset_us);
         }
     }
 

@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn the_latest_term_counts_and_within_it_the_leaders_own_message() {
+    fn the_latest_term_wins_and_within_a_term_the_leaders_message_wins() {
         let mut cluster = ClusterView::default();
         let steps = [
             (

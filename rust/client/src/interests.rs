@@ -6,7 +6,7 @@ use bytes::Bytes;
 use synced_protocol::{
     control::encode,
     id::NodeId,
-    limits::MAX_UNWANTED_NODES,
+    limits::MAX_UNSUBSCRIBED_NODES,
     message::ClientMessage,
     rate_limit::{RateLimit, TokenBucket},
     time::Micros,
@@ -18,7 +18,7 @@ use crate::limits::{INTEREST_BURST_MAX, INTERESTS_PER_SECOND_MAX};
 /// is resent on each new connection.
 #[derive(Debug)]
 pub(crate) struct Interests {
-    unwanted: BTreeSet<NodeId>,
+    unsubscribed: BTreeSet<NodeId>,
     /// Nodes whose latest state was not sent.
     unsent: BTreeSet<NodeId>,
     rate_limit: TokenBucket,
@@ -27,7 +27,7 @@ pub(crate) struct Interests {
 impl Default for Interests {
     fn default() -> Self {
         Self {
-            unwanted: BTreeSet::new(),
+            unsubscribed: BTreeSet::new(),
             unsent: BTreeSet::new(),
             rate_limit: new_rate_limit(),
         }
@@ -35,13 +35,13 @@ impl Default for Interests {
 }
 
 impl Interests {
-    /// Once [`MAX_UNWANTED_NODES`] is reached, further nodes stay subscribed, because the server
-    /// would ignore the message.
+    /// Once [`MAX_UNSUBSCRIBED_NODES`] is reached, further nodes stay subscribed, because the
+    /// server would ignore the message.
     pub(crate) fn set(&mut self, node: NodeId, wanted: bool) {
         let changed = if wanted {
-            self.unwanted.remove(&node)
+            self.unsubscribed.remove(&node)
         } else {
-            self.unwanted.len() < MAX_UNWANTED_NODES && self.unwanted.insert(node)
+            self.unsubscribed.len() < MAX_UNSUBSCRIBED_NODES && self.unsubscribed.insert(node)
         };
         if changed {
             self.unsent.insert(node);
@@ -50,18 +50,18 @@ impl Interests {
 
     /// Removes a despawned node. The server does the same.
     pub(crate) fn forget(&mut self, node: NodeId) {
-        self.unwanted.remove(&node);
+        self.unsubscribed.remove(&node);
         self.unsent.remove(&node);
     }
 
     pub(crate) fn retain(&mut self, keep: impl Fn(NodeId) -> bool) {
-        self.unwanted.retain(|node| keep(*node));
+        self.unsubscribed.retain(|node| keep(*node));
         self.unsent.retain(|node| keep(*node));
     }
 
     /// Handles a new connection, on which all nodes start out subscribed.
     pub(crate) fn connected(&mut self) {
-        self.unsent.clone_from(&self.unwanted);
+        self.unsent.clone_from(&self.unsubscribed);
         self.rate_limit = new_rate_limit();
     }
 
@@ -72,7 +72,7 @@ impl Interests {
         }
         let node = self.unsent.pop_first()?;
         self.rate_limit.take(now, 1);
-        let wanted = !self.unwanted.contains(&node);
+        let wanted = !self.unsubscribed.contains(&node);
         encode(&ClientMessage::Interest { node, wanted }).ok()
     }
 
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn frequent_changes_stay_within_the_leaders_rate_limit() {
+    fn frequent_changes_stay_within_the_servers_rate_limit() {
         let mut interests = Interests::default();
         let mut count = 0;
         for ms in 0..10_000 {
@@ -139,11 +139,11 @@ mod tests {
     }
 
     #[test]
-    fn the_maximum_of_unwanted_nodes_can_be_sent_in_one_burst() {
+    fn the_maximum_number_of_unsubscriptions_fits_in_one_burst() {
         let mut interests = Interests::default();
-        (0..2 * MAX_UNWANTED_NODES as u64).for_each(|node| interests.set(NodeId(node), false));
-        assert_eq!(sent(&mut interests, NOW).len(), MAX_UNWANTED_NODES);
+        (0..2 * MAX_UNSUBSCRIBED_NODES as u64).for_each(|node| interests.set(NodeId(node), false));
+        assert_eq!(sent(&mut interests, NOW).len(), MAX_UNSUBSCRIBED_NODES);
         interests.connected();
-        assert_eq!(sent(&mut interests, NOW).len(), MAX_UNWANTED_NODES);
+        assert_eq!(sent(&mut interests, NOW).len(), MAX_UNSUBSCRIBED_NODES);
     }
 }

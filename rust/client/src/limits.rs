@@ -2,7 +2,7 @@
 
 use synced_protocol::{
     limits::{
-        MAX_DATAGRAM_BYTES, MAX_MUTATION_BYTES, MAX_NODES, MAX_SERVERS, MAX_UNWANTED_NODES,
+        MAX_DATAGRAM_BYTES, MAX_MUTATION_BYTES, MAX_NODES, MAX_SERVERS, MAX_UNSUBSCRIBED_NODES,
         MAX_WORLD_MEMORY_BYTES,
     },
     time::Micros,
@@ -90,7 +90,7 @@ pub const TRACKERS_MAX: usize = 16;
 /// rate.
 pub const INTERESTS_PER_SECOND_MAX: u32 = 500;
 /// The maximum burst of interest messages, which is enough to send every unsubscription.
-pub const INTEREST_BURST_MAX: u32 = MAX_UNWANTED_NODES as u32;
+pub const INTEREST_BURST_MAX: u32 = MAX_UNSUBSCRIBED_NODES as u32;
 /// An unchanged aim is sent again after this time.
 pub const AIM_RESEND_INTERVAL: Micros = Micros::from_millis(250);
 /// The minimum interval between two messages with a hand's joints.

@@ -34,7 +34,7 @@ pub(crate) struct PendingProposal {
     /// The local time at which the game made the proposal.
     pub(crate) proposed_at: Micros,
     /// Whether a predicted rejection has already been reported to the game.
-    pub(crate) is_told_rejected: bool,
+    pub(crate) is_rejection_reported: bool,
     wire_seq: ClientSeq,
     frame: Bytes,
 }
@@ -103,7 +103,7 @@ impl Proposals {
         self.queue.push_back(PendingProposal {
             seq,
             proposed_at: now,
-            is_told_rejected: false,
+            is_rejection_reported: false,
             wire_seq,
             frame,
         });
@@ -111,9 +111,9 @@ impl Proposals {
     }
 
     /// Records that a predicted rejection of the newest proposal was reported to the game.
-    pub(crate) fn told_rejected(&mut self) {
+    pub(crate) fn mark_rejection_reported(&mut self) {
         if let Some(newest) = self.queue.back_mut() {
-            newest.is_told_rejected = true;
+            newest.is_rejection_reported = true;
         }
     }
 
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn a_repeated_decision_is_ignored_and_one_about_an_unsent_proposal_fails() {
+    fn a_repeated_decision_is_ignored_and_a_decision_on_an_unsent_proposal_fails() {
         let mut proposals = Proposals::default();
         add_many(&mut proposals, 2).unwrap();
         assert!(proposals.poll_frame(Micros::ZERO).is_some());

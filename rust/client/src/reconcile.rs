@@ -140,13 +140,13 @@ mod tests {
     }
 
     #[test]
-    fn an_own_write_is_shown_at_once_and_stays_when_it_is_confirmed() {
+    fn a_local_write_is_shown_immediately_and_kept_when_confirmed() {
         let seen = transcript("wrote red 1\ncommitted red own 1");
         assert_eq!(seen, "wrote red 1 -> red*\ncommitted red own 1 -> red\n");
     }
 
     #[test]
-    fn a_rejected_write_is_replaced_by_what_was_confirmed_meanwhile() {
+    fn a_rejected_write_reverts_to_the_latest_confirmed_value() {
         let seen = transcript("wrote red 1\ncommitted blue\nrejected 1");
         assert_eq!(
             seen,
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn of_several_pending_writes_only_the_newest_counts() {
+    fn only_the_newest_pending_write_is_shown() {
         let seen = transcript("wrote red 1\nwrote blue 2\ncommitted red own 1\nrejected 2");
         assert_eq!(
             seen,
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn of_two_players_who_take_a_cup_the_loser_sees_it_go_when_rejected() {
+    fn the_loser_of_a_grab_sees_the_winner_after_the_rejection() {
         let seen = transcript("wrote me 1\ncommitted other\nrejected 1");
         assert_eq!(
             seen,

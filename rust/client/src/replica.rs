@@ -49,7 +49,9 @@ pub(crate) fn apply(
                 .for_each(&mut emit);
             emit(SessionEvent::PlayerLeft(player));
         }
-        Change::FinalValues { .. } => emit_rested(world, commit.log_index, effects, &mut emit),
+        Change::FinalValues { .. } => {
+            emit_final_values(world, commit.log_index, effects, &mut emit)
+        }
         // Servers do not send these entries to clients.
         Change::TokenUsed { .. } | Change::Shard(_) => {}
     }
@@ -60,7 +62,7 @@ pub(crate) fn apply(
 }
 
 /// Emits the final values that were set, as listed in `effects`.
-fn emit_rested(
+fn emit_final_values(
     world: &World,
     version: LogIndex,
     effects: &[Effect],

@@ -141,7 +141,7 @@ impl ServerDiscovery {
 
     /// Records that the session is up, so the next search starts from the first route. Returns the
     /// search that ended, if any.
-    pub(crate) fn found(&mut self, now: Micros) -> Option<ServerSearch> {
+    pub(crate) fn finish(&mut self, now: Micros) -> Option<ServerSearch> {
         self.up_since = Some(now);
         self.answered(true);
         self.start_over();
@@ -182,11 +182,11 @@ mod tests {
         for _ in 0..4 {
             fail(&mut discovery, START);
         }
-        assert!(discovery.found(START).is_some());
+        assert!(discovery.finish(START).is_some());
         let soon = START + DISCOVERY_STABLE_AFTER - Micros(1);
         assert_eq!(fail(&mut discovery, soon), Micros::from_millis(16));
         assert_eq!(discovery.backoff_after_redirect(), DISCOVERY_BACKOFF_MIN);
-        discovery.found(soon);
+        discovery.finish(soon);
         assert_eq!(
             fail(&mut discovery, soon + DISCOVERY_STABLE_AFTER),
             Micros::ZERO
@@ -203,14 +203,14 @@ mod tests {
             Some(START)
         );
         assert_eq!(
-            discovery.found(START).map(|search| search.started_at),
+            discovery.finish(START).map(|search| search.started_at),
             Some(START)
         );
-        assert!(discovery.search().is_none() && discovery.found(START).is_none());
+        assert!(discovery.search().is_none() && discovery.finish(START).is_none());
     }
 
     #[test]
-    fn each_route_is_tried_once_even_if_others_go_away_meanwhile() {
+    fn each_route_is_tried_once_even_if_other_routes_are_removed() {
         let mut discovery = ServerDiscovery::default();
         let [first, second, third] = [1, 2, 3].map(|id| Some(ServerId(id)));
         assert_eq!(discovery.next_of(&[first, second, third, None]), 0);

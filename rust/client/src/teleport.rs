@@ -64,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn a_teleport_is_detected_even_if_all_values_of_the_one_before_were_lost() {
+    fn a_teleport_is_detected_even_if_the_previous_teleport_was_missed() {
         let mut mark = TeleportMark::default();
         for _ in 0..7 {
             assert!(!mark.is_teleport_after(mark));

@@ -114,11 +114,12 @@ impl PeerTable {
 
     /// Resends the hello to peers that have not sent their own hello, or to all peers.
     pub(crate) fn repeat_hellos(&mut self, to_all: bool) {
-        let unheard = |peer: &PeerState| peer.is_connected && (to_all || peer.versions.is_none());
+        let needs_hello =
+            |peer: &PeerState| peer.is_connected && (to_all || peer.versions.is_none());
         let servers: Vec<ServerId> = self
             .peers
             .iter()
-            .filter(|(_, peer)| unheard(peer))
+            .filter(|(_, peer)| needs_hello(peer))
             .map(|(server, _)| *server)
             .collect();
         for server in servers {

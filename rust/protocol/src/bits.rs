@@ -248,7 +248,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn numbers_read_back_as_they_were_written(
+        fn numbers_round_trip(
             fields in prop::collection::vec((any::<u64>(), 0..=64_u32, any::<i32>(), 0..=MAX_RICE_PARAMETER), 0..50),
         ) {
             let mut out = Vec::new();
@@ -270,7 +270,7 @@ mod tests {
         }
 
         #[test]
-        fn rice_bits_is_the_length_of_what_is_written(number in any::<i32>(), small in -99..99, k in 0..=MAX_RICE_PARAMETER) {
+        fn rice_bits_matches_the_written_length(number in any::<i32>(), small in -99..99, k in 0..=MAX_RICE_PARAMETER) {
             for number in [number, small] {
                 prop_assert_eq!(rice_bits(zigzag(number), k), written_bits(number, k));
             }

@@ -18,7 +18,7 @@ impl Value {
     /// coordinates are within [`BodyState::POSITION_MAX`], a basis can be inverted, and a
     /// quaternion has unit length.
     #[must_use]
-    pub fn can_place_body(&self) -> bool {
+    pub fn is_valid_for_body(&self) -> bool {
         const METERS: f32 = BodyState::POSITION_MAX;
         const PIXELS: f32 = METERS * PIXELS_PER_METER;
         match self {

@@ -161,7 +161,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_varint_reads_back_and_one_past_its_limit_is_refused(count in 0_usize..1 << 21) {
+        fn varints_round_trip_up_to_their_limit(count in 0_usize..1 << 21) {
             let mut out = Vec::new();
             put_varint(&mut out, count);
             prop_assert_eq!(varint_len(count), out.len());
@@ -175,7 +175,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_u32_reads_back(count in any::<u32>()) {
+        fn every_u32_round_trips(count in any::<u32>()) {
             let mut out = Vec::new();
             put_varint_u32(&mut out, count);
             let mut reader = Reader::new(&out);
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_varint_that_never_ends_is_refused() {
+    fn an_unterminated_varint_is_refused() {
         assert!(Reader::new(&[0xff; 64]).varint("x", usize::MAX).is_err());
     }
 

@@ -27,7 +27,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bytes_are_read_again_and_other_texts_are_none() {
+    fn hexadecimal_round_trips_and_rejects_invalid_text() {
         let all: Vec<u8> = (0..=255).collect();
         assert_eq!(decode(&encode(&all)), Some(all));
         assert_eq!(encode(&[0, 255]), "00ff");

@@ -178,13 +178,13 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_timestamp_is_later_than_every_one_observed_before(
+        fn a_timestamp_is_later_than_all_observed_timestamps(
             wall in 0..1u64 << 50, ahead in 0..OFFSET.0, later in 0..1u64 << 50,
         ) {
             let mut clock = HlcClock::new(OFFSET);
-            let heard = HlcTimestamp::from_physical(Micros(wall + ahead));
-            prop_assert!(clock.observe(heard, Micros(wall)).is_ok());
-            prop_assert!(clock.now(Micros(later)) > heard);
+            let remote = HlcTimestamp::from_physical(Micros(wall + ahead));
+            prop_assert!(clock.observe(remote, Micros(wall)).is_ok());
+            prop_assert!(clock.now(Micros(later)) > remote);
         }
     }
 }

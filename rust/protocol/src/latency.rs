@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_summary_of_nothing_is_zero() {
+    fn the_summary_of_an_empty_histogram_is_zero() {
         assert_eq!(
             LatencyHistogram::<2>::default().summary(),
             LatencySummary::default()

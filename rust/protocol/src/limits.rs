@@ -65,7 +65,7 @@ pub const MAX_PLAYERS: usize = 10_000;
 pub const MAX_NODES: usize = 65_536;
 /// The maximum number of nodes that a player can unsubscribe from. Live data of any further nodes
 /// is still relayed.
-pub const MAX_UNWANTED_NODES: usize = 4_096;
+pub const MAX_UNSUBSCRIBED_NODES: usize = 4_096;
 /// The maximum depth of the tree.
 pub const MAX_TREE_DEPTH: usize = 64;
 /// The maximum number of nodes that a transaction may touch indirectly, such as descendants. This

@@ -206,7 +206,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_close_code_survives_the_wire() {
+    fn every_close_code_round_trips() {
         for code in 0..20 {
             assert_eq!(CloseCode::from_code(code).code(), code);
         }

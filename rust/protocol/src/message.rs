@@ -157,7 +157,7 @@ pub struct Leader {
 impl Leader {
     /// The status of a standalone server.
     #[must_use]
-    pub const fn alone() -> Self {
+    pub const fn standalone() -> Self {
         Self {
             from: ServerId(0),
             term: Term(0),

@@ -461,8 +461,8 @@ pub enum Rejection {
     /// The node is authored, and its policy does not
     /// [let players despawn it](Policy::players_can_despawn).
     NotDespawnable(NodeId),
-    /// The value is [not valid for a physics body](Value::can_place_body), or its type differs from
-    /// the property's type.
+    /// The value is [not valid for a physics body](Value::is_valid_for_body), or its type differs
+    /// from the property's type.
     InvalidBodyValue(NodeId),
 }
 

@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn an_ipv6_network_has_many_addresses_and_the_own_machine_is_none() {
+    fn ipv6_addresses_are_grouped_by_prefix_and_localhost_is_exempt() {
         assert_eq!(network("2001:db8::1"), network("2001:db8::ffff:2"));
         assert_eq!(network("2001:db8::1"), network("2001:db8:0:ff::1"));
         assert_ne!(network("2001:db8::1"), network("2001:db8:0:100::1"));
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_takes_all_that_it_can_leaves_half_to_the_next() {
+    fn a_greedy_network_leaves_half_for_the_next() {
         let mut left = 1_024;
         for expected in [512, 256, 128, 64] {
             let mut own = 0;

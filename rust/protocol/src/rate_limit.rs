@@ -140,7 +140,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn never_more_is_taken_than_burst_and_rate_allow(
+        fn consumption_never_exceeds_burst_plus_rate(
             per_second in 0..5_000_u32, burst in 0..5_000_u32,
             takes in prop::collection::vec((0..20_000_u64, 0..40_usize), 0..300),
         ) {
@@ -157,7 +157,7 @@ mod tests {
         }
 
         #[test]
-        fn no_number_overflows(
+        fn token_arithmetic_never_overflows(
             rate in any::<(u32, u32)>(), now in any::<u64>(), tokens in any::<usize>(),
         ) {
             let mut bucket = TokenBucket::new(RateLimit::new(rate.0, rate.1), Micros::ZERO);

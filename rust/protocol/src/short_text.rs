@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reason_is_cut_between_characters() {
+    fn a_reason_is_truncated_at_a_character_boundary() {
         let long = "ü".repeat(MAX_REASON_BYTES);
         assert_eq!(
             Reason::new(&long).as_str(),
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn a_role_is_whole_or_none() {
+    fn a_role_is_never_truncated() {
         let longest = "r".repeat(MAX_ROLE_BYTES);
         assert_eq!(Role::whole(&longest).unwrap().as_str(), longest);
         assert_eq!(Role::whole(&(longest + "s")), None);

@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn where_bodies_touch_who_came_later_takes_them() {
+    fn the_later_interaction_wins_a_contact() {
         let contact = SimulationClaim::Contact { since: LogIndex(3) };
         for (current, taken) in [
             (simulator(0, 0), true),
@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_came_in_the_future() {
+    fn a_claim_cannot_use_a_future_log_index() {
         let touch = SimulationClaim::Touch {
             since: LogIndex(u64::MAX),
         };
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn a_body_is_taken_over_from_who_is_gone_alone() {
+    fn only_bodies_of_absent_players_are_taken_over() {
         let takeover = SimulationClaim::Takeover { from: PlayerId(1) };
         assert_eq!(claim(takeover, simulator(5, 1)), simulator(5, 2));
         assert_eq!(claim(takeover, simulator(5, 3)), simulator(5, 3));

@@ -643,7 +643,7 @@ mod tests {
     }
 
     #[test]
-    fn values_nest_to_the_limit_and_no_deeper() {
+    fn nesting_is_limited_to_the_maximum_depth() {
         let round_trip = |value: &Value| {
             let mut bytes = Vec::new();
             value.encode(&mut bytes);
@@ -659,7 +659,7 @@ mod tests {
     }
 
     #[test]
-    fn what_no_engine_can_show_has_no_sound_numbers() {
+    fn nan_and_huge_transforms_are_not_sound() {
         let still = BodyState {
             rotation: [0.0, 0.0, 0.0, 1.0],
             ..BodyState::default()
@@ -697,7 +697,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_past_its_size_is_refused() {
+    fn an_oversized_value_is_refused() {
         let bytes = vec![0; MAX_VALUE_BYTES + 1];
         assert!(matches!(
             Value::from_bytes(&bytes),

@@ -4,7 +4,7 @@ use synced_protocol::{
     input::MAX_BATCH_FRAMES,
     limits::{
         MAX_DATAGRAM_BYTES, MAX_FRAME_BYTES, MAX_LIVE_VALUE_BYTES, MAX_MUTATION_BYTES,
-        MAX_PEER_FRAME_BYTES, MAX_PROPOSALS_IN_FLIGHT, MAX_UNWANTED_NODES, MAX_WORLD_BYTES,
+        MAX_PEER_FRAME_BYTES, MAX_PROPOSALS_IN_FLIGHT, MAX_UNSUBSCRIBED_NODES, MAX_WORLD_BYTES,
     },
     live::MAX_UP_DATAGRAM_BYTES,
     message::{Game, ResumeToken},
@@ -266,7 +266,7 @@ const _: () = assert!(Limits::DEFAULT.snapshot_bytes.burst as usize >= MAX_FRAME
 const _: () = assert!(InputLimits::DEFAULT.samples.per_second > 1_000);
 const _: () = assert!(InputLimits::DEFAULT.samples.burst as usize >= MAX_BATCH_FRAMES);
 const _: () = assert!(MAX_UP_DATAGRAM_BYTES < POSES_BYTES_MAX);
-const _: () = assert!(Limits::DEFAULT.interests.burst as usize > 2 * MAX_UNWANTED_NODES);
+const _: () = assert!(Limits::DEFAULT.interests.burst as usize > 2 * MAX_UNSUBSCRIBED_NODES);
 const _: () = assert!(Limits::DEFAULT.bytes.burst as usize >= MAX_FRAME_BYTES);
 const _: () = assert!(
     Limits::DEFAULT.bytes.per_second as usize

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use synced_protocol::{
     id::NodeId,
-    limits::MAX_UNWANTED_NODES,
+    limits::MAX_UNSUBSCRIBED_NODES,
     link::{CloseCode, ConnectionId},
     time::Micros,
 };
@@ -26,7 +26,7 @@ impl UnwantedNodes {
 
     /// Nodes beyond the limit are still relayed: that costs this player bandwidth, and nobody else anything.
     fn insert(&mut self, node: NodeId) {
-        if self.0.len() < MAX_UNWANTED_NODES {
+        if self.0.len() < MAX_UNSUBSCRIBED_NODES {
             self.0.insert(node);
         }
     }

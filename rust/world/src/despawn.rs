@@ -22,21 +22,21 @@ pub(crate) enum Tombstones {
 }
 
 /// Despawns `top` with the descendants that belong to it, children before parents. A carried node
-/// for which `goes_along` is false moves to the parent of `top` first, with all its descendants.
+/// for which `despawns_too` is false moves to the parent of `top` first, with all its descendants.
 ///
 /// Visits each despawned or detached node once.
 pub(crate) fn despawn(
     tree: &mut Tree,
     top: NodeId,
     tombstones: Tombstones,
-    goes_along: impl Fn(&Node) -> bool,
+    despawns_too: impl Fn(&Node) -> bool,
     effects: &mut Vec<Effect>,
 ) -> Result<(), Rejection> {
     let mut below = BTreeSet::new();
     let mut carried = Vec::new();
     let visited = tree.subtree_where(top, |tree, id| {
         let is_despawned = |other: NodeId| other == top || below.contains(&other);
-        let goes = |node: &Node| belongs_to(node, is_despawned) || goes_along(node);
+        let goes = |node: &Node| belongs_to(node, is_despawned) || despawns_too(node);
         if id == top {
             true
         } else if tree.node(id).is_some_and(goes) {

@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn trailing_zeros_count() {
+    fn trailing_zeros_change_the_hash() {
         let hashes = [0, 1, 7, 8, 9, 16].map(|length| of_bytes(&vec![0; length]));
         for (index, hash) in hashes.iter().enumerate() {
             assert!(!hashes[..index].contains(hash), "{hashes:x?}");

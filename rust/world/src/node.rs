@@ -284,7 +284,7 @@ impl Node {
         scratch: &mut Vec<u8>,
     ) -> Result<(), Rejection> {
         check_name(&spec.path)?;
-        if spec.lane == Lane::Body && spec.value != Value::Nil && !spec.value.can_place_body() {
+        if spec.lane == Lane::Body && spec.value != Value::Nil && !spec.value.is_valid_for_body() {
             return Err(Rejection::InvalidBodyValue(self.id));
         }
         let versioned = VersionedValue::build((self.id, id), spec.value, version, scratch)?;
@@ -337,14 +337,14 @@ impl Property {
 
     /// Whether the property can take this value. The value's numbers must be
     /// [sound](Value::has_sound_numbers). For a physics body, the value must also have the same
-    /// type and be [valid for a body](Value::can_place_body).
+    /// type and be [valid for a body](Value::is_valid_for_body).
     #[must_use]
     pub fn accepts(&self, value: &Value) -> bool {
         if self.lane != Lane::Body {
             return value.has_sound_numbers();
         }
         let present = self.value();
-        value.can_place_body() && (value.has_type_of(present) || *present == Value::Nil)
+        value.is_valid_for_body() && (value.has_type_of(present) || *present == Value::Nil)
     }
 
     /// The log index of the entry that set the value.

@@ -124,8 +124,8 @@ impl<'a> TransactionExecutor<'a> {
 
     fn remove(&mut self, node: NodeId, tombstones: Tombstones) -> Result<(), Rejection> {
         let proposer = self.proposer;
-        let goes_along = |carried: &Node| proposer.despawns_carried(carried);
-        despawn(self.tree, node, tombstones, goes_along, self.effects)
+        let despawns_too = |carried: &Node| proposer.despawns_carried(carried);
+        despawn(self.tree, node, tombstones, despawns_too, self.effects)
     }
 
     fn reparent(&mut self, node: NodeId, parent: &ParentRef) -> Result<(), Rejection> {
@@ -139,17 +139,17 @@ impl<'a> TransactionExecutor<'a> {
 
     fn set(&mut self, node: NodeId, properties: &[(PropertyId, Value)]) -> Result<(), Rejection> {
         let target = self.tree.get(node)?;
-        let is_of_body = |(property, _): &(PropertyId, Value)| {
+        let is_body_property = |(property, _): &(PropertyId, Value)| {
             let property = target.property(*property);
             property.is_some_and(|property| property.lane() == Lane::Body)
         };
-        if !self.proposer.simulates(target) || !properties.iter().all(is_of_body) {
+        if !self.proposer.simulates(target) || !properties.iter().all(is_body_property) {
             self.proposer.may_write(target)?;
         }
         if properties.len() > MAX_PROPERTIES {
             return Err(Rejection::TooLarge(Limit::Properties));
         }
-        let is_at_rest = properties.iter().any(is_of_body);
+        let is_at_rest = properties.iter().any(is_body_property);
         let is_refused = |(property, value): &(PropertyId, Value)| {
             let property = target.property(*property);
             property.is_some_and(|it| it.lane() == Lane::Body && !it.accepts(value))

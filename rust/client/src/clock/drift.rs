@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_rate_is_known_after_a_while_and_follows_a_changing_drift() {
+    fn the_drift_rate_converges_and_tracks_changes() {
         let mut drift = DriftEstimator::default();
         let mut offset_us = 5_000_000;
         let mut rates = Vec::new();
@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn the_rate_never_exceeds_what_a_clock_can_drift() {
+    fn the_drift_rate_is_clamped() {
         let mut drift = DriftEstimator::default();
         for second in 0..100 {
             let offset_us = if second % 2 == 0 { i64::MIN } else { i64::MAX };

@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_connects_if_there_is_no_room_for_a_missing_sample() {
+    fn a_batch_is_contiguous_if_no_sample_fits_in_the_gap() {
         let mut hand = Continuity::default();
         assert!(connects(&mut hand, 7, &[5, 6, 7, 8], true));
         assert!(connects(&mut hand, 8, &[9, 10], true));

@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn the_loss_is_that_of_the_last_four_seconds() {
+    fn the_loss_rate_covers_the_last_four_seconds() {
         let mut meter = LossMeter::default();
         run(&mut meter, 0, 6_000, 10);
         assert!(loss(&mut meter, 6_000).unwrap().abs_diff(1_000) < 30);
@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn few_datagrams_give_no_result_and_an_absence_is_no_loss() {
+    fn too_few_datagrams_give_no_rate_and_long_gaps_are_not_loss() {
         let mut meter = LossMeter::default();
         assert_eq!(loss(&mut meter, 0), None);
         run(&mut meter, 0, 4 * (u64::from(DATAGRAMS_MIN) - 1), u64::MAX);

@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_sample_is_new_once_whenever_it_arrives() {
+    fn a_sample_is_accepted_once_in_any_order() {
         let mut dedup = SampleDedup::default();
         let order = [5, 7, 5, 6, 6, 8].map(|time| dedup.insert(Micros(time)));
         assert_eq!(
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn samples_older_than_the_memory_count_as_duplicates() {
+    fn samples_older_than_the_window_count_as_duplicates() {
         let mut dedup = SampleDedup::default();
         let count = DEDUP_TIMES_MAX as u64 + 10;
         (0..count).for_each(|time| assert_eq!(dedup.insert(Micros(time * 2)), SampleOrder::Newest));
@@ -104,7 +104,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn within_its_memory_every_sample_is_new_exactly_once(
+        fn every_sample_in_the_window_is_accepted_exactly_once(
             times in prop::collection::vec(0..400_u64, 1..600),
         ) {
             let mut dedup = SampleDedup::default();

@@ -187,7 +187,7 @@ fn the_newest_value_wins_and_late_or_repeated_ones_are_dropped() {
 }
 
 #[test]
-fn a_confirmed_write_outdates_only_live_values_before_it() {
+fn a_confirmed_write_supersedes_only_earlier_live_values() {
     let mut test = DownstreamTest::new();
     let set = |property| Mutation::SetProperties {
         node: CUP,
@@ -243,7 +243,7 @@ fn samples_are_emitted_once_even_if_repeated_or_late() {
 }
 
 #[test]
-fn a_gap_is_healed_if_there_is_no_room_for_a_missing_sample() {
+fn a_gap_is_healed_if_no_sample_fits_in_it() {
     let mut test = DownstreamTest::new();
     test.samples(ANN, 0, &[0, 1_000]);
     test.samples(ANN, 2, &[2_000, 3_000, 4_000]);
@@ -320,7 +320,7 @@ fn a_playout_delay_is_kept_after_a_short_interruption_but_not_a_long_one() {
 }
 
 #[test]
-fn nothing_is_kept_of_removed_nodes_and_players() {
+fn state_of_removed_nodes_and_players_is_dropped() {
     let mut test = DownstreamTest::new();
     test.pose(ANN, 5);
     test.samples(ANN, 1, &[5]);

@@ -144,7 +144,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn samples_of_any_number_of_nodes_are_emitted_but_few_nodes_are_remembered() {
+    fn samples_of_all_nodes_are_emitted_with_bounded_state() {
         let sent_at = Micros::from_secs(100);
         let frame = InputFrame {
             sampled_at: sent_at,

@@ -46,11 +46,11 @@ impl BodyOffset {
     #[must_use]
     pub fn between(from: &BodyState, to: &BodyState) -> Self {
         let rotation = |state: &BodyState| Quat::from_array(state.rotation).normalize();
-        let turn = (rotation(to) * rotation(from).conjugate()).normalize();
+        let spin = (rotation(to) * rotation(from).conjugate()).normalize();
         Self {
             distance: Vec3::from(to.position) - Vec3::from(from.position),
             // Take the shortest path.
-            rotation: if turn.w < 0.0 { -turn } else { turn },
+            rotation: if spin.w < 0.0 { -spin } else { spin },
         }
     }
 
@@ -134,13 +134,13 @@ pub fn nearly_rests_alike(here: &BodyState, there: &BodyState) -> bool {
 pub fn is_discontinuous(before: &BodyState, after: &BodyState, step: Micros) -> bool {
     let seconds = step.as_secs_f64() as f32;
     let [from, to] = [before, after].map(|state| Vec3::from(state.linear_velocity) * seconds);
-    let turns = [before, after].map(|state| Vec3::from(state.angular_velocity).length() * seconds);
-    let turn = turns[0].max(turns[1]);
+    let spins = [before, after].map(|state| Vec3::from(state.angular_velocity).length() * seconds);
+    let spin = spins[0].max(spins[1]);
     let moved = BodyOffset::between(before, after);
     // A collision may change the velocity at any moment of the step.
-    let tolerance = UNEXPLAINED_DISTANCE + from.distance(to) / 2.0 + turn * LEVER;
+    let tolerance = UNEXPLAINED_DISTANCE + from.distance(to) / 2.0 + spin * LEVER;
     moved.distance.distance(from.midpoint(to)) > tolerance
-        || moved.angle() > UNEXPLAINED_ANGLE + turn
+        || moved.angle() > UNEXPLAINED_ANGLE + spin
 }
 
 /// Extrapolates a body's state linearly by the duration `after`.
@@ -148,10 +148,10 @@ pub fn is_discontinuous(before: &BodyState, after: &BodyState, step: Micros) -> 
 pub fn extrapolated(state: &BodyState, after: Micros) -> BodyState {
     let seconds = after.as_secs_f64() as f32;
     let position = Vec3::from(state.position) + Vec3::from(state.linear_velocity) * seconds;
-    let turn = Quat::from_scaled_axis(Vec3::from(state.angular_velocity) * seconds);
+    let spin = Quat::from_scaled_axis(Vec3::from(state.angular_velocity) * seconds);
     BodyState {
         position: position.into(),
-        rotation: (turn * Quat::from_array(state.rotation))
+        rotation: (spin * Quat::from_array(state.rotation))
             .normalize()
             .to_array(),
         ..*state
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_vanishes_in_ever_smaller_steps() {
+    fn an_error_decays_in_decreasing_steps() {
         let steps = steps(&at(0.0, 0.0), &at(0.1, -0.5));
         let distances: Vec<_> = steps.iter().map(|step| step.distance.x).collect();
         assert!(distances.is_sorted_by(|one, next| one > next));
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn a_teleported_body_is_teleported_here_too() {
+    fn a_large_error_is_corrected_by_teleporting() {
         let steps = steps(&at(0.0, 0.0), &at(10.0, 1.0));
         assert_eq!(steps.len(), 1);
         assert_eq!(steps[0].distance.x, 10.0);
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn a_body_turns_the_shorter_way() {
+    fn a_correction_rotates_along_the_shortest_path() {
         let offset = BodyOffset::between(&at(0.0, 3.0), &at(0.0, -3.0));
         assert!((offset.angle() - (std::f32::consts::TAU - 6.0)).abs() < 1e-3);
     }

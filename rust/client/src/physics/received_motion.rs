@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hand_over_from_hand_to_physics_happens_at_its_time() {
+    fn a_release_from_hand_to_physics_is_played_at_its_timestamp() {
         let mut received = ReceivedMotion::default();
         received.push(ms(0), BodyMotion::Held);
         received.push(ms(10), BodyMotion::Held);
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_sent_before_this_player_simulated_is_not_shown_after() {
+    fn states_from_before_local_simulation_are_skipped() {
         let mut received = ReceivedMotion::default();
         for (at, x) in [(0, 0.0), (20, 0.2)] {
             received.push(ms(at), moving(x));
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_sent_before_physics_took_over_counts_no_more() {
+    fn held_motions_from_before_physics_took_over_are_ignored() {
         let mut received = ReceivedMotion::default();
         received.push(ms(0), BodyMotion::Held);
         received.push(ms(20), moving(1.0));

@@ -6,13 +6,13 @@ use synced_protocol::{time::Micros, value::BodyState};
 /// A body that has not moved for this long is at rest, even if physics keeps nudging it, so stacks
 /// neither creep nor jitter. A thrown body is still for less time at its apex. Velocity is ignored,
 /// because a vehicle on its suspension always has some.
-const STILL: Stay = Stay {
+const STILL: RestThreshold = RestThreshold {
     time: Micros::from_millis(433),
     distance: 2e-3,
     angle: 5e-3,
 };
 /// A looser threshold for tall towers, which would otherwise sway slightly for minutes.
-const CALM: Stay = Stay {
+const CALM: RestThreshold = RestThreshold {
     time: Micros::from_secs(2),
     distance: 1e-2,
     angle: 2e-2,
@@ -20,7 +20,7 @@ const CALM: Stay = Stay {
 
 /// How long a body must remain near one pose to be at rest.
 #[derive(Debug, Clone, Copy)]
-struct Stay {
+struct RestThreshold {
     time: Micros,
     /// The tolerances in meters and radians, relative to the pose at which timing began.
     distance: f32,
@@ -30,12 +30,12 @@ struct Stay {
 /// Measures how long a body has not moved.
 #[derive(Debug, Default)]
 pub struct RestDetector {
-    still: StayCounter,
-    calm: StayCounter,
+    still: RestTimer,
+    calm: RestTimer,
 }
 
 #[derive(Debug, Default)]
-struct StayCounter {
+struct RestTimer {
     since: BodyState,
     time: Micros,
 }
@@ -50,11 +50,11 @@ impl RestDetector {
 
     /// Records that the body was put to rest in this state.
     pub const fn begin_at(&mut self, state: &BodyState) {
-        self.still = StayCounter {
+        self.still = RestTimer {
             since: *state,
             time: STILL.time,
         };
-        self.calm = StayCounter {
+        self.calm = RestTimer {
             since: *state,
             time: CALM.time,
         };
@@ -67,23 +67,23 @@ impl RestDetector {
     }
 }
 
-impl StayCounter {
-    fn count(&mut self, state: &BodyState, time: Micros, stay: Stay) -> bool {
-        if self.has_left(state, stay) {
+impl RestTimer {
+    fn count(&mut self, state: &BodyState, time: Micros, threshold: RestThreshold) -> bool {
+        if self.has_left(state, threshold) {
             self.since = *state;
             self.time = Micros::ZERO;
         } else {
             self.time = self.time + time;
         }
-        self.time >= stay.time
+        self.time >= threshold.time
     }
 
-    fn has_left(&self, state: &BodyState, stay: Stay) -> bool {
+    fn has_left(&self, state: &BodyState, threshold: RestThreshold) -> bool {
         let distance = Vec3::from(state.position).distance(self.since.position.into());
         let [now, before] = [state, &self.since].map(|state| Quat::from_array(state.rotation));
         // Twice the sine of half the angle approximates the angle between the rotations.
-        let turned = 2.0 * (before.conjugate() * now).xyz().length();
-        distance > stay.distance || turned > stay.angle || before.length_squared() < 0.5
+        let angle = 2.0 * (before.conjugate() * now).xyz().length();
+        distance > threshold.distance || angle > threshold.angle || before.length_squared() < 0.5
     }
 }
 
@@ -107,14 +107,14 @@ mod tests {
     }
 
     #[test]
-    fn a_body_that_trembles_rests() {
+    fn a_jittering_body_comes_to_rest() {
         for (hz, tick) in [(30.0, 13), (60.0, 26), (120.0, 52)] {
             assert_eq!(rests_at(hz, |tick| at(1e-3 * (tick % 2.0))), Some(tick));
         }
     }
 
     #[test]
-    fn a_tower_that_sways_by_little_rests() {
+    fn a_slightly_swaying_tower_comes_to_rest() {
         let sway = |tick: f32| at(5e-3 * (tick / 20.0).sin());
         assert!(rests_at(60.0, sway).is_some());
         assert_eq!(
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn a_body_that_creeps_or_turns_does_not_rest() {
+    fn a_creeping_or_rotating_body_does_not_rest() {
         assert_eq!(rests_at(60.0, |tick| at(3e-4 * tick)), None);
         assert_eq!(
             rests_at(60.0, |tick| BodyState {

@@ -30,7 +30,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_player_after_the_other_takes_over() {
+    fn players_take_over_in_rank_order() {
         let players = [1, 2, 3].map(PlayerId);
         let takers = |silence| {
             let takes = |me: &PlayerId| {

@@ -47,7 +47,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_hitch_the_clock_is_right_at_once_and_never_goes_back() {
+    fn the_clock_recovers_immediately_from_a_hitch_and_never_goes_back() {
         let mut clock = TickClock::default();
         let mut before = clock.tick(Micros::from_secs(9), LENGTH);
         for late in [200, 201, 202, 203, 204, 205, 206, 220, 235] {

@@ -41,11 +41,11 @@ enum CurveShape {
     /// Cubic Hermite splines for position and rotation, with the velocities of both samples.
     Cubic {
         velocities: [Vec3; 2],
-        turn: Vec3,
+        rotation: Vec3,
         rates: [Vec3; 2],
     },
     Linear {
-        turn: Vec3,
+        rotation: Vec3,
     },
     /// No interpolation, because the controller teleported.
     Jump,
@@ -84,19 +84,19 @@ impl Curve {
         let t = since.as_secs_f64() as f32 / self.seconds;
         match self.shape {
             CurveShape::Jump => extrapolate(&self.from, time),
-            CurveShape::Linear { turn } => self.linear(turn, t, time),
+            CurveShape::Linear { rotation } => self.linear(rotation, t, time),
             CurveShape::Cubic {
                 velocities,
-                turn,
+                rotation,
                 rates,
-            } => self.cubic(velocities, (turn, rates), t, time),
+            } => self.cubic(velocities, (rotation, rates), t, time),
         }
     }
 
     fn cubic(
         &self,
         velocities: [Vec3; 2],
-        (turn, rates): (Vec3, [Vec3; 2]),
+        (rotation, rates): (Vec3, [Vec3; 2]),
         t: f32,
         time: Micros,
     ) -> InputFrame {
@@ -105,8 +105,8 @@ impl Curve {
         } = self;
         let [da, db] = velocities.map(|velocity| velocity * *seconds);
         let [ra, rb] = rates.map(|rate| rate * *seconds);
-        let turned = hermite(Vec3::ZERO, ra, turn, rb, t);
-        let rate = hermite_slope(Vec3::ZERO, ra, turn, rb, t) / *seconds;
+        let turned = hermite(Vec3::ZERO, ra, rotation, rb, t);
+        let rate = hermite_slope(Vec3::ZERO, ra, rotation, rb, t) / *seconds;
         let slope = hermite_slope(from.position, da, to.position, db, t);
         self.point(
             time,
@@ -118,7 +118,7 @@ impl Curve {
         )
     }
 
-    fn linear(&self, turn: Vec3, t: f32, time: Micros) -> InputFrame {
+    fn linear(&self, rotation: Vec3, t: f32, time: Micros) -> InputFrame {
         let Self {
             from, to, seconds, ..
         } = self;
@@ -126,9 +126,9 @@ impl Curve {
             time,
             t,
             from.position.lerp(to.position, t),
-            rotation::exp(turn * t),
+            rotation::exp(rotation * t),
             (to.position - from.position) / *seconds,
-            turn / *seconds,
+            rotation / *seconds,
         )
     }
 
@@ -158,22 +158,22 @@ impl CurveShape {
         if to.is_jump || is_implausible(from, to, span) {
             return Self::Jump;
         }
-        let turn = rotation::turn_between(from.orientation, to.orientation);
+        let rotation = rotation::rotation_vector_between(from.orientation, to.orientation);
         if span > HERMITE_SPAN_MAX {
-            return Self::Linear { turn };
+            return Self::Linear { rotation };
         }
         let seconds = span.as_secs_f64() as f32;
         let rates = [
             from.angular_velocity,
-            rotation::rate(turn, to.angular_velocity),
+            rotation::rate(rotation, to.angular_velocity),
         ];
         Self::Cubic {
             velocities: or_even(
                 [from.linear_velocity, to.linear_velocity],
                 (to.position - from.position) / seconds,
             ),
-            turn,
-            rates: or_even(rates, turn / seconds),
+            rotation,
+            rates: or_even(rates, rotation / seconds),
         }
     }
 }
@@ -262,10 +262,10 @@ mod tests {
 
     fn frame() -> impl Strategy<Value = InputFrame> {
         let parts = (vector(0.04), vector(3.0), vector(10.0), vector(30.0));
-        parts.prop_map(|(position, turn, linear, angular)| InputFrame {
+        parts.prop_map(|(position, rotation, linear, angular)| InputFrame {
             sampled_at: START,
             position,
-            orientation: Quat::from_scaled_axis(turn),
+            orientation: Quat::from_scaled_axis(rotation),
             linear_velocity: linear,
             angular_velocity: angular,
             ..InputFrame::default()
@@ -280,7 +280,7 @@ mod tests {
     }
 
     fn angle(a: Quat, b: Quat) -> f32 {
-        rotation::turn_between(a, b).length()
+        rotation::rotation_vector_between(a, b).length()
     }
 
     proptest! {
@@ -325,7 +325,7 @@ mod tests {
             let [before, here, behind] = [middle - step, middle, middle + step].map(|at| curve.at(at));
             let seconds = 2.0 * step.as_secs_f64() as f32;
             let moved = (behind.position - before.position) / seconds;
-            let turned = rotation::turn_between(before.orientation, behind.orientation) / seconds;
+            let turned = rotation::rotation_vector_between(before.orientation, behind.orientation) / seconds;
             prop_assert!(here.linear_velocity.distance(moved) < 0.05, "{moved}");
             let max = 0.05 + 0.01 * here.angular_velocity.length();
             prop_assert!(here.angular_velocity.distance(turned) < max, "{turned}");

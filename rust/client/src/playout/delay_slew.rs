@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hundred_milliseconds_more_take_two_seconds() {
+    fn a_100_ms_increase_takes_two_seconds() {
         let mut slew = DelaySlew::new(Micros::from_millis(20));
         slew.aim(START, Micros::from_millis(120));
         let after = |ms| slew.delay_at(START + Micros::from_millis(ms));

@@ -310,14 +310,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn both_ends_are_exact_and_beyond_them_nothing_moves((a, b) in pair(), t in 0.0_f32..1.0) {
+        fn interpolation_is_exact_at_and_beyond_both_ends((a, b) in pair(), t in 0.0_f32..1.0) {
             prop_assert_eq!(interpolate(&a, &b, -t), Some(a.clone()));
             prop_assert_eq!(interpolate(&a, &b, 1.0 + t), Some(b.clone()));
             prop_assert!(interpolate(&a, &b, t).is_some());
         }
 
         #[test]
-        fn unit_quaternions_stay_units_and_turn_the_short_way(a in rotation(), b in rotation(), t in 0.0_f32..1.0) {
+        fn quaternions_stay_normalized_and_take_the_shortest_path(a in rotation(), b in rotation(), t in 0.0_f32..1.0) {
             let [from, to] = [a, b].map(|quat| Value::Quaternion(quat.to_array()));
             let Some(Value::Quaternion(mixed)) = interpolate(&from, &to, t) else { panic!() };
             let mixed = Quat::from_array(mixed);
@@ -342,14 +342,14 @@ mod tests {
         }
 
         #[test]
-        fn bases_that_differ_little_are_interpolated_as_all_others(
-            a in rotation(), axis in numbers::<3>(), turn in 0.0_f32..0.24, size in 0.125_f32..10.0, mirrored: bool, t in 0.0_f32..1.0,
+        fn the_fast_path_for_similar_bases_matches_slerp(
+            a in rotation(), axis in numbers::<3>(), delta in 0.0_f32..0.24, size in 0.125_f32..10.0, mirrored: bool, t in 0.0_f32..1.0,
         ) {
             let sign = if mirrored { -1.0 } else { 1.0 };
-            let turn = Quat::from_scaled_axis(turn * Vec3::from_array(axis).normalize_or_zero());
+            let delta = Quat::from_scaled_axis(delta * Vec3::from_array(axis).normalize_or_zero());
             let scale = sign * Vec3::new(size, 2.0 * size, size);
             let from = RotationScale { rotation: a, scale };
-            let to = RotationScale { rotation: turn * a, scale: 1.005 * scale };
+            let to = RotationScale { rotation: delta * a, scale: 1.005 * scale };
             let near = mix_near(&from.basis(), &to.basis(), t);
             prop_assert!(near.is_some());
             let near = Mat3::from_cols_array(&near.unwrap_or_default());
@@ -364,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn halfway_of_a_quarter_turn_is_an_eighth_turn() {
+    fn halfway_through_90_degrees_is_45_degrees() {
         let from = Value::Transform2D([2.0, 0.0, 0.0, 2.0, 0.0, 0.0]);
         let to = Value::Transform2D([0.0, 4.0, -4.0, 0.0, 10.0, 0.0]);
         let Some(Value::Transform2D(mixed)) = interpolate(&from, &to, 0.5) else {
@@ -380,7 +380,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flip_is_one_step_while_the_position_moves_on() {
+    fn a_flip_happens_in_one_step_while_the_position_is_interpolated() {
         let flat = |x: f32, at: f32| Value::Transform2D([x, 0.0, 0.0, 1.0, at, 0.0]);
         let solid = |x: f32, at: f32| {
             Value::Transform3D([x, 0.0, 0.0, 0.0, 1.0, 0.0, 0.0, 0.0, 1.0, at, 0.0, 0.0])
@@ -408,7 +408,7 @@ mod tests {
     }
 
     #[test]
-    fn an_axis_that_is_nearly_nothing_is_interpolated_component_by_component() {
+    fn a_near_zero_axis_is_interpolated_component_by_component() {
         let flat = |length| Value::Basis([1.0, 0.0, 0.0, 0.0, 0.0, length, 0.0, -1e10, 0.0]);
         let halfway = interpolate(&flat(2e-22), &flat(4e-22), 0.5);
         let Some(Value::Basis(halfway)) = halfway else {

@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn cyclic_numbers_take_the_shorter_way() {
+    fn cyclic_numbers_take_the_shortest_path() {
         let order = EulerOrder::default();
         for (meaning, a, b, expected) in [
             (Meaning::Degrees(order), 176.0, -176.0, 178.0),

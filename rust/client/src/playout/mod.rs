@@ -35,7 +35,7 @@ pub use delay::{
     ARRIVALS_MAX, ARRIVALS_MIN, CHECK_INTERVAL, FALL_DELAY, LATE_TIME_ONE_IN, MARGIN, PlayoutDelay,
     RISE_MIN, STALL_ONE_IN, WINDOW,
 };
-pub(crate) use rotation::{angle_between, turn_between};
+pub(crate) use rotation::{angle_between, rotation_vector_between};
 
 pub use delay_slew::{DelaySlew, SLEW_PERCENT_MAX};
 pub use interpolate::{distance, interpolate, is_spatial};

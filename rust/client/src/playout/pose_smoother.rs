@@ -20,7 +20,7 @@ pub const SMOOTHED_M_MAX: f32 = 1.0;
 pub struct PoseSmoother {
     last: Option<LastShown>,
     offset: Vec3,
-    turn: Quat,
+    rotation_offset: Quat,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -59,7 +59,7 @@ impl PoseSmoother {
         });
         Some(InputFrame {
             position: truth.position + self.offset,
-            orientation: (self.turn * truth.orientation).normalize(),
+            orientation: (self.rotation_offset * truth.orientation).normalize(),
             ..truth
         })
     }
@@ -69,12 +69,12 @@ impl PoseSmoother {
             return;
         };
         self.offset += last.truth.position - known.position;
-        let turn = last.truth.orientation * known.orientation.conjugate();
-        self.turn = (self.turn * turn).normalize();
+        let rotation_offset = last.truth.orientation * known.orientation.conjugate();
+        self.rotation_offset = (self.rotation_offset * rotation_offset).normalize();
         let jumped = trajectory.jumped(last.at.min(last.newest), at);
         if jumped || self.offset.length() > SMOOTHED_M_MAX {
             self.offset = Vec3::ZERO;
-            self.turn = Quat::IDENTITY;
+            self.rotation_offset = Quat::IDENTITY;
         } else {
             self.shrink(at.since(last.at));
         }
@@ -83,6 +83,6 @@ impl PoseSmoother {
     fn shrink(&mut self, span: Micros) {
         let left = (-span.as_secs_f64() / SMOOTHING.as_secs_f64()).exp() as f32;
         self.offset *= left;
-        self.turn = rotation::exp(rotation::log(self.turn) * left);
+        self.rotation_offset = rotation::exp(rotation::log(self.rotation_offset) * left);
     }
 }

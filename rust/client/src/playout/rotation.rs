@@ -25,27 +25,28 @@ pub(super) fn log(rotation: Quat) -> Vec3 {
 }
 
 /// The exponential: the rotation of a rotation vector.
-pub(super) fn exp(turn: Vec3) -> Quat {
+pub(super) fn exp(rotation_vector: Vec3) -> Quat {
     // The axis cannot be recovered if the squared length is subnormal.
-    if turn.length_squared() < f32::MIN_POSITIVE {
+    if rotation_vector.length_squared() < f32::MIN_POSITIVE {
         return Quat::IDENTITY;
     }
-    Quat::from_scaled_axis(turn)
+    Quat::from_scaled_axis(rotation_vector)
 }
 
 /// Returns the rotation vector from one orientation to another, along the shortest path.
-pub(crate) fn turn_between(from: Quat, to: Quat) -> Vec3 {
+pub(crate) fn rotation_vector_between(from: Quat, to: Quat) -> Vec3 {
     log(to * from.conjugate())
 }
 
 /// The angle between two orientations.
 pub(crate) fn angle_between(a: Quat, b: Quat) -> f32 {
-    turn_between(a, b).length()
+    rotation_vector_between(a, b).length()
 }
 
-/// The angular velocity of a curve of rotation vectors at `turn`, where its derivative is `rate`.
-pub(super) fn angular_velocity(turn: Vec3, rate: Vec3) -> Vec3 {
-    let squared = turn.length_squared();
+/// The angular velocity of a curve of rotation vectors at `rotation_vector`, where its derivative
+/// is `rate`.
+pub(super) fn angular_velocity(rotation_vector: Vec3, rate: Vec3) -> Vec3 {
+    let squared = rotation_vector.length_squared();
     let angle = squared.sqrt();
     let (first, second) = if angle < SMALL_RAD {
         (0.5 - squared / 24.0, 1.0 / 6.0 - squared / 120.0)
@@ -53,21 +54,21 @@ pub(super) fn angular_velocity(turn: Vec3, rate: Vec3) -> Vec3 {
         let (sine, cosine) = angle.sin_cos();
         ((1.0 - cosine) / squared, (angle - sine) / (squared * angle))
     };
-    let once = turn.cross(rate);
-    rate + first * once + second * turn.cross(once)
+    let once = rotation_vector.cross(rate);
+    rate + first * once + second * rotation_vector.cross(once)
 }
 
 /// The inverse of [`angular_velocity`], for rotations below a full turn.
-pub(super) fn rate(turn: Vec3, angular_velocity: Vec3) -> Vec3 {
-    let squared = turn.length_squared();
+pub(super) fn rate(rotation_vector: Vec3, angular_velocity: Vec3) -> Vec3 {
+    let squared = rotation_vector.length_squared();
     let angle = squared.sqrt();
     let second = if angle < SMALL_RAD {
         1.0 / 12.0 + squared / 720.0
     } else {
         1.0 / squared - 1.0 / (2.0 * angle * (angle / 2.0).tan())
     };
-    let once = turn.cross(angular_velocity);
-    angular_velocity - 0.5 * once + second * turn.cross(once)
+    let once = rotation_vector.cross(angular_velocity);
+    angular_velocity - 0.5 * once + second * rotation_vector.cross(once)
 }
 
 #[cfg(test)]
@@ -83,31 +84,31 @@ mod tests {
 
     proptest! {
         #[test]
-        fn log_is_the_inverse_of_exp_below_half_a_turn(turn in vector(3.1)) {
-            prop_assert!(log(exp(turn)).distance(turn) < 2e-5);
-            prop_assert!(log(-exp(turn)).distance(turn) < 2e-5);
+        fn log_is_the_inverse_of_exp_below_half_a_turn(rotation_vector in vector(3.1)) {
+            prop_assert!(log(exp(rotation_vector)).distance(rotation_vector) < 2e-5);
+            prop_assert!(log(-exp(rotation_vector)).distance(rotation_vector) < 2e-5);
         }
 
         #[test]
-        fn rate_and_angular_velocity_are_inverse(turn in vector(3.1), velocity in vector(50.0)) {
-            let back = angular_velocity(turn, rate(turn, velocity));
+        fn rate_and_angular_velocity_are_inverse(rotation_vector in vector(3.1), velocity in vector(50.0)) {
+            let back = angular_velocity(rotation_vector, rate(rotation_vector, velocity));
             prop_assert!(back.distance(velocity) < 1e-3, "{back} for {velocity}");
         }
 
         #[test]
-        fn the_angular_velocity_is_the_derivative_of_the_rotation(turn in vector(3.0), rate in vector(2.0)) {
+        fn the_angular_velocity_is_the_derivative_of_the_rotation(rotation_vector in vector(3.0), rate in vector(2.0)) {
             let step = 1e-2_f32;
-            let ahead = exp(turn + rate * step) * exp(turn - rate * step).conjugate();
+            let ahead = exp(rotation_vector + rate * step) * exp(rotation_vector - rate * step).conjugate();
             let measured = log(ahead) / (2.0 * step);
-            let found = angular_velocity(turn, rate);
+            let found = angular_velocity(rotation_vector, rate);
             prop_assert!(found.distance(measured) < 2e-3, "{found} for {measured}");
         }
     }
 
     #[test]
     fn the_smallest_rotations_are_not_lost() {
-        let turn = Vec3::new(0.0, 3e-8, 0.0);
-        assert!(log(exp(turn)).distance(turn) < 1e-10);
+        let rotation_vector = Vec3::new(0.0, 3e-8, 0.0);
+        assert!(log(exp(rotation_vector)).distance(rotation_vector) < 1e-10);
         assert_eq!(log(Quat::IDENTITY), Vec3::ZERO);
     }
 }

@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn unplayed_values_stay_within_the_limit_and_small_streams_keep_theirs() {
+    fn unplayed_values_stay_within_the_limit_without_shrinking_small_streams() {
         let mut streams = vec![ValueStream::new(Meaning::Plain); 100];
         let most = fill(&mut streams, |index| match index {
             0 => Value::Int(7),

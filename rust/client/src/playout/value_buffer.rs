@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_long_rest_a_value_moves_only_shortly_before_the_next_one() {
+    fn after_a_long_gap_interpolation_starts_shortly_before_the_next_value() {
         let buffer = floats(&[(0, 0.0), (1_000, 8.0)]);
         let seen = [500, 900, 950, 1_000].map(|ms| float(&buffer, at_ms(ms)));
         assert_eq!(seen, [0.0, 0.0, 4.0, 8.0]);
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_seen_between_the_ends_of_a_jump_but_a_shot_flies() {
+    fn jumps_are_not_interpolated_but_projectiles_are() {
         let x = |x: f32| Value::Vector3([x, 0.0, 0.0]);
         let seen = |ways: &[f32]| {
             let mut buffer = ValueBuffer::new(8);
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_that_wraps_around_jumps_and_one_that_turns_back_does_not() {
+    fn a_wrapping_number_jumps_and_a_reversing_number_does_not() {
         let wrapping = floats(&[(0, 2.75), (10, 3.0), (20, -3.0), (30, -2.75)]);
         assert_eq!(
             [15, 25].map(|ms| float(&wrapping, at_ms(ms))),

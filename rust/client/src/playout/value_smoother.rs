@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn a_jump_during_a_correction_is_not_seen_on_its_way() {
+    fn a_jump_during_a_correction_is_not_interpolated() {
         let x = |x: f32| Value::Vector3([x, 0.0, 0.0]);
         let mut buffer = ValueBuffer::new(8);
         let mut smoother = ValueSmoother::new();

@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_is_shown_until_its_time_has_come_and_then_nothing() {
+    fn a_stream_plays_until_its_last_timestamp_and_then_stops() {
         let mut stream = ValueStream::new(Meaning::Plain);
         assert_eq!(stream.play(at_ms(0)), None);
         stream.push(at_ms(0), Value::Float(0.0));
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn the_end_of_a_stream_returns_what_was_not_shown_yet() {
+    fn ending_a_stream_returns_the_unplayed_value() {
         let mut stream = ValueStream::new(Meaning::Plain);
         stream.push(at_ms(0), Value::Float(0.0));
         stream.push(at_ms(20), Value::Float(2.0));

@@ -54,9 +54,10 @@ where
         let older = ages.next().unwrap_or(age);
         let weight = older - younger;
         younger = age;
-        let turn = rotation::turn_between(newest.orientation, frame.orientation);
+        let rotation_vector =
+            rotation::rotation_vector_between(newest.orientation, frame.orientation);
         linear.add(age, weight, (frame.position - newest.position).as_dvec3());
-        angular.add(age, weight, turn.as_dvec3());
+        angular.add(age, weight, rotation_vector.as_dvec3());
     }
     let fitted = linear.velocity().zip(angular.velocity());
     Some(fitted.map_or(

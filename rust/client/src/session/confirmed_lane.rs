@@ -41,7 +41,7 @@ impl Session {
         }
         match predicted {
             Some(Prediction::Rejected(reason)) => {
-                self.proposals.told_rejected();
+                self.proposals.mark_rejection_reported();
                 self.emit_rejected(seq, reason);
             }
             Some(Prediction::Changed(decided)) => self.emit_predicted(seq, decided),
@@ -52,7 +52,7 @@ impl Session {
     /// After a reconnection, the server resends rejections that may already have been received.
     pub(super) fn handle_rejected(&mut self, wire_seq: ClientSeq, reason: Rejection) {
         match self.proposals.resolve(wire_seq) {
-            Ok(Some(pending)) if pending.is_told_rejected => {}
+            Ok(Some(pending)) if pending.is_rejection_reported => {}
             Ok(Some(pending)) => self.emit_rejected(pending.seq, reason),
             Ok(None) => {}
             Err(NeverSent) => self.protocol_error(),

@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// The error for when servers are reachable but none of them accepts players.
-const NOBODY_SERVES: &str = "no server in the cluster is accepting players";
+const NO_SERVER_AVAILABLE: &str = "no server in the cluster is accepting players";
 
 /// A way to reach a server.
 enum Route {
@@ -121,7 +121,7 @@ impl Session {
             self.discovery.not_serving(connection);
         }
         self.discovery.prefer(message.go_to);
-        let reason = CloseReason::Unreachable(NOBODY_SERVES.to_owned());
+        let reason = CloseReason::Unreachable(NO_SERVER_AVAILABLE.to_owned());
         // The redirecting server will accept the player if the other server does not respond.
         if sends_away || update == LeaderUpdate::Changed {
             self.discovery.start_over();
@@ -164,10 +164,10 @@ impl Session {
     }
 
     /// Records a message from the current server or from the server being tried.
-    pub(super) fn server_heard(&mut self) {
+    pub(super) fn received_from_server(&mut self) {
         self.suspected_until = None;
         if self.is_served() {
-            self.heard_at = self.now;
+            self.last_received_at = self.now;
         }
     }
 

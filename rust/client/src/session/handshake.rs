@@ -223,7 +223,7 @@ impl Session {
         }
         self.emit_server_changed(&welcome.leader);
         let resumed = self.has_joined();
-        let search = self.discovery.found(self.now);
+        let search = self.discovery.finish(self.now);
         let quiet = search.filter(|search| resumed && !search.is_reported);
         let after = if quiet.is_some() {
             Interruption::Short
@@ -232,8 +232,9 @@ impl Session {
         };
         self.downstream.connected(after);
         let interval = welcome.global_data_update_interval;
-        let heard_at = self.heard_at;
-        self.upstream.connected(self.now, interval, after, heard_at);
+        let last_received_at = self.last_received_at;
+        self.upstream
+            .connected(self.now, interval, after, last_received_at);
         if let Some(search) = quiet {
             self.meter.counters.failovers += 1;
             self.meter

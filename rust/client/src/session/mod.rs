@@ -85,7 +85,7 @@ pub struct Session {
     /// Session time when the current connection was welcomed.
     up_since: Micros,
     /// The time of the last message from the current or most recent server.
-    heard_at: Micros,
+    last_received_at: Micros,
     /// The response deadline, while the current server is suspected to have failed.
     suspected_until: Option<Micros>,
     proposals: Proposals,
@@ -179,7 +179,7 @@ impl Session {
             reported_server: None,
             clock: None,
             up_since: Micros::ZERO,
-            heard_at: Micros::ZERO,
+            last_received_at: Micros::ZERO,
             suspected_until: None,
             proposals: Proposals::default(),
             rules: None,
@@ -308,13 +308,13 @@ impl Logic for Session {
         match event {
             Event::Connected { connection, .. } => self.connected(connection),
             Event::Frame { connection, bytes } if self.is_current(connection) => {
-                self.server_heard();
+                self.received_from_server();
                 self.meter.counters.frames_received += 1;
                 self.meter.counters.frame_bytes_received += bytes.len() as u64;
                 self.handle_frame(connection, &bytes);
             }
             Event::Datagram { connection, bytes } if self.is_current(connection) => {
-                self.server_heard();
+                self.received_from_server();
                 self.meter.counters.datagrams_received += 1;
                 self.meter.counters.datagram_bytes_received += bytes.len() as u64;
                 self.handle_datagram(&bytes);

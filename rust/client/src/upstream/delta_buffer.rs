@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn of_several_changes_only_the_newest_is_sent_in_the_place_of_the_first() {
+    fn repeated_changes_send_the_newest_value_at_the_first_queue_position() {
         let mut deltas = DeltaBuffer::default();
         for (key, number) in [(CUP, 1), (BALL, 2), (CUP, 3)] {
             assert!(deltas.set(NOW, key, NOW, Value::Int(number)));
@@ -288,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn values_that_were_sent_lately_can_be_sent_again() {
+    fn recently_sent_values_can_be_resent() {
         let mut deltas = DeltaBuffer::default();
         deltas.set(NOW, CUP, NOW, Value::Int(1));
         sent(&mut deltas, NOW);

@@ -181,11 +181,11 @@ impl Upstream {
         now: Micros,
         refresh_interval: Micros,
         after: Interruption,
-        heard_at: Micros,
+        last_received_at: Micros,
     ) {
         self.deltas.set_refresh_interval(refresh_interval);
         self.deltas
-            .resend_since(now, heard_at - UNCERTAIN_BEFORE_LOSS);
+            .resend_since(now, last_received_at - UNCERTAIN_BEFORE_LOSS);
         for tracker in &mut self.trackers {
             tracker.connected(now, after);
         }

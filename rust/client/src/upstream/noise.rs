@@ -11,7 +11,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use crate::playout::turn_between;
+use crate::playout::rotation_vector_between;
 
 /// Over longer intervals, movement cannot be distinguished from noise.
 const INTERVAL_MAX: Micros = Micros::from_millis(3);
@@ -84,7 +84,7 @@ impl NoiseEstimator {
         };
         let seconds = interval(&before).as_secs_f64() as f32;
         let moved = frame.position - before.position;
-        let turned = turn_between(before.orientation, frame.orientation);
+        let turned = rotation_vector_between(before.orientation, frame.orientation);
         self.position.learn(moved, seconds, NOISE_MIN_M);
         self.angle.learn(turned, seconds, NOISE_MIN_RAD);
     }

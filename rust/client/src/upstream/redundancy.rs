@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn the_redundancy_is_the_least_that_loses_at_most_0_2_percent_of_batches() {
+    fn redundancy_is_the_minimum_that_loses_at_most_0_2_percent_of_batches() {
         let target = |loss| RedundancyTest::new().redundancy_after(60, loss);
         assert_eq!(
             [0.0, 0.05, 0.0975, 0.12, 0.13, 0.19, 0.22, 0.4, 1.0].map(target),
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn it_rises_with_the_loss_within_two_seconds_and_falls_more_slowly() {
+    fn redundancy_rises_within_two_seconds_and_falls_more_slowly() {
         let mut test = RedundancyTest::new();
         assert_eq!(test.redundancy_after(10, 0.0), 2);
         assert_eq!(test.redundancy_after(2, 0.3), 4);
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn near_the_rate_limit_less_is_repeated_and_close_to_it_nothing() {
+    fn redundancy_drops_to_zero_near_the_rate_limit() {
         let mut test = RedundancyTest::new();
         test.redundancy_after(60, 0.25);
         let levels = [100, 75, 70, 62, 50, 40, 25, 0];
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_single_receiver_measures_both_directions_and_several_only_the_last() {
+    fn a_single_receiver_measures_both_hops_and_several_only_the_downlink() {
         let (up, peers) = (Loss::of(1, 10), Loss::of(1, 5));
         assert!((end_to_end_loss(up, peers, 1) - 0.2).abs() < 1e-4);
         assert!((end_to_end_loss(up, peers, 2) - 0.28).abs() < 1e-4);
@@ -153,7 +153,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_stays_within_its_limits(
+        fn redundancy_stays_within_its_limits(
             min in 0..=4_u8, more in 0..=4_u8, losses in prop::collection::vec(0.0_f32..=1.0, 0..50), level in 0..=100_u64,
         ) {
             let config = LiveConfig { redundancy_min: min, redundancy_max: min + more, ..LiveConfig::default() };

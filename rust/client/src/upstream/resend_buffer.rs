@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn each_batch_is_repeated_with_the_following_ones_and_at_the_end_alone() {
+    fn each_batch_is_repeated_even_after_the_last_new_sample() {
         let mut buffer = ResendBuffer::default();
         let mut sent = Vec::new();
         for batch in 0..4 {
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_redundancy_applies_to_the_batches_that_are_there() {
+    fn a_redundancy_change_applies_to_buffered_batches() {
         let mut buffer = ResendBuffer::default();
         for batch in 0..4 {
             buffer.push(&frames(batch * 4..batch * 4 + 4));
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn a_backlog_drops_its_oldest_samples_but_none_that_are_repeated() {
+    fn a_full_backlog_drops_only_the_oldest_unsent_samples() {
         let mut buffer = ResendBuffer::default();
         buffer.push(&frames(0..4));
         send(&mut buffer, 2, 20);

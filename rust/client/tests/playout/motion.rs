@@ -130,9 +130,9 @@ fn drum(t: f64) -> (Vec3, Vec3) {
         let fall = SPEED / 0.1;
         let (low, speed) = (0.2 - fall * before * before / 2.0, fall * before);
         if since < HIT_S {
-            let turn = 2.0 * speed / HIT_S;
-            let height = low - speed * since + turn * since * since / 2.0;
-            (height, turn * since - speed)
+            let acceleration = 2.0 * speed / HIT_S;
+            let height = low - speed * since + acceleration * since * since / 2.0;
+            (height, acceleration * since - speed)
         } else {
             // Up again in reverse, and a rest at the top.
             let rise = (since - HIT_S).min(before);

@@ -147,18 +147,18 @@ fn a_wrong_extrapolation_is_corrected_within_100_ms_without_a_jump() {
 
 #[test]
 fn a_jump_is_shown_at_once_even_if_its_sample_is_late() {
-    for heard_of_ms in [120, 160] {
+    for received_ms in [120, 160] {
         let mut stall = StalledHand::new();
-        stall.trajectory.insert(elsewhere(heard_of_ms, 0.4, true));
-        for ms in heard_of_ms + 1..=200 {
+        stall.trajectory.insert(elsewhere(received_ms, 0.4, true));
+        for ms in received_ms + 1..=200 {
             stall.trajectory.insert(elsewhere(ms, 0.4, false));
         }
-        let _ = stall.show(heard_of_ms.max(141) - 1);
-        let shown = stall.show(heard_of_ms.max(141));
-        let truth = elsewhere(heard_of_ms.max(141), 0.4, false);
+        let _ = stall.show(received_ms.max(141) - 1);
+        let shown = stall.show(received_ms.max(141));
+        let truth = elsewhere(received_ms.max(141), 0.4, false);
         assert!(
             shown.position.distance(truth.position) < 1e-6,
-            "{heard_of_ms}"
+            "{received_ms}"
         );
     }
 }
@@ -179,7 +179,7 @@ fn an_error_beyond_arms_reach_is_corrected_at_once() {
 }
 
 #[test]
-fn after_a_reset_the_trajectory_itself_is_shown() {
+fn after_a_reset_the_trajectory_is_shown_unsmoothed() {
     let mut stall = StalledHand::new();
     for ms in 101..=200 {
         stall.trajectory.insert(elsewhere(ms, 0.05, false));

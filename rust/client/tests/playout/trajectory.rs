@@ -79,7 +79,7 @@ fn a_drum_hit_is_interpolated_to_a_centimetre_at_100_hz_and_0_4_mm_at_1_khz() {
 }
 
 #[test]
-fn before_the_first_sample_it_rests_and_after_the_last_it_is_extrapolated() {
+fn a_trajectory_is_constant_before_its_start_and_extrapolated_after_its_end() {
     assert_eq!(Trajectory::new().sample_at(START), None);
     let trajectory = filled([5, 6]);
     assert_eq!(trajectory.sample_at(START), Some(thrown(5)));
@@ -99,7 +99,7 @@ fn a_button_changes_exactly_at_its_sample() {
 }
 
 #[test]
-fn a_long_gap_is_crossed_in_a_straight_line_at_constant_speed() {
+fn a_long_gap_is_interpolated_linearly() {
     let gap = HERMITE_SPAN_MAX + Micros(1);
     let mut trajectory = filled([0]);
     let end = InputFrame {
@@ -128,7 +128,7 @@ fn a_trajectory_is_two_seconds_long_and_refuses_older_samples() {
 }
 
 #[test]
-fn a_full_trajectory_drops_its_oldest_sample_but_not_for_an_older_one() {
+fn a_full_trajectory_drops_its_oldest_sample_only_for_a_newer_sample() {
     let mut trajectory = Trajectory::new();
     let sample = |index: u64| InputFrame {
         sampled_at: START + Micros(index * 100),
@@ -186,7 +186,7 @@ proptest! {
     }
 
     #[test]
-    fn it_passes_exactly_through_its_samples_and_is_always_a_valid_pose(
+    fn a_trajectory_passes_through_its_samples_and_is_always_a_valid_pose(
         gaps in prop::collection::vec((1..200_000_u64, prop::array::uniform12(-40.0_f32..40.0)), 1..20),
         looks in prop::collection::vec(0..50_000_u64, 1..100),
     ) {
@@ -221,7 +221,7 @@ proptest! {
     }
 
     #[test]
-    fn between_its_samples_it_never_jumps(motion in 0..4_usize, interval_ms in 1..40_u64, from_ms in 0..500_u64) {
+    fn a_trajectory_is_continuous_between_samples(motion in 0..4_usize, interval_ms in 1..40_u64, from_ms in 0..500_u64) {
         let motion = MOTIONS[motion];
         let mut trajectory = Trajectory::new();
         for frame in motion.samples(START, at_ms(700), Micros::from_millis(interval_ms)) {

@@ -23,8 +23,8 @@ fn noisy_throw(seed: u64) -> Vec<InputFrame> {
     for (index, frame) in frames.iter_mut().enumerate() {
         let seed = seed * 10_000 + index as u64;
         frame.position += noise(seed) * POSITION_NOISE_M;
-        let turn = noise(seed + 5_000) * ORIENTATION_NOISE_RAD;
-        frame.orientation = Quat::from_scaled_axis(turn) * frame.orientation;
+        let rotation = noise(seed + 5_000) * ORIENTATION_NOISE_RAD;
+        frame.orientation = Quat::from_scaled_axis(rotation) * frame.orientation;
         frame.linear_velocity = Vec3::NAN;
         frame.angular_velocity = Vec3::NAN;
     }
@@ -82,7 +82,7 @@ fn samples_before_the_window_or_before_a_jump_are_ignored() {
 }
 
 #[test]
-fn few_samples_have_a_lower_degree_and_a_single_one_its_own_velocity() {
+fn few_samples_lower_the_degree_and_a_single_sample_uses_its_velocity() {
     let frames = Motion::Ballistic.samples(START, at_ms(40), Micros::from_millis(10));
     let truth = frames[4].linear_velocity;
     for count in 2..=5 {

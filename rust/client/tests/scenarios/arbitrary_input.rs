@@ -66,7 +66,10 @@ fn messages() -> impl Strategy<Value = ServerMessage> {
             4 => Change::PlayerLeft { player },
             5 => Change::FinalValues {
                 player,
-                values: vec![rested(node, seq), rested(NodeId::spawned(player, 1), seq)],
+                values: vec![
+                    final_value(node, seq),
+                    final_value(NodeId::spawned(player, 1), seq),
+                ],
             },
             _ => Change::PlayerJoined {
                 player: entry(PlayerId(seq as u32)),
@@ -121,7 +124,7 @@ fn leaders() -> impl Strategy<Value = Leader> {
     })
 }
 
-fn rested(node: NodeId, newer_than: u64) -> FinalValue {
+fn final_value(node: NodeId, newer_than: u64) -> FinalValue {
     FinalValue {
         node,
         property: PropertyId(1),
@@ -314,7 +317,7 @@ impl TestDriver {
 
 proptest! {
     #[test]
-    fn after_any_input_a_session_comes_to_rest(inputs in inputs(), up: bool) {
+    fn a_session_becomes_idle_after_any_input(inputs in inputs(), up: bool) {
         let mut config = SessionConfig::new(game(), "ann");
         config.retry.first_connect = true;
         let mut driver = TestDriver { session: Session::new(config, JoinKey([1; 16]), 1), now: Micros(1), connections: Vec::new(), refuses: false, seq: 0, attempts: 0 };

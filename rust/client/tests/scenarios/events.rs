@@ -150,7 +150,7 @@ fn when_a_player_leaves_each_nodes_policy_is_applied() {
 }
 
 #[test]
-fn resting_values_are_reported_as_set_except_those_passed_over() {
+fn final_values_are_reported_as_set_unless_skipped() {
     let mut script = ScriptedServer::up();
     let [mug, tray] = [1, 2].map(|counter| NodeId::spawned(OTHER, counter));
     for (index, node) in (0..).zip([mug, tray]) {

@@ -61,7 +61,7 @@ fn every_hello_brings_the_signed_token_and_the_newest_resume_token() {
 }
 
 #[test]
-fn who_was_in_the_session_and_needs_a_new_token_was_away_too_long() {
+fn a_token_refusal_on_resume_means_that_the_session_expired() {
     let refused = ServerMessage::Refused(Refusal::Token(TokenFault::Expired));
     let mut newcomer = ScriptedServer::new(SessionConfig::new(game(), "ann"));
     newcomer.connect();
@@ -75,7 +75,7 @@ fn who_was_in_the_session_and_needs_a_new_token_was_away_too_long() {
 }
 
 #[test]
-fn another_protocol_version_ends_the_session_and_both_are_reported() {
+fn a_protocol_mismatch_ends_the_session_and_reports_both_versions() {
     let mut script = ScriptedServer::new(SessionConfig::new(game(), "ann"));
     script.connect();
     let mut frame = encode_first(&ServerMessage::Refused(Refusal::NameTooLong))

@@ -114,7 +114,7 @@ fn the_ring_buffer_to_the_game_holds_few_large_events_at_a_time() {
 }
 
 #[test]
-fn a_snapshot_is_refused_at_the_memory_of_a_world_or_of_its_live_values() {
+fn a_snapshot_is_refused_if_its_world_or_live_values_exceed_the_memory_limit() {
     let node = |counter| {
         let mut spawn = cup(NodeId::spawned(OTHER, counter), PlayerId::SERVER);
         spawn.properties[0].value = dictionaries(880);

@@ -73,14 +73,14 @@ fn rejected(seq: u64) -> ServerMessage {
 }
 
 #[test]
-fn a_predicted_rejection_is_told_at_once_and_not_again() {
+fn a_predicted_rejection_is_reported_immediately_and_only_once() {
     let mut script = with_a_cup();
     script.propose(1, paint(authored_cup().node, 100));
-    let told = BTreeMap::from([(ClientSeq(1), Decision::Rejected(too_large()))]);
-    assert_eq!(script.game.decisions, told);
+    let reported = BTreeMap::from([(ClientSeq(1), Decision::Rejected(too_large()))]);
+    assert_eq!(script.game.decisions, reported);
     assert_eq!(script.proposed(), [1], "the proposal is still sent");
     script.send(&rejected(1));
-    assert_eq!(script.game.decisions, told);
+    assert_eq!(script.game.decisions, reported);
 }
 
 #[test]

@@ -199,7 +199,7 @@ fn a_standby_connection_takes_over_without_another_handshake() {
 }
 
 #[test]
-fn a_server_that_does_not_answer_is_soon_followed_by_the_next() {
+fn an_unresponsive_server_is_quickly_skipped() {
     let mut cluster = ScriptedCluster::up();
     let [second, third] = cluster.standbys;
     for (standby, id) in [(second, 2), (third, 3)] {
@@ -223,7 +223,7 @@ fn a_server_that_does_not_answer_is_soon_followed_by_the_next() {
 }
 
 #[test]
-fn a_server_that_takes_players_is_found_though_all_others_take_none() {
+fn the_only_server_that_accepts_players_is_found() {
     for leader in [None, Some(4)] {
         find_the_fifth(leader);
     }
@@ -379,7 +379,7 @@ fn without_reconnection_a_session_still_follows_its_leader() {
 }
 
 #[test]
-fn a_server_that_leads_again_is_asked_over_the_same_connection() {
+fn a_reelected_leader_is_rejoined_over_the_same_connection() {
     let mut cluster = ScriptedCluster::up();
     let leader = cluster.leader;
     cluster.send(leader, &ServerMessage::Leader(leader_message(1, 4, None)));
@@ -524,7 +524,7 @@ fn a_server_removed_from_the_cluster_is_replaced_as_a_standby() {
 }
 
 #[test]
-fn of_two_connections_to_one_server_one_is_closed() {
+fn a_duplicate_connection_to_a_server_is_closed() {
     let mut cluster = ScriptedCluster::up();
     let [second, third] = cluster.standbys;
     cluster.send(third, &ServerMessage::Leader(leader_message(2, 3, Some(1))));
@@ -532,7 +532,7 @@ fn of_two_connections_to_one_server_one_is_closed() {
 }
 
 #[test]
-fn a_server_that_answers_is_kept_whoever_leads() {
+fn a_responsive_server_is_kept_after_a_leader_change() {
     let mut cluster = ScriptedCluster::up();
     let (own, [second, _]) = (cluster.leader, cluster.standbys);
     cluster.send(
@@ -549,7 +549,7 @@ fn a_server_that_answers_is_kept_whoever_leads() {
 }
 
 #[test]
-fn a_server_that_others_cannot_reach_must_answer() {
+fn a_server_reported_as_unreachable_must_respond() {
     let mut cluster = ScriptedCluster::up();
     let (own, [second, _]) = (cluster.leader, cluster.standbys);
     let mut message = leader_message(2, 3, Some(1));

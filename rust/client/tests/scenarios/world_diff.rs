@@ -155,7 +155,7 @@ fn come_back(script: &mut ScriptedServer) {
 proptest! {
     #[test]
     fn after_an_absence_valid_events_turn_the_old_world_into_the_new_one(
-        before in steps(), meanwhile in steps(), anew: bool,
+        before in steps(), meanwhile in steps(), restarted: bool,
     ) {
         let mut random = RandomWorld::new();
         let mut script = ScriptedServer::new(SessionConfig::new(crate::common::game(), "ann"));
@@ -165,13 +165,13 @@ proptest! {
         script.game.assert_equals(&random.world);
 
         // The server may even have another history with the same ids.
-        if anew {
+        if restarted {
             random = RandomWorld::new();
         }
         meanwhile.iter().for_each(|step| random.step(step));
         come_back(&mut script);
         let commits = script.game.commits.len();
-        script.game.another_history = anew;
+        script.game.another_history = restarted;
         show(&mut script, &random);
         script.game.assert_equals(&random.world);
         prop_assert_eq!(script.game.commits.len(), commits + 1, "the difference is one commit");
@@ -180,7 +180,7 @@ proptest! {
 }
 
 #[test]
-fn a_different_node_with_a_known_id_replaces_it_with_all_below_it() {
+fn a_different_node_with_a_known_id_replaces_its_whole_subtree() {
     let mut random = RandomWorld::new();
     random.step(&WorldChange::Spawn { parent: 0 });
     random.step(&WorldChange::Spawn { parent: 0 });
@@ -198,7 +198,7 @@ fn a_different_node_with_a_known_id_replaces_it_with_all_below_it() {
 }
 
 #[test]
-fn who_was_away_while_the_host_began_the_world_anew_begins_anew_too() {
+fn a_world_reset_during_an_absence_is_reported_on_return() {
     let mut random = RandomWorld::new();
     let host = PlayerId(90);
     random.join_as(host, true);
@@ -211,18 +211,18 @@ fn who_was_away_while_the_host_began_the_world_anew_begins_anew_too() {
     show(&mut script, &random);
     come_back(&mut script);
     show(&mut script, &random);
-    assert_eq!(script.game.begun_anew, 0);
+    assert_eq!(script.game.world_resets, 0);
     come_back(&mut script);
     let nodes = vec![NodeId::ROOT];
     random.apply(transaction(host, 3, Mutation::EndScene { nodes }));
     random.apply(transaction(host, 4, Mutation::Spawn(cup)));
     show(&mut script, &random);
-    assert_eq!(script.game.begun_anew, 1);
+    assert_eq!(script.game.world_resets, 1);
     script.game.assert_equals(&random.world);
 }
 
 #[test]
-fn who_was_away_while_the_operator_let_a_despawned_node_come_back_is_told_of_it_alone() {
+fn a_tombstone_cleared_during_an_absence_is_reported_individually() {
     let mut random = RandomWorld::new();
     let cup = authored_cup();
     random.apply(transaction(OTHER, 1, Mutation::Spawn(cup.clone())));
@@ -237,7 +237,7 @@ fn who_was_away_while_the_operator_let_a_despawned_node_come_back_is_told_of_it_
     let server = PlayerId::SERVER;
     random.apply(transaction(server, 0, Mutation::EndScene { nodes }));
     show(&mut script, &random);
-    assert_eq!(script.game.begun_anew, 0);
+    assert_eq!(script.game.world_resets, 0);
     assert_eq!(script.game.returned, [cup.node]);
     script.game.assert_equals(&random.world);
 }

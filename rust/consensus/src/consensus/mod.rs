@@ -111,7 +111,7 @@ impl Consensus {
     ///
     /// # Errors
     /// Returns [`ConsensusError::Stored`] if the voters are invalid.
-    pub fn found_group(
+    pub fn create_group(
         &mut self,
         group: GroupId,
         voters: Vec<ReplicaId>,
@@ -245,11 +245,11 @@ impl Consensus {
     }
 
     /// Marks a group as idle or active. The leader of an idle group sends fewer heartbeats.
-    pub fn rest(&mut self, group: GroupId, now: Micros, is_idle: bool) {
+    pub fn set_idle(&mut self, group: GroupId, now: Micros, is_idle: bool) {
         self.set_now(now);
         let (groups, mut io) = self.split();
         if let Some(group) = groups.get_mut(&group) {
-            group.rest(&mut io, is_idle);
+            group.set_idle(&mut io, is_idle);
         }
     }
 

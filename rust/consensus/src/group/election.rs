@@ -33,12 +33,12 @@ impl Group {
     /// Returns the time of the next tick. A leader without followers and a quiescent group need no
     /// ticks.
     pub(crate) fn next_tick(&self) -> Option<Micros> {
-        let is_idle = self.is_serving() && self.is_alone() && self.target_members.is_none();
+        let is_idle = self.is_serving() && self.is_only_member() && self.target_members.is_none();
         (!is_idle && !self.is_quiescent()).then(|| self.election.next_tick())
     }
 
     /// Marks the group as idle or active. An idle leader sends fewer heartbeats.
-    pub(crate) fn rest(&mut self, io: &mut GroupIo<'_>, is_idle: bool) {
+    pub(crate) fn set_idle(&mut self, io: &mut GroupIo<'_>, is_idle: bool) {
         if self.is_leader() {
             self.election.set_idle(io, is_idle);
         }

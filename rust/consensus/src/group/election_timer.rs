@@ -19,7 +19,7 @@ const CLOCK_JUMP_MIN: Micros = Micros::from_millis(200);
 pub(super) const TIMEOUT_DOUBLINGS_MAX: u32 = 5;
 
 /// The factor by which ticks are longer while the cluster is idle.
-const RESTING_TICK_FACTOR: u64 = 20;
+const IDLE_TICK_FACTOR: u64 = 20;
 
 /// Timers and counters for elections.
 #[derive(Debug)]
@@ -78,7 +78,7 @@ impl ElectionTimer {
 
     /// Adopts the leader's tick length, clamped to this replica's limits.
     pub(super) fn follow_tick(&mut self, config: &RaftConfig, tick: Micros) {
-        self.tick = tick.clamp(config.tick, resting_tick(config));
+        self.tick = tick.clamp(config.tick, idle_tick(config));
     }
 
     pub(super) const fn set_heartbeat_sent_at(&mut self, sent_at: Micros) {
@@ -114,7 +114,7 @@ impl ElectionTimer {
     pub(super) fn pace_leader(&mut self, io: &GroupIo<'_>) {
         let config = io.config;
         self.tick = if self.is_idle {
-            resting_tick(config)
+            idle_tick(config)
         } else {
             let least = config.election_ticks as usize;
             let ticks = self.adaptive_timeout.ticks(io.now, least);
@@ -256,8 +256,8 @@ pub(super) const fn stickiness_max(config: &RaftConfig) -> Micros {
     ticks_less_half(ticks, config.tick)
 }
 
-const fn resting_tick(config: &RaftConfig) -> Micros {
-    Micros(config.tick.0 * RESTING_TICK_FACTOR)
+const fn idle_tick(config: &RaftConfig) -> Micros {
+    Micros(config.tick.0 * IDLE_TICK_FACTOR)
 }
 
 const fn ticks_less_half(ticks: u64, tick: Micros) -> Micros {

@@ -134,7 +134,7 @@ impl Group {
     }
 
     /// Whether this replica is the only member.
-    fn is_alone(&self) -> bool {
+    fn is_only_member(&self) -> bool {
         self.members.voters == [self.own] && self.members.are_settled()
     }
 

@@ -26,10 +26,10 @@ impl Group {
             .collect();
         let last = self.engine.raft.raft_log.last_index();
         let is_complete = |replica: &ReplicaId| self.knows_stored(*replica, LogIndex(last));
-        let heard = |replica: &&ReplicaId| self.is_reachable(io, **replica);
+        let reachable = |replica: &&ReplicaId| self.is_reachable(io, **replica);
         if self.quiescent_since.is_some()
             || !self.has_nothing_to_do()
-            || !others.iter().filter(heard).all(is_complete)
+            || !others.iter().filter(reachable).all(is_complete)
         {
             return;
         }

@@ -93,7 +93,7 @@ impl Group {
         }
         group.emit(io, RaftEvent::MembersChanged(group.members.clone()));
         group.process_ready(io);
-        if group.is_alone() {
+        if group.is_only_member() {
             // The only voter can campaign immediately.
             let _ = group.engine.campaign();
             group.process_ready(io);

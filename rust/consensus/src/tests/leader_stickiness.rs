@@ -151,7 +151,7 @@ fn messages_from_a_former_leader_do_not_renew_stickiness() {
         heartbeat(2, Micros(8)),
         group_message(GroupMessage::AppendEntries(append.clone())),
     ] {
-        let heard_both = || {
+        let contacted_by_both = || {
             let mut replica = follower(3);
             let messages = replica.receive(LAST - Micros(1), 3, &message);
             assert!(
@@ -161,7 +161,7 @@ fn messages_from_a_former_leader_do_not_renew_stickiness() {
             );
             replica
         };
-        assert_sticks_to_leader(heard_both, 4);
+        assert_sticks_to_leader(contacted_by_both, 4);
     }
 }
 

@@ -16,7 +16,7 @@ fn resting(seed: u64) -> (TestCluster, ServerId) {
 
 fn set_idle(cluster: &mut TestCluster, leader: ServerId, is_idle: bool) {
     cluster.act(leader, |consensus, now| {
-        consensus.rest(GROUP, now, is_idle);
+        consensus.set_idle(GROUP, now, is_idle);
     });
 }
 

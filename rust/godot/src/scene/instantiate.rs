@@ -320,7 +320,7 @@ fn set_values<'a>(
             }
             Some(_) => true,
             None if spawn_pose::is_converted(root, &spec.path) => false,
-            None if is_pose && is_body && !spec.value.can_place_body() => false,
+            None if is_pose && is_body && !spec.value.is_valid_for_body() => false,
             None if is_pose && listed.iter().any(|(path, _)| *path == spec.path) => {
                 !pose::is_global(&spec.path)
             }

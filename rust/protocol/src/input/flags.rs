@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn expected_flags_take_one_bit_and_others_read_back() {
+    fn expected_flags_take_one_bit_and_all_flags_round_trip() {
         let pressed = QuantizedControls::new(&Controls {
             buttons: 5,
             ..Controls::default()

@@ -106,7 +106,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_interval_that_fits_a_batch_reads_back(ticks in prop::collection::vec(0..16_000_000_u32, 1..20), scale in scale()) {
+        fn every_interval_that_fits_a_batch_round_trips(ticks in prop::collection::vec(0..16_000_000_u32, 1..20), scale in scale()) {
             let intervals: Vec<_> = ticks.iter().map(|ticks| Interval::new(*ticks, scale)).collect();
             let (read, _) = round_trip(&intervals);
             let again: Result<Vec<_>, _> = read.iter().map(|interval| interval.ticks(scale)).collect();
@@ -114,7 +114,7 @@ mod tests {
         }
 
         #[test]
-        fn any_interval_goes_forward_or_is_refused(skipped in any::<u32>(), jitter in any::<i32>(), scale in scale()) {
+        fn negative_intervals_are_refused(skipped in any::<u32>(), jitter in any::<i32>(), scale in scale()) {
             let ticks = i64::from(scale.nominal_interval()) * (i64::from(skipped) + 1) + i64::from(jitter);
             let read = Interval { skipped, jitter }.ticks(scale);
             prop_assert_eq!(read.ok(), u32::try_from(ticks).ok());
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn nominal_intervals_take_no_bits_and_multiples_few() {
+    fn nominal_intervals_take_no_bits_and_multiples_take_few() {
         let scale = StepSizes::of(Precision::Fine);
         let nominal = [Interval::new(100, scale); 40];
         assert_eq!(round_trip(&nominal).1, 0);

@@ -121,7 +121,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_keyframe_reads_back_in_the_widths_that_fit_it(
+        fn a_keyframe_round_trips_with_fitted_widths(
             position in prop::array::uniform3(-1e9..1e9_f64),
             orientation in prop::array::uniform4(0.1..1.0_f64),
             linear in prop::array::uniform3(-300.0..300.0_f64),

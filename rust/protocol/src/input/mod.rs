@@ -108,7 +108,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(2_000))]
 
         #[test]
-        fn any_bytes_give_samples_or_an_error(head in any::<[u8; 2]>(), sent_at in prop_oneof![Just(SENT_AT), any::<u64>().prop_map(Micros), Just(Micros(u64::MAX))], bytes in prop::collection::vec(any::<u8>(), 0..400)) {
+        fn arbitrary_bytes_decode_to_samples_or_an_error(head in any::<[u8; 2]>(), sent_at in prop_oneof![Just(SENT_AT), any::<u64>().prop_map(Micros), Just(Micros(u64::MAX))], bytes in prop::collection::vec(any::<u8>(), 0..400)) {
             let bytes = [&head, bytes.as_slice()].concat();
             let mut count = 0;
             let _ = decode_batch(&bytes, sent_at, |frame| {
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn no_samples_are_no_bytes() {
+    fn an_empty_batch_encodes_to_no_bytes() {
         let mut bytes = Vec::new();
         encode_batch(&[], Precision::Fine, SENT_AT, &mut bytes);
         assert!(bytes.is_empty());

@@ -12,8 +12,8 @@ use super::{
 #[derive(Debug)]
 pub(super) struct ModelSelector {
     half_position_per_linear: f64,
-    quarter_turn_per_angular: f64,
-    turn_steps: f64,
+    quarter_angle_per_angular: f64,
+    rotation_steps: f64,
     before: Option<Motion>,
     last_delta: Option<MotionDelta>,
     position: PredictionErrors,
@@ -48,8 +48,8 @@ impl ModelSelector {
     pub(super) fn new(scale: &StepSizes) -> Self {
         Self {
             half_position_per_linear: 0.5 * scale.position_per_linear(),
-            quarter_turn_per_angular: 0.5 * scale.half_turn_per_angular(),
-            turn_steps: f64::from(scale.orientations.steps),
+            quarter_angle_per_angular: 0.5 * scale.half_angle_per_angular(),
+            rotation_steps: f64::from(scale.orientations.steps),
             before: None,
             last_delta: None,
             position: PredictionErrors::default(),
@@ -91,7 +91,7 @@ impl ModelSelector {
         MotionDelta {
             ticks,
             position: difference(motion.position, before.position),
-            rotation: scaled(rotation, self.turn_steps),
+            rotation: scaled(rotation, self.rotation_steps),
             linear: difference(motion.linear, before.linear),
             angular: difference(motion.angular, before.angular),
         }
@@ -123,9 +123,9 @@ impl ModelSelector {
         let rotation = sum(before.angular, motion.angular);
         let rotation = rotation_from_half_angle(scaled(
             rotation,
-            self.quarter_turn_per_angular * delta.ticks,
+            self.quarter_angle_per_angular * delta.ticks,
         ));
-        let rotation = scaled(rotation, self.turn_steps);
+        let rotation = scaled(rotation, self.rotation_steps);
         self.orientation.dead_reckoned += magnitude(difference(delta.rotation, rotation));
     }
 }

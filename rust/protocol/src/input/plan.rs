@@ -130,7 +130,7 @@ fn compute_residuals(
     for (frame, sample) in rest.iter().zip(samples) {
         let mut meter = ResidualMeter {
             motion: Motion::of(frame, scale),
-            turn_steps: f64::from(scale.orientations.steps),
+            rotation_steps: f64::from(scale.orientations.steps),
             residual: Residual::default(),
         };
         if !frame.is_jump && predictor.advance(sample.ticks, &mut meter).is_ok() {
@@ -159,7 +159,7 @@ fn best_codes(model: PredictionModel, samples: &[SamplePlan]) -> BatchCodes {
 /// Computes the residuals of a sample.
 struct ResidualMeter {
     motion: Motion,
-    turn_steps: f64,
+    rotation_steps: f64,
     residual: Residual,
 }
 
@@ -187,7 +187,7 @@ impl ResidualSource for ResidualMeter {
     #[inline]
     fn orientation(&mut self, predicted: [f64; 4]) -> Result<[i32; 3], ResidualTooLarge> {
         let rotation = rotation_between(predicted, self.motion.orientation);
-        self.residual.orientation = rounded(scaled(rotation, self.turn_steps))?;
+        self.residual.orientation = rounded(scaled(rotation, self.rotation_steps))?;
         Ok(self.residual.orientation)
     }
 }

@@ -44,13 +44,13 @@ pub(super) struct Predictor {
     position: VectorPredictor,
     orientation: [f64; 4],
     /// The rotation rate in steps per tick. Zero unless the model is extrapolated.
-    turn_rate: [f64; 3],
+    rotation_rate: [f64; 3],
 }
 
 #[derive(Debug)]
 struct UnitScales {
     half_position_per_linear: f64,
-    quarter_turn_per_angular: f64,
+    quarter_angle_per_angular: f64,
     turn_per_step: f64,
 }
 
@@ -64,14 +64,14 @@ impl Predictor {
             model,
             units: UnitScales {
                 half_position_per_linear: 0.5 * scale.position_per_linear(),
-                quarter_turn_per_angular: 0.5 * scale.half_turn_per_angular(),
+                quarter_angle_per_angular: 0.5 * scale.half_angle_per_angular(),
                 turn_per_step: 1.0 / f64::from(scale.orientations.steps),
             },
             linear: VectorPredictor::at(first.linear),
             angular: VectorPredictor::at(first.angular),
             position: VectorPredictor::at(first.position),
             orientation: first.orientation,
-            turn_rate: [0.0; 3],
+            rotation_rate: [0.0; 3],
         }
     }
 
@@ -81,7 +81,7 @@ impl Predictor {
         self.angular = VectorPredictor::at(motion.angular);
         self.position = VectorPredictor::at(motion.position);
         self.orientation = motion.orientation;
-        self.turn_rate = [0.0; 3];
+        self.rotation_rate = [0.0; 3];
     }
 
     /// Predicts and corrects the next sample, `ticks` later. After an error,
@@ -158,13 +158,13 @@ impl Predictor {
         let half_angle = match self.model.orientation {
             PoseModel::Constant => return self.orientation,
             PoseModel::Extrapolated => {
-                scaled(self.turn_rate, self.units.turn_per_step * elapsed.ticks)
+                scaled(self.rotation_rate, self.units.turn_per_step * elapsed.ticks)
             }
             PoseModel::DeadReckoned => {
                 let velocity_sum = sum(angular_before, self.angular.value);
                 scaled(
                     velocity_sum,
-                    self.units.quarter_turn_per_angular * elapsed.ticks,
+                    self.units.quarter_angle_per_angular * elapsed.ticks,
                 )
             }
         };
@@ -181,7 +181,7 @@ impl Predictor {
         let model = self.model.orientation;
         let residual = residual.map(f64::from);
         if model == PoseModel::Extrapolated {
-            self.turn_rate = add_scaled(self.turn_rate, residual, elapsed.per_tick);
+            self.rotation_rate = add_scaled(self.rotation_rate, residual, elapsed.per_tick);
         }
         let rotation = scaled(residual, self.units.turn_per_step);
         let orientation = normalized(apply_rotation(predicted, rotation));

@@ -149,7 +149,7 @@ mod tests {
         }
 
         #[test]
-        fn a_point_reads_back_as_it_was_written(
+        fn a_quantized_quaternion_round_trips(
             orientation in any_orientation(),
             steps in prop::sample::select(&[200, 500, 2_500, 10_000][..]),
         ) {
@@ -164,7 +164,7 @@ mod tests {
         }
 
         #[test]
-        fn any_bits_are_a_unit_quaternion(bits in any::<[u8; 6]>(), steps in prop::sample::select(&[200, 500, 2_500, 10_000][..])) {
+        fn arbitrary_bits_decode_to_a_unit_quaternion(bits in any::<[u8; 6]>(), steps in prop::sample::select(&[200, 500, 2_500, 10_000][..])) {
             let grid = QuaternionGrid { steps };
             let point = grid.take(&mut BitReader::new(&bytes_of(bits))).unwrap();
             prop_assert!(DQuat::from_array(grid.dequantize(point)).is_normalized());

@@ -5,12 +5,12 @@
 
 use glam::Quat;
 
-/// Rotates `orientation`, of any length, by the Gibbs vector `turn` in the parent's space. The
+/// Rotates `orientation`, of any length, by the Gibbs vector `rotation` in the parent's space. The
 /// result is not normalized.
 #[inline]
-pub(super) fn apply_rotation(orientation: [f64; 4], turn: [f64; 3]) -> [f64; 4] {
+pub(super) fn apply_rotation(orientation: [f64; 4], rotation: [f64; 3]) -> [f64; 4] {
     let [x, y, z, w] = orientation;
-    let [a, b, c] = turn;
+    let [a, b, c] = rotation;
     [
         x + a * w + b * z - c * y,
         y + b * w + c * x - a * z,
@@ -80,7 +80,7 @@ mod tests {
 
     use super::*;
 
-    fn any_turn() -> impl Strategy<Value = DQuat> {
+    fn any_rotation() -> impl Strategy<Value = DQuat> {
         prop::array::uniform4(-1.0..1.0_f64)
             .prop_filter("not zero", |raw| raw.iter().any(|c| c.abs() > 1e-3))
             .prop_map(|raw| DQuat::from_array(raw).normalize())
@@ -92,24 +92,24 @@ mod tests {
 
     proptest! {
         #[test]
-        fn rotating_by_the_difference_gives_the_other_orientation(from in any_turn(), to in any_turn()) {
+        fn rotating_by_the_difference_gives_the_other_orientation(from in any_rotation(), to in any_rotation()) {
             prop_assume!(from.dot(to).abs() > 1e-6);
-            let turn = rotation_between(from.to_array(), to.to_array());
-            let there = normalized(apply_rotation(from.to_array(), turn));
+            let rotation = rotation_between(from.to_array(), to.to_array());
+            let there = normalized(apply_rotation(from.to_array(), rotation));
             prop_assert!(radians_between(DQuat::from_array(there), to) < 1e-9);
         }
 
         #[test]
-        fn a_vector_rotates_there_and_back(turn in any_turn(), vector in prop::array::uniform3(-9.0..9.0_f64)) {
-            let there = rotate_vector(vector, turn.to_array());
-            prop_assert!(DVec3::from_array(there).abs_diff_eq(turn * DVec3::from_array(vector), 1e-9));
-            let back = rotate_vector_back(there, turn.to_array());
+        fn the_inverse_rotation_restores_a_vector(rotation in any_rotation(), vector in prop::array::uniform3(-9.0..9.0_f64)) {
+            let there = rotate_vector(vector, rotation.to_array());
+            prop_assert!(DVec3::from_array(there).abs_diff_eq(rotation * DVec3::from_array(vector), 1e-9));
+            let back = rotate_vector_back(there, rotation.to_array());
             prop_assert!(DVec3::from_array(back).abs_diff_eq(DVec3::from_array(vector), 1e-9));
         }
 
         #[test]
         fn a_rotation_below_a_fifth_of_a_radian_is_exact_to_1e_5(
-            from in any_turn(), axis in prop::array::uniform3(-1.0..1.0_f64), angle in 0.0..0.2_f64,
+            from in any_rotation(), axis in prop::array::uniform3(-1.0..1.0_f64), angle in 0.0..0.2_f64,
         ) {
             let axis = DVec3::from_array(axis);
             prop_assume!(axis.length() > 1e-3);
@@ -121,10 +121,10 @@ mod tests {
 
         #[test]
         fn angles_are_at_most_twice_the_distance_of_gibbs_vectors(
-            from in any_turn(), turn in prop::array::uniform3(-2.0..2.0_f64), off in prop::array::uniform3(-0.01..0.01_f64),
+            from in any_rotation(), rotation in prop::array::uniform3(-2.0..2.0_f64), off in prop::array::uniform3(-0.01..0.01_f64),
         ) {
-            let near = std::array::from_fn(|axis| turn[axis] + off[axis]);
-            let [a, b] = [turn, near].map(|turn| normalized(apply_rotation(from.to_array(), turn)));
+            let near = std::array::from_fn(|axis| rotation[axis] + off[axis]);
+            let [a, b] = [rotation, near].map(|rotation| normalized(apply_rotation(from.to_array(), rotation)));
             let apart = radians_between(DQuat::from_array(a), DQuat::from_array(b));
             prop_assert!(apart <= 2.0 * DVec3::from_array(off).length() + 1e-9);
         }

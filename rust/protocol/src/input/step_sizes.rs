@@ -63,7 +63,7 @@ impl StepSizes {
     }
 
     /// Half of the rotation per tick, in radians, caused by one step of angular velocity.
-    pub(super) const fn half_turn_per_angular(&self) -> f64 {
+    pub(super) const fn half_angle_per_angular(&self) -> f64 {
         self.angular_rad_s * self.tick_us as f64 / 2e6
     }
 }

@@ -133,7 +133,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn residuals_read_back_and_no_other_code_is_much_shorter(
+        fn residuals_round_trip_and_the_chosen_code_is_near_optimal(
             vectors in prop::collection::vec(prop::array::uniform3(-3000..3000_i32), 1..20),
             divisor in prop::array::uniform3(1..4000_i32),
         ) {
@@ -153,7 +153,7 @@ mod tests {
         }
 
         #[test]
-        fn a_code_reads_back_as_it_was_written(code in 0..16_u32) {
+        fn a_vector_code_round_trips(code in 0..16_u32) {
             let mut bytes = Vec::new();
             let mut writer = BitWriter::new(&mut bytes);
             writer.put(code, CODE_BITS);
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn zeros_take_no_bits_and_sparse_residuals_few() {
+    fn zeros_take_no_bits_and_sparse_residuals_take_few() {
         let mut vectors = [[0; 3]; 20];
         let code = VectorCode::fitting(vectors.into_iter());
         assert_eq!((code, written(code, &vectors).1), (VectorCode::Zero, 0));

@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_constant_value_stays_and_an_extrapolated_one_moves_on() {
+    fn only_an_extrapolated_value_keeps_changing() {
         let start = VectorPredictor::at([1.0, 2.0, 3.0]);
         let constant = corrected(start, 8.0, 1.0, false);
         assert_eq!(constant.predicted(Elapsed::of(100)), [9.0, 2.0, 3.0]);

@@ -39,7 +39,7 @@ mod tests {
     }
 
     #[test]
-    fn no_loss_is_above_all() {
+    fn loss_is_clamped_to_100_percent() {
         assert_eq!(Loss(u16::MAX).ratio(), 1.0);
         assert_eq!(Loss(2500).ratio(), 0.25);
     }

@@ -57,8 +57,8 @@ impl NodeRef {
             Some(player) => Self::Spawned(player, node.counter()),
             None if node.is_derived() => {
                 let prefix = (node.0 >> PREFIX_SHIFT) as u32 & ((1 << PREFIX_BITS) - 1);
-                let is_alone = only(with_prefix(prefix)) == Some(node);
-                if is_alone {
+                let is_unique = only(with_prefix(prefix)) == Some(node);
+                if is_unique {
                     Self::Prefix(prefix)
                 } else {
                     Self::Id(node)
@@ -177,7 +177,7 @@ mod tests {
         }
 
         #[test]
-        fn in_another_world_it_resolves_to_a_node_with_the_same_prefix_or_none(
+        fn in_another_world_a_reference_resolves_to_the_same_prefix_or_fails(
             here in prop::collection::btree_set(any_id(), 1..40),
             there in prop::collection::btree_set(any_id(), 0..40),
         ) {
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn an_own_node_takes_one_byte_and_an_authored_one_three() {
+    fn a_senders_node_takes_one_byte_and_an_authored_node_three() {
         let authored = NodeId::derived(NodeId::ROOT, "Main/Cup");
         let world = BTreeSet::from([authored]);
         let bytes = |id| {

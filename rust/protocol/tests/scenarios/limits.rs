@@ -76,7 +76,7 @@ fn too_long<T>(what: &'static str, limit: usize) -> Result<T, DecodeError> {
 }
 
 #[test]
-fn a_full_frame_of_small_numbers_reads_back() {
+fn a_full_frame_of_small_numbers_round_trips() {
     let message = small_numbers(MAX_FRAME_BYTES - 11);
     let frame = control::encode(&message).unwrap();
     assert_eq!(frame.len(), MAX_FRAME_BYTES);
@@ -84,7 +84,7 @@ fn a_full_frame_of_small_numbers_reads_back() {
 }
 
 #[test]
-fn a_frame_past_its_limit_is_neither_encoded_nor_decoded() {
+fn an_oversized_frame_is_neither_encoded_nor_decoded() {
     let message = small_numbers(MAX_FRAME_BYTES - 10);
     let refused = too_long("frame", MAX_FRAME_BYTES);
     assert_eq!(control::encode(&message), refused);
@@ -116,7 +116,7 @@ fn the_preface_counts_towards_the_limit_of_the_first_frame() {
 }
 
 #[test]
-fn a_value_reads_back_up_to_its_size() {
+fn a_value_round_trips_up_to_the_size_limit() {
     let largest = value_of_bytes(MAX_VALUE_BYTES);
     assert_eq!(Value::from_bytes(&encoded(&largest)), Ok(largest));
     let larger = encoded(&value_of_bytes(MAX_VALUE_BYTES + 1));
@@ -127,7 +127,7 @@ fn a_value_reads_back_up_to_its_size() {
 }
 
 #[test]
-fn a_value_past_its_size_is_refused_in_a_frame_too() {
+fn an_oversized_value_is_refused_inside_a_frame() {
     let frame = |bytes| {
         let step = Mutation::SetProperties {
             node: NODE,
@@ -147,7 +147,7 @@ fn a_value_past_its_size_is_refused_in_a_frame_too() {
 }
 
 #[test]
-fn a_value_reads_back_up_to_its_depth() {
+fn a_value_round_trips_up_to_the_depth_limit() {
     let wraps: [fn(Value) -> Value; 3] = [
         |inner| Value::Array(vec![inner]),
         |inner| Value::Dictionary(vec![(inner, Value::Nil)]),
@@ -169,7 +169,7 @@ fn a_value_reads_back_up_to_its_depth() {
 }
 
 #[test]
-fn a_live_value_is_written_and_read_up_to_its_size() {
+fn a_live_value_round_trips_up_to_the_size_limit() {
     let mut writer = LiveWriter::default();
     writer.begin(0, SENT_AT);
     let mut write = |bytes| writer.value(NODE, PropertyId(0), SENT_AT, &value_of_bytes(bytes));
@@ -182,7 +182,7 @@ fn a_live_value_is_written_and_read_up_to_its_size() {
 }
 
 #[test]
-fn a_live_value_has_a_property_below_the_limit() {
+fn the_property_id_of_a_live_value_is_limited() {
     let property = |index: usize| {
         first_block(&datagram_with(8, index as u8))
             .map(|_| ())
@@ -194,7 +194,7 @@ fn a_live_value_has_a_property_below_the_limit() {
 }
 
 #[test]
-fn a_value_past_the_maximum_age_is_clamped_and_refused() {
+fn an_expired_value_is_clamped_on_write_and_refused_on_read() {
     let stamp = |age: u64| {
         let mut writer = LiveWriter::default();
         writer.begin(0, SENT_AT);
@@ -244,7 +244,7 @@ fn a_players_datagram_still_fits_when_it_is_relayed() {
 }
 
 #[test]
-fn a_datagram_past_its_limit_is_refused() {
+fn an_oversized_datagram_is_refused() {
     let refused = |kind: u8, bytes: usize| {
         let mut datagram = vec![0; bytes];
         datagram[0] = kind;
@@ -330,7 +330,7 @@ fn out_of_range(what: &'static str) -> Result<Micros, DecodeError> {
 }
 
 #[test]
-fn a_sample_past_the_maximum_age_is_clamped_and_refused() {
+fn an_expired_sample_is_clamped_on_write_and_refused_on_read() {
     for age in [MAX_FRAME_AGE, MAX_FRAME_AGE + Micros(1)] {
         let frame = InputFrame {
             sampled_at: SENT_AT - age,

@@ -64,7 +64,7 @@ fn call(arguments: Vec<Value>) -> Mutation {
 }
 
 #[test]
-fn a_value_decodes_up_to_its_memory_and_allocates_no_more_than_it_counts() {
+fn a_value_decodes_up_to_the_memory_limit_and_allocates_at_most_its_cost() {
     for shape in SHAPES {
         let [largest, larger] = around(MAX_VALUE_MEMORY_BYTES, shape);
         assert!(larger.encoded_len() <= MAX_VALUE_BYTES);
@@ -84,7 +84,7 @@ fn an_array_beyond_the_limit_is_refused_before_it_is_allocated() {
 }
 
 #[test]
-fn a_live_value_is_written_and_read_up_to_its_memory() {
+fn a_live_value_round_trips_up_to_the_memory_limit() {
     let sent_at = Micros::from_secs(1_000_000);
     let read = |value: &Value| {
         let header = [&[1][..], &[0; 12], &[0xf0], &NODE.0.to_le_bytes(), &[0]].concat();
@@ -108,7 +108,7 @@ fn a_live_value_is_written_and_read_up_to_its_memory() {
 }
 
 #[test]
-fn decoding_stops_when_a_message_exceeds_its_memory() {
+fn decoding_stops_when_a_message_exceeds_the_memory_limit() {
     let many_values = vec![call(vec![SHAPES[0](6_000); 10])];
     let many_steps = vec![Mutation::Despawn { node: NODE }; 30_000];
     let many_lists = vec![call(vec![Value::Nil; 250]); 125];
@@ -123,7 +123,7 @@ fn decoding_stops_when_a_message_exceeds_its_memory() {
 }
 
 #[test]
-fn each_message_has_its_own_budget_in_which_the_largest_transaction_fits() {
+fn each_message_has_its_own_budget_that_fits_the_largest_transaction() {
     let [value, _] = around(MAX_MUTATION_MEMORY_BYTES / 2 - 1_024, SHAPES[0]);
     let message = proposal(vec![call(vec![value; 2])]);
     let frame = control::encode(&message).unwrap();

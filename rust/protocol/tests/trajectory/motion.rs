@@ -42,8 +42,8 @@ pub(crate) const MOVING: [Motion; 4] = [CIRCLE, WAVE, THROW, DRUM];
 fn circle(t: f64) -> (DVec3, DQuat) {
     let angle = 7.8 * t;
     let position = DVec3::new(0.25 * angle.cos(), 1.2 + 0.25 * angle.sin(), -0.4);
-    let turn = DQuat::from_rotation_z(angle) * DQuat::from_rotation_x(0.4 * (5.0 * t).sin());
-    (position, turn)
+    let quat = DQuat::from_rotation_z(angle) * DQuat::from_rotation_x(0.4 * (5.0 * t).sin());
+    (position, quat)
 }
 
 fn wave(t: f64) -> (DVec3, DQuat) {
@@ -52,10 +52,10 @@ fn wave(t: f64) -> (DVec3, DQuat) {
         1.1 + 0.1 * (9.0 * t + 1.0).sin() + 0.02 * (23.0 * t).cos(),
         -0.35 + 0.08 * (5.0 * t + 2.0).sin(),
     );
-    let turn = DQuat::from_rotation_y(0.8 * (6.0 * t).sin() + 0.1 * (19.0 * t).sin())
+    let quat = DQuat::from_rotation_y(0.8 * (6.0 * t).sin() + 0.1 * (19.0 * t).sin())
         * DQuat::from_rotation_x(0.5 * (8.0 * t + 0.5).sin())
         * DQuat::from_rotation_z(0.3 * (11.0 * t).cos());
-    (position, turn)
+    (position, quat)
 }
 
 /// Half a meter forward in 0.47 s, back in 0.73 s, each with minimum jerk.
@@ -93,14 +93,14 @@ impl Motion {
     /// The exact sample at a time in seconds.
     fn at(&self, seconds: f64, sampled_at: Micros) -> InputFrame {
         const HALF_SPAN: f64 = 1e-5;
-        let (position, turn) = (self.pose)(seconds);
+        let (position, quat) = (self.pose)(seconds);
         let (position_before, turn_before) = (self.pose)(seconds - HALF_SPAN);
         let (position_after, turn_after) = (self.pose)(seconds + HALF_SPAN);
         let rotation = (turn_after * turn_before.inverse()).to_scaled_axis();
         InputFrame {
             sampled_at,
             position: position.as_vec3(),
-            orientation: turn.as_quat(),
+            orientation: quat.as_quat(),
             linear_velocity: ((position_after - position_before) / (2.0 * HALF_SPAN)).as_vec3(),
             angular_velocity: (rotation / (2.0 * HALF_SPAN)).as_vec3(),
             controls: Controls::default(),
@@ -126,9 +126,9 @@ pub(crate) fn add_noise(samples: &mut [InputFrame]) {
     let mut random = Random(0x5eed);
     for sample in samples {
         let position = random.vector() * 0.3e-3;
-        let turn = random.vector() * 0.1_f64.to_radians();
+        let tilt = random.vector() * 0.1_f64.to_radians();
         sample.position += position.as_vec3();
-        sample.orientation = DQuat::from_scaled_axis(turn).as_quat() * sample.orientation;
+        sample.orientation = DQuat::from_scaled_axis(tilt).as_quat() * sample.orientation;
     }
 }
 

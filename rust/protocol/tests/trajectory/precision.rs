@@ -26,7 +26,7 @@ fn decoded(frames: &[InputFrame], precision: Precision, sent_at: Micros) -> Vec<
 }
 
 fn radians_between(a: Quat, b: Quat) -> f64 {
-    let [a, b] = [a, b].map(|turn| turn.as_dquat().normalize());
+    let [a, b] = [a, b].map(|rotation| rotation.as_dquat().normalize());
     2.0 * (a.inverse() * b).xyz().length().asin()
 }
 
@@ -59,15 +59,15 @@ fn any_sample() -> impl Strategy<Value = InputFrame> {
         ]
     };
     let vector = |reach: f32| prop::array::uniform3(-reach..reach).prop_map(Vec3::from_array);
-    let turn = prop::array::uniform4(component()).prop_map(|raw| {
-        let turn = Quat::from_array(raw);
-        if turn.length() > 1e-3 {
-            turn.normalize()
+    let rotation = prop::array::uniform4(component()).prop_map(|raw| {
+        let rotation = Quat::from_array(raw);
+        if rotation.length() > 1e-3 {
+            rotation.normalize()
         } else {
             Quat::IDENTITY
         }
     });
-    (vector(15.0), turn, vector(20.0), vector(40.0)).prop_map(
+    (vector(15.0), rotation, vector(20.0), vector(40.0)).prop_map(
         |(position, orientation, linear_velocity, angular_velocity)| InputFrame {
             position,
             orientation,
@@ -147,7 +147,7 @@ proptest! {
     }
 
     #[test]
-    fn controls_read_back(
+    fn controls_round_trip(
         raw in prop::collection::vec((any::<u16>(), 0..=255_u8, 0..=255_u8, -127..=127_i8, any::<bool>()), 1..=MAX_BATCH_FRAMES),
     ) {
         let mut before = Controls::default();
@@ -200,13 +200,21 @@ fn a_position_out_of_range_is_clamped() {
 
 #[test]
 fn a_negated_quaternion_is_the_same_orientation() {
-    let turn = DQuat::from_rotation_x(1.0).as_quat();
+    let rotation = DQuat::from_rotation_x(1.0).as_quat();
     let frame = |orientation| InputFrame {
         sampled_at: SENT_AT,
         orientation,
         ..InputFrame::default()
     };
-    let alone = decoded(&[frame(turn), frame(turn)], Precision::Fine, SENT_AT);
-    let mixed = decoded(&[frame(-turn), frame(turn)], Precision::Fine, SENT_AT);
+    let alone = decoded(
+        &[frame(rotation), frame(rotation)],
+        Precision::Fine,
+        SENT_AT,
+    );
+    let mixed = decoded(
+        &[frame(-rotation), frame(rotation)],
+        Precision::Fine,
+        SENT_AT,
+    );
     assert_eq!(alone, mixed);
 }

@@ -200,13 +200,15 @@ fn predicted(
         2 => (from.linear + now.linear) * header.h * t,
         model => extrapolated(&mut rates[2], model, m),
     };
-    let turn = match orientation_model {
+    let rotation = match orientation_model {
         2 => (from.angular + now.angular) * header.g * t,
         model => extrapolated(&mut rates[3], model, o) / header.n as f64,
     };
     let (e, o) = (from.position + displacement, o / header.n as f64);
-    let predicted_orientation =
-        rotated(from.orientation, turn * (1.0 + turn.length_squared() / 3.0));
+    let predicted_orientation = rotated(
+        from.orientation,
+        rotation * (1.0 + rotation.length_squared() / 3.0),
+    );
     (now.position, now.orientation) = (e + m, rotated(predicted_orientation, o));
     let mut next_from = *now;
     if position_model == 2 {

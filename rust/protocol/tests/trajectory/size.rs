@@ -42,7 +42,7 @@ fn thinned(samples: Vec<InputFrame>, step: usize) -> Vec<InputFrame> {
 }
 
 #[test]
-fn a_sample_of_a_moving_hand_takes_68_bits_in_batches_of_4_and_36_of_11() {
+fn a_moving_hand_takes_68_bits_per_sample_in_batches_of_4_and_36_in_batches_of_11() {
     for motion in MOVING {
         let samples = smooth(&motion);
         let [fours, elevens, forties] =
@@ -74,7 +74,7 @@ fn a_hand_at_rest_takes_at_most_20_bits() {
 }
 
 #[test]
-fn one_in_four_samples_takes_at_most_18_bits_more_each() {
+fn keeping_every_fourth_sample_adds_at_most_18_bits_per_sample() {
     for motion in MOVING {
         let samples = smooth(&motion);
         let each = bits_per_sample(&samples, 11, Precision::Fine);
@@ -118,7 +118,7 @@ fn a_coarser_precision_takes_fewer_bits() {
 }
 
 #[test]
-fn a_jump_takes_as_much_as_a_keyframe() {
+fn a_jump_costs_as_much_as_a_keyframe() {
     let samples = smooth(&DRUM);
     let mut jumping = samples[..11].to_vec();
     for sample in &mut jumping[6..] {

@@ -135,14 +135,19 @@ fn decode(bytes: &[u8]) -> Result<Vec<InputFrame>, DecodeError> {
     Ok(frames)
 }
 
-fn assert_alike(got: &InputFrame, want: &InputFrame, position_error_max: f32, turn_error_max: f32) {
+fn assert_alike(
+    got: &InputFrame,
+    want: &InputFrame,
+    position_error_max: f32,
+    angle_error_max: f32,
+) {
     assert_eq!(got.sampled_at, want.sampled_at);
     let off = got.position.distance(want.position);
     assert!(off < position_error_max, "{got:?} {want:?}");
     let off = (got.orientation.inverse() * want.orientation)
         .xyz()
         .length();
-    assert!(2.0 * off < turn_error_max, "{got:?} {want:?}");
+    assert!(2.0 * off < angle_error_max, "{got:?} {want:?}");
     let off = got.linear_velocity.distance(want.linear_velocity);
     assert!(off < 1e-2, "{got:?} {want:?}");
     let off = got.angular_velocity.distance(want.angular_velocity);

@@ -203,7 +203,7 @@ fn values_of_the_same_time_share_a_timestamp() {
 }
 
 #[test]
-fn values_of_one_node_name_it_once() {
+fn values_of_one_node_share_a_node_reference() {
     let mut writer = LiveWriter::default();
     writer.begin(0x0102_0304, SENT_AT);
     let earlier = SENT_AT - Micros(300);
@@ -308,7 +308,7 @@ fn first_error(datagram: &[u8]) -> DecodeError {
 }
 
 #[test]
-fn a_players_datagram_as_the_leader_relays_it() {
+fn a_relayed_datagram() {
     let stamp = HlcTimestamp(0x0807_0605_0403_0201);
     let header = relay_header(PlayerId(7), stamp);
     let relayed = "02  07000000  0102030405060708";

@@ -11,7 +11,7 @@ macro_rules! named {
 }
 
 #[test]
-fn every_limit_in_the_specification_has_the_codes_value() {
+fn every_limit_in_the_specification_matches_the_code() {
     let limits = named![
         limits::MAX_UDP_PAYLOAD_BYTES,
         limits::MAX_DATAGRAM_BYTES,
@@ -42,7 +42,7 @@ fn every_limit_in_the_specification_has_the_codes_value() {
         limits::MAX_WORLD_MEMORY_BYTES,
         limits::MAX_PLAYERS,
         limits::MAX_NODES,
-        limits::MAX_UNWANTED_NODES,
+        limits::MAX_UNSUBSCRIBED_NODES,
         limits::MAX_TREE_DEPTH,
         limits::MAX_TOUCHED_NODES,
         limits::GRANTED_TOUCHED_NODES,

@@ -103,7 +103,7 @@ fn a_welcome() {
         last_seq: ClientSeq(65_536),
         last_spawn_counter: 250,
         global_data_update_interval: Micros::from_secs(1),
-        leader: Leader::alone(),
+        leader: Leader::standalone(),
     };
     assert_frame(
         &ServerMessage::Welcome(welcome),
@@ -117,12 +117,12 @@ fn a_welcome() {
          fc 00000100                             # last seq
          fa                                      # last spawn counter
          fc 40420f00                             # global data update interval
-         00 00  01 00  01  00  00                # leader: alone",
+         00 00  01 00  01  00  00                # leader: standalone",
     );
 }
 
 #[test]
-fn a_leader_and_the_voters() {
+fn a_cluster_status_with_leader_and_voters() {
     let entry = |server, address: &str| ServerEntry {
         server: ServerId(server),
         address: address.to_owned(),

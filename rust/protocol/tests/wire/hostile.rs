@@ -79,7 +79,7 @@ fn frames() -> Vec<Vec<u8>> {
         control::encode(&every_mutation()),
         control::encode(&every_list_of_a_snapshot()),
         control::encode(&final_values()),
-        control::encode(&who_leads()),
+        control::encode(&leader_status()),
     ]
     .map(|frame| frame.unwrap().to_vec())
     .to_vec()
@@ -149,7 +149,7 @@ fn every_list_of_a_snapshot() -> ServerMessage {
     })
 }
 
-fn who_leads() -> ServerMessage {
+fn leader_status() -> ServerMessage {
     let server = ServerEntry {
         server: ServerId(1),
         address: "a:1".to_owned(),

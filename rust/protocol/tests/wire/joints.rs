@@ -57,16 +57,16 @@ fn the_skeletal_layout() {
     let golden = golden(SKELETAL, BONE);
     let hand = decode(&golden).unwrap();
     assert_eq!(hand.sampled_at, Micros(7));
-    let (mut at, mut turn) = (
+    let (mut at, mut rotation) = (
         Vec3::new(1.0, 0.0, -0.25),
         Quat::from_rotation_y(90_f32.to_radians()),
     );
-    assert_joint(&hand, 0, at, turn, 0.02);
+    assert_joint(&hand, 0, at, rotation, 0.02);
     // The wrist, then the index finger from its root to its tip.
     for joint in [1, 6, 7, 8, 9, 10] {
-        at += turn * Vec3::new(0.0, 0.0, -0.02);
-        turn *= Quat::from_rotation_x(2.0 * 0.5_f32.atan());
-        assert_joint(&hand, joint, at, turn, 0.02);
+        at += rotation * Vec3::new(0.0, 0.0, -0.02);
+        rotation *= Quat::from_rotation_x(2.0 * 0.5_f32.atan());
+        assert_joint(&hand, joint, at, rotation, 0.02);
     }
     let mut encoded = Vec::new();
     encode_joints(&hand, &mut encoded);
@@ -84,10 +84,10 @@ fn the_fallback_layout() {
         Quat::from_rotation_y(90_f32.to_radians()),
         0.02,
     );
-    let turn = Quat::from_xyzw(1.0, -0.25, 0.0, -1.0).normalize();
+    let rotation = Quat::from_xyzw(1.0, -0.25, 0.0, -1.0).normalize();
     for (index, joint) in [1, 21, 22, 23, 24, 25].into_iter().enumerate() {
         let offset = (index + 1) as f32 * Vec3::new(-0.003, 0.002, 0.0);
-        assert_joint(&hand, joint, palm + offset, turn, 0.01);
+        assert_joint(&hand, joint, palm + offset, rotation, 0.01);
     }
 }
 

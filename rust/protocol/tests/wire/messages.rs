@@ -73,13 +73,13 @@ fn an_interest_in_a_node() {
 }
 
 #[test]
-fn a_watch_is_the_clients_last_message_type() {
+fn watch_is_the_last_client_message_type() {
     assert_frame(&ClientMessage::Watch, "04");
     assert_no_tag::<ClientMessage>("05");
 }
 
 #[test]
-fn a_snapshot_of_everything() {
+fn a_snapshot_with_every_field() {
     let mut spawn = cup();
     spawn.properties = vec![PropertySpec {
         path: "a".to_owned(),
@@ -185,7 +185,7 @@ fn each_change_of_a_commit() {
         newer_than: LogIndex(newer_than),
         value,
     };
-    let rested = Change::FinalValues {
+    let final_values = Change::FinalValues {
         player: PlayerId(7),
         values: vec![
             value(0x1_0000_0002, 63, 4, Value::Vector2([1.0, -2.0])),
@@ -193,8 +193,8 @@ fn each_change_of_a_commit() {
         ],
     };
     assert_frame(
-        &commit(rested),
-        "03 05 06  03  07                                     # rested: player
+        &commit(final_values),
+        "03 05 06  03  07                                     # final_values: player
          02                                                   # values: node, property, index, value
          fd 0200000001000000  3f  04       09 07 0000803f 000000c0
          03                   00  fb fb00  01 00",
@@ -212,6 +212,6 @@ fn each_change_of_a_commit() {
 }
 
 #[test]
-fn leader_is_the_servers_last_message_type() {
+fn leader_is_the_last_server_message_type() {
     assert_no_tag::<ServerMessage>("06");
 }

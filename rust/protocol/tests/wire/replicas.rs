@@ -53,7 +53,7 @@ fn an_entry_of_the_log() {
 }
 
 #[test]
-fn only_an_entry_with_a_transaction_has_its_timestamp_read_alone() {
+fn transaction_timestamp_only_reads_transaction_entries() {
     let (hlc, player) = (HlcTimestamp(1 << 60), PlayerId(7));
     let encoded = |change| replica::encode(&LogEntry { hlc, change }).unwrap().to_vec();
     let mut transaction = encoded(Change::Transaction {

@@ -26,7 +26,7 @@ fn golden_bytes(source: &str) -> Vec<String> {
 }
 
 #[test]
-fn other_bytes_have_another_version() {
+fn a_wire_format_change_requires_a_new_version() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/wire");
     let files = fs::read_dir(folder)
         .unwrap()

@@ -284,7 +284,7 @@ impl ReplicatedLog {
     }
 
     fn found(&mut self, shard: GroupId, voters: Vec<ReplicaId>) {
-        if let Err(error) = self.consensus.found_group(shard, voters) {
+        if let Err(error) = self.consensus.create_group(shard, voters) {
             tracing::error!("a shard cannot be founded: {error}");
         }
     }
@@ -407,7 +407,7 @@ impl ReplicatedLog {
     pub(crate) fn rest(&mut self, now: Micros, is_idle: bool) {
         for group in self.led.keys() {
             let is_idle = is_idle || !self.merged.is_in_order(*group);
-            self.consensus.rest(*group, now, is_idle);
+            self.consensus.set_idle(*group, now, is_idle);
         }
     }
 

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use crate::common::{TestSession, config, messages::*, setups::*};
 use synced_protocol::{
     id::NodeId,
-    limits::{MAX_DATAGRAM_BYTES, MAX_FRAME_BYTES, MAX_TRANSACTION_STEPS, MAX_UNWANTED_NODES},
+    limits::{MAX_DATAGRAM_BYTES, MAX_FRAME_BYTES, MAX_TRANSACTION_STEPS, MAX_UNSUBSCRIBED_NODES},
     link::CloseCode,
     live::{Datagram, Loss, MAX_UP_DATAGRAM_BYTES, encode_ping},
     message::ClientMessage,
@@ -37,7 +37,7 @@ fn the_largest_datagram_of_a_player_fits_when_relayed() {
 fn unwanted_nodes_beyond_the_limit_are_relayed() {
     let (mut session, ann, mal) = session();
     let [last, beyond] = [1, 2].map(|counter| session.spawn(ann, counter));
-    let unwanted = (1..MAX_UNWANTED_NODES as u64).map(NodeId);
+    let unwanted = (1..MAX_UNSUBSCRIBED_NODES as u64).map(NodeId);
     for node in unwanted.chain([last, beyond]) {
         session.send(mal, &interest(node));
     }

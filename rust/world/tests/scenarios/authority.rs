@@ -22,7 +22,7 @@ const fn not_owner(node: NodeId, owner: PlayerId) -> Result<synced_world::ApplyO
 }
 
 #[test]
-fn only_one_of_two_players_gets_a_node_that_both_grab() {
+fn only_one_of_two_simultaneous_grabs_succeeds() {
     let (mut session, cup) = with_cup(OWNED);
     assert_eq!(session.propose(B, give(cup, B)), Ok(Applied));
     assert_eq!(session.propose(A, give(cup, A)), not_owner(cup, B));
@@ -57,7 +57,7 @@ fn only_the_owner_writes_reparents_despawns_and_calls() {
 }
 
 #[test]
-fn a_call_to_one_player_needs_that_player() {
+fn a_call_to_an_absent_player_is_rejected() {
     let (mut session, cup) = with_cup(OPEN);
     let call_to = |player| Mutation::Call {
         node: cup,
@@ -109,7 +109,7 @@ fn transfer_always_takes_a_node_from_its_owner() {
 }
 
 #[test]
-fn requesting_an_own_node_again_changes_nothing() {
+fn requesting_an_already_owned_node_changes_nothing() {
     let (mut session, cup) = with_cup(OWNED);
     session.must(A, give(cup, A));
     assert_eq!(session.propose(A, give(cup, A)), Ok(Applied));
@@ -117,7 +117,7 @@ fn requesting_an_own_node_again_changes_nothing() {
 }
 
 #[test]
-fn a_player_cannot_transfer_a_node_for_another() {
+fn a_player_cannot_transfer_a_node_on_behalf_of_another() {
     let (mut session, cup) = with_cup(OPEN);
     assert_eq!(session.propose(A, give(cup, B)), not_owner(cup, SERVER));
     session.must(A, give(cup, A));
@@ -237,7 +237,7 @@ fn invalid_ids_cannot_join_and_nobody_leaves_twice() {
 }
 
 #[test]
-fn the_games_rules_may_do_everything_but_spawn() {
+fn game_rules_may_do_everything_except_spawn() {
     let (mut session, cup) = with_cup(OWNED);
     session.must(A, give(cup, A));
     for mutation in [
@@ -254,7 +254,7 @@ fn the_games_rules_may_do_everything_but_spawn() {
 }
 
 #[test]
-fn only_players_with_the_role_write_call_and_take_what_is_left_to_it() {
+fn role_restricted_writes_calls_and_transfers_require_the_role() {
     let role = Role::new("referee");
     let (mut session, cup) = with_cup(Policy {
         write: Access::Role(role),

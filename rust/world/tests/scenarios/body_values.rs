@@ -47,7 +47,7 @@ fn a_body_is_not_spawned_with_an_invalid_value() {
 }
 
 #[test]
-fn a_body_rests_and_streams_only_plausible_values_of_its_type() {
+fn a_body_accepts_only_plausible_values_of_its_type() {
     let mut session = Session::with_players();
     let node = authored("Crate");
     session.must(A, body(transform(1.0, 0.0)));

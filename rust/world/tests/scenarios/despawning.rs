@@ -46,7 +46,7 @@ fn late_joiner(session: &Session) -> World {
 }
 
 #[test]
-fn by_default_only_the_host_and_the_server_despawn_a_node_of_the_scene() {
+fn by_default_only_the_host_and_the_server_despawn_authored_nodes() {
     let mut session = Session::with_players();
     for (path, despawner) in [("Door", HOST), ("Gate", SERVER)] {
         let door = add(&mut session, A, spawn(authored(path), Policy::default()));
@@ -57,7 +57,7 @@ fn by_default_only_the_host_and_the_server_despawn_a_node_of_the_scene() {
 }
 
 #[test]
-fn a_despawnable_node_must_not_be_another_players_and_takes_its_scene_children_along() {
+fn despawning_an_authored_node_respects_ownership_and_includes_its_children() {
     let mut session = Session::with_players();
     let chest = add(&mut session, A, spawn(authored("Chest"), OWNED));
     let lid = spawn(authored("Chest/Lid"), Policy::default());
@@ -70,7 +70,7 @@ fn a_despawnable_node_must_not_be_another_players_and_takes_its_scene_children_a
 }
 
 #[test]
-fn a_protected_node_is_released_instead_of_despawned_with_a_guest() {
+fn a_protected_node_is_released_when_its_owner_leaves() {
     let mut session = Session::with_players();
     let despawnable = Policy {
         players_can_despawn: true,
@@ -99,7 +99,7 @@ fn another_players_avatar_survives_the_end_of_the_scene_that_carries_it() {
 }
 
 #[test]
-fn a_carried_node_of_the_scene_survives_every_removal_of_its_carrier() {
+fn a_carried_authored_node_survives_every_removal_of_its_carrier() {
     for player in [A, HOST] {
         for removal in 0..3 {
             let mut session = Session::with_players();
@@ -129,7 +129,7 @@ fn a_carried_node_of_the_scene_survives_every_removal_of_its_carrier() {
 }
 
 #[test]
-fn nested_carriers_leave_with_their_belongings_and_detach_each_node_once() {
+fn despawning_nested_carriers_detaches_each_node_once() {
     let mut session = Session::with_players();
     // The inner carrier has the lower id.
     let bag = add(&mut session, A, instance(A, 1, AVATAR));
@@ -170,7 +170,7 @@ fn nested_carriers_leave_with_their_belongings_and_detach_each_node_once() {
 }
 
 #[test]
-fn a_despawn_includes_the_players_own_carried_scenes_and_is_rolled_back_whole() {
+fn a_despawn_includes_the_players_carried_scenes_and_rolls_back_atomically() {
     let mut session = Session::with_players();
     let bag = add(&mut session, A, instance(A, 1, OWNED));
     let own = add(&mut session, A, instance(A, 2, OWNED));
@@ -186,7 +186,7 @@ fn a_despawn_includes_the_players_own_carried_scenes_and_is_rolled_back_whole() 
 }
 
 #[test]
-fn a_node_at_its_size_limit_does_not_keep_its_carrier_from_leaving() {
+fn a_node_at_its_size_limit_does_not_block_removal_of_its_carrier() {
     let mut session = Session::with_players();
     let parent = ParentRef {
         anchor: NodeId::ROOT,

@@ -87,7 +87,7 @@ fn the_last_live_values_of_a_leaving_player_are_committed() {
 }
 
 #[test]
-fn only_values_of_missing_foreign_or_confirmed_properties_are_skipped() {
+fn only_values_of_missing_unowned_or_confirmed_properties_are_skipped() {
     let (mut session, mine) = with_ball();
     let foreign = ball(B, 1);
     let free = spawn(authored("Cup"), OPEN);
@@ -139,7 +139,7 @@ fn a_leaving_host_commits_values_of_the_servers_nodes() {
 }
 
 #[test]
-fn only_values_past_a_limit_are_skipped() {
+fn only_values_that_exceed_a_limit_are_skipped() {
     let deep = (0..=MAX_VALUE_DEPTH).fold(Value::Nil, |inner, _| Value::Array(vec![inner]));
     let large = Value::PackedByteArray(vec![0; MAX_VALUE_BYTES]);
     let (mut session, mine) = with_ball();

@@ -82,7 +82,7 @@ proptest! {
     }
 
     #[test]
-    fn the_nodes_are_always_a_tree_and_their_owners_present(changes in history::history()) {
+    fn nodes_always_form_a_tree_and_their_owners_are_present(changes in history::history()) {
         let mut session = Session::default();
         for change in changes {
             let _ = session.commit(change);
@@ -126,7 +126,7 @@ proptest! {
     }
 
     #[test]
-    fn a_restored_replica_decides_alike_and_recognises_duplicates(
+    fn a_restored_replica_makes_the_same_decisions_and_detects_duplicates(
         changes in history::history(), restored_after in 0..60_usize,
     ) {
         let mut session = Session::default();
@@ -176,7 +176,7 @@ proptest! {
     }
 
     #[test]
-    fn a_client_that_receives_only_applied_entries_stays_equal(
+    fn a_client_that_receives_only_applied_entries_stays_in_sync(
         changes in history::history(), joins_after in 0..60_usize,
     ) {
         let mut session = Session::default();

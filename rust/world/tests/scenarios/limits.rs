@@ -32,7 +32,7 @@ fn value_of(bytes: usize) -> Value {
 }
 
 #[test]
-fn transactions_have_at_least_one_step_and_few_steps_and_guards() {
+fn the_numbers_of_steps_and_guards_are_limited() {
     let (mut session, node) = with_cup();
     let transaction = |guards, steps| Transaction {
         guards: vec![Guard::Exists { node }; guards],
@@ -204,7 +204,7 @@ fn neither_spawning_nor_reparenting_exceeds_the_maximum_depth() {
 #[test]
 fn tombstones_count_towards_the_maximum_of_nodes() {
     let mut session = Session::with_players();
-    let tell = |session: &mut Session, range: std::ops::Range<usize>| {
+    let declare = |session: &mut Session, range: std::ops::Range<usize>| {
         let spawns = range.map(|number| {
             let spawn = spawn(authored(&number.to_string()), OPEN);
             Mutation::Spawn(spawn)
@@ -213,10 +213,10 @@ fn tombstones_count_towards_the_maximum_of_nodes() {
     };
     let size = MAX_TRANSACTION_STEPS;
     for start in (0..MAX_NODES).step_by(size) {
-        assert_eq!(tell(&mut session, start..start + size), Ok(Applied));
+        assert_eq!(declare(&mut session, start..start + size), Ok(Applied));
     }
     session.must(A, despawn(authored("0")));
-    let more = tell(&mut session, MAX_NODES..MAX_NODES + 1);
+    let more = declare(&mut session, MAX_NODES..MAX_NODES + 1);
     assert_eq!(more, too_large(Limit::Nodes));
 }
 

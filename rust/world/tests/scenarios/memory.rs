@@ -91,7 +91,7 @@ fn a_world_is_limited_by_its_memory_and_each_part_of_its_snapshot_decodes() {
 }
 
 #[test]
-fn all_networks_of_a_site_together_take_half_of_the_free_memory() {
+fn a_site_may_use_half_of_the_free_memory() {
     let mut session = Session::default();
     let (neighbour, stranger) = (B, PlayerId(9));
     for (player, network) in [(A, 1 << 32 | 1), (neighbour, 2 << 32 | 1), (stranger, 2)] {
@@ -112,7 +112,7 @@ fn all_networks_of_a_site_together_take_half_of_the_free_memory() {
 }
 
 #[test]
-fn a_write_that_shortens_the_encoding_cannot_exceed_the_share_of_memory() {
+fn a_write_that_shortens_the_encoding_cannot_exceed_the_memory_quota() {
     let mut session = Session::default();
     assert!(session.join_from(NetworkHash(1), A, false).is_ok());
     let bytes = Value::PackedByteArray(vec![7; 7_000]);

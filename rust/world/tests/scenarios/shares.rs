@@ -36,7 +36,7 @@ fn fill(session: &mut Session, player: synced_protocol::id::PlayerId, counter: &
 }
 
 #[test]
-fn a_network_takes_half_of_the_free_bytes_and_gives_them_back() {
+fn a_network_may_use_half_of_the_free_bytes_and_despawning_frees_them() {
     let mut session = from_two_networks();
     let near = |bytes: usize, expected: usize| bytes.abs_diff(expected) < 40_000;
     let (mut by_a, mut by_b) = (0, 0);
@@ -53,7 +53,7 @@ fn a_network_takes_half_of_the_free_bytes_and_gives_them_back() {
 }
 
 #[test]
-fn what_a_stranger_spawns_and_despawns_leaves_room_for_others() {
+fn one_network_cannot_fill_the_world_with_tombstones() {
     let mut session = from_two_networks();
     let mut number = 0;
     let refused = loop {
@@ -70,7 +70,7 @@ fn what_a_stranger_spawns_and_despawns_leaves_room_for_others() {
 }
 
 #[test]
-fn what_is_rolled_back_counts_for_nobody() {
+fn rolled_back_spawns_use_no_quota() {
     let mut session = from_two_networks();
     let digest = session.world.replica_digest();
     let before = session.world.log_index();

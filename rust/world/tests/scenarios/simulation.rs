@@ -61,7 +61,7 @@ fn may_stream(session: &Session, player: PlayerId, node: NodeId) -> bool {
 }
 
 #[test]
-fn any_player_takes_the_simulation_of_a_free_body_without_asking() {
+fn any_player_can_claim_simulation_of_an_unowned_body() {
     let (mut session, node) = with_crate(OWNED);
     for player in [A, B, HOST] {
         session.must(player, simulate(node));
@@ -93,7 +93,7 @@ fn an_owned_body_is_skipped_and_the_others_are_taken() {
 }
 
 #[test]
-fn who_lets_go_of_a_body_goes_on_simulating_it_until_it_rests() {
+fn a_player_who_releases_a_body_simulates_it_until_it_rests() {
     let (mut session, node) = with_crate(OWNED);
     session.must(A, give(node, A));
     session.must(A, give(node, SERVER));
@@ -117,7 +117,7 @@ fn who_lets_go_of_a_body_goes_on_simulating_it_until_it_rests() {
 }
 
 #[test]
-fn who_threw_a_body_last_takes_what_it_hits() {
+fn the_most_recent_thrower_takes_over_the_bodies_that_are_hit() {
     let (mut session, node) = with_crate(OWNED);
     for (thrower, other) in [(A, B), (B, A)] {
         session.must(thrower, give(node, thrower));
@@ -132,7 +132,7 @@ fn who_threw_a_body_last_takes_what_it_hits() {
 }
 
 #[test]
-fn a_simulator_may_set_nothing_but_where_the_body_rests() {
+fn a_simulator_may_only_set_the_resting_pose() {
     let (mut session, node) = with_crate(Policy {
         transfer: Transfer::ByOwner,
         ..OWNED
@@ -167,7 +167,7 @@ fn nobody_simulates_the_bodies_of_a_player_who_left() {
 }
 
 #[test]
-fn only_the_server_simulates_what_only_the_server_may_write() {
+fn only_the_server_simulates_server_only_bodies() {
     let (mut session, node) = with_crate(Policy {
         write: Access::Server,
         ..OWNED

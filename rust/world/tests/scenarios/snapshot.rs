@@ -207,7 +207,7 @@ fn corrupt(parts: &mut Vec<SnapshotPart>, how: u8, at: usize, id: NodeId) {
 
 proptest! {
     #[test]
-    fn each_part_keeps_its_maximum_size(changes in history::history(), max_bytes in 2_500..70_000_usize) {
+    fn no_part_exceeds_the_maximum_size(changes in history::history(), max_bytes in 2_500..70_000_usize) {
         let mut session = Session::default();
         for change in changes {
             let _ = session.commit(change);

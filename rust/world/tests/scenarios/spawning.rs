@@ -16,7 +16,7 @@ fn part(anchor: NodeId) -> Spawn {
 }
 
 #[test]
-fn a_player_spawns_only_own_ids_with_growing_counters() {
+fn spawned_ids_must_belong_to_the_player_and_increase() {
     let mut session = Session::with_players();
     let mut try_spawn = |counter_of, counter| {
         let node = NodeId::spawned(counter_of, counter);
@@ -86,19 +86,22 @@ fn each_origin_requires_its_kind_of_id() {
 fn an_authored_node_is_spawned_only_once() {
     let mut session = Session::with_players();
     let cup = authored("Cup");
-    let tell = || Mutation::Spawn(spawn(cup, OPEN));
-    session.must(A, tell());
-    assert_eq!(session.propose(B, tell()), Err(Rejection::NodeExists(cup)));
+    let declare = || Mutation::Spawn(spawn(cup, OPEN));
+    session.must(A, declare());
+    assert_eq!(
+        session.propose(B, declare()),
+        Err(Rejection::NodeExists(cup))
+    );
     session.must(B, despawn(cup));
     assert_eq!(
-        session.propose(A, tell()),
+        session.propose(A, declare()),
         Err(Rejection::NodeDespawned(cup))
     );
     assert_eq!(session.world.despawned().collect::<Vec<_>>(), [cup]);
 }
 
 #[test]
-fn the_host_ends_the_whole_world_and_what_was_despawned_begins_anew() {
+fn ending_all_scenes_lets_despawned_nodes_be_spawned_again() {
     let mut session = Session::with_players();
     let [cup, coin] = ["Cup", "Coin"].map(authored);
     let spawns = [cup, coin].map(|node| Mutation::Spawn(spawn(node, OPEN)));
@@ -139,7 +142,7 @@ fn only_a_hosting_player_spawns_an_authored_node_as_its_owner() {
 }
 
 #[test]
-fn a_player_cannot_spawn_for_another() {
+fn a_player_cannot_spawn_on_behalf_of_another() {
     let mut session = Session::with_players();
     let spawn = Spawn {
         owner: B,
@@ -217,7 +220,7 @@ fn reparenting_refuses_cycles_and_missing_parents() {
 }
 
 #[test]
-fn the_server_lets_some_despawned_nodes_be_spawned_again_and_the_others_stay_away() {
+fn ending_a_scene_clears_only_the_listed_tombstones() {
     let mut session = Session::with_players();
     let [cup, coin] = ["Cup", "Coin"].map(authored);
     let spawns = [cup, coin].map(|node| Mutation::Spawn(spawn(node, OPEN)));
@@ -263,7 +266,7 @@ fn no_player_can_occupy_the_id_of_another_players_future_part() {
 }
 
 #[test]
-fn a_part_has_no_authored_id_and_is_not_added_to_another_players_scene() {
+fn a_part_cannot_use_an_authored_id_or_another_players_scene() {
     let mut session = Session::with_players();
     let (own, foreign) = (NodeId::spawned(B, 1), NodeId::spawned(A, 1));
     session.must(A, Mutation::Spawn(instance(A, 1, OPEN)));

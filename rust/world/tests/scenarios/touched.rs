@@ -88,7 +88,7 @@ fn every_reparenting_touches_the_descendants() {
 }
 
 #[test]
-fn past_the_limit_small_changes_pass_and_large_ones_after_retries() {
+fn at_the_limit_small_changes_pass_and_large_changes_pass_on_retry() {
     let (mut session, top, table) = with_level(9_000);
     assert!(session.propose(B, repeated_moves(top, table)).is_err());
     session.must(B, Mutation::Spawn(instance(B, 1, OPEN)));
@@ -101,7 +101,7 @@ fn past_the_limit_small_changes_pass_and_large_ones_after_retries() {
 }
 
 #[test]
-fn a_hundred_players_leave_others_their_guaranteed_part() {
+fn a_hundred_players_cannot_use_up_another_players_guaranteed_part() {
     let (mut session, top, table) = with_level(GRANTED_TOUCHED_NODES + 1);
     let mut touched = 0;
     for player in (10..110).map(PlayerId) {
@@ -117,7 +117,7 @@ fn a_hundred_players_leave_others_their_guaranteed_part() {
 }
 
 #[test]
-fn visiting_ancestors_counts_too() {
+fn visiting_ancestors_counts_toward_the_limit() {
     let mut session = Session::with_players();
     let mut anchor = NodeId::ROOT;
     for counter in 1..=60 {
@@ -149,7 +149,7 @@ fn leaving_is_not_limited() {
 }
 
 #[test]
-fn a_client_without_the_buckets_applies_all_that_servers_applied() {
+fn a_client_without_bucket_levels_accepts_every_applied_entry() {
     let (mut session, top, table) = with_level(9_000);
     assert!(session.propose(B, repeated_moves(top, table)).is_err());
     let mut client = client(&session);

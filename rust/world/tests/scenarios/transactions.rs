@@ -91,7 +91,7 @@ fn a_version_is_the_log_index_of_the_propertys_last_write() {
 }
 
 #[test]
-fn a_later_step_sees_what_an_earlier_one_did() {
+fn a_step_sees_the_effects_of_earlier_steps() {
     let (mut session, cup) = with_cup();
     let result = session.propose(
         A,
@@ -145,7 +145,7 @@ fn an_entry_that_was_applied_is_not_applied_again() {
 }
 
 #[test]
-fn a_rejection_names_what_is_missing() {
+fn a_rejection_identifies_the_missing_item() {
     let (mut session, cup) = with_cup();
     let property = PropertyId(1);
     assert_eq!(

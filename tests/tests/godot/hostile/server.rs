@@ -94,7 +94,7 @@ impl HostileServer {
             last_seq: ClientSeq(0),
             last_spawn_counter: 0,
             global_data_update_interval: Micros::from_secs(1),
-            leader: Leader::alone(),
+            leader: Leader::standalone(),
         });
         self.send_frame(control::encode_first(&welcome).map_err(failure)?)
     }

@@ -67,7 +67,7 @@ fn a_full_backlog_drops_and_counts_its_oldest_samples() {
 }
 
 #[test]
-fn a_sample_from_the_future_counts_as_taken_now_and_blocks_nothing() {
+fn a_future_sample_is_clamped_to_now_and_blocks_nothing() {
     let mut test = UpstreamTest::new(all_samples());
     let mut hands = [test.tracker(HAND)];
     hands[0]
@@ -79,7 +79,7 @@ fn a_sample_from_the_future_counts_as_taken_now_and_blocks_nothing() {
 }
 
 #[test]
-fn a_detached_tracker_sends_its_last_samples_as_often_as_all_others() {
+fn a_detached_tracker_sends_its_last_samples_with_full_redundancy() {
     let mut test = UpstreamTest::new(all_samples());
     let mut hands = [test.tracker(HAND)];
     feed(&mut test, &mut hands, Micros::from_millis(1), 10);

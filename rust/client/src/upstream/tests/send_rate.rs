@@ -81,7 +81,7 @@ fn a_change_waits_at_most_for_its_maximum_age_or_a_full_datagram() {
 }
 
 #[test]
-fn all_changes_of_a_frame_leave_at_its_end_in_one_datagram() {
+fn all_changes_of_a_frame_are_sent_in_one_datagram_at_its_end() {
     let mut test = UpstreamTest::new(LiveConfig::default());
     for frame in 0..10 {
         test.run_for(Micros::from_millis(10));
@@ -158,7 +158,7 @@ fn full_datagrams_of_values_do_not_delay_samples() {
 }
 
 #[test]
-fn under_the_rate_limit_every_property_gets_its_turn() {
+fn no_property_starves_under_the_rate_limit() {
     let config = LiveConfig {
         bytes_per_second_max: 20_000,
         ..LiveConfig::default()
@@ -195,7 +195,7 @@ fn under_the_rate_limit_every_property_gets_its_turn() {
 }
 
 #[test]
-fn values_get_their_turn_even_if_samples_alone_exceed_the_rate_limit() {
+fn values_do_not_starve_when_samples_exceed_the_rate_limit() {
     let config = LiveConfig {
         bytes_per_second_max: 10_000,
         ..all_samples()
@@ -215,7 +215,7 @@ fn values_get_their_turn_even_if_samples_alone_exceed_the_rate_limit() {
 }
 
 #[test]
-fn no_configuration_exceeds_the_leaders_rate_limit_for_datagrams() {
+fn no_configuration_exceeds_the_servers_datagram_rate_limit() {
     let config = LiveConfig {
         send_interval: Micros(100),
         ..all_samples()

@@ -45,7 +45,7 @@ pub struct Mirror {
     /// Whether the server may have restarted with another history: then log indices may decrease.
     pub another_history: bool,
     /// The number of times that the host has reset the world.
-    pub begun_anew: u32,
+    pub world_resets: u32,
     /// Despawned authored nodes that can be spawned again.
     pub returned: Vec<NodeId>,
     /// The time of the last commit that wrote each property.
@@ -217,7 +217,7 @@ impl Mirror {
             SessionEvent::SceneEnded { nodes } => {
                 if nodes == [NodeId::ROOT] {
                     self.nodes.clear();
-                    self.begun_anew += 1;
+                    self.world_resets += 1;
                 } else {
                     let is_known = nodes.iter().any(|node| self.nodes.contains_key(node));
                     assert!(!is_known, "no test ends a part of the world");

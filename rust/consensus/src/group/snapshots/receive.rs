@@ -58,8 +58,8 @@ impl Group {
         chunk: SnapshotChunk,
     ) {
         let term = self.engine.raft.term;
-        let is_of = |r: &&mut IncomingSnapshot| r.matches(from, chunk.position);
-        let Some(incoming) = self.incoming_snapshot.as_mut().filter(is_of) else {
+        let matches_chunk = |r: &&mut IncomingSnapshot| r.matches(from, chunk.position);
+        let Some(incoming) = self.incoming_snapshot.as_mut().filter(matches_chunk) else {
             return;
         };
         let still_leads = incoming.offer().term >= term;

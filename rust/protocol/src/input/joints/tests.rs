@@ -20,14 +20,14 @@ const BONES_M: [f32; JOINTS] = [
 
 /// Generates hands from child size to giant size, with fingers bent and spread up to their limits.
 fn human_hand() -> impl Strategy<Value = HandJoints> {
-    let turn = prop::array::uniform4(-1.0_f32..1.0);
-    let palm = (prop::array::uniform3(-3.0_f32..3.0), turn);
+    let rotation = prop::array::uniform4(-1.0_f32..1.0);
+    let palm = (prop::array::uniform3(-3.0_f32..3.0), rotation);
     let fingers = prop::array::uniform5((0.0_f32..1.6, -0.3_f32..0.3));
-    (palm, fingers, 0.75_f32..1.25).prop_map(|((position, turn), fingers, size)| {
+    (palm, fingers, 0.75_f32..1.25).prop_map(|((position, rotation), fingers, size)| {
         let mut hand = HandJoints::default();
         let palm = Pose {
             position: position.into(),
-            orientation: unit(turn),
+            orientation: unit(rotation),
         };
         hand.joints[0] = joint(palm, 0.02 * size);
         hand.joints[1] = joint(
@@ -55,10 +55,10 @@ fn human_hand() -> impl Strategy<Value = HandJoints> {
     })
 }
 
-fn after(parent: &Pose, bone: Vec3, turn: Quat) -> Pose {
+fn after(parent: &Pose, bone: Vec3, rotation: Quat) -> Pose {
     Pose {
         position: parent.position + parent.orientation * bone,
-        orientation: (parent.orientation * turn).normalize(),
+        orientation: (parent.orientation * rotation).normalize(),
     }
 }
 
@@ -66,23 +66,23 @@ const fn joint(pose: Pose, radius: f32) -> Joint {
     Joint { pose, radius }
 }
 
-fn unit(turn: [f32; 4]) -> Quat {
-    (Quat::from_array(turn) + Quat::from_xyzw(0.0, 0.0, 0.0, 1e-3)).normalize()
+fn unit(rotation: [f32; 4]) -> Quat {
+    (Quat::from_array(rotation) + Quat::from_xyzw(0.0, 0.0, 0.0, 1e-3)).normalize()
 }
 
 /// Any hand with bones shorter than 12 cm along each axis, and any rotations.
 fn any_hand() -> impl Strategy<Value = HandJoints> {
     let bone = prop::array::uniform3(-0.12_f32..0.12);
-    let turn = prop::array::uniform4(-1.0_f32..1.0);
-    let joints = prop::array::uniform26((bone, turn, 0.0_f32..0.06));
+    let rotation = prop::array::uniform4(-1.0_f32..1.0);
+    let joints = prop::array::uniform26((bone, rotation, 0.0_f32..0.06));
     (joints, prop::array::uniform3(-20.0_f32..20.0)).prop_map(|(joints, palm)| {
         let mut hand = HandJoints::default();
-        for (index, (bone, turn, radius)) in joints.into_iter().enumerate() {
+        for (index, (bone, rotation, radius)) in joints.into_iter().enumerate() {
             let parent = hand.joints[PARENT[index]].pose.position;
             let from = if index == 0 { palm.into() } else { parent };
             let pose = Pose {
                 position: from + Vec3::from_array(bone),
-                orientation: unit(turn),
+                orientation: unit(rotation),
             };
             hand.joints[index] = joint(pose, radius);
         }
@@ -119,21 +119,21 @@ fn assert_within_bounds(hand: &HandJoints, decoded: &HandJoints) {
 
 proptest! {
     #[test]
-    fn a_human_hand_takes_135_bytes_and_reads_back_within_the_error_bounds(hand in human_hand()) {
+    fn a_human_hand_fits_in_135_bytes_within_the_error_bounds(hand in human_hand()) {
         let (bytes, decoded) = round_trip(&hand);
         prop_assert!(bytes <= 135, "{bytes}");
         assert_within_bounds(&hand, &decoded);
     }
 
     #[test]
-    fn any_hand_takes_200_bytes_and_reads_back_within_the_error_bounds(hand in any_hand()) {
+    fn any_hand_fits_in_200_bytes_within_the_error_bounds(hand in any_hand()) {
         let (bytes, decoded) = round_trip(&hand);
         prop_assert!(bytes <= MAX_JOINTS_BYTES, "{bytes}");
         assert_within_bounds(&hand, &decoded);
     }
 
     #[test]
-    fn any_floats_are_a_hand_that_decodes(numbers in prop::array::uniform8(any::<f32>())) {
+    fn a_hand_of_arbitrary_floats_encodes_to_valid_bytes(numbers in prop::array::uniform8(any::<f32>())) {
         let [x, y, z, a, b, c, d, radius] = numbers;
         let position = Vec3::new(x, y, z);
         let pose = Pose { position, orientation: Quat::from_xyzw(a, b, c, d) };
@@ -147,7 +147,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_a_hand_or_an_error(bytes in prop::collection::vec(any::<u8>(), 90..260)) {
+    fn arbitrary_bytes_decode_to_a_hand_or_an_error(bytes in prop::collection::vec(any::<u8>(), 90..260)) {
         if let Ok(hand) = decode_joints(&bytes, Micros::ZERO) {
             for joint in &hand.joints {
                 prop_assert!(joint.pose.position.is_finite() && joint.pose.orientation.is_normalized());

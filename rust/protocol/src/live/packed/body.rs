@@ -105,7 +105,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_body_is_within_a_step_of_what_was_sent(
+        fn a_packed_body_is_accurate_to_one_step(
             position in vector(1e3), linear_velocity in vector(50.0), angular_velocity in vector(50.0), axis in vector(3.0),
         ) {
             let rotation = Quat::from_scaled_axis(axis.into());
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_finite_is_not_packed() {
+    fn non_finite_bodies_are_not_packed() {
         let body = BodyState {
             linear_velocity: [f32::NAN, 0.0, 0.0],
             rotation: [0.0, 0.0, 0.0, 1.0],

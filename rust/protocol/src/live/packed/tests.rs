@@ -22,7 +22,7 @@ fn again(value: &Value, precision: Precision) -> Option<(Value, usize)> {
 /// fails an internal assertion.
 const STEP: f32 = 1.0 / 1024.0;
 
-fn any_turn() -> impl Strategy<Value = Quat> {
+fn any_rotation() -> impl Strategy<Value = Quat> {
     let component = prop_oneof![-1.0_f32..=1.0, 0.5 - STEP..0.5 + STEP, Just(0.0)];
     prop::array::uniform4(component)
         .prop_filter("not zero", |raw| raw.iter().any(|c| c.abs() > 1e-3))
@@ -43,8 +43,8 @@ fn any_position() -> impl Strategy<Value = [f32; 3]> {
     prop::array::uniform3(metres)
 }
 
-fn transform(turn: Quat, scale: Vec3, origin: [f32; 3]) -> [f32; 12] {
-    let basis = AxisScale::PerAxis(scale.to_array()).scaled(Mat3::from_quat(turn));
+fn transform(rotation: Quat, scale: Vec3, origin: [f32; 3]) -> [f32; 12] {
+    let basis = AxisScale::PerAxis(scale.to_array()).scaled(Mat3::from_quat(rotation));
     let mut transform = [0.0; 12];
     transform[..9].copy_from_slice(&basis.to_cols_array());
     transform[9..].copy_from_slice(&origin);
@@ -71,7 +71,7 @@ fn assert_position(got: &[f32], sent: &[f32], precision: Precision) {
 }
 
 #[test]
-fn a_basis_with_an_axis_that_is_nearly_nothing_is_not_packed() {
+fn a_basis_with_a_near_zero_axis_is_not_packed() {
     let basis = Value::Basis([1.0, 0.0, 0.0, 0.0, 0.0, 1.951_214e-22, 0.0, -1e10, 0.0]);
     assert_eq!(again(&basis, PRECISIONS[0]), None);
 }
@@ -81,9 +81,9 @@ proptest! {
 
     #[test]
     fn a_transform_is_within_the_error_bounds(
-        turn in any_turn(), scale in any_scale(), origin in any_position(), precision in prop::sample::select(&PRECISIONS[..]),
+        rotation in any_rotation(), scale in any_scale(), origin in any_position(), precision in prop::sample::select(&PRECISIONS[..]),
     ) {
-        let sent = transform(turn, scale, origin);
+        let sent = transform(rotation, scale, origin);
         let Some((Value::Transform3D(got), bytes)) = again(&Value::Transform3D(sent), precision) else {
             panic!("{sent:?} is not packed");
         };
@@ -99,19 +99,19 @@ proptest! {
 
     #[test]
     fn a_quaternion_is_within_the_error_bounds(
-        turn in any_turn(), precision in prop::sample::select(&PRECISIONS[..]),
+        rotation in any_rotation(), precision in prop::sample::select(&PRECISIONS[..]),
     ) {
-        let Some((Value::Quaternion(got), bytes)) = again(&Value::Quaternion(turn.to_array()), precision) else {
-            panic!("{turn} is not packed");
+        let Some((Value::Quaternion(got), bytes)) = again(&Value::Quaternion(rotation.to_array()), precision) else {
+            panic!("{rotation} is not packed");
         };
         let got = Quat::from_array(got);
-        let off = 2.0 * (turn.inverse() * got).xyz().length().asin();
+        let off = 2.0 * (rotation.inverse() * got).xyz().length().asin();
         prop_assert!(off <= precision.orientation_error_rad_max() + ROUNDING_RAD, "{off}");
         prop_assert!(bytes <= 6, "{bytes}");
     }
 
     #[test]
-    fn a_vector_is_within_the_error_bounds_and_a_thousandth_of_itself(
+    fn a_vector_is_within_the_absolute_and_relative_error_bounds(
         sent in any_position(), precision in prop::sample::select(&PRECISIONS[..]),
     ) {
         if let Some((Value::Vector3(got), bytes)) = again(&Value::Vector3(sent), precision) {
@@ -133,7 +133,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bits_are_a_finite_value_or_an_error(code in 0..10_u8, bytes in prop::collection::vec(any::<u8>(), 0..32)) {
+    fn arbitrary_bits_decode_to_a_finite_value_or_an_error(code in 0..10_u8, bytes in prop::collection::vec(any::<u8>(), 0..32)) {
         let mut reader = Reader::new(&bytes);
         if let Ok(packed) = PackedValue::take(code, &mut reader) {
             let numbers = match packed.value() {
@@ -166,10 +166,10 @@ proptest! {
 }
 
 #[test]
-fn a_pose_in_a_room_takes_12_bytes_and_one_a_mile_away_16() {
-    let turn = Quat::from_rotation_y(1.0) * Quat::from_rotation_x(0.5);
+fn a_pose_takes_12_bytes_near_the_origin_and_16_a_mile_away() {
+    let rotation = Quat::from_rotation_y(1.0) * Quat::from_rotation_x(0.5);
     let bytes = |scale, origin| {
-        let value = Value::Transform3D(transform(turn, scale, origin));
+        let value = Value::Transform3D(transform(rotation, scale, origin));
         again(&value, Precision::Fine).unwrap().1
     };
     assert_eq!(bytes(Vec3::ONE, [3.9, 1.2, -3.9]), 12);
@@ -180,7 +180,7 @@ fn a_pose_in_a_room_takes_12_bytes_and_one_a_mile_away_16() {
 }
 
 #[test]
-fn what_does_not_fit_is_not_packed() {
+fn unrepresentable_values_are_not_packed() {
     let (one, middle) = (Vec3::ONE, [0.0; 3]);
     let plain =
         |transform: [f32; 12]| PackedValue::of(&Value::Transform3D(transform), Precision::Fine);

@@ -167,12 +167,12 @@ fn change() -> impl Strategy<Value = Change> {
         3 => joins,
         1 => player().prop_map(|player| Change::PlayerLeft { player }),
         1 => (player(), 0..9_u32).prop_map(|(player, number)| Change::TokenUsed { player, number }),
-        3 => (player(), prop::collection::vec(rested_value(), 0..5))
+        3 => (player(), prop::collection::vec(final_value(), 0..5))
             .prop_map(|(player, values)| Change::FinalValues { player, values }),
     ]
 }
 
-fn rested_value() -> impl Strategy<Value = FinalValue> {
+fn final_value() -> impl Strategy<Value = FinalValue> {
     let newer_than = (0..100_u64).prop_map(LogIndex);
     (node(), property_id(), newer_than, value()).prop_map(|(node, property, newer_than, value)| {
         FinalValue {
