@@ -11,7 +11,7 @@ XR_TOOLS='binary_id(synced-tests::xr_tools)'
 CHILDREN='package(synced-storage) and (test(=killed::child) or test(=full_disk::log_is_full)
   or test(=full_disk::snapshot_has_no_space))'
 # These tests may return Failure::inconclusive on a busy machine. Each runs once, on its own.
-MEASUREMENTS='(binary_id(synced-tests::hands) and test(/^(comparison|headset)::/))
+MEASUREMENTS='(binary_id(synced-tests::hands) and test(/^(comparison|headset|marks)::/))
   or (binary_id(synced-tests::xr) and test(/^(capture::|samples::samples_are_fresh)/))
   or (binary_id(synced-tests::network) and test(/^hostile_set::/))'
 

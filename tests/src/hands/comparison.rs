@@ -165,6 +165,15 @@ impl HandsComparison {
         (&mut self.receiver.player, &self.synced_truths)
     }
 
+    /// Returns the sender's session time minus this machine's wall clock, in microseconds. The
+    /// ground truth is in wall-clock time, so it is off by this much.
+    ///
+    /// # Errors
+    /// Fails if the sender does not answer.
+    pub fn clock_offset_usec(&mut self) -> Outcome<f64> {
+        clock_offset_usec(&mut self.sender.player)
+    }
+
     /// Where the server listens.
     #[must_use]
     pub const fn server(&self) -> &SyncedServer {
@@ -305,8 +314,7 @@ fn synced_truths(
     motions: &[Motion; 2],
     requested: [Instant; 2],
 ) -> Outcome<[GroundTruth; 2]> {
-    let off: f64 = sender
-        .get("SyncedSession.get_session_time_usec() - Time.get_unix_time_from_system() * 1e6")?;
+    let off = clock_offset_usec(sender)?;
     let mut truth = |index: usize| -> Outcome<GroundTruth> {
         let ask = format!("world.sampled({:?}, {LOOKED_AT_USEC})", HANDS[index]);
         let (times, points): (Vec<f64>, Vec<[f64; 3]>) = sender.get(&ask)?;
@@ -323,6 +331,24 @@ fn synced_truths(
         Ok(truth.later(-off))
     };
     Ok([truth(0)?, truth(1)?])
+}
+
+/// Returns a player's session time minus this machine's wall clock, in microseconds.
+///
+/// The player can be preempted between reading the two clocks. Each reading is therefore enclosed
+/// by two of the wall clock, and the shortest of several counts.
+fn clock_offset_usec(player: &mut Player) -> Outcome<f64> {
+    const READINGS: usize = 5;
+    let wall = "Time.get_unix_time_from_system() * 1e6";
+    let reading = format!("[{wall}, SyncedSession.get_session_time_usec(), {wall}]");
+    let readings: [[f64; 3]; READINGS] =
+        player.get(&format!("[{}]", [reading.as_str(); READINGS].join(", ")))?;
+    let duration = |[before, _, after]: &[f64; 3]| (after - before).abs();
+    let shortest = readings
+        .into_iter()
+        .min_by(|a, b| duration(a).total_cmp(&duration(b)));
+    let [before, session, after] = shortest.unwrap_or_default();
+    Ok(session - f64::midpoint(before, after))
 }
 
 /// The frames that a player has shown since its `FrameRecorder` was started.

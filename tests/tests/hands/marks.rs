@@ -27,9 +27,10 @@ const HITS: usize = 12;
 const VELOCITY_ERROR_MAX: f64 = 0.02;
 /// The most by which the time of a hit may be off.
 const HIT_ERROR_USEC_MAX: f64 = 2_000.0;
-/// One in this many events may be inexact. A busy machine stalls the sender's capture thread now and
-/// then, and then no sample exists near the event.
+/// One in this many events may be inexact, because all copies of its samples can be lost.
 const EVENTS_PER_INEXACT: usize = 4;
+/// The largest difference between session time and the wall clock at which times can be compared.
+const CLOCK_OFFSET_USEC_MAX: f64 = 500.0;
 /// A drummer's hand is faster than this up to the hit, in m/s.
 const STRIKING_MPS: f64 = 1.0;
 
@@ -45,9 +46,9 @@ fn releases_and_hits_are_seen_exactly_despite_packet_loss() -> Outcome {
     let mut comparison = HandsComparison::begin("hands-marks", &Tuning::DEFAULT, SECONDS, 7)?;
     comparison.set_network(Network::losing(LOST_PERMILLE));
     thread::sleep(SETTLING);
-    let (ben, truths) = comparison.receiver();
-    let releases = marks(truths, |truth| truth.motion().releases());
-    let hits = marks(truths, |truth| truth.motion().hits());
+    let truths = comparison.receiver().1.clone();
+    let releases = marks(&truths, |truth| truth.motion().releases());
+    let hits = marks(&truths, |truth| truth.motion().hits());
     let (mut found, mut inexact) = ((0, 0), (0, 0));
     let mut upcoming: Vec<_> = releases
         .iter()
@@ -60,6 +61,13 @@ fn releases_and_hits_are_seen_exactly_despite_packet_loss() -> Outcome {
             break;
         }
         wait_until(mark.at_usec + LOOKED_AFTER_USEC);
+        let offset_usec = comparison.clock_offset_usec()?;
+        if offset_usec.abs() > CLOCK_OFFSET_USEC_MAX {
+            comparison.end()?;
+            let reason = format!("session time is {offset_usec:.0} us off the machine's clock");
+            return Err(Failure::inconclusive(reason));
+        }
+        let (ben, _) = comparison.receiver();
         if is_release {
             inexact.0 += usize::from(!is_velocity_exact(ben, mark, &truths[mark.hand])?);
             found.0 += 1;
