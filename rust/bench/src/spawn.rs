@@ -30,7 +30,6 @@ pub fn spawn_own(
             call: Access::Owner,
             transfer: Transfer::ByOwner,
             on_owner_left: OnOwnerLeft::Despawn,
-            has_own_shard: false,
             players_can_despawn: false,
         },
         owner,

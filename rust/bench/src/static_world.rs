@@ -98,7 +98,6 @@ impl StaticWorld {
                 call: Access::Anyone,
                 transfer: Transfer::WhenFree,
                 on_owner_left: OnOwnerLeft::Release,
-                has_own_shard: false,
                 players_can_despawn: false,
             },
             ..spawn_own(

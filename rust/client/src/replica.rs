@@ -53,7 +53,7 @@ pub(crate) fn apply(
             emit_final_values(world, commit.log_index, effects, &mut emit)
         }
         // Servers do not send these entries to clients.
-        Change::TokenUsed { .. } | Change::Shard(_) => {}
+        Change::TokenUsed { .. } => {}
     }
     // Emit these last, because a body that the same commit puts to rest ends up without a
     // simulator.

@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The protocol version, sent in the connection preface.
-pub const PROTOCOL_VERSION: u16 = 4;
+pub const PROTOCOL_VERSION: u16 = 5;
 /// The magic bytes that start a connection in both directions. They are the same in every version.
 pub const MAGIC: [u8; 4] = *b"SYND";
 
@@ -74,12 +74,6 @@ pub fn decode<M: Message>(frame: &[u8]) -> Result<M, DecodeError> {
     } else {
         Err(DecodeError::Trailing)
     }
-}
-
-/// Decodes a `T` from the start of a frame and ignores the remaining bytes.
-pub(crate) fn decode_prefix<T: DeserializeOwned>(frame: &[u8]) -> Option<T> {
-    let (prefix, _) = bincode::serde::borrow_decode_from_slice(frame, CONFIG).ok()?;
-    Some(prefix)
 }
 
 /// Decodes the first frame of a connection.

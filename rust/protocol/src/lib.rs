@@ -52,7 +52,6 @@ pub mod peer;
 pub mod rate_limit;
 pub mod refusal;
 pub mod replica;
-pub mod shard;
 pub mod short_text;
 pub mod simulation;
 pub mod store;

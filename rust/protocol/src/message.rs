@@ -10,7 +10,6 @@ use crate::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
     memory,
     mutation::{Rejection, Spawn, Transaction},
-    shard::ShardChange,
     short_text::Role,
     simulation::Simulator,
     time::Micros,
@@ -404,6 +403,4 @@ pub enum Change {
         /// The token's number, starting at 1 for each player.
         number: u32,
     },
-    /// Something about the order of a cluster's logs. Players do not receive this.
-    Shard(ShardChange),
 }

@@ -165,22 +165,17 @@ pub struct Policy {
     pub transfer: Transfer,
     /// The action to take when the node's owner leaves.
     pub on_owner_left: OnOwnerLeft,
-    /// Whether a cluster splits its subtree off from the session's log, however little happens
-    /// there.
-    pub has_own_shard: bool,
     /// Whether players other than the host may despawn an [authored](Origin::Authored) node if they
     /// have write access. Ignored for other origins.
     pub players_can_despawn: bool,
 }
 
 impl Policy {
-    /// Bit 0: it is despawned when its owner leaves. Bit 1: it has its own shard. Bit 2: players
+    /// Bit 0: it is despawned when its owner leaves. Bit 1 is 0. Bit 2: players
     /// can despawn it.
     #[must_use]
     pub const fn flags(self) -> u8 {
-        self.on_owner_left as u8
-            | (self.has_own_shard as u8) << 1
-            | (self.players_can_despawn as u8) << 2
+        self.on_owner_left as u8 | (self.players_can_despawn as u8) << 2
     }
 }
 
@@ -201,7 +196,7 @@ impl<'de> Deserialize<'de> for Policy {
             return Self::deserialize(deserializer);
         }
         let (write, call, transfer, flags): (_, _, _, u8) = Deserialize::deserialize(deserializer)?;
-        if flags > 0b111 {
+        if flags & !0b101 != 0 {
             return Err(de::Error::custom("a policy has unknown flags"));
         }
         let on_owner_left = if flags & 1 == 0 {
@@ -214,7 +209,6 @@ impl<'de> Deserialize<'de> for Policy {
             call,
             transfer,
             on_owner_left,
-            has_own_shard: flags & 2 != 0,
             players_can_despawn: flags & 4 != 0,
         })
     }
@@ -228,7 +222,6 @@ impl Default for Policy {
             call: Access::Anyone,
             transfer: Transfer::WhenFree,
             on_owner_left: OnOwnerLeft::Release,
-            has_own_shard: false,
             players_can_despawn: false,
         }
     }
@@ -319,22 +312,6 @@ impl Transaction {
     pub fn memory_bytes(&self) -> usize {
         let steps: usize = self.steps.iter().map(Mutation::memory_bytes).sum();
         self.guards.len() * memory::ITEM_BYTES + steps
-    }
-
-    /// The node that the first step changes.
-    #[must_use]
-    pub fn first_node(&self) -> Option<NodeId> {
-        match self.steps.first()? {
-            Mutation::Spawn(Spawn { node, .. })
-            | Mutation::Despawn { node }
-            | Mutation::Reparent { node, .. }
-            | Mutation::SetProperties { node, .. }
-            | Mutation::TransferOwnership { node, .. }
-            | Mutation::Call { node, .. } => Some(*node),
-            Mutation::Simulate { nodes, .. } | Mutation::EndScene { nodes } => {
-                nodes.first().copied()
-            }
-        }
     }
 }
 

@@ -10,11 +10,9 @@ use serde::{Deserialize, Serialize};
 use crate::{
     bounded, control,
     error::DecodeError,
-    hlc::HlcTimestamp,
-    id::{ClientSeq, LogIndex, NodeId, PlayerId, Term},
+    id::{ClientSeq, NodeId, PlayerId, Term},
     message::{Admission, JoinKeyHash, LiveEntry, LivePose, LogEntry, NetworkHash, SnapshotPart},
     mutation::{Rejection, Transaction},
-    shard::{LogReport, ShardRecord, Subtree, WriterState},
     short_text::Role,
     time::Micros,
 };
@@ -48,22 +46,6 @@ pub enum ReplicaPart {
         /// The entries, ordered by node id.
         #[serde(deserialize_with = "bounded::list")]
         creators: Vec<(NodeId, NetworkHash)>,
-    },
-    /// How the logs of a cluster were merged so far, if there is more than one.
-    Shards {
-        /// The last entry of the session's log that has a place in the order.
-        merged: LogIndex,
-        /// How many changes of shards have one.
-        from_shards: u64,
-        /// Ordered by server.
-        #[serde(deserialize_with = "bounded::list")]
-        shards: Vec<ShardRecord>,
-    },
-    /// The subtrees that are split off. It follows [`Self::Shards`].
-    Subtrees {
-        /// Ordered by path.
-        #[serde(deserialize_with = "bounded::list")]
-        subtrees: Vec<Subtree>,
     },
 }
 
@@ -146,13 +128,6 @@ pub enum LeaderRequest {
         /// The time since the connection was lost.
         ago: Micros,
     },
-    /// Let the sender write a log of its own for what its players change.
-    Shard {
-        /// Whether the sender leads that log's Raft group.
-        is_ready: bool,
-        /// Whether that has to pay for all.
-        if_it_pays: bool,
-    },
 }
 
 /// A player's proposal, forwarded from the player's server to the leader.
@@ -165,24 +140,8 @@ pub struct ForwardedProposal {
     /// The player's previous forwarded proposal, or 0 if all earlier proposals are decided. If the
     /// leader has not received that proposal, it ignores this one, and both are resent.
     pub after: ClientSeq,
-    /// Whether another log may have it. It may be confirmed there, so it must not be refused for
-    /// lack of room here.
-    pub is_copy: bool,
     /// The transaction.
     pub transaction: Transaction,
-}
-
-/// What servers tell each other about their shards.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub enum ShardMessage {
-    /// Whether the sender writes its shard. It says so on each new connection, and after each
-    /// change.
-    State(WriterState),
-    /// The sender wants to lead its shard, which the receiver leads.
-    TransferLeader,
-    /// Append this to the receiver's shard, or refuse it for this reason, which the sender has
-    /// found in the rules of the scenes.
-    Propose(ForwardedProposal, Option<Rejection>),
 }
 
 /// A message from the leader to a server about that server's players. All other results are
@@ -230,8 +189,6 @@ impl control::Message for LeaderReply {}
 impl control::Message for ReplicaPart {}
 impl control::Message for LiveSnapshot {}
 impl control::Message for LogEntry {}
-impl control::Message for LogReport {}
-impl control::Message for ShardMessage {}
 
 /// Why a message cannot be decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -280,18 +237,4 @@ pub fn decode<M: control::Message>(bytes: &[u8]) -> Result<M, ReplicaError> {
         Some((&version, _)) => Err(ReplicaError::OtherVersion(version)),
         None => Err(ReplicaError::Broken(DecodeError::Truncated)),
     }
-}
-
-/// Returns the timestamp of an encoded [`LogEntry`] without decoding its transaction. Returns
-/// `None` if the bytes are not a transaction entry of this version.
-#[must_use]
-pub fn transaction_timestamp(bytes: &[u8]) -> Option<HlcTimestamp> {
-    /// The first variant of [`Change`](crate::message::Change).
-    #[derive(Deserialize)]
-    enum ChangeKind {
-        Transaction,
-    }
-    let entry = bytes.strip_prefix(&[REPLICA_VERSION])?;
-    let (hlc, ChangeKind::Transaction) = control::decode_prefix(entry)?;
-    Some(hlc)
 }

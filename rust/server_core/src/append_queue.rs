@@ -1,9 +1,7 @@
 //! Queues changes that the log cannot append right now: too much is uncommitted, or leadership is being transferred.
 
 use synced_protocol::{
-    hlc::HlcTimestamp,
     message::{Change, LogEntry},
-    replica::ForwardedProposal,
     time::Micros,
 };
 
@@ -28,11 +26,9 @@ impl Server {
         }
     }
 
-    /// How many changes wait before a proposal: for the log, or after it for their place in the order. For a copy there is always room.
-    pub(crate) fn queued_before(&self, proposal: &ForwardedProposal) -> usize {
-        if proposal.is_copy {
-            0
-        } else if self.log.is_congested() || self.append_queue.is_memory_full() {
+    /// The number of changes that wait for the log.
+    pub(crate) fn queued(&self) -> usize {
+        if self.append_queue.is_memory_full() {
             APPEND_QUEUE_MAX
         } else {
             self.append_queue.len()
@@ -46,14 +42,8 @@ impl Server {
         self.rules.forget_log();
     }
 
-    /// The timestamp of a new entry: later than all that are committed.
-    pub(crate) fn stamp_entry(&mut self, now: Micros) -> HlcTimestamp {
-        self.clock.adopt(self.log.latest_stamp());
-        self.stamp(now)
-    }
-
     fn try_append(&mut self, now: Micros, change: Change) -> Result<(), LogEntry> {
-        let hlc = self.stamp_entry(now);
+        let hlc = self.stamp(now);
         let entry = LogEntry { hlc, change };
         let foreseen = self.foresees().then(|| entry.clone());
         let log_index = self.log.append(entry)?;

@@ -58,7 +58,6 @@ impl Server {
             Some(ConnectionState::AwaitingJoin(mark)) => self.sessions.abandon_join(mark, id, true),
             Some(ConnectionState::Joining(player) | ConnectionState::Joined(player)) => {
                 if self.sessions.leave(player) {
-                    self.hand_over_proposals(now, player);
                     self.hand_over_live_values(now, player);
                     self.ask_leader(now, LeaderRequest::Leave { player });
                 }

@@ -288,11 +288,8 @@ impl Server {
         }
         tracing::info!(connection = id.0, player = player.0, "comes back");
         let decided = self.world.player(player).map(Player::last_seq);
-        let repeats = self.repeats_elsewhere_max();
         if let Some(session) = self.sessions.get_mut(player) {
-            session
-                .undecided
-                .restart(decided.unwrap_or_default(), repeats);
+            session.undecided.restart(decided.unwrap_or_default());
         }
         self.attached(now, player);
         self.welcome(now, id, player, cursor);

@@ -20,11 +20,6 @@ impl InFlight {
         }
     }
 
-    /// Whether the first of them has this timestamp.
-    pub(crate) fn is_next(&self, hlc: HlcTimestamp) -> bool {
-        self.0.front().is_some_and(|entry| entry.1 == hlc)
-    }
-
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

@@ -140,7 +140,7 @@ impl Server {
             }
             LeaderRequest::Propose(mut proposal) => {
                 let mut refusal = None;
-                let queued = self.queued_before(&proposal);
+                let queued = self.queued();
                 let (player, numbers) = (proposal.player, (proposal.seq, proposal.after));
                 let is_refused = || {
                     let (rules, transaction) = (&mut self.rules, &mut proposal.transaction);
@@ -153,14 +153,6 @@ impl Server {
                 self.write_proposal(now, from, proposal, (receipt, refusal));
             }
             LeaderRequest::Leave { player } => self.remove_player(now, player),
-            LeaderRequest::Shard {
-                is_ready,
-                if_it_pays,
-            } => {
-                if !if_it_pays || self.log.is_spread() {
-                    self.grant_shard(now, from, is_ready);
-                }
-            }
             LeaderRequest::Attached { player, token_used } => {
                 self.register_connection(now, player, from);
                 if self.registry.use_token(player, token_used) {
@@ -190,7 +182,6 @@ impl Server {
         let (player, seq, transaction) = (proposal.player, proposal.seq, proposal.transaction);
         match receipt {
             Receipt::Taken => {
-                self.log.count_written();
                 let change = Change::Transaction {
                     player,
                     seq,
@@ -212,7 +203,7 @@ impl Server {
         }
     }
 
-    /// Handles what the leader, or the writer of a shard, says about a player of this server.
+    /// Handles what the leader says about a player of this server.
     pub(crate) fn on_leader_reply(&mut self, now: Micros, from: ServerId, reply: LeaderReply) {
         match reply {
             // The log handles it, which knows the terms.

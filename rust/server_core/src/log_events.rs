@@ -5,7 +5,7 @@ use std::mem;
 use synced_protocol::{id::ClientSeq, link::ConnectionId, message::Change, time::Micros};
 
 use crate::{
-    cluster::LogEvent,
+    cluster::{LogEvent, config::GROUP},
     connection::ConnectionState,
     registry::PlayerRegistry,
     resume_buffer::{Recipient, ResumeMessage},
@@ -24,13 +24,14 @@ impl Server {
             self.on_log_event(now, event);
         }
         self.decide_early_requests(now);
-        self.keep_order(now);
         self.resume_waiting(now);
         self.start_join_snapshot(now);
         self.notify_watchers(now);
         self.stop_if_replaced();
         let is_idle = self.connections.is_empty() && self.world.players().len() == 0;
-        self.log.rest(now, is_idle);
+        if self.is_leader {
+            self.log.consensus.set_idle(GROUP, now, is_idle);
+        }
     }
 
     fn on_log_event(&mut self, now: Micros, event: LogEvent) {
@@ -55,7 +56,6 @@ impl Server {
                 self.update_role(now);
             }
             LogEvent::Restored { parts } => self.restore(&parts),
-            LogEvent::ShardsChanged => self.update_shards(now),
             // Nobody will read it.
             LogEvent::SnapshotWanted if self.log.is_in_memory() => {
                 self.log.begin_snapshot();
@@ -75,13 +75,10 @@ impl Server {
     fn become_leader(&mut self, now: Micros) {
         self.is_leader = true;
         self.leader_update_pending = true;
-        self.log.leave_shard();
         self.forget_appended();
         self.open_registry(now);
         self.drop_stale_live_values();
         self.update_role(now);
-        self.log.placement.restart(now);
-        self.update_shards(now);
     }
 
     /// Another server leads, or none. What is not in the log is discarded: servers ask the next leader for it again.

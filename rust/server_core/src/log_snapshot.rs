@@ -26,8 +26,6 @@ use crate::{
 #[derive(Debug)]
 pub(crate) struct ReplicaParts {
     world: SnapshotWriter,
-    /// How the logs were merged, if there are several.
-    shards: vec::IntoIter<ReplicaPart>,
     /// The last node in the parts that say who has spawned which.
     last_created: NodeId,
     /// The parts after those.
@@ -49,8 +47,7 @@ impl Server {
         }
         self.log.begin_snapshot();
         let hlc = self.stamp(now);
-        let mut parts = ReplicaParts::new(self.world.clone(), hlc);
-        parts.shards = self.log.shard_parts().into_iter();
+        let parts = ReplicaParts::new(self.world.clone(), hlc);
         self.log_snapshot = Some(LogSnapshotWriter {
             parts,
             encoded: Vec::new(),
@@ -64,7 +61,7 @@ impl Server {
     }
 
     /// Encodes the next part; after the last one, the log gets them all.
-    pub(crate) fn continue_log_snapshot(&mut self, now: Micros) {
+    pub(crate) fn continue_log_snapshot(&mut self) {
         let Some(writer) = &mut self.log_snapshot else {
             return;
         };
@@ -73,9 +70,6 @@ impl Server {
             Ok(false) => {
                 if let Some(writer) = self.log_snapshot.take() {
                     self.log.snapshot(&writer.encoded);
-                }
-                if self.log.wants_snapshot() {
-                    self.start_log_snapshot(now);
                 }
             }
             Err(error) => {
@@ -101,7 +95,6 @@ impl ReplicaParts {
     pub(crate) fn new(world: World, hlc: HlcTimestamp) -> Self {
         Self {
             world: SnapshotWriter::new(world, hlc, LOG_SNAPSHOT_PART_BYTES),
-            shards: vec::IntoIter::default(),
             last_created: NodeId(0),
             ledger_and_end: None,
         }
@@ -114,9 +107,6 @@ impl Iterator for ReplicaParts {
     fn next(&mut self) -> Option<ReplicaPart> {
         if let Some(part) = self.world.next() {
             return Some(ReplicaPart::World(part));
-        }
-        if let Some(shards) = self.shards.next() {
-            return Some(shards);
         }
         let world = self.world.world();
         let creators = world.creators(self.last_created, CREATORS_PART_NODES);

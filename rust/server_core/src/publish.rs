@@ -20,17 +20,7 @@ impl Server {
     /// Applies and publishes a committed entry.
     pub(crate) fn on_committed(&mut self, now: Micros, commit: Commit) {
         let hlc = commit.entry.hlc;
-        let changed = match &commit.entry.change {
-            Change::Transaction { transaction, .. } => transaction.first_node(),
-            _ => None,
-        };
         self.apply_entry(now, commit);
-        if self.is_leader && self.log.is_of_cluster() {
-            let changed = changed.map(|node| (node, self.in_flight.is_next(hlc)));
-            self.log
-                .placement
-                .observe(&self.world, changed, &self.effects);
-        }
         let (session_time, replication) = (self.session_time(now), &mut self.metrics.replication);
         self.in_flight.committed(hlc, |ordered_at| {
             replication.record(session_time.since(ordered_at));
@@ -90,8 +80,7 @@ impl Server {
             Change::PlayerJoined { .. }
             | Change::PlayerLeft { .. }
             | Change::FinalValues { .. }
-            | Change::TokenUsed { .. }
-            | Change::Shard(_) => None,
+            | Change::TokenUsed { .. } => None,
         };
         match (result, proposal) {
             (Ok(ApplyOutcome::Applied), _) => {

@@ -12,11 +12,7 @@ use synced_protocol::{
 };
 use synced_world::{ReplicaMismatch, SnapshotError, SnapshotReader, World};
 
-use crate::{
-    cluster::{MergePosition, Merged, MergedLog},
-    log_snapshot::ReplicaParts,
-    server::Server,
-};
+use crate::{log_snapshot::ReplicaParts, server::Server};
 
 impl Server {
     /// Replaces the whole state. If that ever fails, the server stops: its world would diverge from the others'.
@@ -24,10 +20,8 @@ impl Server {
         match SnapshotContent::read(parts) {
             Ok((world, content)) => {
                 self.clock.adopt(content.hlc);
-                let log_index = world.log_index();
-                if self.log.restart_at(log_index, content.hlc, content.shards) {
-                    self.replace_world(world);
-                }
+                self.log.restart_at(world.log_index());
+                self.replace_world(world);
             }
             Err(error) => {
                 tracing::error!("the world cannot be restored: {error}");
@@ -96,43 +90,26 @@ pub struct StoredSession {
 }
 
 impl StoredSession {
-    /// Merges the logs that a server has stored.
+    /// Reads the snapshot and the entries of a stored log.
     ///
     /// # Errors
-    /// If a snapshot or an entry is invalid.
-    pub fn read(groups: &[StoredGroup]) -> Result<Self, RestoreError> {
-        let (mut world, mut position, mut hlc) = (World::new(), None, HlcTimestamp::ZERO);
-        for group in groups
-            .iter()
-            .filter(|group| !group.snapshot.parts.is_empty())
-        {
-            let (other, content) = SnapshotContent::read(&group.snapshot.parts)?;
-            if other.log_index() >= world.log_index() {
-                (world, position, hlc) = (other, content.shards, content.hlc);
-            }
-        }
-        let mut log = MergedLog::default();
-        log.restart_at(world.log_index(), hlc, position);
-        for group in groups {
-            let normal =
-                |entry: &&RaftEntry| entry.kind == EntryKind::Normal && !entry.data.is_empty();
-            for entry in group.entries.iter().filter(normal) {
-                log.push(
-                    group.group,
-                    entry.index,
-                    replica::decode::<LogEntry>(&entry.data)?,
-                );
-            }
-        }
-        log.end();
-        let commits = std::iter::from_fn(|| log.next()).filter_map(|merged| match merged {
-            Merged::Change(commit) => Some(commit),
-            Merged::Created(..) | Merged::Switched => None,
+    /// Returns a [`RestoreError`] if the snapshot or an entry is invalid.
+    pub fn read(group: &StoredGroup) -> Result<Self, RestoreError> {
+        let world = read_snapshot(&group.snapshot.parts)?;
+        let is_change = |entry: &&RaftEntry| {
+            entry.kind == EntryKind::Normal
+                && !entry.data.is_empty()
+                && entry.index > world.log_index()
+        };
+        let commits = group.entries.iter().filter(is_change).map(|stored| {
+            let entry = replica::decode::<LogEntry>(&stored.data)?;
+            Ok(Commit {
+                log_index: stored.index,
+                entry,
+            })
         });
-        Ok(Self {
-            commits: commits.collect(),
-            world,
-        })
+        let commits = commits.collect::<Result<_, RestoreError>>()?;
+        Ok(Self { world, commits })
     }
 }
 
@@ -142,7 +119,6 @@ struct SnapshotContent {
     world: Option<World>,
     /// When it was made.
     hlc: HlcTimestamp,
-    shards: Option<MergePosition>,
     is_whole: bool,
 }
 
@@ -163,22 +139,6 @@ impl SnapshotContent {
                 if self.reader.add(part)? {
                     self.world = Some(std::mem::take(&mut self.reader).finish()?);
                 }
-            }
-            ReplicaPart::Shards {
-                merged,
-                from_shards,
-                shards,
-            } => {
-                self.shards = Some(MergePosition {
-                    merged,
-                    from_shards,
-                    shards,
-                    subtrees: Vec::new(),
-                })
-            }
-            ReplicaPart::Subtrees { subtrees } => {
-                let position = self.shards.as_mut().ok_or(RestoreError::Incomplete)?;
-                position.subtrees = subtrees;
             }
             ReplicaPart::PlayerRecords { players } => {
                 let world = self.world.as_mut().ok_or(RestoreError::Incomplete)?;
@@ -308,7 +268,6 @@ mod tests {
                 call: Access::Anyone,
                 transfer: Transfer::Always,
                 on_owner_left: OnOwnerLeft::Release,
-                has_own_shard: false,
                 players_can_despawn: false,
             },
             owner: PlayerId::SERVER,

@@ -348,7 +348,7 @@ impl Logic for Server {
             Event::Closed { connection, reason } => self.on_closed(now, connection, &reason),
             Event::Woken => {
                 self.tick(now);
-                self.continue_log_snapshot(now);
+                self.continue_log_snapshot();
                 self.continue_join_snapshot(now);
             }
         }

@@ -238,7 +238,7 @@ impl Sessions {
             return false;
         }
         // The client repeats them on its next connection.
-        session.undecided.restart(ClientSeq::default(), 0);
+        session.undecided.restart(ClientSeq::default());
         true
     }
 

@@ -18,18 +18,17 @@ impl Server {
     /// are told who leads then.
     pub fn begin_stop(&mut self, now: Micros) {
         let is_replaced = self.is_leader && self.log.transfer_leadership();
-        if !is_replaced && !self.log.has_shard() {
+        if !is_replaced {
             return self.stop();
         }
         let by = now + HANDOVER_MAX;
         self.stop_deadline = Some(by);
         self.timers.set(by, Timer::Stop);
-        self.update_shards(now);
     }
 
     pub(crate) fn stop_if_replaced(&mut self) {
         let is_replaced = || !self.is_leader && self.log.leader().leader.is_some();
-        if self.stop_deadline.is_some() && is_replaced() && !self.log.is_shard_open() {
+        if self.stop_deadline.is_some() && is_replaced() {
             self.stop();
         }
     }

@@ -6,11 +6,7 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use synced_protocol::{
-    id::{ClientSeq, GroupId},
-    mutation::Rejection,
-    time::Micros,
-};
+use synced_protocol::{id::ClientSeq, mutation::Rejection};
 
 /// The proposals of one connection, ordered by their numbers.
 #[derive(Debug, Default)]
@@ -22,22 +18,12 @@ pub(crate) struct UndecidedProposals {
     received: ClientSeq,
     /// The last one submitted to this leader, over this connection.
     submitted: ClientSeq,
-    /// The log that they are sent to.
-    log: GroupId,
-    /// The last one that belongs into that log.
-    belongs: ClientSeq,
-    /// How many of the next ones may be repeated from an earlier connection, and so be in any log.
-    repeats_left: usize,
-    /// The first one in the queue, and since when that is known.
-    oldest: (ClientSeq, Micros),
 }
 
 #[derive(Debug)]
 struct Undecided {
     seq: ClientSeq,
     state: UndecidedState,
-    /// Whether it may be in several logs.
-    is_copy: bool,
 }
 
 #[derive(Debug)]
@@ -62,19 +48,15 @@ impl UndecidedState {
 pub(crate) struct Resubmission {
     /// The one before it; 0 for the first.
     pub(crate) after: ClientSeq,
-    /// Whether another log may have it.
-    pub(crate) is_copy: bool,
     /// The client's frame.
     pub(crate) frame: Bytes,
 }
 
 impl UndecidedProposals {
     /// For a new connection, on which the client repeats whatever was not decided at `decided`.
-    /// So many `repeats` at most may be in another log than they will be sent to.
-    pub(crate) fn restart(&mut self, decided: ClientSeq, repeats: usize) {
+    pub(crate) fn restart(&mut self, decided: ClientSeq) {
         *self = Self {
             received: decided,
-            repeats_left: repeats,
             ..Self::default()
         };
     }
@@ -96,73 +78,29 @@ impl UndecidedProposals {
         self.bytes
     }
 
-    /// The log that proposals are sent to.
-    pub(crate) const fn log(&self) -> GroupId {
-        self.log
-    }
-
-    /// A new proposal belongs into `home`. Returns whether to switch to that log: not while one is undecided that belongs into the present
-    /// one. So a player who writes to several subtrees in turn stays with one log.
-    pub(crate) fn should_switch(&mut self, seq: ClientSeq, home: GroupId) -> bool {
-        let is_free = self.queue.front().is_none_or(|it| it.seq > self.belongs);
-        if is_free || home == self.log {
-            self.belongs = seq;
-        }
-        is_free && home != self.log
-    }
-
-    /// Proposals are sent to this log from now on. Those that are undecided have to be [resubmitted](Self::resubmit).
-    pub(crate) fn switch_to(&mut self, log: GroupId) {
-        if std::mem::replace(&mut self.log, log) != log {
-            self.queue.iter_mut().for_each(|it| it.is_copy = true);
-            self.oldest = Default::default();
-        }
-    }
-
-    /// Whether a proposal is undecided, and no other log than the present one can have it.
-    pub(crate) fn is_in_one_log(&self, seq: ClientSeq) -> bool {
-        let index = self.queue.binary_search_by_key(&seq, |entry| entry.seq);
-        index.is_ok_and(|index| !self.queue[index].is_copy)
-    }
-
-    /// For how long the present log has decided nothing, as far as calls of this method have seen.
-    pub(crate) fn waited(&mut self, now: Micros) -> Micros {
-        let first = self.queue.front().map(|it| it.seq);
-        if first != Some(self.oldest.0) {
-            self.oldest = (first.unwrap_or_default(), now);
-        }
-        now.since(self.oldest.1)
+    /// Whether a proposal is undecided.
+    pub(crate) fn contains(&self, seq: ClientSeq) -> bool {
+        self.queue
+            .binary_search_by_key(&seq, |entry| entry.seq)
+            .is_ok()
     }
 
     /// Keeps a received proposal until it is decided; returns the one that was submitted before it.
     pub(crate) fn submit(&mut self, seq: ClientSeq, frame: Bytes) -> ClientSeq {
         self.bytes += frame.len();
         let state = UndecidedState::Submitted(frame);
-        let is_copy = self.repeats_left > 0;
-        self.repeats_left -= usize::from(is_copy);
-        self.queue.push_back(Undecided {
-            seq,
-            state,
-            is_copy,
-        });
+        self.queue.push_back(Undecided { seq, state });
         std::mem::replace(&mut self.submitted, seq)
     }
 
     /// Rejects a proposal without the log: one that was received just now, or submitted before.
     pub(crate) fn reject(&mut self, seq: ClientSeq, reason: Rejection) {
-        let (state, is_copy) = (UndecidedState::Rejected(reason), false);
+        let state = UndecidedState::Rejected(reason);
         match self.queue.binary_search_by_key(&seq, |entry| entry.seq) {
             Ok(index) => {
                 self.bytes -= std::mem::replace(&mut self.queue[index].state, state).bytes()
             }
-            Err(index) => self.queue.insert(
-                index,
-                Undecided {
-                    seq,
-                    state,
-                    is_copy,
-                },
-            ),
+            Err(index) => self.queue.insert(index, Undecided { seq, state }),
         }
     }
 
@@ -199,11 +137,7 @@ impl UndecidedProposals {
             };
             let after = std::mem::replace(&mut self.submitted, entry.seq);
             let frame = frame.clone();
-            Some(Resubmission {
-                after,
-                is_copy: entry.is_copy,
-                frame,
-            })
+            Some(Resubmission { after, frame })
         })
     }
 }
@@ -295,24 +229,9 @@ mod tests {
     }
 
     #[test]
-    fn copies_are_what_has_switched_logs_or_comes_first_after_a_resume() {
-        let mut undecided = five();
-        undecided.submit(ClientSeq(u64::MAX), Bytes::new());
-        assert!(undecided.is_in_one_log(ClientSeq(1)));
-        undecided.switch_to(GroupId(2));
-        assert!(undecided.resubmit().all(|it| it.is_copy));
-        undecided.restart(ClientSeq(0), 2);
-        let in_one_log = [1, 2, 3].map(ClientSeq).map(|seq| {
-            undecided.submit(seq, Bytes::new());
-            undecided.is_in_one_log(seq)
-        });
-        assert_eq!(in_one_log, [false, false, true]);
-    }
-
-    #[test]
     fn a_new_connection_repeats_what_is_not_decided() {
         let mut undecided = five();
-        undecided.restart(ClientSeq(2), 0);
+        undecided.restart(ClientSeq(2));
         assert_eq!(resubmitted(&mut undecided), []);
         assert!(!undecided.receive(ClientSeq(2)) && undecided.receive(ClientSeq(3)));
         assert_eq!(undecided.submit(ClientSeq(3), Bytes::new()), ClientSeq(0));

@@ -147,7 +147,6 @@ fn spawn(node: NodeId, owner: &HeadlessPlayer) -> Spawn {
             call: Access::Anyone,
             transfer: Transfer::Always,
             on_owner_left: OnOwnerLeft::Release,
-            has_own_shard: false,
             players_can_despawn: false,
         },
         ..counter_workload::spawn(node, owner)

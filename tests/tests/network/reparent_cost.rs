@@ -100,7 +100,6 @@ fn spawn(node: NodeId, parent: NodeId, owner: &HeadlessPlayer) -> Spawn {
             call: Access::Anyone,
             transfer: Transfer::Always,
             on_owner_left: OnOwnerLeft::Release,
-            has_own_shard: false,
             players_can_despawn: false,
         },
         properties: Vec::new(),

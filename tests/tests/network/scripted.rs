@@ -122,7 +122,6 @@ impl ScriptedPlayer {
                 call: Access::Anyone,
                 transfer: Transfer::WhenFree,
                 on_owner_left: OnOwnerLeft::Release,
-                has_own_shard: false,
                 players_can_despawn: false,
             },
             owner,

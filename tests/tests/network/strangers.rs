@@ -111,7 +111,6 @@ fn large(owner: synced_protocol::id::PlayerId, counter: u32) -> Spawn {
             call: Access::Owner,
             transfer: Transfer::ByOwner,
             on_owner_left: OnOwnerLeft::Release,
-            has_own_shard: false,
             players_can_despawn: false,
         },
         owner,

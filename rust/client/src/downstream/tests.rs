@@ -168,7 +168,6 @@ fn cup() -> Spawn {
             call: Access::Owner,
             transfer: Transfer::ByOwner,
             on_owner_left: OnOwnerLeft::Release,
-            has_own_shard: false,
             players_can_despawn: false,
         },
         owner: ANN,

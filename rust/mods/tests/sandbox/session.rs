@@ -42,7 +42,6 @@ pub(crate) fn world() -> World {
             call: Access::Anyone,
             transfer: Transfer::WhenFree,
             on_owner_left: OnOwnerLeft::Release,
-            has_own_shard: false,
             players_can_despawn: false,
         },
         owner: PlayerId::SERVER,

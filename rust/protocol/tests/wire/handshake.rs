@@ -14,7 +14,7 @@ use synced_protocol::{
 
 use crate::golden::{assert_frame, assert_no_tag, dump, hex};
 
-const PREFACE: &str = "53 59 4e 44  04 00 # SYND, version 4\n";
+const PREFACE: &str = "53 59 4e 44  05 00 # SYND, version 5\n";
 const HELLO: &str = "
     00              # Hello
     03 637570       # game name

@@ -2,13 +2,12 @@
 
 use synced_protocol::{
     hlc::HlcTimestamp,
-    id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId},
+    id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
     message::{
         Change, ClientMessage, Commit, FinalValue, JoinKeyHash, LiveEntry, LivePose, LogEntry,
         NetworkHash, NodeEntry, PlayerEntry, ServerMessage, SnapshotPart,
     },
     mutation::{Guard, Lane, Mutation, PropertySpec, Transaction},
-    shard::ShardChange,
     short_text::Role,
     simulation::Simulator,
     time::Micros,
@@ -204,11 +203,7 @@ fn each_change_of_a_commit() {
         number: 3,
     };
     assert_frame(&commit(used), "03 05 06  04  07 03");
-    let opened = ShardChange::Open {
-        server: ServerId(3),
-    };
-    assert_frame(&commit(Change::Shard(opened)), "03 05 06  05  01 03");
-    assert_no_tag::<ServerMessage>("03 05 06 06");
+    assert_no_tag::<ServerMessage>("03 05 06 05");
 }
 
 #[test]

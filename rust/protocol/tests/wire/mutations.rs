@@ -35,7 +35,6 @@ pub(crate) fn cup() -> Spawn {
             call: Access::Anyone,
             transfer: Transfer::Always,
             on_owner_left: OnOwnerLeft::Release,
-            has_own_shard: false,
             players_can_despawn: false,
         },
         owner: PlayerId(1),
@@ -164,10 +163,9 @@ fn each_choice_of_a_policy() {
             call: accesses[2 - index],
             transfer: transfers[index],
             on_owner_left: partings[index % 2],
-            has_own_shard: index == 2,
             players_can_despawn: false,
         };
-        let bytes = format!("0{index} 0{} 0{index} 0{index}", 2 - index);
+        let bytes = format!("0{index} 0{} 0{index} 0{}", 2 - index, index % 2);
         let spawn = Spawn { policy, ..cup() };
         let golden = ["00", &cup_with("policy", &bytes)].concat();
         assert_mutation(Mutation::Spawn(spawn), &golden);
@@ -178,14 +176,13 @@ fn each_choice_of_a_policy() {
         call: Access::Role(role),
         transfer: Transfer::Role(role),
         on_owner_left: OnOwnerLeft::Release,
-        has_own_shard: false,
         players_can_despawn: true,
     };
     let spawn = Spawn { policy, ..cup() };
     let bytes = "03 03 766970  03 03 766970  03 03 766970  04";
     let golden = ["00", &cup_with("policy", bytes)].concat();
     assert_mutation(Mutation::Spawn(spawn), &golden);
-    for bytes in ["04", "00 04", "00 00 04", "00 00 00 08"] {
+    for bytes in ["04", "00 04", "00 00 04", "00 00 00 02", "00 00 00 08"] {
         assert_no_tag::<ClientMessage>(&cup_until("policy", bytes));
     }
 }

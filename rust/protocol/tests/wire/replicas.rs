@@ -6,14 +6,12 @@ use synced_protocol::{
     control::Message,
     error::DecodeError,
     hlc::HlcTimestamp,
-    id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId},
+    id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
     message::{
         AccountHash, Admission, Change, JoinKeyHash, LiveEntry, LivePose, LogEntry, NetworkHash,
         SnapshotPart,
     },
-    mutation::Transaction,
     replica::{self, LiveSnapshot, PlayerRecord, ReplicaError, ReplicaPart},
-    shard::{ShardChange, SplitReason, Subtree},
     time::Micros,
     value::Value,
 };
@@ -50,23 +48,6 @@ fn an_entry_of_the_log() {
         },
     };
     assert_replica(&entry, "01 06 02 07 # version, hlc, left: player");
-}
-
-#[test]
-fn transaction_timestamp_only_reads_transaction_entries() {
-    let (hlc, player) = (HlcTimestamp(1 << 60), PlayerId(7));
-    let encoded = |change| replica::encode(&LogEntry { hlc, change }).unwrap().to_vec();
-    let mut transaction = encoded(Change::Transaction {
-        player,
-        seq: ClientSeq(1),
-        transaction: Transaction::default(),
-    });
-    assert_eq!(replica::transaction_timestamp(&transaction), Some(hlc));
-    transaction[0] += 1;
-    let left = encoded(Change::PlayerLeft { player });
-    for other in [transaction, left, Vec::new()] {
-        assert_eq!(replica::transaction_timestamp(&other), None);
-    }
 }
 
 #[test]
@@ -133,32 +114,5 @@ fn a_live_snapshot() {
         "01
          01  02  00  fb e803  02 0101 # live: node, property, stamp, a value of two bytes
          01  03  fb e803  02 abcd     # poses: node, sent at, a batch of two bytes",
-    );
-}
-
-#[test]
-fn the_shard_map_in_the_log_and_in_a_snapshot() {
-    let path = "a/b".to_owned();
-    let subtree = Subtree {
-        path: path.clone(),
-        server: ServerId(2),
-        reason: SplitReason::Pinned,
-    };
-    let entry = |change| LogEntry {
-        hlc: HlcTimestamp(6),
-        change: Change::Shard(change),
-    };
-    assert_replica(
-        &entry(ShardChange::Assign(subtree.clone())),
-        "01 06 05 04  03 612f62 02 03",
-    );
-    assert_replica(
-        &entry(ShardChange::Unassign { path }),
-        "01 06 05 05  03 612f62",
-    );
-    let subtrees = vec![subtree];
-    assert_replica(
-        &ReplicaPart::Subtrees { subtrees },
-        "01 05 01  03 612f62 02 03",
     );
 }

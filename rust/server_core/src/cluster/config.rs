@@ -1,6 +1,5 @@
 //! The configuration of a server in a cluster, in addition to [`ServerConfig`](crate::ServerConfig).
 
-use serde::{Deserialize, Serialize};
 use synced_consensus::RaftConfig;
 use synced_protocol::{
     id::{GroupId, ServerId},
@@ -36,51 +35,8 @@ pub const LEADERLESS_MAX: Micros = Micros::from_millis(100);
 pub const STANDBY_INTERVAL: Micros = Micros::from_millis(100);
 /// The most bytes of one such update to one peer; the rest is sent with the next one.
 pub const STANDBY_BYTES_MAX: usize = 256 * 1024;
-/// How often a server looks after shards.
-pub const SHARD_INTERVAL: Micros = Micros::from_millis(100);
-/// Where a message to the leader and back takes so long, a server writes a log of its own: its players wait for one round trip less.
-pub const LEADER_FAR_MIN: Micros = Micros::from_millis(10);
-/// It stops that once its players have changed nothing for so long.
-pub const SHARD_QUIET_MIN: Micros = Micros::from_secs(10);
-/// How long a shard may be without a leader, or leave a proposal undecided, before a server does without it. Four round trips are added.
-pub const SHARD_SILENCE_MAX: Micros = Micros::from_millis(250);
-/// For how long it does without it then.
-pub const SHARD_RETRY_INTERVAL: Micros = Micros::from_secs(5);
-/// How often the leader decides which subtrees to split, move and merge.
-pub const BALANCE_INTERVAL: Micros = Micros::from_secs(1);
-/// How many of the changes in that time it looks at.
-pub const CHANGE_SAMPLES_MAX: usize = 512;
-/// Above so many changes a second in one log, subtrees of it go to another, unless configured otherwise.
-pub const SPLIT_ABOVE: u32 = 20_000;
-/// The most subtrees that are split off. They fit one part of a snapshot.
-pub const SUBTREES_MAX: usize = 192;
-/// The most of them that are split off since their nodes ask for it. Players spawn such nodes, and must leave room for the operator.
-pub const SCENE_SUBTREES_MAX: usize = 128;
-/// The least time between two reports of a server about its logs.
-pub const REPORT_INTERVAL_MIN: Micros = Micros::from_millis(1);
-/// How many reports there are at most while a message goes to another server and back. Changes wait for the next one together.
-pub const REPORTS_PER_ROUND_TRIP: u64 = 4;
-/// After so long a server asks the others once more how their logs stand, if something waits for its place in the order.
-pub const ASK_AGAIN: Micros = Micros::from_millis(20);
-/// While members change, each open log gets an entry so often, in place of closed timestamps.
-pub const EMPTY_ENTRY_INTERVAL: Micros = Micros::from_millis(10);
-/// How many committed entries may wait for their place in the order before servers take no more.
-pub const UNMERGED_ENTRIES_MAX: usize = 16_384;
 /// How long a leader that shuts down waits for another to take over.
 pub const HANDOVER_MAX: Micros = Micros::from_millis(500);
-
-/// When a server writes a log of its own, its shard.
-#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum OwnLog {
-    /// Never: it is given no subtrees either.
-    #[default]
-    Never,
-    /// For the subtrees that it is given. For what its own players change elsewhere too, if all servers are far from each other.
-    Automatic,
-    /// For both, whenever it can.
-    Always,
-}
 
 /// The name of a region, of at most 16 bytes, followed by zeros.
 pub type RegionName = [u8; 16];
@@ -96,10 +52,6 @@ pub struct ClusterConfig {
     pub max_offset: Micros,
     /// Where this server is: it sends no players to servers elsewhere.
     pub region: RegionName,
-    /// When this server writes a log of its own.
-    pub own_log: OwnLog,
-    /// Above so many changes a second in one log, this server as leader gives subtrees of it to another.
-    pub split_above: u32,
 }
 
 impl ClusterConfig {
@@ -111,8 +63,6 @@ impl ClusterConfig {
             cluster: cluster.into(),
             max_offset: MAX_OFFSET,
             region: RegionName::default(),
-            own_log: OwnLog::default(),
-            split_above: SPLIT_ABOVE,
         }
     }
 

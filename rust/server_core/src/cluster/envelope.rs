@@ -25,10 +25,6 @@ pub(crate) enum EnvelopeKind {
     Reply = 5,
     /// A [`ServerLoad`](super::load::ServerLoad).
     Load = 6,
-    /// A [`LogReport`](synced_protocol::shard::LogReport).
-    LogReport = 7,
-    /// A [`ShardMessage`](synced_protocol::replica::ShardMessage).
-    Shard = 8,
 }
 
 /// A received message.
@@ -77,8 +73,6 @@ impl EnvelopeKind {
             4 => Ok(Self::Request),
             5 => Ok(Self::Reply),
             6 => Ok(Self::Load),
-            7 => Ok(Self::LogReport),
-            8 => Ok(Self::Shard),
             _ => Err(DecodeError::BadTag {
                 what: "peer envelope",
                 tag,
@@ -101,8 +95,6 @@ mod tests {
             EnvelopeKind::Request,
             EnvelopeKind::Reply,
             EnvelopeKind::Load,
-            EnvelopeKind::LogReport,
-            EnvelopeKind::Shard,
         ] {
             let hlc = HlcTimestamp(0x0807_0605_0403_0201);
             let bytes = encode(kind, hlc, b"word");
@@ -120,7 +112,7 @@ mod tests {
             let cut = decode(&whole.slice(..length));
             assert_eq!(cut, Err(DecodeError::Truncated));
         }
-        for (offset, byte) in [(0, 0), (0, 2), (1, 9), (1, 255)] {
+        for (offset, byte) in [(0, 0), (0, 2), (1, 7), (1, 255)] {
             let mut other = whole.to_vec();
             other[offset] = byte;
             let opened = decode(&other.into());

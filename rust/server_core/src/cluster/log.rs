@@ -1,9 +1,7 @@
 //! The replicated log, on Raft.
 //!
 //! A committed entry is stored by a quorum and never lost. One server at a time leads: only it appends to the session's log. The others
-//! ask it to, for their players, unless they have a [shard](super::shards): then all logs are merged into one order, and this is that.
-
-use std::{collections::BTreeMap, mem};
+//! ask it to, for their players.
 
 use bytes::Bytes;
 use synced_consensus::{
@@ -13,22 +11,16 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::{GroupId, LogIndex, ReplicaId, ServerId, Term},
     live::Loss,
-    message::{Change, Commit, Leader, LogEntry, ServerEntry},
-    replica::{self, ReplicaError, ReplicaPart},
-    shard::{ShardChange, shard_of},
-    store::{Members, StoredGroup},
+    message::{Commit, Leader, LogEntry, ServerEntry},
+    replica::{self, ReplicaError},
+    store::{EntryKind, Members, RaftEntry, StoredGroup},
     time::Micros,
 };
 
 use super::{
     clock::ClusterClock,
-    closed_timestamps::OrderProgress,
-    config::{GROUP, MAX_OFFSET, RegionName, SPLIT_ABOVE},
-    merged_log::{MergePosition, Merged, MergedLog, WaitingEntry},
+    config::{GROUP, MAX_OFFSET, RegionName},
     peers::Peers,
-    placement::Placement,
-    routing::Router,
-    shards::ShardUse,
     upstream::Upstream,
 };
 
@@ -39,8 +31,6 @@ pub(crate) enum LogEvent {
     Committed(Commit),
     /// The whole state must be replaced by this snapshot, unless it is older.
     Restored { parts: Vec<Bytes> },
-    /// A shard was created, opened or closed, or its leader or members have changed.
-    ShardsChanged,
     /// This server leads. Everything that was committed before has been returned.
     Leading { term: Term },
     /// This server does not lead, or follows another leader than before. Entries that are appended but not committed may be
@@ -57,13 +47,14 @@ pub(crate) enum LogEvent {
     SnapshotWanted,
 }
 
-/// A log that this server leads.
-#[derive(Debug, Default, Clone, Copy)]
-pub(super) struct LedLog {
-    /// The last entry that it has appended, and its timestamp.
-    pub(super) last: (LogIndex, HlcTimestamp),
-    /// Whether that closes the log.
-    pub(super) is_closing: bool,
+/// Returns the latest timestamp in the stored logs.
+pub(super) fn latest_stamp(groups: &[StoredGroup]) -> HlcTimestamp {
+    let has_stamp = |entry: &&RaftEntry| entry.kind == EntryKind::Normal && !entry.data.is_empty();
+    let last = groups
+        .iter()
+        .filter_map(|group| group.entries.iter().rev().find(has_stamp));
+    let stamps = last.filter_map(|entry| replica::decode::<LogEntry>(&entry.data).ok());
+    stamps.map(|entry| entry.hlc).max().unwrap_or_default()
 }
 
 /// The log of one server, and what that knows of the others.
@@ -82,16 +73,10 @@ pub(crate) struct ReplicatedLog {
     pub(super) peers: Peers,
     pub(super) clock: ClusterClock,
     pub(super) upstream: Upstream,
-    pub(super) merged: MergedLog,
-    pub(super) led: BTreeMap<GroupId, LedLog>,
-    pub(super) order: OrderProgress,
-    pub(super) shards: ShardUse,
-    pub(super) router: Router,
-    pub(crate) placement: Placement,
-    /// The term that this server leads, once everything up to this index of the session's log is in the world.
-    leading: Option<(LogIndex, Term)>,
-    /// The logs that need a snapshot, and the last entry in the one that is being made.
-    snapshots: BTreeMap<GroupId, Option<LogIndex>>,
+    /// The last entry that was returned as committed.
+    applied: LogIndex,
+    /// The last entry in the snapshot that is being made.
+    snapshot_index: LogIndex,
 }
 
 impl ReplicatedLog {
@@ -109,14 +94,8 @@ impl ReplicatedLog {
             peers: Peers::default(),
             clock,
             upstream: Upstream::default(),
-            merged: MergedLog::default(),
-            led: BTreeMap::new(),
-            order: OrderProgress::default(),
-            shards: ShardUse::default(),
-            router: Router::default(),
-            placement: Placement::new(SPLIT_ABOVE),
-            leading: None,
-            snapshots: BTreeMap::new(),
+            applied: LogIndex::ZERO,
+            snapshot_index: LogIndex::ZERO,
             consensus,
         }
     }
@@ -173,33 +152,19 @@ impl ReplicatedLog {
         status.is_some_and(|status| status.role == RaftRole::Leader)
     }
 
-    fn on_raft_event(&mut self, group: GroupId, event: RaftEvent) -> Option<LogEvent> {
-        self.order.reconsider();
+    fn on_raft_event(&mut self, event: RaftEvent) -> Option<LogEvent> {
         match event {
-            RaftEvent::Committed { index, data, .. } => self.committed(group, index, data),
+            RaftEvent::Committed { index, data, .. } => self.committed(index, &data),
             RaftEvent::Restored { parts, .. } => Some(LogEvent::Restored { parts }),
-            RaftEvent::SnapshotWanted => {
-                self.snapshots.entry(group).or_default();
-                Some(LogEvent::SnapshotWanted)
-            }
+            RaftEvent::SnapshotWanted => Some(LogEvent::SnapshotWanted),
             RaftEvent::Leading { term } => {
-                self.led.insert(group, LedLog::default());
-                if group != GROUP {
-                    return Some(LogEvent::ShardsChanged);
-                }
-                self.leading = Some((self.merged.session_end(), term));
-                None
+                (self.term, self.leader) = (term, Some(self.server));
+                Some(LogEvent::Leading { term })
             }
             RaftEvent::Following { term, leader } => {
-                self.led.remove(&group);
-                if group != GROUP {
-                    return Some(LogEvent::ShardsChanged);
-                }
-                self.leading = None;
                 (self.term, self.leader) = (term, leader);
                 Some(LogEvent::Following { term, leader })
             }
-            RaftEvent::MembersChanged(_) if group != GROUP => Some(LogEvent::ShardsChanged),
             RaftEvent::MembersChanged(members) => {
                 self.members = members;
                 Some(LogEvent::MembersChanged)
@@ -207,23 +172,16 @@ impl ReplicatedLog {
         }
     }
 
-    /// Skips an entry that no server can decode. One that only a later version of this program can decode stops this server.
-    fn committed(&mut self, group: GroupId, index: LogIndex, data: Bytes) -> Option<LogEvent> {
-        if self.has_shards()
-            && let Some(hlc) = replica::transaction_timestamp(&data)
-        {
-            self.merged
-                .push(group, index, WaitingEntry::Encoded(hlc, data));
-            return None;
-        }
-        match replica::decode::<LogEntry>(&data) {
+    /// Skips an entry that no server can decode. An entry of a later version stops this server.
+    fn committed(&mut self, log_index: LogIndex, data: &[u8]) -> Option<LogEvent> {
+        match replica::decode::<LogEntry>(data) {
             Ok(entry) => {
-                self.merged.push(group, index, entry);
-                None
+                self.applied = log_index;
+                Some(LogEvent::Committed(Commit { log_index, entry }))
             }
             Err(error @ ReplicaError::OtherVersion(_)) => Some(LogEvent::Unreadable(error)),
             Err(error @ ReplicaError::Broken(_)) => {
-                tracing::error!("the entry at {index} means nothing: {error}");
+                tracing::error!("cannot decode log entry {log_index}: {error}");
                 None
             }
         }
@@ -249,98 +207,31 @@ impl ReplicatedLog {
         voters.into_iter().filter_map(entry).collect()
     }
 
-    /// Appends an entry to the log that this server writes. Returns its place in the order, which is final unless leadership is lost or
-    /// shards are open.
+    /// Appends an entry and returns its index, which is final unless leadership is lost.
     ///
     /// # Errors
-    /// The entry itself, if it cannot be appended now: too much is uncommitted, or leadership is being transferred.
+    /// Returns the entry if too much is uncommitted, or leadership is being transferred.
     pub(crate) fn append(&mut self, entry: LogEntry) -> Result<LogIndex, LogEntry> {
-        let index = self.append_to(self.shards.written(), entry)?;
-        Ok(self.merged.place_of(index))
-    }
-
-    /// Appends an entry to one of the logs that this server leads, and returns its index there.
-    fn append_to(&mut self, group: GroupId, entry: LogEntry) -> Result<LogIndex, LogEntry> {
         let Ok(data) = replica::encode(&entry) else {
             tracing::error!("an entry is too large for the log");
             return Err(entry);
         };
-        match self.consensus.propose(group, data) {
-            Ok(index) => {
-                let led = LedLog {
-                    last: (index, entry.hlc),
-                    is_closing: entry.change == Change::Shard(ShardChange::Close),
-                };
-                self.led.insert(group, led);
-                Ok(index)
+        self.consensus.propose(GROUP, data).map_err(|error| {
+            if error == ProposeError::Size {
+                tracing::error!("the log does not take an entry: {error}");
             }
-            Err(error) => {
-                if error == ProposeError::Size {
-                    tracing::error!("the log does not take an entry: {error}");
-                }
-                Err(entry)
-            }
-        }
+            entry
+        })
     }
 
-    fn found(&mut self, shard: GroupId, voters: Vec<ReplicaId>) {
-        if let Err(error) = self.consensus.create_group(shard, voters) {
-            tracing::error!("a shard cannot be founded: {error}");
-        }
-    }
-
-    /// Appends an entry about the order of the logs. If that fails, it is tried again.
-    pub(super) fn append_order(&mut self, group: GroupId, hlc: HlcTimestamp, change: ShardChange) {
-        let change = Change::Shard(change);
-        let _ = self.append_to(group, LogEntry { hlc, change });
-        self.consensus.send_proposals(group);
-    }
-
-    /// The latest timestamp of any committed entry: new ones must be later.
-    pub(crate) const fn latest_stamp(&self) -> HlcTimestamp {
-        self.merged.latest()
-    }
-
-    /// The timestamp of the last entry that this server, as leader, has appended to the session's log.
-    pub(super) fn last_appended(&self) -> HlcTimestamp {
-        self.led
-            .get(&GROUP)
-            .map(|led| led.last.1)
-            .unwrap_or_default()
-    }
-
-    /// Whether all entries up to this timestamp have been returned as events.
-    pub(super) fn has_merged(&self, hlc: HlcTimestamp) -> bool {
-        hlc <= self.merged.last()
-    }
-
-    /// The next event, each once and in order. Nothing is published before it is returned here as committed.
+    /// The next event, each once and in order.
     pub(crate) fn poll(&mut self, now: Micros) -> Option<LogEvent> {
         loop {
-            match self.merged.next() {
-                Some(Merged::Change(commit)) => return Some(LogEvent::Committed(commit)),
-                Some(Merged::Created(shard, voters)) => {
-                    self.found(shard, voters);
-                    return Some(LogEvent::ShardsChanged);
-                }
-                Some(Merged::Switched) => return Some(LogEvent::ShardsChanged),
-                None => {}
-            }
-            if let Some((until, term)) = self.leading
-                && until <= self.merged.merged(GROUP)
+            let (group, event) = self.next_event(now)?;
+            if group == GROUP
+                && let Some(event) = self.on_raft_event(event)
             {
-                self.leading = None;
-                (self.term, self.leader) = (term, Some(self.server));
-                return Some(LogEvent::Leading { term });
-            }
-            match self.next_event(now) {
-                Some((group, event)) => {
-                    if let Some(event) = self.on_raft_event(group, event) {
-                        return Some(event);
-                    }
-                }
-                None if self.close_logs() => {}
-                None => return None,
+                return Some(event);
             }
         }
     }
@@ -383,7 +274,7 @@ impl ReplicatedLog {
 
     /// Whether this server can serve players though another one leads: it reaches the leader, or did until just now.
     pub(crate) fn serves_as_follower(&self, now: Micros) -> bool {
-        self.upstream.is_near(now) && !self.shards.is_cut_off()
+        self.upstream.is_near(now)
     }
 
     /// A server of the same region that has clearly fewer players than this one, which has so many.
@@ -403,56 +294,20 @@ impl ReplicatedLog {
         losses.max().unwrap_or(Loss::NONE)
     }
 
-    /// Tells the logs that this server leads whether there is nothing to do, so that they may rest.
-    pub(crate) fn rest(&mut self, now: Micros, is_idle: bool) {
-        for group in self.led.keys() {
-            let is_idle = is_idle || !self.merged.is_in_order(*group);
-            self.consensus.set_idle(*group, now, is_idle);
-        }
+    /// Continues after a snapshot that ends at `log_index`.
+    pub(crate) const fn restart_at(&mut self, log_index: LogIndex) {
+        self.applied = log_index;
     }
 
-    /// What a snapshot of the world has to tell of the logs, if there are several.
-    pub(crate) fn shard_parts(&self) -> Vec<ReplicaPart> {
-        self.merged.to_parts()
-    }
-
-    /// Goes on after a snapshot of the world. Returns false if it has nothing new: the logs are restored one after the other.
-    pub(crate) fn restart_at(
-        &mut self,
-        log_index: LogIndex,
-        hlc: HlcTimestamp,
-        position: Option<MergePosition>,
-    ) -> bool {
-        let shards = position.iter().flat_map(|position| &position.shards);
-        for shard in shards.cloned().collect::<Vec<_>>() {
-            self.found(shard_of(shard.server), shard.voters);
-        }
-        self.merged.restart_at(log_index, hlc, position)
-    }
-
-    /// Whether a log needs a snapshot, and none is being made.
-    pub(crate) fn wants_snapshot(&self) -> bool {
-        let mut snapshots = self.snapshots.values();
-        !self.snapshots.is_empty() && snapshots.all(Option::is_none)
-    }
-
-    /// A snapshot of the state after the last event is begun, for all logs that need one.
-    pub(crate) fn begin_snapshot(&mut self) {
-        for (group, index) in &mut self.snapshots {
-            *index = Some(self.merged.merged(*group));
-        }
+    /// Begins a snapshot of the state after the last event.
+    pub(crate) const fn begin_snapshot(&mut self) {
+        self.snapshot_index = self.applied;
     }
 
     /// Stores the snapshot that was begun.
     pub(crate) fn snapshot(&mut self, parts: &[Bytes]) {
-        for (group, index) in mem::take(&mut self.snapshots) {
-            match index {
-                Some(index) => self.consensus.snapshot(group, index, parts.to_vec()),
-                None => {
-                    self.snapshots.insert(group, None);
-                }
-            }
-        }
+        self.consensus
+            .snapshot(GROUP, self.snapshot_index, parts.to_vec());
     }
 
     /// Starts to transfer leadership to another server; returns whether there is one.
@@ -462,11 +317,7 @@ impl ReplicatedLog {
 
     /// When [`Server::tick`](crate::Server) must be called at the latest.
     pub(crate) fn poll_deadline(&self) -> Option<Micros> {
-        let deadlines = [
-            self.consensus.poll_deadline(),
-            self.peers.deadline(),
-            self.order.deadline(),
-        ];
+        let deadlines = [self.consensus.poll_deadline(), self.peers.deadline()];
         deadlines.into_iter().flatten().min()
     }
 }

@@ -8,46 +8,34 @@
 //! - 3, the members of the cluster;
 //! - 4 and 5, requests to the leader on behalf of players, and its replies;
 //! - 6, the number of the sender's players;
-//! - 7, how the sender's logs stand, and whether it wants to know the same of the receiver;
-//! - 8, whether the sender writes its shard, and proposals for the receiver's.
 //!
 //! A datagram that begins with 2 instead is one that a player has sent, in the form in which other players receive it.
 //!
 //! Operators send requests in JSON: `{"do":"status"}`, `{"do":"transfer","to":2}` (without `to`, the server that has most of
-//! the log), `{"do":"drain"}` (sends this server's players to the others), `{"do":"shard","use":"always"}` (or `never`, `automatic`), `{"do":"add","servers":[{"server":6,"peer":"host:port","players":"host:port"}]}`,
-//! `{"do":"remove","servers":[6,7]}`, `{"do":"subtrees"}`, `{"do":"split","path":"Main/Kitchen"}` (or `merge`, or `move` with `to`).
+//! the log), `{"do":"drain"}` (sends this server's players to the others), `{"do":"add","servers":[{"server":6,"peer":"host:port","players":"host:port"}]}`,
+//! `{"do":"remove","servers":[6,7]}`.
 //! The response is `{"ok": ..}` or `{"error": "what to do"}`, with `leader` and
 //! `leader_address` if another server must be asked.
 
-mod balancer;
-mod change_rates;
 mod clock;
-mod closed_timestamps;
 pub mod config;
 mod envelope;
 mod load;
 mod log;
-mod merged_log;
 mod peers;
-mod placement;
 mod probe;
 mod relayed;
 mod requests;
-mod rooms;
 mod routing;
 mod server;
 mod session_time;
-mod shard_map;
-mod shards;
 mod standby;
 mod stats;
 mod time_sync;
 mod upstream;
 mod wall_clock;
 
-pub use closed_timestamps::MergeProgress;
-pub use config::{ClusterConfig, OwnLog};
+pub use config::ClusterConfig;
 pub use envelope::PEER_ENVELOPE_VERSION;
 pub(crate) use log::{LogEvent, ReplicatedLog};
-pub(crate) use merged_log::{MergePosition, Merged, MergedLog};
-pub use stats::{ClusterStats, PeerCounters, PeerStats, ShardStats, SubtreeStats};
+pub use stats::{ClusterStats, PeerCounters, PeerStats};

@@ -7,7 +7,6 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::ServerId,
     peer::{PeerOutput, RequestId},
-    shard::{LogReport, WriterState},
     time::Micros,
 };
 
@@ -34,8 +33,6 @@ pub(super) struct Peers {
 #[derive(Debug, Default)]
 pub(super) struct Peer {
     pub(super) clock: PeerClock,
-    /// Whether any round trip of this connection was short. Longer ones tell of a busy machine then, not of distance.
-    pub(super) is_near: bool,
     pub(super) probe_due: Micros,
     pub(super) probes_sent: u32,
     pub(super) live_catch_up: LiveCatchUp,
@@ -44,14 +41,6 @@ pub(super) struct Peer {
     /// Its players, until `load_until`.
     pub(super) load: ServerLoad,
     pub(super) load_until: Micros,
-    /// What it has last told of the logs, and the timestamp of that.
-    pub(super) log_report: (HlcTimestamp, LogReport),
-    /// What it has last told of its shard.
-    pub(super) writer: WriterState,
-    /// What it was last told of this server's.
-    pub(super) writer_told: WriterState,
-    /// Until when it gets no proposals, since it has left one undecided.
-    pub(super) avoided_until: Micros,
 }
 
 impl Peer {

@@ -4,7 +4,7 @@ use synced_protocol::{error::DecodeError, id::ServerId, time::Micros};
 
 use super::{
     clock::ClockSample,
-    config::{EAGER_PROBE_INTERVAL, EAGER_PROBES_MAX, LEADER_FAR_MIN, PROBE_INTERVAL, PROBES_MIN},
+    config::{EAGER_PROBE_INTERVAL, EAGER_PROBES_MAX, PROBE_INTERVAL, PROBES_MIN},
     envelope::EnvelopeKind,
     time_sync::TimeSync,
 };
@@ -83,7 +83,6 @@ impl Server {
             } if requested_at <= now => {
                 let response = ClockSample::new(requested_at, now, session_time, wall, is_synced);
                 if let Some(peer) = self.log.peers.get_mut(from) {
-                    peer.is_near |= response.delay < LEADER_FAR_MIN;
                     peer.clock.push(response);
                     self.sync_time(now);
                 }

@@ -11,10 +11,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::{
-    config::{GROUP, OwnLog},
-    log::ReplicatedLog,
-};
+use super::{config::GROUP, log::ReplicatedLog};
 use crate::{removal::Who, server::Server};
 
 const NO_LEASE: &str = "the leader cannot be sure that it still leads, since the others answer too late: relieve the machines, or raise election_ticks above the round trip between them";
@@ -32,19 +29,6 @@ enum OperatorRequest {
     },
     /// Sends this server's players to the others, and takes no new ones until it is started again.
     Drain,
-    /// Chooses when this server has a shard.
-    Shard {
-        #[serde(rename = "use")]
-        wish: OwnLog,
-    },
-    /// Returns the subtrees that are split off.
-    Subtrees,
-    /// Gives a subtree to the shard of some server.
-    Split { path: String },
-    /// Gives a subtree to the shard of this server, where it stays.
-    Move { path: String, to: ServerId },
-    /// Undoes both.
-    Merge { path: String },
     /// Returns the players who are connected to this server.
     Players,
     /// Ends the stay of players who are connected to this server.
@@ -123,7 +107,7 @@ impl Server {
         let answer = match serde_json::from_slice(bytes) {
             Ok(request) => self.handle_request(now, request),
             Err(error) => Err(RequestError::new(format!(
-                "ask for status, players, kick, pardon, respawn, despawn, backup, transfer, drain, shard, subtrees, split, move, merge, add or remove: {error}"
+                "ask for status, players, kick, pardon, respawn, despawn, backup, transfer, drain, add or remove: {error}"
             ))),
         };
         let answer = match answer {
@@ -160,9 +144,6 @@ impl Server {
                 self.drain(now);
                 Ok(json!({}))
             }
-            OperatorRequest::Shard { wish } => {
-                self.choose_shard(now, wish).map_err(RequestError::new)
-            }
             OperatorRequest::Players => Ok(self.list_players()),
             OperatorRequest::Kick { who, ban_s, reason } => {
                 let span = Micros::from_secs(ban_s);
@@ -171,10 +152,6 @@ impl Server {
             }
             OperatorRequest::Pardon { who } => self.pardon(&who).map_err(RequestError::new),
             OperatorRequest::Backup { .. }
-            | OperatorRequest::Subtrees
-            | OperatorRequest::Split { .. }
-            | OperatorRequest::Move { .. }
-            | OperatorRequest::Merge { .. }
             | OperatorRequest::Respawn { .. }
             | OperatorRequest::Despawn { .. }
                 if !self.is_leader =>
@@ -182,23 +159,12 @@ impl Server {
                 let leader = self.log.leader;
                 Err(self.log.request_error(&ChangeError::NotLeader { leader }))
             }
-            // These answers are final, while `synced shards` checks what has come about.
             OperatorRequest::Backup { from: 0 }
             | OperatorRequest::Respawn { .. }
             | OperatorRequest::Despawn { .. }
                 if !self.leads(now) =>
             {
                 Err(RequestError::for_now(NO_LEASE))
-            }
-            OperatorRequest::Subtrees => Ok(json!(self.subtree_stats(now))),
-            OperatorRequest::Split { path } => self
-                .split_subtree(now, &path, None)
-                .map_err(RequestError::new),
-            OperatorRequest::Move { path, to } => self
-                .split_subtree(now, &path, Some(to))
-                .map_err(RequestError::new),
-            OperatorRequest::Merge { path } => {
-                self.merge_subtree(now, &path).map_err(RequestError::new)
             }
             OperatorRequest::Respawn { below } => self
                 .respawn(now, below.as_deref())
@@ -220,14 +186,9 @@ impl Server {
                 let servers = others.chain(&new_servers).cloned().collect();
                 self.change_members(servers)
             }
-            OperatorRequest::Remove { .. }
-                if self.log.is_raft_leader()
-                    && (!self.is_leader || self.log.is_founding_shard()) =>
-            {
-                Err(RequestError::for_now(
-                    "not all logs are ready for that: try again in a moment",
-                ))
-            }
+            OperatorRequest::Remove { .. } if self.log.is_raft_leader() && !self.is_leader => Err(
+                RequestError::for_now("the new leader is not ready: try again in a moment"),
+            ),
             OperatorRequest::Remove { servers } => {
                 let members = self.log.members.addresses.iter();
                 let stays = |member: &&MemberAddress| !servers.contains(&member.peer.server.0);

@@ -13,12 +13,9 @@ use synced_protocol::{
 
 use super::{
     clock::ClusterClock,
-    closed_timestamps::latest_stamp,
     config::{ClusterConfig, GROUP},
     envelope::{self, EnvelopeKind, PEER_ENVELOPE_VERSION},
-    log::ReplicatedLog,
-    placement::Placement,
-    shards::ShardUse,
+    log::{ReplicatedLog, latest_stamp},
 };
 use crate::{config::ServerConfig, server::Server, session_clock::SessionClock};
 
@@ -72,8 +69,6 @@ impl Server {
         let clock = ClusterClock::new(cluster.max_offset, wall_offset_us);
         let mut log = ReplicatedLog::new(consensus, cluster.cluster, clock);
         log.region = cluster.region;
-        log.shards = ShardUse::new(cluster.own_log);
-        log.placement = Placement::new(cluster.split_above);
         let mut server = Self::with_log(config, log, secret);
         server.clock = SessionClock::new(cluster.max_offset, wall_offset_us);
         server.clock.adopt(latest);
@@ -86,8 +81,6 @@ impl Server {
         self.log.consensus.advance(now);
         self.send_time_requests(now);
         self.replicate_live_values(now);
-        self.tend_shards(now);
-        self.balance_subtrees(now);
     }
 
     /// This server has become leader or follower, or the members have changed.
@@ -155,15 +148,6 @@ impl Server {
                 Ok(())
             }
             EnvelopeKind::Load => self.on_load(now, from, &envelope.body),
-            EnvelopeKind::LogReport => {
-                let report = replica::decode(&envelope.body)?;
-                self.log.on_report(from, envelope.hlc, report);
-                Ok(())
-            }
-            EnvelopeKind::Shard => {
-                self.on_shard_message(now, from, replica::decode(&envelope.body)?);
-                Ok(())
-            }
             EnvelopeKind::Roster => self.log.consensus.receive_roster(now, &envelope.body),
             EnvelopeKind::Consensus | EnvelopeKind::TimeSync => {
                 self.log.consensus.receive(now, from, envelope.body)
@@ -202,7 +186,6 @@ impl PeerLogic for Server {
                 self.log.consensus.peer_up(now, server);
                 self.send_roster(server);
                 self.announce_leadership(now, Some(server));
-                self.update_shards(now);
             }
             PeerEvent::Down { server } => {
                 self.log.peers.down(server);
@@ -210,7 +193,6 @@ impl PeerLogic for Server {
                 self.log.consensus.peer_down(now, server);
                 self.lose_upstream(now, server);
                 self.lose_server(now, server);
-                self.update_shards(now);
             }
             PeerEvent::Frame { server, bytes }
             | PeerEvent::Bulk { server, bytes }

@@ -2,12 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 use synced_consensus::{GroupStatus, RaftRole, ReplicaStatus};
-use synced_protocol::{
-    id::{ReplicaId, ServerId},
-    shard::SplitReason,
-};
+use synced_protocol::id::{ReplicaId, ServerId};
 
-use super::config::{GROUP, OwnLog};
+use super::config::GROUP;
 use crate::server::Server;
 
 /// The state of one server in its cluster.
@@ -46,7 +43,7 @@ pub struct ClusterStats {
     pub voters: Vec<u16>,
     /// The learners: servers without a vote.
     pub learners: Vec<u16>,
-    /// Whether a membership change is in progress, in any log. Removed servers are needed until it is complete.
+    /// Whether a membership change is in progress. Removed servers are needed until it is complete.
     pub changing: bool,
     /// Elections that it started.
     pub elections_started: u64,
@@ -66,37 +63,8 @@ pub struct ClusterStats {
     pub clock_trouble: Option<String>,
     /// Counters over all peers.
     pub counters: PeerCounters,
-    /// Its own log, beside the session's.
-    pub shard: ShardStats,
     /// The other servers.
     pub peers: Vec<PeerStats>,
-}
-
-/// How a server uses a log of its own.
-#[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct ShardStats {
-    /// Whether it writes that log.
-    pub is_written: bool,
-    /// When it does.
-    pub wish: OwnLog,
-    /// How many proposals it has written since it started, to that log or as leader to the session's.
-    pub written: u64,
-}
-
-/// A subtree that is split off, as the leader sees it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SubtreeStats {
-    /// Its path below the tree's root.
-    pub path: String,
-    /// The server whose shard it belongs to.
-    pub server: ServerId,
-    /// Why it is split off.
-    pub reason: SplitReason,
-    /// Whether its server writes its changes at the moment.
-    pub is_written: bool,
-    /// How many there were lately.
-    pub changes_per_second: u64,
 }
 
 /// Counters over all peers.
@@ -179,7 +147,7 @@ impl Server {
             log_bytes: status.log_bytes as u64,
             voters: servers(&members.voters),
             learners: servers(&members.learners),
-            changing: !members.outgoing.is_empty() || self.log.are_shards_changing(),
+            changing: !members.outgoing.is_empty(),
             elections_started: counters.elections_started,
             elections_won: counters.elections_won,
             leaderships_lost: counters.leaderships_lost,
@@ -189,7 +157,6 @@ impl Server {
             time_is_sure: self.clock.is_synced(),
             clock_trouble: self.clock_trouble(),
             counters: log.peers.counters,
-            shard: log.shard_stats(),
             peers: self.peer_stats(&status),
         })
     }

@@ -21,7 +21,6 @@ const OPEN_TO_ALL: Policy = Policy {
     call: Access::Anyone,
     transfer: Transfer::Always,
     on_owner_left: synced_protocol::mutation::OnOwnerLeft::Release,
-    has_own_shard: false,
     players_can_despawn: true,
 };
 

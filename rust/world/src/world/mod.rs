@@ -242,7 +242,6 @@ impl World {
                 self.set_final_values(*player, values, effects)
             }
             Change::TokenUsed { player, number } => self.use_token(*player, *number),
-            Change::Shard(_) => Ok(ApplyOutcome::Applied),
         }
     }
 

@@ -114,7 +114,6 @@ pub(super) fn spawn(node: NodeId, owner: PlayerId, properties: Vec<PropertySpec>
             call: Access::Anyone,
             transfer: Transfer::Always,
             on_owner_left: OnOwnerLeft::Release,
-            has_own_shard: false,
             players_can_despawn: false,
         },
         owner,

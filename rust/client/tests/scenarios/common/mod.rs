@@ -97,7 +97,6 @@ pub fn cup(node: NodeId, owner: PlayerId) -> Spawn {
             call: Access::Anyone,
             transfer: Transfer::WhenFree,
             on_owner_left: OnOwnerLeft::Release,
-            has_own_shard: false,
             players_can_despawn: true,
         },
         owner,

@@ -299,7 +299,6 @@ impl SyncedNode {
             } else {
                 OnOwnerLeft::Release
             },
-            has_own_shard: false,
             players_can_despawn: self.players_can_despawn,
         }
     }

@@ -58,7 +58,6 @@ pub fn instance(player: PlayerId, counter: u32) -> Spawn {
             call: Access::Anyone,
             transfer: Transfer::WhenFree,
             on_owner_left: OnOwnerLeft::Release,
-            has_own_shard: false,
             players_can_despawn: false,
         },
         owner: player,

@@ -134,7 +134,6 @@ fn policy(random: &mut Random) -> Policy {
         } else {
             OnOwnerLeft::Despawn
         },
-        has_own_shard: false,
         players_can_despawn: false,
     }
 }

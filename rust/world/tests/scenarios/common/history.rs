@@ -65,10 +65,7 @@ fn fit(change: &mut Change, index: u32, known: &mut Vec<NodeId>) {
                 pick(&mut value.node, known);
             }
         }
-        Change::PlayerJoined { .. }
-        | Change::PlayerLeft { .. }
-        | Change::TokenUsed { .. }
-        | Change::Shard(_) => {}
+        Change::PlayerJoined { .. } | Change::PlayerLeft { .. } | Change::TokenUsed { .. } => {}
     }
 }
 
@@ -276,13 +273,12 @@ fn policy() -> impl Strategy<Value = Policy> {
         Just(Transfer::ByOwner)
     ];
     let left = prop_oneof![Just(OnOwnerLeft::Release), Just(OnOwnerLeft::Despawn)];
-    (access(), access(), transfer, left, any::<[bool; 2]>()).prop_map(
-        |(write, call, transfer, on_owner_left, [has_own_shard, players_can_despawn])| Policy {
+    (access(), access(), transfer, left, any::<bool>()).prop_map(
+        |(write, call, transfer, on_owner_left, players_can_despawn)| Policy {
             write,
             call,
             transfer,
             on_owner_left,
-            has_own_shard,
             players_can_despawn,
         },
     )

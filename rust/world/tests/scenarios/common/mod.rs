@@ -31,7 +31,6 @@ pub const OPEN: Policy = Policy {
     call: Access::Anyone,
     transfer: Transfer::Always,
     on_owner_left: OnOwnerLeft::Release,
-    has_own_shard: false,
     players_can_despawn: true,
 };
 pub const OWNED: Policy = Policy {
@@ -39,7 +38,6 @@ pub const OWNED: Policy = Policy {
     call: Access::Owner,
     transfer: Transfer::WhenFree,
     on_owner_left: OnOwnerLeft::Release,
-    has_own_shard: false,
     players_can_despawn: true,
 };
 
