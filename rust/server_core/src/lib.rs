@@ -19,55 +19,92 @@
 //! player's last sequence number, so that a proposal is applied once. What is not in the log is either derived (sessions, tokens) or
 //! replicated separately ([`cluster`]).
 
+#[path = "gateway/admission.rs"]
 mod admission;
+#[path = "room/log/mod.rs"]
 mod append_queue;
+#[path = "admin/backup.rs"]
 mod backup;
+#[path = "room/log/change_queue.rs"]
 mod change_queue;
 pub mod cluster;
 pub mod config;
+#[path = "gateway/backlog.rs"]
 mod connection;
+#[path = "room/live/final_values.rs"]
 mod final_values;
+#[path = "gateway/mod.rs"]
 mod frames;
+#[path = "room/players/mod.rs"]
 mod handshake;
+#[path = "room/log/in_flight.rs"]
 mod in_flight;
+#[path = "room/live/validation.rs"]
 mod input_validation;
+#[path = "gateway/subscriptions.rs"]
 mod interest;
+#[path = "room/replication/join_snapshot.rs"]
 mod join_snapshot;
+#[path = "room/leader/mod.rs"]
 mod leader_requests;
+#[path = "room/live/mod.rs"]
 mod live;
+#[path = "room/live/catch_up.rs"]
 mod live_catch_up;
+#[path = "room/live/values.rs"]
 mod live_values;
 mod log_events;
+#[path = "room/log/snapshot.rs"]
 mod log_snapshot;
 mod log_throttle;
+#[path = "room/rules/mod_fuel.rs"]
 mod mod_fuel;
+#[path = "room/rules/mod_rules.rs"]
 mod mod_rules;
+#[path = "gateway/network_limits.rs"]
 mod network_limits;
 mod node_path;
 mod outbox;
+#[path = "gateway/pacing.rs"]
 mod pacing;
+#[path = "gateway/packet_loss.rs"]
 mod packet_loss;
+#[path = "room/mod.rs"]
 mod publish;
 mod rate_limit;
 mod refusal_log;
+#[path = "room/leader/registry.rs"]
 mod registry;
+#[path = "room/live/relay.rs"]
 mod relay;
+#[path = "gateway/relay_batch.rs"]
 mod relay_batch;
+#[path = "admin/players.rs"]
 mod removal;
+#[path = "admin/repair.rs"]
 mod repair;
+#[path = "room/log/restore.rs"]
 mod restore;
+#[path = "room/replication/publisher.rs"]
 mod resume_buffer;
+#[path = "room/rules/mod.rs"]
 mod rules;
+#[path = "room/rules/scene_rules/mod.rs"]
 pub mod scene_rules;
+#[path = "room/players/recent_redirects.rs"]
 mod sent_elsewhere;
 mod server;
 mod session_clock;
+#[path = "room/players/sessions.rs"]
 mod sessions;
 mod stats;
 mod stop;
 mod timers;
+#[path = "room/players/resume_tokens.rs"]
 mod tokens;
+#[path = "room/live/trackers.rs"]
 mod trackers;
+#[path = "room/proposals.rs"]
 mod undecided;
 mod wait_for_log;
 mod watch;

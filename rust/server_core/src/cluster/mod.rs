@@ -17,6 +17,7 @@
 //! The response is `{"ok": ..}` or `{"error": "what to do"}`, with `leader` and
 //! `leader_address` if another server must be asked.
 
+#[path = "clock/samples.rs"]
 mod clock;
 pub mod config;
 mod envelope;
@@ -25,14 +26,20 @@ mod log;
 mod peers;
 mod probe;
 mod relayed;
+#[path = "../admin/mod.rs"]
 mod requests;
 mod routing;
 mod server;
+#[path = "clock/mod.rs"]
 mod session_time;
+#[path = "../room/live/replication.rs"]
 mod standby;
 mod stats;
+#[path = "clock/time_sync.rs"]
 mod time_sync;
+#[path = "../room/leader_link.rs"]
 mod upstream;
+#[path = "clock/wall_clock.rs"]
 mod wall_clock;
 
 pub use config::ClusterConfig;
