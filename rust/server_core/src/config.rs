@@ -58,8 +58,6 @@ pub const MOVE_SLACK_M: f32 = 0.1;
 pub const MOVE_JUDGED_MAX: Micros = Micros::from_secs(1);
 /// The most bytes of input batches that are stored for players who join later.
 pub const POSES_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// The shortest time between two log messages about the same player or kind of trouble.
-pub const LOG_THROTTLE_INTERVAL: Micros = Micros::from_secs(60);
 /// The time window over which lost datagrams are counted.
 pub const LOSS_WINDOW: Micros = Micros::from_secs(4);
 /// A datagram that is missing counts as lost only after this time; before, it may just be reordered.
@@ -76,12 +74,12 @@ pub const LEADER_QUERIES: RateLimit = RateLimit::new(20, 200);
 pub const RESUMES: RateLimit = RateLimit::new(2, 10);
 /// After this time a signed token is checked again that could not be decided, since keys were being read.
 pub const TOKEN_RETRY: Micros = Micros::from_millis(50);
-/// How many refusals are logged within [`LOG_THROTTLE_INTERVAL`], no two of them alike.
+/// The maximum number of distinct refusals that are logged per minute.
 pub const REFUSALS_LOGGED_MAX: usize = 32;
 /// How long a server remembers that it has sent a client to another one.
-pub const SENT_ELSEWHERE_TIME: Micros = Micros::from_secs(10);
+pub const RECENT_REDIRECTS_TIME: Micros = Micros::from_secs(10);
 /// How many such clients it remembers.
-pub const SENT_ELSEWHERE_MAX: usize = 256;
+pub const RECENT_REDIRECTS_MAX: usize = 256;
 /// How long a client that has seen more of the log than this server waits for it to catch up.
 pub const CATCH_UP_MAX: Micros = Micros::from_millis(50);
 /// After this long such a client may retry.
@@ -119,7 +117,7 @@ pub const LOG_SNAPSHOT_PART_BYTES: usize = 16 * 1024;
 /// The longest time between two of them.
 pub const LOG_SNAPSHOT_PART_INTERVAL: Micros = Micros::from_millis(1);
 /// The target size of log entries with final live values, in bytes.
-pub const RESTED_ENTRY_BYTES: usize = 32 * 1024;
+pub const FINAL_VALUES_ENTRY_BYTES: usize = 32 * 1024;
 /// The bytes of a proposal's frame in addition to its transaction: tag and sequence number.
 pub const PROPOSAL_OVERHEAD_BYTES: usize = 10;
 /// From this many players on, relayed datagrams are sent in batches.
@@ -131,8 +129,8 @@ pub const RELAY_BATCH_TIME_PER_PLAYER: Micros = Micros(40);
 pub const RELAY_BATCH_BYTES_MAX: usize = 8 * 1024;
 
 const _: () = assert!(SNAPSHOT_PART_BYTES <= MAX_FRAME_BYTES);
-const _: () = assert!(RESTED_ENTRY_BYTES <= MAX_FRAME_BYTES);
-const _: () = assert!(MAX_LIVE_VALUE_BYTES + 128 <= RESTED_ENTRY_BYTES);
+const _: () = assert!(FINAL_VALUES_ENTRY_BYTES <= MAX_FRAME_BYTES);
+const _: () = assert!(MAX_LIVE_VALUE_BYTES + 128 <= FINAL_VALUES_ENTRY_BYTES);
 const _: () =
     assert!((FLOOD_FACTOR * Limits::DEFAULT.proposals.burst) as u64 <= SKIPPED_REJECTIONS_MAX);
 const _: () = assert!(LIVE_CATCH_UP_FRAME_BYTES <= MAX_FRAME_BYTES);

@@ -1,12 +1,9 @@
 //! A server's counters and measurements.
 
 use serde::{Deserialize, Serialize};
-use synced_protocol::{
-    latency::{LatencyHistogram, LatencySummary},
-    link::CloseCode,
-};
+use synced_protocol::latency::LatencySummary;
 
-use crate::{cluster::ClusterStats, input_validation::InputViolation};
+use crate::cluster::stats::ClusterStats;
 
 /// A server's counters and measurements since its start.
 #[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -144,46 +141,4 @@ counters! {
     handshake_timeout,
     /// The player reconnected.
     superseded,
-}
-
-/// The counters and histograms of one server.
-#[derive(Debug, Default)]
-pub(crate) struct ServerMetrics {
-    pub(crate) propagation: LatencyHistogram,
-    pub(crate) replication: LatencyHistogram,
-    pub(crate) counters: ServerCounters,
-    pub(crate) refused: BlockRejections,
-    pub(crate) cut_offs: Disconnects,
-}
-
-impl ServerMetrics {
-    /// Counts a rejected block: for the bound that it violates, or because its sender may not send it.
-    pub(crate) const fn count_rejected_block(&mut self, violation: Option<InputViolation>) {
-        let count = match violation {
-            None => &mut self.refused.authority,
-            Some(InputViolation::Speed) => &mut self.refused.speed,
-            Some(InputViolation::AngularSpeed) => &mut self.refused.angular_speed,
-            Some(InputViolation::Area) => &mut self.refused.area,
-            Some(InputViolation::Age) => &mut self.refused.age,
-            Some(InputViolation::Samples) => &mut self.refused.samples,
-        };
-        *count += 1;
-        self.counters.blocks_refused += 1;
-    }
-
-    pub(crate) const fn count_disconnect(&mut self, code: CloseCode) {
-        let count = match code {
-            CloseCode::Refused => &mut self.cut_offs.refused,
-            CloseCode::Malformed => &mut self.cut_offs.malformed,
-            CloseCode::Flooding => &mut self.cut_offs.flooding,
-            CloseCode::TooSlow => &mut self.cut_offs.too_slow,
-            CloseCode::HandshakeTimeout => &mut self.cut_offs.handshake_timeout,
-            CloseCode::Superseded => &mut self.cut_offs.superseded,
-            CloseCode::Done
-            | CloseCode::ServerStopping
-            | CloseCode::HostLeft
-            | CloseCode::Other(_) => return,
-        };
-        *count += 1;
-    }
 }

@@ -1,49 +1,43 @@
-//! Hands the world to the operator, some parts at a time, while everybody plays on.
+//! Sends the operator a backup of the world, a few parts per request, while the game continues.
 
 use serde_json::{Value, json};
-use synced_protocol::{hexadecimal, id::LogIndex, replica, time::Micros};
+use synced_protocol::{hexadecimal, id::LogIndex, replica};
+use synced_world::World;
 
-use crate::{log_snapshot::ReplicaParts, server::Server};
+use crate::room::{io::RoomIo, log::snapshot::ReplicaParts};
 
-/// How many parts an answer has: they are encoded at once.
-const PARTS_PER_ANSWER: usize = 8;
+/// The number of parts that are encoded at once.
+const PARTS_PER_RESPONSE: usize = 8;
 
-/// A backup that the operator has begun.
+/// The backup in progress, if any.
+#[derive(Debug, Default)]
+pub(super) struct Backups(Option<Backup>);
+
 #[derive(Debug)]
-pub(crate) struct Backup {
+struct Backup {
     parts: ReplicaParts,
     log_index: LogIndex,
-    /// How many parts were handed over.
-    given: usize,
+    parts_sent: usize,
 }
 
-impl Server {
-    /// The parts of a backup from this one on. With part 0 a new backup begins, which has all that is confirmed by now.
-    ///
-    /// # Errors
-    /// When that part is not the next one.
-    pub(crate) fn back_up(&mut self, now: Micros, from: usize) -> Result<Value, String> {
+impl Backups {
+    /// Returns the parts from number `from` on. Part 0 starts a new backup of the present world.
+    pub(super) fn next_parts(&mut self, from: usize, world: &World, io: &mut RoomIo<'_>) -> Result<Value, String> {
         if from == 0 {
-            self.backup = Some(Backup {
-                parts: ReplicaParts::new(self.world.clone(), self.stamp(now)),
-                log_index: self.world.log_index(),
-                given: 0,
-            });
+            let parts = ReplicaParts::new(world.clone(), io.cluster.stamp(io.now));
+            self.0 = Some(Backup { parts, log_index: world.log_index(), parts_sent: 0 });
         }
-        let backup = self.backup.as_mut().filter(|backup| backup.given == from);
-        let backup = backup
-            .ok_or("the leader has changed, or another backup was begun meanwhile: begin again")?;
-        let parts = backup.parts.by_ref().take(PARTS_PER_ANSWER);
-        let parts: Result<Vec<_>, _> = parts
-            .map(|part| replica::encode(&part).map(|part| hexadecimal::encode(&part)))
-            .collect();
-        let parts = parts.map_err(|error| error.to_string())?;
-        backup.given += parts.len();
-        let (log_index, is_whole) = (backup.log_index, parts.len() < PARTS_PER_ANSWER);
-        if is_whole {
-            self.backup = None;
+        let backup = self.0.as_mut().filter(|backup| backup.parts_sent == from);
+        let backup = backup.ok_or("the leader has changed, or another backup was started: start the backup again")?;
+        let parts = backup.parts.by_ref().take(PARTS_PER_RESPONSE);
+        let parts = parts.map(|part| replica::encode(&part).map(|part| hexadecimal::encode(&part)));
+        let parts = parts.collect::<Result<Vec<_>, _>>().map_err(|error| error.to_string())?;
+        backup.parts_sent += parts.len();
+        let (log_index, is_complete) = (backup.log_index, parts.len() < PARTS_PER_RESPONSE);
+        if is_complete {
+            self.0 = None;
         }
-        let game = &self.config.game.name;
-        Ok(json!({"parts": parts, "whole": is_whole, "log_index": log_index, "game": game}))
+        let game = &io.config.game.name;
+        Ok(json!({"parts": parts, "whole": is_complete, "log_index": log_index, "game": game}))
     }
 }

@@ -1,128 +1,80 @@
-//! The operator repairs what players have ruined: what was despawned of the scenes may come back, and what a player has spawned is removed.
+//! Repairs a vandalized world: restores despawned scene nodes, and removes a player's spawns.
+//! Errors are messages for the operator.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 use synced_protocol::{
-    id::{ClientSeq, NodeId, PlayerId},
-    message::{Change, NetworkHash},
+    id::{NodeId, PlayerId},
+    message::NetworkHash,
     mutation::{Mutation, Origin},
-    time::Micros,
 };
-use synced_world::Player;
+use synced_world::Node;
 
-use crate::{node_path, removal::Who, server::Server};
+use super::{players, request::Target};
+use crate::room::{Room, io::RoomIo};
 
-/// So many nodes are ended by one log entry, which stays below the limit of its size.
+/// The number of nodes per log entry, which keeps an entry below its size limit.
 const NODES_PER_ENTRY: usize = 2_048;
-/// So many players are remembered after they have left.
-const FORMER_PLAYERS_MAX: usize = 2_048;
 
-/// The players who joined last, whether they are still there or not.
-#[derive(Debug, Default)]
-pub(crate) struct RecentPlayers(VecDeque<(PlayerId, Player)>);
-
-impl RecentPlayers {
-    pub(crate) fn joined(&mut self, id: PlayerId, player: &Player) {
-        if self.0.len() == FORMER_PLAYERS_MAX {
-            self.0.pop_front();
-        }
-        self.0.push_back((id, player.clone()));
+/// Removes the tombstones of scene nodes: all, or those at and below a path.
+pub(super) fn respawn(below: Option<&str>, room: &mut Room, io: &mut RoomIo<'_>) -> Result<Value, String> {
+    let despawned = match below {
+        None => room.world().despawned().collect(),
+        Some(path) => despawned_below(path, room),
+    };
+    if !despawned.is_empty() {
+        return Ok(end_nodes(&despawned, room, io));
     }
+    let Some(path) = below else {
+        return Err("no scene node is despawned".to_owned());
+    };
+    let total = format!("{} scene nodes are despawned in total", room.world().count_despawned());
+    Err(if room.scene_rules().is_some() {
+        format!("no despawned node is at or below {path:?}; {total}")
+    } else {
+        format!("no despawned node is at {path:?}; {total}. The server needs --scene-rules to find the nodes below a path")
+    })
 }
 
-impl Server {
-    /// Lets despawned nodes of the scenes come back: all of them, or those at and below a path. Returns how many.
-    ///
-    /// # Errors
-    /// When none is away.
-    pub(crate) fn respawn(&mut self, now: Micros, below: Option<&str>) -> Result<Value, String> {
-        let despawned = match below {
-            None => self.world.despawned().collect(),
-            Some(path) => self.despawned_below(path),
-        };
-        if despawned.is_empty() {
-            let away = self.world.count_despawned();
-            let all = format!("{away} nodes of the scenes are away");
-            return Err(match below {
-                None => "nothing of the scenes is away".to_owned(),
-                Some(path) if self.rules.scenes.is_some() => {
-                    format!("nothing that was despawned is known at or below {path:?}; {all}")
-                }
-                Some(path) => format!(
-                    "no despawned node is at {path:?}; {all}. Without --scene-rules this server does not know what is below a path"
-                ),
-            });
-        }
-        Ok(self.end_nodes(now, &despawned))
+/// Despawns the nodes that certain players have spawned. The players may have left.
+pub(super) fn despawn(target: &Target, room: &mut Room, io: &mut RoomIo<'_>) -> Result<Value, String> {
+    let players: BTreeSet<_> = match target {
+        Target::Player(number) => [PlayerId(*number)].into(),
+        _ => players::find(target, room.recent_players(), io.gateway)?.into_iter().map(|(id, _)| id).collect(),
+    };
+    let mut by_network = BTreeSet::new();
+    if let Target::Address(address) = target
+        && let network = io.gateway.network_hash(*address)
+        && network != NetworkHash::UNKNOWN
+    {
+        let creators = room.world().creators(NodeId::ROOT, usize::MAX).into_iter();
+        by_network.extend(creators.filter(|(_, creator)| *creator == network).map(|(node, _)| node));
     }
+    let spawned = room.world().nodes().filter(|node| {
+        let by_player = node.id().spawner().is_some_and(|player| players.contains(&player));
+        matches!(node.origin(), Origin::Scene { .. }) && (by_player || by_network.contains(&node.id()))
+    });
+    let spawned: Vec<_> = spawned.map(Node::id).collect();
+    if spawned.is_empty() {
+        return Err(format!("the world has no node that {target} has spawned"));
+    }
+    Ok(end_nodes(&spawned, room, io))
+}
 
-    /// Removes what players have spawned, who may have left. Returns how many nodes.
-    ///
-    /// # Errors
-    /// When there is nothing, or what the operator has to do instead.
-    pub(crate) fn despawn_of(&mut self, now: Micros, who: &Who) -> Result<Value, String> {
-        let players: BTreeSet<PlayerId> = match who {
-            Who::Player(number) => [PlayerId(*number)].into(),
-            _ => self.find(who, self.recent_players())?.into_iter().collect(),
-        };
-        let network = match who {
-            Who::Address(address) => self.sessions.network_hash(*address),
-            _ => NetworkHash::UNKNOWN,
-        };
-        let by_network: BTreeSet<NodeId> = if network == NetworkHash::UNKNOWN {
-            BTreeSet::new()
-        } else {
-            let all = self.world.creators(NodeId::ROOT, usize::MAX).into_iter();
-            let own = all.filter(|(_, creator)| *creator == network);
-            own.map(|(node, _)| node).collect()
-        };
-        let spawned = self.world.nodes().filter(|node| {
-            let id = node.id();
-            let by_player = id.spawner().is_some_and(|player| players.contains(&player));
-            matches!(node.origin(), Origin::Scene { .. }) && (by_player || by_network.contains(&id))
-        });
-        let spawned: Vec<_> = spawned.map(synced_world::Node::id).collect();
-        if spawned.is_empty() {
-            return Err(format!("nothing is there that {who} has spawned"));
-        }
-        Ok(self.end_nodes(now, &spawned))
-    }
+fn despawned_below(path: &str, room: &Room) -> Vec<NodeId> {
+    let path = path.strip_prefix("/root/").unwrap_or(path).trim_matches('/');
+    // Without scene rules the server knows only ids, which it can derive from an exact path.
+    let exact = [path.to_owned(), format!("{path}/SyncedNode")];
+    let exact = exact.map(|path| NodeId::derived(NodeId::ROOT, &path));
+    let declared = room.scene_rules().into_iter().flat_map(|scenes| scenes.nodes_below(path));
+    let nodes: BTreeSet<_> = exact.into_iter().chain(declared).collect();
+    nodes.into_iter().filter(|node| room.world().is_despawned(*node)).collect()
+}
 
-    /// Those who are there, and those who joined last and have left since.
-    fn recent_players(&self) -> impl Iterator<Item = (PlayerId, &Player)> {
-        let former = self
-            .recent_players
-            .0
-            .iter()
-            .map(|(id, player)| (*id, player));
-        let former = former.filter(|(id, _)| self.world.player(*id).is_none());
-        self.world.players().chain(former)
-    }
-
-    fn despawned_below(&self, path: &str) -> Vec<NodeId> {
-        let path = node_path::below_root(path);
-        // A server without the scenes' rules only knows the ids.
-        let exact = [path.to_owned(), format!("{path}/SyncedNode")];
-        let exact = exact.map(|path| NodeId::derived(NodeId::ROOT, &path));
-        let scenes = self.rules.scenes.iter();
-        let declared = scenes.flat_map(|scenes| scenes.nodes_below(path));
-        let nodes: BTreeSet<_> = exact.into_iter().chain(declared).collect();
-        let away = nodes.into_iter();
-        away.filter(|node| self.world.is_despawned(*node)).collect()
-    }
-
-    fn end_nodes(&mut self, now: Micros, nodes: &[NodeId]) -> Value {
-        tracing::info!(nodes = nodes.len(), "the operator repairs the world");
-        for nodes in nodes.chunks(NODES_PER_ENTRY) {
-            let nodes = nodes.to_vec();
-            let change = Change::Transaction {
-                player: PlayerId::SERVER,
-                seq: ClientSeq::default(),
-                transaction: Mutation::EndScene { nodes }.into(),
-            };
-            self.append(now, change);
-        }
-        json!({ "nodes": nodes.len() })
-    }
+fn end_nodes(nodes: &[NodeId], room: &mut Room, io: &mut RoomIo<'_>) -> Value {
+    tracing::info!(nodes = nodes.len(), "the operator repairs the world");
+    let chunks = nodes.chunks(NODES_PER_ENTRY).map(<[_]>::to_vec);
+    room.append_as_server(chunks.map(|nodes| Mutation::EndScene { nodes }.into()), io);
+    json!({ "nodes": nodes.len() })
 }

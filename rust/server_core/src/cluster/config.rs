@@ -32,9 +32,9 @@ pub const PLAYERS_MORE_MAX: usize = 4;
 /// How long a server serves its players without a leader: longer than an election takes.
 pub const LEADERLESS_MAX: Micros = Micros::from_millis(100);
 /// The time between two updates of live values to the other servers.
-pub const STANDBY_INTERVAL: Micros = Micros::from_millis(100);
+pub const LIVE_REPLICATION_INTERVAL: Micros = Micros::from_millis(100);
 /// The most bytes of one such update to one peer; the rest is sent with the next one.
-pub const STANDBY_BYTES_MAX: usize = 256 * 1024;
+pub const LIVE_REPLICATION_BYTES_MAX: usize = 256 * 1024;
 /// How long a leader that shuts down waits for another to take over.
 pub const HANDOVER_MAX: Micros = Micros::from_millis(500);
 

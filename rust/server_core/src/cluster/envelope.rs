@@ -14,8 +14,8 @@ pub(crate) enum EnvelopeKind {
     /// A Raft message.
     Consensus = 0,
     /// Live values of the sender's players.
-    Standby = 1,
-    /// A [`TimeSync`](super::time_sync::TimeSync) message.
+    LiveValues = 1,
+    /// A [`TimeSync`](super::clock::time_sync::TimeSync) message.
     TimeSync = 2,
     /// The members of the cluster.
     Roster = 3,
@@ -67,7 +67,7 @@ impl EnvelopeKind {
     const fn from_tag(tag: u8) -> Result<Self, DecodeError> {
         match tag {
             0 => Ok(Self::Consensus),
-            1 => Ok(Self::Standby),
+            1 => Ok(Self::LiveValues),
             2 => Ok(Self::TimeSync),
             3 => Ok(Self::Roster),
             4 => Ok(Self::Request),
@@ -89,7 +89,7 @@ mod tests {
     fn the_header_is_version_kind_and_timestamp() {
         for kind in [
             EnvelopeKind::Consensus,
-            EnvelopeKind::Standby,
+            EnvelopeKind::LiveValues,
             EnvelopeKind::TimeSync,
             EnvelopeKind::Roster,
             EnvelopeKind::Request,

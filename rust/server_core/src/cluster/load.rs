@@ -1,14 +1,8 @@
 //! How many players a server has, and how well they receive: `[players u32 LE][loss u16 LE][takes more u8][region 16]`.
 
-use synced_protocol::{
-    bytes_io::Reader, error::DecodeError, id::ServerId, live::Loss, time::Micros,
-};
+use synced_protocol::{bytes_io::Reader, error::DecodeError, live::Loss};
 
-use super::{
-    config::{LOAD_AGE_MAX, RegionName},
-    envelope::EnvelopeKind,
-};
-use crate::server::Server;
+use super::config::RegionName;
 
 /// What a server tells the others about its players.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
@@ -17,7 +11,7 @@ pub(crate) struct ServerLoad {
     /// The highest loss that any of them reported lately.
     pub(super) loss: Loss,
     /// Whether it takes newcomers.
-    pub(super) takes_more: bool,
+    pub(super) accepts_players: bool,
     pub(super) region: RegionName,
 }
 
@@ -26,7 +20,7 @@ impl ServerLoad {
         let mut bytes = Vec::with_capacity(4 + 2 + 1 + size_of::<RegionName>());
         bytes.extend(self.players.to_le_bytes());
         bytes.extend(self.loss.0.to_le_bytes());
-        bytes.push(self.takes_more.into());
+        bytes.push(self.accepts_players.into());
         bytes.extend(self.region);
         bytes
     }
@@ -36,42 +30,11 @@ impl ServerLoad {
         let load = Self {
             players: reader.u32()?,
             loss: Loss(u16::from_le_bytes(reader.array()?)),
-            takes_more: reader.u8()? != 0,
+            accepts_players: reader.u8()? != 0,
             region: reader.array()?,
         };
         reader.finish()?;
         Ok(load)
-    }
-}
-
-impl Server {
-    /// Tells a peer about this server's players, while there are any in the session.
-    pub(super) fn send_load(&mut self, now: Micros, to: ServerId) {
-        let load = ServerLoad {
-            players: u32::try_from(self.served()).unwrap_or(u32::MAX),
-            loss: self.highest_loss(now, None),
-            takes_more: self.serves(now),
-            region: self.log.region,
-        };
-        if self.world.players().len() > 0 {
-            let hlc = self.stamp(now);
-            let peers = &mut self.log.peers;
-            peers.datagram(to, EnvelopeKind::Load, hlc, &load.encode());
-        }
-    }
-
-    pub(super) fn on_load(
-        &mut self,
-        now: Micros,
-        from: ServerId,
-        body: &[u8],
-    ) -> Result<(), DecodeError> {
-        let load = ServerLoad::decode(body)?;
-        if let Some(peer) = self.log.peers.get_mut(from) {
-            peer.load = load;
-            peer.load_until = now + LOAD_AGE_MAX;
-        }
-        Ok(())
     }
 }
 
@@ -84,7 +47,7 @@ mod tests {
         let load = ServerLoad {
             players: 0x0102_0304,
             loss: Loss(0x0506),
-            takes_more: true,
+            accepts_players: true,
             region: *b"eu-west\0\0\0\0\0\0\0\0\0",
         };
         let bytes = load.encode();

@@ -1,11 +1,8 @@
 //! The state of a cluster as one server knows it, for operators.
 
 use serde::{Deserialize, Serialize};
-use synced_consensus::{GroupStatus, RaftRole, ReplicaStatus};
+use synced_consensus::{GroupStatus, RaftRole};
 use synced_protocol::id::{ReplicaId, ServerId};
-
-use super::config::GROUP;
-use crate::server::Server;
 
 /// The state of one server in its cluster.
 #[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -109,92 +106,48 @@ pub struct PeerStats {
     pub in_snapshot: bool,
 }
 
-impl Server {
-    /// Why the session's log has failed on this server, if it has.
-    pub(crate) fn log_failure(&self) -> Option<String> {
-        self.log.consensus.status(GROUP)?.failure
-    }
-
-    /// The state of this server in its cluster, if there is one.
-    pub(crate) fn cluster_stats(&self) -> Option<ClusterStats> {
-        let log = &self.log;
-        if !log.is_of_cluster() {
-            return None;
+/// Returns the statistics that Raft knows.
+pub(super) fn from_raft(status: &GroupStatus, own_id: ServerId, is_connected: impl Fn(ServerId) -> bool) -> ClusterStats {
+    let (members, counters) = (&status.members, status.counters);
+    let others = members.addresses.iter().filter(|member| member.peer.server != own_id);
+    let peers = others.map(|member| {
+        let server = member.peer.server;
+        let incarnations = status.peers.iter().filter(|peer| peer.replica.server() == server);
+        let latest = incarnations.max_by_key(|peer| peer.replica);
+        PeerStats {
+            server: server.0,
+            peer: member.peer.address.clone(),
+            players: member.players.clone(),
+            up: is_connected(server),
+            lag_entries: latest.map(|peer| peer.lag_entries),
+            silence_us: latest.and_then(|peer| Some(peer.silence?.0)),
+            in_snapshot: latest.is_some_and(|peer| peer.in_snapshot),
+            ..PeerStats::default()
         }
-        let status = log.consensus.status(GROUP)?;
-        let counters = status.counters;
-        let members = &status.members;
-        Some(ClusterStats {
-            cluster: log.cluster.clone(),
-            server: log.server.0,
-            region: String::from_utf8_lossy(
-                log.region
-                    .split(|byte| *byte == 0)
-                    .next()
-                    .unwrap_or_default(),
-            )
-            .into_owned(),
-            incarnation: status.replica.incarnation(),
-            role: role(status.role).to_owned(),
-            is_drained: self.is_draining,
-            failure: status.failure.clone(),
-            term: status.term.0,
-            leader: status.leader.map(|leader| leader.0),
-            last: status.last.0,
-            committed: status.committed.0,
-            applied: status.applied.0,
-            snapshot: status.snapshot.0,
-            log_bytes: status.log_bytes as u64,
-            voters: servers(&members.voters),
-            learners: servers(&members.learners),
-            changing: !members.outgoing.is_empty(),
-            elections_started: counters.elections_started,
-            elections_won: counters.elections_won,
-            leaderships_lost: counters.leaderships_lost,
-            messages_refused: counters.messages_refused,
-            snapshots_sent: counters.snapshots_sent,
-            snapshots_received: counters.snapshots_received,
-            time_is_sure: self.clock.is_synced(),
-            clock_trouble: self.clock_trouble(),
-            counters: log.peers.counters,
-            peers: self.peer_stats(&status),
-        })
+    });
+    ClusterStats {
+        incarnation: status.replica.incarnation(),
+        role: role(status.role).to_owned(),
+        failure: status.failure.clone(),
+        term: status.term.0,
+        leader: status.leader.map(|leader| leader.0),
+        last: status.last.0,
+        committed: status.committed.0,
+        applied: status.applied.0,
+        snapshot: status.snapshot.0,
+        log_bytes: status.log_bytes as u64,
+        voters: servers(&members.voters),
+        learners: servers(&members.learners),
+        changing: !members.outgoing.is_empty(),
+        elections_started: counters.elections_started,
+        elections_won: counters.elections_won,
+        leaderships_lost: counters.leaderships_lost,
+        messages_refused: counters.messages_refused,
+        snapshots_sent: counters.snapshots_sent,
+        snapshots_received: counters.snapshots_received,
+        peers: peers.collect(),
+        ..ClusterStats::default()
     }
-
-    fn peer_stats(&self, status: &GroupStatus) -> Vec<PeerStats> {
-        let members = status.members.addresses.iter();
-        let others = members.filter(|member| member.peer.server != self.log.server);
-        let stats = others.map(|member| {
-            let server = member.peer.server;
-            let seen = of_server(status, server);
-            let peer = self.log.peers.get(server);
-            let best = peer.and_then(|peer| peer.clock.best());
-            PeerStats {
-                server: server.0,
-                peer: member.peer.address.clone(),
-                players: member.players.clone(),
-                up: peer.is_some(),
-                clock_offset_us: best
-                    .map(|best| best.offset_us.saturating_sub(self.clock.offset_us())),
-                wall_offset_us: best.map(|best| {
-                    best.wall_offset_us
-                        .saturating_sub(self.log.clock.wall_offset_us)
-                }),
-                delay_us: best.map(|best| best.delay.0),
-                lag_entries: seen.map(|seen| seen.lag_entries),
-                silence_us: seen.and_then(|seen| Some(seen.silence?.0)),
-                in_snapshot: seen.is_some_and(|seen| seen.in_snapshot),
-            }
-        });
-        stats.collect()
-    }
-}
-
-/// The latest incarnation of a server.
-fn of_server(status: &GroupStatus, server: ServerId) -> Option<&ReplicaStatus> {
-    let peers = status.peers.iter();
-    let lives = peers.filter(|peer| peer.replica.server() == server);
-    lives.max_by_key(|peer| peer.replica)
 }
 
 fn servers(replicas: &[ReplicaId]) -> Vec<u16> {

@@ -1,163 +1,91 @@
-//! Who may join: checks the signed tokens that players bring, before they cost anything.
+//! Verifies the signed tokens of players before they use any resources of the room.
 
 use std::{collections::BTreeMap, fmt};
 
 use synced_protocol::{
-    id::PlayerId,
     limits::MAX_TOKEN_BYTES,
-    link::{CloseCode, ConnectionId},
-    message::{AccountHash, Admission, Hello, Refusal, TokenFault},
+    link::ConnectionId,
+    message::{self, AccountHash, Hello, TokenFault},
     short_text::Role,
-    time::Micros,
 };
-use synced_world::Player;
 
-use crate::{config::TOKEN_RETRY, server::Server, timers::Timer};
-
-/// Checks players' signed tokens.
+/// Verifies the signed tokens of players.
 pub trait TokenVerifier: fmt::Debug + Send {
-    /// Checks a token, without waiting for anything. The token is never empty.
+    /// Verifies a non-empty token. Must not block.
     fn verify(&mut self, token: &str) -> TokenVerdict;
 
-    /// What the tokens of an account have in their [`Admission`].
+    /// Returns the hash that identifies an account in an [`Admission`](message::Admission).
     fn account(&self, subject: &str) -> AccountHash;
 }
 
-/// What a [`TokenVerifier`] says.
+/// The result of a [`TokenVerifier`].
 #[derive(Debug)]
 pub enum TokenVerdict {
     /// The player may join.
     Valid(Box<Grant>),
-    /// The player may not.
+    /// The player is refused.
     Refused {
-        /// What the player is told.
+        /// The reason that is sent to the player.
         fault: TokenFault,
-        /// What the log tells beyond that.
+        /// Further information for the server's log.
         detail: String,
     },
-    /// It is not known yet, and has to be asked again.
+    /// The verifier is still loading keys. The server retries later.
     Undecided,
 }
 
-/// What a valid token says of a player.
+/// The claims of a valid token.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Grant {
-    /// The account as the log names it.
+    /// The account's name, for the server's log.
     pub subject: String,
-    /// The display name, if the token has one; else the game's counts.
+    /// The display name. If this is `None`, the name that the client sent is used.
     pub name: Option<String>,
-    /// At most [`MAX_ROLES`](synced_protocol::limits::MAX_ROLES).
+    /// The player's roles, at most [`MAX_ROLES`](synced_protocol::limits::MAX_ROLES).
     pub roles: Vec<Role>,
-    /// What all servers remember.
-    pub admission: Option<Admission>,
+    /// The account and its resume deadline, which are replicated to all servers.
+    pub admission: Option<message::Admission>,
 }
 
-/// The verifier, if players need tokens, and those whose token is not decided yet.
+/// The verifier, if tokens are required, and the hellos that wait for it.
 #[derive(Debug, Default)]
-pub(crate) struct TokenCheck {
+pub(crate) struct Admission {
     verifier: Option<Box<dyn TokenVerifier>>,
-    undecided: BTreeMap<ConnectionId, Hello>,
+    deferred: BTreeMap<ConnectionId, Hello>,
 }
 
-impl Server {
-    /// Lets only those join whose signed token is valid.
-    pub fn require_tokens(&mut self, verifier: Box<dyn TokenVerifier>) {
-        self.token_check.verifier = Some(verifier);
+impl Admission {
+    pub(crate) fn set_verifier(&mut self, verifier: Box<dyn TokenVerifier>) {
+        self.verifier = Some(verifier);
     }
 
-    /// What players of an account are known by.
-    ///
-    /// # Errors
-    /// When there are no accounts.
+    /// Returns the hash of an account, or a message for the operator if there are no accounts.
     pub(crate) fn account(&self, subject: &str) -> Result<AccountHash, String> {
-        let verifier = self.token_check.verifier.as_ref();
-        let verifier =
-            verifier.ok_or("players have no accounts here, since the server asks for no tokens")?;
+        let verifier = self.verifier.as_ref();
+        let verifier = verifier.ok_or("players have no accounts, because this server requires no tokens")?;
         Ok(verifier.account(subject))
     }
 
-    /// What a client's token grants. Who is a player already needs none, until the time for that is over. `None` if it is not known yet:
-    /// the hello is then handled again later.
-    ///
-    /// # Errors
-    /// After the client was told why it is refused.
-    pub(crate) fn admit(
-        &mut self,
-        now: Micros,
-        id: ConnectionId,
-        hello: &Hello,
-        returning: Option<PlayerId>,
-    ) -> Result<Option<Grant>, CloseCode> {
-        let is_late = returning.is_some_and(|player| !self.may_return(now, player));
-        if returning.is_some() && !is_late {
-            return Ok(Some(Grant::default()));
-        }
-        let has_left = self.has_left(hello);
-        let Some(verifier) = &mut self.token_check.verifier else {
-            return Ok(Some(Grant::default()));
+    /// Verifies a token. `expiry` is the reason, if any, why the client's earlier session has ended;
+    /// such a client is refused whatever its token is.
+    pub(crate) fn verify(&mut self, token: &str, expiry: Option<&str>) -> TokenVerdict {
+        let Some(verifier) = &mut self.verifier else {
+            return TokenVerdict::Valid(Box::default());
         };
-        let refused = |fault, detail: &str| TokenVerdict::Refused {
-            fault,
-            detail: detail.to_owned(),
+        let (fault, detail) = match expiry {
+            Some(reason) => (TokenFault::Expired, reason),
+            None if token.is_empty() => (TokenFault::Missing, ""),
+            None if token.len() > MAX_TOKEN_BYTES => (TokenFault::Invalid, "the token is too long"),
+            None => return verifier.verify(token),
         };
-        let verdict = match hello.token.0.as_str() {
-            _ if is_late => refused(TokenFault::Expired, "too long ago to resume the session"),
-            // Its account may have joined anew since, and must not be thrown out by who cannot go on anyway.
-            _ if has_left => refused(TokenFault::Expired, "the player has left"),
-            "" => refused(TokenFault::Missing, ""),
-            token if token.len() > MAX_TOKEN_BYTES => {
-                refused(TokenFault::Invalid, "it is too long")
-            }
-            token => verifier.verify(token),
-        };
-        match verdict {
-            TokenVerdict::Valid(grant) => Ok(Some(*grant)),
-            TokenVerdict::Refused { fault, detail } => {
-                let refused = self.refuse_because(now, id, Refusal::Token(fault), &detail);
-                refused.map(|()| None)
-            }
-            TokenVerdict::Undecided => {
-                self.token_check.undecided.insert(id, hello.clone());
-                self.timers.set(now + TOKEN_RETRY, Timer::Token(id));
-                Ok(None)
-            }
-        }
+        TokenVerdict::Refused { fault, detail: detail.to_owned() }
     }
 
-    /// Handles a hello again whose token was not decided.
-    pub(crate) fn retry_token(&mut self, now: Micros, id: ConnectionId) {
-        let hello = self.token_check.undecided.remove(&id);
-        let connection = self.connections.get(&id);
-        if let Some(hello) = hello
-            && connection.is_some_and(|connection| !connection.is_of_player())
-            && let Err(code) = self.on_hello(now, id, hello)
-        {
-            self.disconnect(now, id, code);
-        }
+    pub(super) fn defer(&mut self, id: ConnectionId, hello: Hello) {
+        self.deferred.insert(id, hello);
     }
 
-    /// Whether a player may resume the session, however long ago the signed token has expired.
-    fn may_return(&self, now: Micros, player: PlayerId) -> bool {
-        let admission = self.world.player(player).and_then(Player::admission);
-        admission.is_none_or(|admission| self.session_time(now) <= admission.resumes_until)
-    }
-
-    /// Tells where a player who has joined comes from, and the account of the signed token.
-    pub(crate) fn log_subject(&self, id: ConnectionId, player: PlayerId, subject: &str) {
-        if let Some(connection) = self.connections.get(&id) {
-            let (remote, player) = (connection.remote, player.0);
-            let account = (!subject.is_empty()).then_some(subject);
-            tracing::info!(connection = id.0, player, %remote, account, "is connected to this server");
-        }
-    }
-
-    /// Whether the client was a player of this session, who has left for good.
-    fn has_left(&self, hello: &Hello) -> bool {
-        let token = hello
-            .resume
-            .and_then(|resume| self.sessions.read_token(resume.token));
-        token.is_some_and(|token| {
-            token.player <= self.world.last_player() && self.world.player(token.player).is_none()
-        })
+    pub(super) fn take_deferred(&mut self, id: ConnectionId) -> Option<Hello> {
+        self.deferred.remove(&id)
     }
 }

@@ -1,111 +1,14 @@
-//! The state of one client's connection: handshake, rate limits and send backlog.
+//! The frames that wait to be sent to a client that is catching up.
 
-use std::{collections::VecDeque, iter, mem, net::SocketAddr};
+use std::{collections::VecDeque, iter, mem};
 
 use bytes::Bytes;
-use synced_protocol::{
-    id::PlayerId,
-    limits::MAX_FRAME_BYTES,
-    message::{JoinKeyHash, NetworkHash},
-    time::Micros,
-};
+use synced_protocol::{limits::MAX_FRAME_BYTES, time::Micros};
 
 use crate::{
-    config::{BACKLOG_FRAME_OVERHEAD_BYTES, BACKLOG_TURN_BYTES, LEADER_QUERIES, Limits},
-    interest::UnwantedNodes,
-    packet_loss::{LossReport, UplinkLossMeter},
-    rate_limit::{RateLimiter, TokenBucket},
+    config::{BACKLOG_FRAME_OVERHEAD_BYTES, BACKLOG_TURN_BYTES, Limits},
+    rate_limit::TokenBucket,
 };
-
-#[derive(Debug)]
-pub(crate) struct Connection {
-    /// The client's address.
-    pub(crate) remote: SocketAddr,
-    pub(crate) network: NetworkHash,
-    pub(crate) state: ConnectionState,
-    /// Whether it was ever [`Watching`](ConnectionState::Watching): it may not know yet that its hello was answered.
-    pub(crate) has_watched: bool,
-    /// Whether it was sent the first frame, the only one with a preface.
-    pub(crate) has_sent_first_frame: bool,
-    pub(crate) limiters: RateLimiters,
-    pub(crate) unwanted: UnwantedNodes,
-    pub(crate) uplink_loss: UplinkLossMeter,
-    pub(crate) loss_report: Option<LossReport>,
-    pub(crate) backlog: Backlog,
-    /// Datagrams to be sent with the next relay batch.
-    pub(crate) batched: Vec<Bytes>,
-}
-
-/// The progress of a client's handshake.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ConnectionState {
-    /// It has not sent its first frame.
-    AwaitingHello,
-    /// It is told who leads, and every change of that.
-    Watching,
-    /// It waits until its player's join is committed.
-    AwaitingJoin(JoinKeyHash),
-    /// It waits for the world, or until this server has all that it has.
-    Joining(PlayerId),
-    /// It was welcomed and receives every commit.
-    Joined(PlayerId),
-}
-
-impl Connection {
-    pub(crate) fn new(
-        (remote, network): (SocketAddr, NetworkHash),
-        limits: &Limits,
-        now: Micros,
-    ) -> Self {
-        Self {
-            remote,
-            network,
-            state: ConnectionState::AwaitingHello,
-            has_watched: false,
-            has_sent_first_frame: false,
-            limiters: RateLimiters::new(limits, now),
-            unwanted: UnwantedNodes::default(),
-            uplink_loss: UplinkLossMeter::new(),
-            loss_report: None,
-            backlog: Backlog::new(limits, now),
-            batched: Vec::new(),
-        }
-    }
-
-    /// Whether this server serves or will serve it.
-    pub(crate) const fn is_of_player(&self) -> bool {
-        !matches!(
-            self.state,
-            ConnectionState::AwaitingHello | ConnectionState::Watching
-        )
-    }
-
-    pub(crate) const fn is_joined(&self) -> bool {
-        matches!(self.state, ConnectionState::Joined(_))
-    }
-}
-
-/// The rate limits of what a client sends.
-#[derive(Debug)]
-pub(crate) struct RateLimiters {
-    pub(crate) bytes: TokenBucket,
-    pub(crate) proposals: RateLimiter,
-    pub(crate) interests: TokenBucket,
-    pub(crate) leader_queries: TokenBucket,
-    pub(crate) datagrams: RateLimiter,
-}
-
-impl RateLimiters {
-    const fn new(limits: &Limits, now: Micros) -> Self {
-        Self {
-            bytes: TokenBucket::new(limits.bytes, now),
-            proposals: RateLimiter::new(limits.proposals, now),
-            interests: TokenBucket::new(limits.interests, now),
-            leader_queries: TokenBucket::new(LEADER_QUERIES, now),
-            datagrams: RateLimiter::new(limits.datagrams, now),
-        }
-    }
-}
 
 /// Frames that wait to be sent to one client.
 ///
@@ -130,7 +33,7 @@ pub(crate) struct Backlog {
 pub(crate) struct BacklogFull;
 
 impl Backlog {
-    const fn new(limits: &Limits, now: Micros) -> Self {
+    pub(crate) const fn new(limits: &Limits, now: Micros) -> Self {
         Self {
             frames: VecDeque::new(),
             after_snapshot: None,

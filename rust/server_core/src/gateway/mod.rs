@@ -1,202 +1,809 @@
-//! Handles frames of the confirmed lane, which is reliable and ordered.
+//! The gateway: owns the client connections, limits their input and queues their output.
 //!
-//! Their number needs no rate limit of its own: every frame but proposals and interests ends the handshake or the connection.
+//! Frames need no rate limit by count: proposals, subscriptions and leader queries each have their
+//! own, and every other frame ends the handshake or the connection.
+
+pub(crate) mod admission;
+mod backlog;
+pub(crate) mod bans;
+pub(crate) mod event;
+mod network_limits;
+mod pacing;
+mod packet_loss;
+mod relay_batch;
+pub(crate) mod subscriptions;
+
+use std::{
+    collections::{BTreeMap, VecDeque},
+    mem,
+    net::{IpAddr, SocketAddr},
+};
 
 use bytes::Bytes;
 use synced_protocol::{
-    control,
-    id::{ClientSeq, PlayerId},
-    limits::{MAX_MUTATION_BYTES, MAX_MUTATION_MEMORY_BYTES},
-    link::{CloseCode, ConnectionId},
-    message::ClientMessage,
-    mutation::{Limit, Rejection, Transaction},
-    replica::LeaderRequest,
+    control::{self, FirstFrame, PROTOCOL_VERSION},
+    id::{ClientSeq, NodeId, PlayerId},
+    link::{CloseCode, CloseReason, ConnectionId, Output},
+    live::{Datagram, Loss, MAX_UP_DATAGRAM_BYTES, Pong, encode_pong},
+    log_throttle::LogThrottle,
+    message::{ClientMessage, Hello, Leader, NetworkHash, Refusal, ServerMessage},
+    mutation::Transaction,
     time::Micros,
 };
 
+use self::{
+    admission::Admission,
+    backlog::Backlog,
+    bans::BanList,
+    event::{ClientDatagram, ClientEvent, ConnectionState, Proposal},
+    network_limits::{NetworkLimits, QuotaVerdict},
+    pacing::{Paced, ProposalPacer, WaitingProposal},
+    packet_loss::UplinkLossMeter,
+    relay_batch::RelayBatch,
+    subscriptions::UnsubscribedNodes,
+};
 use crate::{
     config::{
-        MEMORY_PER_CHANGE_BYTE, NETWORK_PACE, PROPOSAL_OVERHEAD_BYTES, STEP_BYTES_MIN,
-        UNDECIDED_BYTES_MAX, WAITING_PROPOSALS_MAX,
+        BACKLOG_TURN_INTERVAL, LEADER_QUERIES, LOSS_REPORT_AGE_MAX, Limits, MEMORY_PER_CHANGE_BYTE,
+        NETWORK_CHANGES, NETWORK_PACE, NETWORK_STREAMS, NETWORK_STREAMS_DATAGRAM_BYTES_MIN,
+        REFUSALS_LOGGED_MAX, STEP_BYTES_MIN, ServerConfig, TOKEN_RETRY,
     },
-    connection::ConnectionState,
-    network_limits::ShareVerdict,
-    pacing::{Paced, ReceivedProposal},
-    rate_limit::RateVerdict,
-    server::Server,
-    timers::Timer,
+    rate_limit::{RateLimiter, RateVerdict, TokenBucket},
+    secret::Secret,
+    stats::{Disconnects, SentTraffic, ServerStats},
+    timers::{Timers, earliest},
 };
 
-impl Server {
-    pub(crate) fn on_frame(
-        &mut self,
-        now: Micros,
-        id: ConnectionId,
-        frame: &Bytes,
-    ) -> Result<(), CloseCode> {
-        let Some(connection) = self.connections.get_mut(&id) else {
-            return Ok(());
+/// The client connections of a server.
+#[derive(Debug)]
+pub(crate) struct Gateway {
+    limits: Limits,
+    handshake_timeout: Micros,
+    secret: Secret,
+    connections: BTreeMap<ConnectionId, Connection>,
+    /// Connections that no longer belong to their player, with their former state.
+    released: VecDeque<(ConnectionId, ConnectionState)>,
+    outbox: Outbox,
+    timers: Timers<Timer>,
+    admission: Admission,
+    bans: BanList,
+    change_quotas: NetworkLimits,
+    stream_quotas: NetworkLimits,
+    pacer: ProposalPacer,
+    relay_batch: RelayBatch,
+    refusal_log: LogThrottle<(IpAddr, Refusal)>,
+    counters: Counters,
+    is_draining: bool,
+    is_stopping: bool,
+    /// Whether watching clients are due a leader update.
+    has_leader_update: bool,
+}
+
+#[derive(Debug)]
+struct Connection {
+    remote: SocketAddr,
+    network: NetworkHash,
+    state: ConnectionState,
+    /// A client that has watched may mistake a leader update for the answer to its hello, and may
+    /// therefore repeat the hello.
+    has_watched: bool,
+    /// Only the first frame to a client has a preface.
+    has_sent_first_frame: bool,
+    bytes: TokenBucket,
+    proposals: RateLimiter,
+    subscriptions: TokenBucket,
+    leader_queries: TokenBucket,
+    datagrams: RateLimiter,
+    unsubscribed: UnsubscribedNodes,
+    uplink_loss: UplinkLossMeter,
+    /// The downlink loss that the client reported last, and the local time of the report.
+    loss_report: Option<(Loss, Micros)>,
+    backlog: Backlog,
+    /// The datagrams to send with the next relay batch.
+    batched: Vec<Bytes>,
+}
+
+/// The outputs that wait for the driver.
+#[derive(Debug, Default)]
+struct Outbox {
+    outputs: VecDeque<Output>,
+    sent: SentTraffic,
+    /// The last turn that was reserved for a client with a backlog.
+    last_turn: Micros,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Timer {
+    Handshake(ConnectionId),
+    Backlog(ConnectionId),
+    LeaderUpdate(ConnectionId),
+    TokenRetry(ConnectionId),
+    Pace(NetworkHash),
+}
+
+#[derive(Debug, Default)]
+struct Counters {
+    connections: u64,
+    redirects: u64,
+    frames: u64,
+    frame_bytes: u64,
+    datagrams: u64,
+    datagram_bytes: u64,
+    datagrams_throttled: u64,
+    disconnects: Disconnects,
+}
+
+// Configuration and state.
+impl Gateway {
+    pub(crate) fn new(config: &ServerConfig, secret: Secret) -> Self {
+        Self {
+            limits: config.limits,
+            handshake_timeout: config.handshake_timeout,
+            secret: secret.inverted(),
+            connections: BTreeMap::new(),
+            released: VecDeque::new(),
+            outbox: Outbox::default(),
+            timers: Timers::new(),
+            admission: Admission::default(),
+            bans: BanList::default(),
+            change_quotas: NetworkLimits::new(NETWORK_CHANGES),
+            stream_quotas: NetworkLimits::new(NETWORK_STREAMS),
+            pacer: ProposalPacer::new(),
+            relay_batch: RelayBatch::default(),
+            refusal_log: LogThrottle::new(REFUSALS_LOGGED_MAX),
+            counters: Counters::default(),
+            is_draining: false,
+            is_stopping: false,
+            has_leader_update: false,
+        }
+    }
+
+    pub(crate) const fn admission(&self) -> &Admission {
+        &self.admission
+    }
+
+    pub(crate) const fn admission_mut(&mut self) -> &mut Admission {
+        &mut self.admission
+    }
+
+    pub(crate) const fn bans(&self) -> &BanList {
+        &self.bans
+    }
+
+    pub(crate) const fn bans_mut(&mut self) -> &mut BanList {
+        &mut self.bans
+    }
+
+    /// Returns the hash of an address's network. Only servers with the same secret can compute it.
+    pub(crate) fn network_hash(&self, address: IpAddr) -> NetworkHash {
+        network_limits::network_hash(self.secret, address)
+    }
+
+    pub(crate) fn state(&self, id: ConnectionId) -> Option<ConnectionState> {
+        self.connections.get(&id).map(|client| client.state)
+    }
+
+    pub(crate) fn set_state(&mut self, id: ConnectionId, state: ConnectionState) {
+        if let Some(client) = self.connections.get_mut(&id) {
+            client.state = state;
+            client.has_watched |= state == ConnectionState::Watching;
+        }
+    }
+
+    pub(crate) fn address(&self, id: ConnectionId) -> Option<(SocketAddr, NetworkHash)> {
+        let client = self.connections.get(&id)?;
+        Some((client.remote, client.network))
+    }
+
+    pub(crate) fn connections(&self) -> impl ExactSizeIterator<Item = (ConnectionId, ConnectionState)> {
+        self.connections.iter().map(|(id, client)| (*id, client.state))
+    }
+
+    pub(crate) fn player_count(&self) -> usize {
+        self.connections().filter(|(_, state)| state.is_player()).count()
+    }
+
+    /// Accepts no more players until the process is restarted.
+    pub(crate) const fn begin_drain(&mut self) {
+        self.is_draining = true;
+        self.has_leader_update = true;
+    }
+
+    pub(crate) const fn is_draining(&self) -> bool {
+        self.is_draining
+    }
+
+    pub(crate) const fn begin_stop(&mut self) {
+        self.is_stopping = true;
+    }
+
+    pub(crate) const fn is_stopping(&self) -> bool {
+        self.is_stopping
+    }
+
+    pub(crate) fn add_stats(&self, stats: &mut ServerStats) {
+        let (own, all) = (&self.counters, &mut stats.counters);
+        all.connections += own.connections;
+        all.redirects += own.redirects;
+        all.frames_received += own.frames;
+        all.frame_bytes_received += own.frame_bytes;
+        all.datagrams_received += own.datagrams;
+        all.datagram_bytes_received += own.datagram_bytes;
+        all.datagrams_throttled += own.datagrams_throttled;
+        stats.cut_offs = own.disconnects;
+        stats.sent = self.outbox.sent;
+        stats.served = self.player_count();
+    }
+}
+
+// Opening and closing connections.
+impl Gateway {
+    pub(crate) fn on_connected(&mut self, now: Micros, id: ConnectionId, remote: SocketAddr) {
+        tracing::debug!(connection = id.0, %remote, "connected");
+        self.counters.connections += 1;
+        let client = Connection::new(now, remote, self.network_hash(remote.ip()), &self.limits);
+        self.connections.insert(id, client);
+        self.timers.set(now + self.handshake_timeout, Timer::Handshake(id));
+    }
+
+    pub(crate) fn on_closed(&mut self, id: ConnectionId, reason: &CloseReason) {
+        if self.remove(id) {
+            tracing::info!(connection = id.0, "connection lost: {reason}");
+            if let CloseReason::ByUs(code) = reason {
+                self.counters.count_disconnect(*code);
+            }
+        }
+    }
+
+    /// Closes a connection. Its player may reconnect.
+    pub(crate) fn close(&mut self, connection: ConnectionId, code: CloseCode) {
+        if self.remove(connection) {
+            tracing::info!(connection = connection.0, "connection closed: {code}");
+            self.counters.count_disconnect(code);
+            self.outbox.outputs.push_back(Output::Close { connection, code });
+        }
+    }
+
+    pub(crate) fn close_all(&mut self) {
+        let code = CloseCode::ServerStopping;
+        let all = mem::take(&mut self.connections).into_keys();
+        self.outbox.outputs.extend(all.map(|connection| Output::Close { connection, code }));
+    }
+
+    /// Sends a client the reason for its refusal and closes the connection. `detail` is only logged.
+    pub(crate) fn refuse(&mut self, now: Micros, id: ConnectionId, refusal: Refusal, detail: &str) {
+        if let Some((remote, _)) = self.address(id)
+            && let Some(suppressed) = self.refusal_log.check(now, (remote.ip(), refusal.clone()))
+        {
+            tracing::info!(connection = id.0, %remote, suppressed, detail, "refused: {refusal}");
+        }
+        self.send_message(id, &ServerMessage::Refused(refusal));
+        self.close(id, CloseCode::Refused);
+    }
+
+    /// Separates a connection from its player, but keeps the connection open.
+    pub(crate) fn release(&mut self, id: ConnectionId) {
+        if let Some(client) = self.connections.get_mut(&id) {
+            client.backlog.clear();
+            self.released.push_back((id, client.state));
+            self.pacer.release(id);
+        }
+    }
+
+    /// Returns the next connection that was closed or released, with its former state.
+    pub(crate) fn poll_released(&mut self) -> Option<(ConnectionId, ConnectionState)> {
+        self.released.pop_front()
+    }
+
+    fn remove(&mut self, id: ConnectionId) -> bool {
+        self.release(id);
+        self.connections.remove(&id).is_some()
+    }
+}
+
+// Input.
+impl Gateway {
+    /// Decodes a frame and applies the rate limits. A violation closes the connection.
+    pub(crate) fn on_frame(&mut self, now: Micros, id: ConnectionId, frame: Bytes) -> Option<ClientEvent> {
+        self.read_frame(now, id, frame).unwrap_or_else(|code| {
+            self.close(id, code);
+            None
+        })
+    }
+
+    fn read_frame(&mut self, now: Micros, id: ConnectionId, frame: Bytes) -> Result<Option<ClientEvent>, CloseCode> {
+        use ConnectionState::{AwaitingHello, Joined, Watching};
+
+        let Some(client) = self.connections.get_mut(&id) else {
+            return Ok(None);
         };
-        self.metrics.counters.frames_received += 1;
-        self.metrics.counters.frame_bytes_received += frame.len() as u64;
-        if !connection.limiters.bytes.take(now, frame.len()) {
-            return Err(CloseCode::Flooding);
+        self.counters.frames += 1;
+        self.counters.frame_bytes += frame.len() as u64;
+        charge(&mut client.bytes, now, frame.len())?;
+        if client.state == AwaitingHello {
+            return self.read_first_frame(now, id, &frame);
         }
-        match connection.state {
-            ConnectionState::AwaitingHello => self.on_first_frame(now, id, frame),
-            ConnectionState::Watching => self.on_watcher(now, id, frame),
-            ConnectionState::AwaitingJoin(_) | ConnectionState::Joining(_) => {
-                self.on_joining(now, id, frame)
+        let message = control::decode(&frame).map_err(|_| CloseCode::Malformed)?;
+        match (client.state, message) {
+            (Joined(player), ClientMessage::Propose { seq, transaction }) => {
+                self.limit_proposal(now, id, (player, seq), transaction, frame)
             }
-            ConnectionState::Joined(player) => self.on_player_frame(now, id, player, frame),
-        }
-    }
-
-    /// The client leaves the session for good.
-    pub(crate) fn leave(&mut self, now: Micros, id: ConnectionId) {
-        match self.connections.get(&id).map(|connection| connection.state) {
-            Some(ConnectionState::AwaitingJoin(mark)) => self.sessions.abandon_join(mark, id, true),
-            Some(ConnectionState::Joining(player) | ConnectionState::Joined(player)) => {
-                if self.sessions.leave(player) {
-                    self.hand_over_live_values(now, player);
-                    self.ask_leader(now, LeaderRequest::Leave { player });
+            (Joined(_), ClientMessage::Interest { node, wanted }) => {
+                charge(&mut client.subscriptions, now, 1)?;
+                client.unsubscribed.set(node, !wanted);
+                Ok(None)
+            }
+            (Watching, ClientMessage::Watch) => {
+                charge(&mut client.leader_queries, now, 1)?;
+                Ok(Some(ClientEvent::LeaderQuery(id)))
+            }
+            (Watching, ClientMessage::Leave) => Err(CloseCode::Done),
+            // The client was a player until just now, and repeats these on its next connection.
+            (Watching, ClientMessage::Propose { .. } | ClientMessage::Interest { .. }) => Ok(None),
+            (_, ClientMessage::Leave) => Ok(Some(ClientEvent::Leave(id))),
+            (state, ClientMessage::Hello(hello)) if client.has_watched => {
+                charge(&mut client.leader_queries, now, 1)?;
+                if state.is_joined() {
+                    // The client has missed its welcome, so the handshake starts over.
+                    self.release(id);
+                } else if state != Watching {
+                    return Ok(None);
                 }
-            }
-            Some(ConnectionState::AwaitingHello | ConnectionState::Watching) | None => {}
-        }
-    }
-
-    /// Handles a frame of a client that was not welcomed yet.
-    fn on_joining(&mut self, now: Micros, id: ConnectionId, frame: &[u8]) -> Result<(), CloseCode> {
-        match control::decode(frame).map_err(|_| CloseCode::Malformed)? {
-            ClientMessage::Hello(_) if self.has_watched(id) => self.charge_leader_query(now, id),
-            ClientMessage::Leave => {
-                self.leave(now, id);
-                Err(CloseCode::Done)
+                Ok(Some(ClientEvent::Hello(id, Box::new(hello))))
             }
             _ => Err(CloseCode::Malformed),
         }
     }
 
-    fn on_player_frame(
-        &mut self,
-        now: Micros,
-        id: ConnectionId,
-        player: PlayerId,
-        frame: &Bytes,
-    ) -> Result<(), CloseCode> {
-        match control::decode(frame).map_err(|_| CloseCode::Malformed)? {
-            ClientMessage::Propose { seq, transaction } => {
-                self.on_proposal(now, id, (player, seq), transaction, frame)
+    fn read_first_frame(&mut self, now: Micros, id: ConnectionId, frame: &[u8]) -> Result<Option<ClientEvent>, CloseCode> {
+        match control::decode_first(frame).map_err(|_| CloseCode::Malformed)? {
+            FirstFrame::SameVersion(ClientMessage::Hello(hello)) => Ok(Some(ClientEvent::Hello(id, Box::new(hello)))),
+            FirstFrame::SameVersion(ClientMessage::Watch) => {
+                self.set_state(id, ConnectionState::Watching);
+                Ok(Some(ClientEvent::LeaderQuery(id)))
             }
-            ClientMessage::Interest { node, wanted } => self.on_interest(now, id, node, wanted),
-            ClientMessage::Leave => {
-                self.leave(now, id);
-                Err(CloseCode::Done)
+            FirstFrame::SameVersion(_) => Err(CloseCode::Malformed),
+            FirstFrame::OtherVersion(client) => {
+                let server = PROTOCOL_VERSION;
+                self.refuse(now, id, Refusal::ProtocolVersion { server, client }, "");
+                Ok(None)
             }
-            ClientMessage::Hello(hello) if self.has_watched(id) => {
-                self.charge_leader_query(now, id)?;
-                self.on_repeated_hello(now, id, player, hello)
-            }
-            ClientMessage::Hello(_) | ClientMessage::Watch => Err(CloseCode::Malformed),
         }
     }
 
-    fn has_watched(&self, id: ConnectionId) -> bool {
-        let connection = self.connections.get(&id);
-        connection.is_some_and(|connection| connection.has_watched)
-    }
-
-    /// Checks a proposal's size and rate. Everything else is decided when its log entry is applied.
-    fn on_proposal(
-        &mut self,
-        now: Micros,
-        id: ConnectionId,
-        (player, seq): (PlayerId, ClientSeq),
-        transaction: Transaction,
-        frame: &Bytes,
-    ) -> Result<(), CloseCode> {
+    /// Applies the limits of the connection and of its network. Returns `None` if the proposal has
+    /// to wait for the pacer.
+    fn limit_proposal(&mut self, now: Micros, connection: ConnectionId, (player, seq): (PlayerId, ClientSeq), transaction: Transaction, frame: Bytes) -> Result<Option<ClientEvent>, CloseCode> {
+        let Some(client) = self.connections.get_mut(&connection) else {
+            return Ok(None);
+        };
         let cost = frame.len().max(STEP_BYTES_MIN * transaction.steps.len());
         let cost = cost.max(transaction.memory_bytes() / MEMORY_PER_CHANGE_BYTE);
-        let Some(client) = self.connections.get(&id) else {
-            return Ok(());
-        };
-        let (network, address) = (client.network, client.remote.ip());
-        let mut verdict = self.check_proposal_rate(now, id);
-        if let ShareVerdict::Exceeded { is_news } = self.changes.take(now, network, cost) {
-            if is_news {
-                tracing::warn!(player = player.0, %address, "the players of this address change more than their share: the rest is rejected");
-            }
-            if verdict == RateVerdict::Allowed {
-                verdict = RateVerdict::Throttled;
-            }
+        let rate = client.proposals.check(now);
+        let quota = self.change_quotas.take(now, client.network, cost);
+        if quota == (QuotaVerdict::Exceeded { should_log: true }) {
+            let (player, address) = (player.0, client.remote.ip());
+            tracing::warn!(player, %address, "this address exceeds its quota of changes; further proposals are rejected");
         }
-        let undecided = self
-            .sessions
-            .get(player)
-            .map_or(0, |it| it.undecided.count());
-        if verdict == RateVerdict::Flooding || undecided >= WAITING_PROPOSALS_MAX {
+        if rate == RateVerdict::Flooding {
             return Err(CloseCode::Flooding);
         }
-        let proposal = ReceivedProposal {
-            connection: id,
-            player,
-            seq,
-            cost: cost.min(NETWORK_PACE.burst as usize),
-            frame: (verdict == RateVerdict::Allowed).then(|| frame.clone()),
-        };
-        let site = network.site();
-        match self.pace.offer(now, site, proposal) {
-            Paced::Now(proposal) => {
-                let content = proposal.frame.map(|frame| (transaction, frame));
-                self.take_proposal(now, (player, seq), content);
+        let is_allowed = rate == RateVerdict::Allowed && quota == QuotaVerdict::Taken;
+        let (site, cost) = (client.network.site(), cost.min(NETWORK_PACE.burst as usize));
+        let content = if is_allowed && self.pacer.try_pass(now, site, cost) {
+            Some((transaction, frame))
+        } else {
+            let frame = is_allowed.then_some(frame);
+            let waiting = WaitingProposal { connection, player, seq, cost, frame };
+            match self.pacer.enqueue(now, site, waiting) {
+                Paced::Rejected => None,
+                Paced::Waits(due) => {
+                    self.timers.set(due, Timer::Pace(site));
+                    return Ok(None);
+                }
+                Paced::Flooding => return Err(CloseCode::Flooding),
             }
-            Paced::Waits(due) => self.timers.set(due, Timer::Pace(site)),
-            Paced::Flooding => return Err(CloseCode::Flooding),
-        }
-        Ok(())
+        };
+        Ok(Some(ClientEvent::Proposal(Proposal { connection, player, seq, content })))
     }
 
-    /// Passes a proposal on to a log, unless a limit forbids it. `content` is its transaction and
-    /// frame; `None` if it exceeds a rate limit.
-    pub(crate) fn take_proposal(
-        &mut self,
-        now: Micros,
-        (player, seq): (PlayerId, ClientSeq),
-        content: Option<(Transaction, Bytes)>,
-    ) {
-        let Some(session) = self.sessions.get_mut(player) else {
+    /// Decodes a datagram's header and applies the rate limits. A violation closes the connection.
+    pub(crate) fn on_datagram<'a>(&mut self, now: Micros, id: ConnectionId, bytes: &'a [u8]) -> Option<ClientDatagram<'a>> {
+        self.read_datagram(now, id, bytes).unwrap_or_else(|code| {
+            self.close(id, code);
+            None
+        })
+    }
+
+    fn read_datagram<'a>(&mut self, now: Micros, id: ConnectionId, bytes: &'a [u8]) -> Result<Option<ClientDatagram<'a>>, CloseCode> {
+        let Some(client) = self.connections.get_mut(&id) else {
+            return Ok(None);
+        };
+        self.counters.datagrams += 1;
+        self.counters.datagram_bytes += bytes.len() as u64;
+        charge(&mut client.bytes, now, bytes.len())?;
+        match client.datagrams.check(now) {
+            RateVerdict::Allowed => {}
+            RateVerdict::Flooding => return Err(CloseCode::Flooding),
+            RateVerdict::Throttled => {
+                self.counters.datagrams_throttled += 1;
+                return Ok(None);
+            }
+        }
+        let live = match Datagram::decode(bytes).map_err(|_| CloseCode::Malformed)? {
+            Datagram::Ping { sent_at, down_loss } => {
+                client.loss_report = Some((down_loss, now));
+                return Ok(Some(ClientDatagram::Ping { sent_at }));
+            }
+            Datagram::Up(live) if bytes.len() <= MAX_UP_DATAGRAM_BYTES => live,
+            Datagram::Up(_) | Datagram::Down { .. } | Datagram::Pong(_) => return Err(CloseCode::Malformed),
+        };
+        let ConnectionState::Joined(player) = client.state else {
+            return Ok(None);
+        };
+        client.uplink_loss.on_arrival(now, live.sequence);
+        let cost = bytes.len().max(NETWORK_STREAMS_DATAGRAM_BYTES_MIN);
+        if let QuotaVerdict::Exceeded { should_log } = self.stream_quotas.take(now, client.network, cost) {
+            self.counters.datagrams_throttled += 1;
+            if should_log {
+                let (player, address) = (player.0, client.remote.ip());
+                tracing::warn!(player, %address, "this address exceeds its quota of live data; further datagrams are dropped");
+            }
+            return Ok(None);
+        }
+        Ok(Some(ClientDatagram::Live { player, live }))
+    }
+
+    /// Repeats a hello after [`TOKEN_RETRY`], because its token could not be verified yet.
+    pub(crate) fn retry_hello(&mut self, now: Micros, id: ConnectionId, hello: Hello) {
+        self.admission.defer(id, hello);
+        self.timers.set(now + TOKEN_RETRY, Timer::TokenRetry(id));
+    }
+
+    /// Runs due timers until one of them yields an event for the room.
+    pub(crate) fn poll_timers(&mut self, now: Micros) -> Option<ClientEvent> {
+        loop {
+            match self.timers.pop_due(now)? {
+                Timer::Handshake(id) => {
+                    if self.state(id) == Some(ConnectionState::AwaitingHello) {
+                        self.close(id, CloseCode::HandshakeTimeout);
+                    }
+                }
+                Timer::Backlog(id) => self.send_backlog(now, id),
+                Timer::LeaderUpdate(id) => return Some(ClientEvent::LeaderQuery(id)),
+                Timer::TokenRetry(id) => {
+                    if let Some(hello) = self.admission.take_deferred(id)
+                        && self.state(id).is_some_and(|state| !state.is_player())
+                    {
+                        return Some(ClientEvent::Hello(id, Box::new(hello)));
+                    }
+                }
+                Timer::Pace(site) => {
+                    let due = self.pacer.pop_due(now, site);
+                    if let Some(at) = self.pacer.next_at(now, site) {
+                        self.timers.set(at, Timer::Pace(site));
+                    }
+                    if let Some(proposal) = due {
+                        return Some(ClientEvent::Proposal(proposal));
+                    }
+                }
+            }
+        }
+    }
+
+    pub(crate) fn deadline(&self) -> Option<Micros> {
+        earliest([self.timers.deadline(), self.relay_batch.flush_at()])
+    }
+}
+
+// Output on the confirmed lane.
+impl Gateway {
+    pub(crate) fn poll_output(&mut self) -> Option<Output> {
+        self.outbox.outputs.pop_front()
+    }
+
+    /// Sends a frame to one client, behind its backlog.
+    pub(crate) fn send(&mut self, id: ConnectionId, frame: Bytes) {
+        let client = self.connections.get_mut(&id);
+        if client.is_some_and(|client| !client.send(id, frame, &mut self.outbox)) {
+            self.close(id, CloseCode::TooSlow);
+        }
+    }
+
+    /// Sends a frame to all joined clients.
+    pub(crate) fn broadcast(&mut self, frame: &Bytes) {
+        let mut overflowed = Vec::new();
+        for (&id, client) in &mut self.connections {
+            if client.state.is_joined() && !client.send(id, frame.clone(), &mut self.outbox) {
+                overflowed.push(id);
+            }
+        }
+        for id in overflowed {
+            self.close(id, CloseCode::TooSlow);
+        }
+    }
+
+    /// Encodes and sends a message that is not part of the log.
+    pub(crate) fn send_message(&mut self, id: ConnectionId, message: &ServerMessage) {
+        let Some(client) = self.connections.get_mut(&id) else {
             return;
         };
-        let confirmed_token = session.confirm_token();
-        let room = UNDECIDED_BYTES_MAX.saturating_sub(session.undecided.bytes());
-        let is_new = session.undecided.receive(seq);
-        match content.filter(|(_, frame)| frame.len() <= room) {
-            _ if !is_new => self.metrics.counters.duplicates += 1,
-            None => {
-                self.metrics.counters.proposals_throttled += 1;
-                self.reject_early(now, player, seq, Rejection::TooMany);
-            }
-            Some((transaction, frame))
-                if frame.len() > MAX_MUTATION_BYTES + PROPOSAL_OVERHEAD_BYTES
-                    || transaction.memory_bytes() > MAX_MUTATION_MEMORY_BYTES =>
-            {
-                let reason = Rejection::TooLarge(Limit::MutationBytes);
-                self.reject_early(now, player, seq, reason);
-            }
-            Some((transaction, frame)) => {
-                self.route_proposal(now, (player, seq), transaction, frame);
-            }
-        }
-        if let Some(token_used) = confirmed_token {
-            self.ask_leader(now, LeaderRequest::Attached { player, token_used });
+        let frame = if mem::replace(&mut client.has_sent_first_frame, true) {
+            control::encode(message)
+        } else {
+            control::encode_first(message)
+        };
+        if let Ok(frame) = frame {
+            self.send(id, frame);
         }
     }
 
-    fn check_proposal_rate(&mut self, now: Micros, id: ConnectionId) -> RateVerdict {
-        let connection = self.connections.get_mut(&id);
-        connection.map_or(RateVerdict::Throttled, |connection| {
-            connection.limiters.proposals.check(now)
-        })
+    /// Holds back published frames for a client until its snapshot is complete.
+    pub(crate) fn begin_snapshot(&mut self, id: ConnectionId) {
+        if let Some(client) = self.connections.get_mut(&id) {
+            client.backlog.begin_snapshot();
+        }
+    }
+
+    pub(crate) fn awaits_snapshot(&self, id: ConnectionId) -> bool {
+        self.connections.get(&id).is_some_and(|client| client.backlog.awaits_snapshot())
+    }
+
+    /// Queues missed frames or snapshot parts, which are sent at a limited rate.
+    pub(crate) fn send_paced(&mut self, now: Micros, id: ConnectionId, frames: impl IntoIterator<Item = Bytes>, is_last: bool) {
+        let Some(Connection { backlog, .. }) = self.connections.get_mut(&id) else {
+            return;
+        };
+        if frames.into_iter().any(|frame| backlog.push_missed(frame).is_err()) {
+            return self.close(id, CloseCode::TooSlow);
+        }
+        if is_last {
+            backlog.end_snapshot();
+        }
+        self.send_backlog(now, id);
+    }
+
+    /// Sends the due part of a backlog. Clients take turns, so that many joins delay no player.
+    fn send_backlog(&mut self, now: Micros, id: ConnectionId) {
+        let Some(Connection { backlog, .. }) = self.connections.get_mut(&id) else {
+            return;
+        };
+        for frame in backlog.take_due(now) {
+            self.outbox.frame(id, frame);
+        }
+        if let Some(at) = backlog.schedule_turn(now, || self.outbox.next_turn(now)) {
+            self.timers.set(at, Timer::Backlog(id));
+        }
+    }
+
+    pub(crate) fn clear_backlog(&mut self, id: ConnectionId) {
+        if let Some(client) = self.connections.get_mut(&id) {
+            client.backlog.clear();
+        }
+    }
+
+    /// Turns a client into a watcher, and sends it a leader update that says where to go.
+    pub(crate) fn redirect(&mut self, id: ConnectionId, update: Leader) {
+        self.counters.redirects += 1;
+        self.set_state(id, ConnectionState::Watching);
+        self.send_leader_update(id, update);
+    }
+
+    /// Sends a leader update to a client if it is watching.
+    pub(crate) fn send_leader_update(&mut self, id: ConnectionId, update: Leader) {
+        if self.state(id) == Some(ConnectionState::Watching) {
+            self.send_message(id, &ServerMessage::Leader(update));
+        }
+    }
+
+    pub(crate) fn schedule_leader_update(&mut self, at: Micros, id: ConnectionId) {
+        self.timers.set(at, Timer::LeaderUpdate(id));
+    }
+
+    /// Marks the last leader update of all watching clients as outdated.
+    pub(crate) const fn invalidate_leader(&mut self) {
+        self.has_leader_update = true;
+    }
+
+    pub(crate) const fn has_leader_update(&self) -> bool {
+        self.has_leader_update
+    }
+
+    pub(crate) fn update_watchers(&mut self, update: &Leader) {
+        self.has_leader_update = false;
+        let watchers = self.connections().filter(|(_, state)| *state == ConnectionState::Watching);
+        for (id, _) in watchers.collect::<Vec<_>>() {
+            self.send_leader_update(id, update.clone());
+        }
+    }
+}
+
+// Output on the live lane.
+impl Gateway {
+    /// Answers a ping. `remote_loss` is the highest loss that players of other servers reported.
+    pub(crate) fn pong(&mut self, now: Micros, id: ConnectionId, ping_sent_at: Micros, session_time: Micros, remote_loss: Loss) {
+        let Some(client) = self.connections.get(&id) else {
+            return;
+        };
+        let pong = Pong {
+            ping_sent_at,
+            received_at: session_time,
+            sent_at: session_time,
+            up_loss: client.uplink_loss.loss(now),
+            peers_loss: self.highest_loss(now, Some(id)).max(remote_loss),
+        };
+        self.outbox.datagram(id, Bytes::copy_from_slice(&encode_pong(&pong)));
+    }
+
+    /// Returns the highest downlink loss that a player of this server reported recently.
+    pub(crate) fn highest_loss(&self, now: Micros, except: Option<ConnectionId>) -> Loss {
+        let others = self.connections.iter().filter(|(id, _)| Some(**id) != except);
+        let reports = others.filter_map(|(_, client)| client.recent_loss(now));
+        reports.max().unwrap_or(Loss::NONE)
+    }
+
+    /// Relays a datagram of `bytes` bytes to all joined clients except its sender, at once or with
+    /// the current batch. `filter` removes the nodes that a client has unsubscribed from.
+    pub(crate) fn relay(&mut self, now: Micros, sender: Option<ConnectionId>, bytes: usize, mut filter: impl FnMut(&UnsubscribedNodes) -> Option<Bytes>) {
+        let is_immediate = self.relay_batch.is_idle(now);
+        for (&id, client) in &mut self.connections {
+            if Some(id) == sender || !client.state.is_joined() {
+                continue;
+            }
+            match filter(&client.unsubscribed) {
+                Some(datagram) if is_immediate => self.outbox.datagram(id, datagram),
+                Some(datagram) => client.batched.push(datagram),
+                None => {}
+            }
+        }
+        if is_immediate {
+            self.relay_batch.restart(now, self.connections.len());
+        } else {
+            self.relay_batch.add(bytes);
+            self.flush_relay_batch(now);
+        }
+    }
+
+    /// Sends the current batch if it is due. Sending client by client keeps each connection in the
+    /// processor's cache.
+    pub(crate) fn flush_relay_batch(&mut self, now: Micros) {
+        if self.relay_batch.flush_at().is_none_or(|at| now < at) {
+            return;
+        }
+        for (&id, client) in &mut self.connections {
+            for datagram in client.batched.drain(..) {
+                self.outbox.datagram(id, datagram);
+            }
+        }
+        self.relay_batch.restart(now, self.connections.len());
+    }
+
+    /// Removes a despawned node from all subscriptions.
+    pub(crate) fn forget_node(&mut self, node: NodeId) {
+        for client in self.connections.values_mut() {
+            client.unsubscribed.set(node, false);
+        }
+    }
+}
+
+fn charge(bucket: &mut TokenBucket, now: Micros, cost: usize) -> Result<(), CloseCode> {
+    bucket.take(now, cost).then_some(()).ok_or(CloseCode::Flooding)
+}
+
+impl Connection {
+    fn new(now: Micros, remote: SocketAddr, network: NetworkHash, limits: &Limits) -> Self {
+        Self {
+            remote,
+            network,
+            state: ConnectionState::AwaitingHello,
+            has_watched: false,
+            has_sent_first_frame: false,
+            bytes: TokenBucket::new(limits.bytes, now),
+            proposals: RateLimiter::new(limits.proposals, now),
+            subscriptions: TokenBucket::new(limits.interests, now),
+            leader_queries: TokenBucket::new(LEADER_QUERIES, now),
+            datagrams: RateLimiter::new(limits.datagrams, now),
+            unsubscribed: UnsubscribedNodes::default(),
+            uplink_loss: UplinkLossMeter::new(),
+            loss_report: None,
+            backlog: Backlog::new(limits, now),
+            batched: Vec::new(),
+        }
+    }
+
+    /// Returns `false` if the backlog is full.
+    fn send(&mut self, id: ConnectionId, frame: Bytes, outbox: &mut Outbox) -> bool {
+        if !self.backlog.is_empty() {
+            return self.backlog.push(frame).is_ok();
+        }
+        outbox.frame(id, frame);
+        true
+    }
+
+    /// A client with unsubscribed nodes sees gaps that are not losses, so its report is ignored.
+    fn recent_loss(&self, now: Micros) -> Option<Loss> {
+        let (loss, at) = self.loss_report?;
+        let is_valid = self.state.is_joined() && self.unsubscribed.is_empty() && now.since(at) <= LOSS_REPORT_AGE_MAX;
+        is_valid.then_some(loss)
+    }
+}
+
+impl Outbox {
+    fn frame(&mut self, connection: ConnectionId, bytes: Bytes) {
+        self.sent.frames += 1;
+        self.sent.frame_bytes += bytes.len() as u64;
+        self.outputs.push_back(Output::Frame { connection, bytes });
+    }
+
+    fn datagram(&mut self, connection: ConnectionId, bytes: Bytes) {
+        self.sent.datagrams += 1;
+        self.sent.datagram_bytes += bytes.len() as u64;
+        self.outputs.push_back(Output::Datagram { connection, bytes });
+    }
+
+    /// Reserves the next free turn for sending part of a backlog.
+    fn next_turn(&mut self, now: Micros) -> Micros {
+        self.last_turn = self.last_turn.max(now) + BACKLOG_TURN_INTERVAL;
+        self.last_turn
+    }
+}
+
+impl Counters {
+    const fn count_disconnect(&mut self, code: CloseCode) {
+        let all = &mut self.disconnects;
+        match code {
+            CloseCode::Refused => all.refused += 1,
+            CloseCode::Malformed => all.malformed += 1,
+            CloseCode::Flooding => all.flooding += 1,
+            CloseCode::TooSlow => all.too_slow += 1,
+            CloseCode::HandshakeTimeout => all.handshake_timeout += 1,
+            CloseCode::Superseded => all.superseded += 1,
+            CloseCode::Done | CloseCode::ServerStopping | CloseCode::HostLeft | CloseCode::Other(_) => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use synced_protocol::message::Game;
+
+    use super::*;
+
+    const NOW: Micros = Micros::from_secs(100);
+    const ID: ConnectionId = ConnectionId(1);
+    const JOINED: ConnectionState = ConnectionState::Joined(PlayerId(1));
+
+    fn with_client(state: ConnectionState) -> Gateway {
+        let game = Game { name: "test".to_owned(), version: "1".to_owned() };
+        let mut gateway = Gateway::new(&ServerConfig::new(game), Secret::new([1; 32]));
+        gateway.on_connected(NOW, ID, ([192, 0, 2, 1], 4000).into());
+        gateway.set_state(ID, state);
+        gateway
+    }
+
+    #[test]
+    fn a_malformed_frame_closes_and_releases_the_connection_once() {
+        let mut gateway = with_client(JOINED);
+        for _ in 0..2 {
+            assert!(gateway.on_frame(NOW, ID, Bytes::from_static(&[0xff])).is_none());
+        }
+        let closed = gateway.poll_output();
+        assert!(matches!(closed, Some(Output::Close { code: CloseCode::Malformed, .. })));
+        assert_eq!([gateway.poll_released(), gateway.poll_released()], [Some((ID, JOINED)), None]);
+    }
+
+    #[test]
+    fn only_joined_clients_can_propose() {
+        let (seq, transaction) = (ClientSeq(1), Transaction::default());
+        let frame = control::encode(&ClientMessage::Propose { seq, transaction }).unwrap();
+        for (state, is_passed_on, stays_open) in [
+            (JOINED, true, true),
+            (ConnectionState::Watching, false, true),
+            (ConnectionState::Joining(PlayerId(1)), false, false),
+        ] {
+            let mut gateway = with_client(state);
+            let event = gateway.on_frame(NOW, ID, frame.clone());
+            assert_eq!((event.is_some(), gateway.state(ID).is_some()), (is_passed_on, stays_open));
+        }
     }
 }

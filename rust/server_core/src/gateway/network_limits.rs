@@ -1,14 +1,32 @@
-//! Limits what the players of one network address send together, since everybody receives it.
+//! Limits the total traffic of the players of one network, because all players receive it.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, net::IpAddr};
 
-use synced_protocol::{message::NetworkHash, time::Micros};
+use synced_protocol::{log_throttle::LogThrottle, message::NetworkHash, network::Network, time::Micros};
 
 use crate::{
     config::NETWORKS_COUNTED_MIN,
-    log_throttle::LogThrottle,
     rate_limit::{RateLimit, TokenBucket},
+    secret::Secret,
 };
+
+/// Returns the keyed hash of an address's network: the site in the low 32 bits and, for IPv6, the
+/// network within the site in the high 32 bits.
+pub(super) fn network_hash(secret: Secret, address: IpAddr) -> NetworkHash {
+    let Some(network) = Network::of(address) else {
+        return NetworkHash::UNKNOWN;
+    };
+    let hash = |prefix: Network| {
+        let nonce = match prefix.address() {
+            IpAddr::V4(address) => address.to_bits().into(),
+            IpAddr::V6(address) => (address.to_bits() >> 64) as u64,
+        };
+        let [b0, b1, b2, b3, ..] = secret.keystream(nonce);
+        u64::from(u32::from_le_bytes([b0, b1, b2, b3]))
+    };
+    let within_site = if network.address().is_ipv6() { hash(network) } else { 0 };
+    NetworkHash(within_site << 32 | hash(network.site()).max(1))
+}
 
 /// A token bucket for each [site](NetworkHash::site).
 #[derive(Debug)]
@@ -46,11 +64,11 @@ pub(crate) struct NetworkLimits {
 
 /// What becomes of something that a network sends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ShareVerdict {
+pub(crate) enum QuotaVerdict {
     Taken,
-    /// It is too much, which the log is to tell if `is_news`.
+    /// It is too much, which the log is to tell if `should_log`.
     Exceeded {
-        is_news: bool,
+        should_log: bool,
     },
 }
 
@@ -64,12 +82,12 @@ impl NetworkLimits {
     }
 
     /// Counts so many bytes.
-    pub(crate) fn take(&mut self, now: Micros, network: NetworkHash, bytes: usize) -> ShareVerdict {
+    pub(crate) fn take(&mut self, now: Micros, network: NetworkHash, bytes: usize) -> QuotaVerdict {
         if network == NetworkHash::UNKNOWN || self.buckets.of(now, network).take(now, bytes) {
-            return ShareVerdict::Taken;
+            return QuotaVerdict::Taken;
         }
-        let is_news = self.log_throttle.allows(now);
-        ShareVerdict::Exceeded { is_news }
+        let should_log = self.log_throttle.allows(now);
+        QuotaVerdict::Exceeded { should_log }
     }
 }
 
@@ -84,17 +102,17 @@ mod tests {
     fn a_network_that_sends_too_much_leaves_the_others_alone() {
         let mut limits = NetworkLimits::new(LIMIT);
         let [greedy, other] = [1, 2].map(NetworkHash);
-        assert_eq!(limits.take(NOW, greedy, 1_000), ShareVerdict::Taken);
-        for is_news in [true, false] {
+        assert_eq!(limits.take(NOW, greedy, 1_000), QuotaVerdict::Taken);
+        for should_log in [true, false] {
             let verdict = limits.take(NOW, greedy, 1);
-            assert_eq!(verdict, ShareVerdict::Exceeded { is_news });
+            assert_eq!(verdict, QuotaVerdict::Exceeded { should_log });
         }
         for (at, network, bytes) in [
             (NOW, other, 1_000),
             (NOW, NetworkHash::UNKNOWN, 1_001),
             (NOW + Micros::from_secs(1), greedy, 100),
         ] {
-            assert_eq!(limits.take(at, network, bytes), ShareVerdict::Taken);
+            assert_eq!(limits.take(at, network, bytes), QuotaVerdict::Taken);
         }
     }
 
@@ -104,7 +122,7 @@ mod tests {
         let later = |number: u64| NOW + Micros::from_secs(number);
         for number in 1..1_000 {
             let verdict = limits.take(later(10 * number), NetworkHash(number), 1);
-            assert_eq!(verdict, ShareVerdict::Taken);
+            assert_eq!(verdict, QuotaVerdict::Taken);
         }
         assert!(limits.buckets.buckets.len() <= NETWORKS_COUNTED_MIN);
     }

@@ -13,19 +13,15 @@ use synced_protocol::{
     time::Micros,
 };
 
-use crate::{
-    config::{NETWORK_PACE, PACED_BYTES_MAX, WAITING_PROPOSALS_MAX},
-    network_limits::NetworkBuckets,
-    server::Server,
-    timers::Timer,
-};
+use super::{event::Proposal, network_limits::NetworkBuckets};
+use crate::config::{NETWORK_PACE, PACED_BYTES_MAX, WAITING_PROPOSALS_MAX};
 
 /// The memory of a waiting proposal beside its frame.
-const ENTRY_BYTES: usize = 2 * size_of::<ReceivedProposal>();
+const ENTRY_BYTES: usize = 2 * size_of::<WaitingProposal>();
 
 /// A proposal of a connected player.
 #[derive(Debug)]
-pub(crate) struct ReceivedProposal {
+pub(crate) struct WaitingProposal {
     pub(crate) connection: ConnectionId,
     pub(crate) player: PlayerId,
     pub(crate) seq: ClientSeq,
@@ -38,8 +34,8 @@ pub(crate) struct ReceivedProposal {
 /// What becomes of a received proposal.
 #[derive(Debug)]
 pub(crate) enum Paced {
-    /// It is handled at once.
-    Now(ReceivedProposal),
+    /// The proposal exceeds a limit, and its rejection need not wait for earlier proposals.
+    Rejected,
     /// It waits. The first proposal of its site is due at this time.
     Waits(Micros),
     /// Its connection has too many waiting proposals.
@@ -48,7 +44,7 @@ pub(crate) enum Paced {
 
 /// The waiting proposals of each [site](NetworkHash::site), in their order.
 #[derive(Debug)]
-pub(crate) struct ProposalPace {
+pub(crate) struct ProposalPacer {
     buckets: NetworkBuckets,
     /// Only sites with waiting proposals.
     queues: BTreeMap<NetworkHash, SiteQueue>,
@@ -59,17 +55,17 @@ pub(crate) struct ProposalPace {
 
 #[derive(Debug, Default)]
 struct SiteQueue {
-    proposals: VecDeque<ReceivedProposal>,
+    proposals: VecDeque<WaitingProposal>,
     bytes: usize,
 }
 
-impl ReceivedProposal {
+impl WaitingProposal {
     fn bytes(&self) -> usize {
         ENTRY_BYTES + self.frame.as_ref().map_or(0, Bytes::len)
     }
 }
 
-impl ProposalPace {
+impl ProposalPacer {
     pub(crate) const fn new() -> Self {
         Self {
             buckets: NetworkBuckets::new(NETWORK_PACE),
@@ -79,21 +75,14 @@ impl ProposalPace {
         }
     }
 
-    /// Queues a proposal behind the waiting ones of its site, unless it can be handled at once.
-    pub(crate) fn offer(
-        &mut self,
-        now: Micros,
-        site: NetworkHash,
-        mut proposal: ReceivedProposal,
-    ) -> Paced {
-        if site == NetworkHash::UNKNOWN {
-            return Paced::Now(proposal);
-        }
+    /// Charges a proposal if no other proposal of its site waits and the rate allows it.
+    pub(crate) fn try_pass(&mut self, now: Micros, site: NetworkHash, cost: usize) -> bool {
+        site == NetworkHash::UNKNOWN || !self.queues.contains_key(&site) && self.buckets.of(now, site).take(now, cost)
+    }
+
+    /// Queues a proposal behind the waiting ones of its site.
+    pub(crate) fn enqueue(&mut self, now: Micros, site: NetworkHash, mut proposal: WaitingProposal) -> Paced {
         if proposal.frame.is_some() {
-            let is_first = !self.queues.contains_key(&site);
-            if is_first && self.buckets.of(now, site).take(now, proposal.cost) {
-                return Paced::Now(proposal);
-            }
             let has_room = self.has_room(site, proposal.bytes());
             // A copy, since the frame is a slice of a larger receive buffer.
             let frame = proposal.frame.as_deref().filter(|_| has_room);
@@ -103,7 +92,7 @@ impl ProposalPace {
         let own = own.map_or(0, |(_, count)| *count);
         if proposal.frame.is_none() {
             if own == 0 {
-                return Paced::Now(proposal);
+                return Paced::Rejected;
             }
             proposal.cost = 0;
         }
@@ -128,7 +117,7 @@ impl ProposalPace {
             return;
         };
         queue.proposals.retain(|it| it.connection != connection);
-        let bytes = queue.proposals.iter().map(ReceivedProposal::bytes).sum();
+        let bytes = queue.proposals.iter().map(WaitingProposal::bytes).sum();
         self.bytes -= queue.bytes - bytes;
         queue.bytes = bytes;
         if queue.proposals.is_empty() {
@@ -142,10 +131,10 @@ impl ProposalPace {
         left.is_some_and(|left| is_fair_share(own, left, 0))
     }
 
-    fn next_due(&mut self, now: Micros, site: NetworkHash) -> Option<ReceivedProposal> {
+    pub(crate) fn pop_due(&mut self, now: Micros, site: NetworkHash) -> Option<Proposal> {
         let queue = self.queues.get_mut(&site)?;
         let bucket = self.buckets.of(now, site);
-        let is_due = |first: &mut ReceivedProposal| bucket.take(now, first.cost);
+        let is_due = |first: &mut WaitingProposal| bucket.take(now, first.cost);
         let due = queue.proposals.pop_front_if(is_due)?;
         queue.bytes -= due.bytes();
         self.bytes -= due.bytes();
@@ -156,29 +145,16 @@ impl ProposalPace {
             Some((_, count)) if *count > 1 => *count -= 1,
             _ => drop(self.connections.remove(&due.connection)),
         }
-        Some(due)
+        let transaction = match due.frame.as_deref().map(control::decode) {
+            Some(Ok(ClientMessage::Propose { transaction, .. })) => Some(transaction),
+            _ => None,
+        };
+        Some(Proposal { connection: due.connection, player: due.player, seq: due.seq, content: transaction.zip(due.frame) })
     }
 
-    fn next_at(&mut self, now: Micros, site: NetworkHash) -> Option<Micros> {
+    pub(crate) fn next_at(&mut self, now: Micros, site: NetworkHash) -> Option<Micros> {
         let first = self.queues.get(&site)?.proposals.front()?;
         Some(self.buckets.of(now, site).ready_at(first.cost))
-    }
-}
-
-impl Server {
-    /// Takes the proposals of a site that are due.
-    pub(crate) fn take_paced_proposals(&mut self, now: Micros, site: NetworkHash) {
-        while let Some(proposal) = self.pace.next_due(now, site) {
-            let transaction = match proposal.frame.as_deref().map(control::decode) {
-                Some(Ok(ClientMessage::Propose { transaction, .. })) => Some(transaction),
-                _ => None,
-            };
-            let content = transaction.zip(proposal.frame);
-            self.take_proposal(now, (proposal.player, proposal.seq), content);
-        }
-        if let Some(at) = self.pace.next_at(now, site) {
-            self.timers.set(at, Timer::Pace(site));
-        }
     }
 }
 
@@ -189,8 +165,8 @@ mod tests {
     const NOW: Micros = Micros::from_secs(100);
     const FRAME: Bytes = Bytes::from_static(&[0; 32 * 1024]);
 
-    fn proposal(connection: u64, seq: u64) -> ReceivedProposal {
-        ReceivedProposal {
+    fn proposal(connection: u64, seq: u64) -> WaitingProposal {
+        WaitingProposal {
             connection: ConnectionId(connection),
             player: PlayerId(1),
             seq: ClientSeq(seq),
@@ -201,21 +177,21 @@ mod tests {
 
     #[test]
     fn proposals_beyond_the_pace_wait_in_order_and_other_sites_do_not() {
-        let mut pace = ProposalPace::new();
+        let mut pace = ProposalPacer::new();
         let [greedy, other] = [1, 2].map(NetworkHash);
         let mut waits = |site: NetworkHash, seq| {
-            let paced = pace.offer(NOW, site, proposal(site.0, seq));
-            matches!(paced, Paced::Waits(_))
+            let proposal = proposal(site.0, seq);
+            !pace.try_pass(NOW, site, proposal.cost) && matches!(pace.enqueue(NOW, site, proposal), Paced::Waits(_))
         };
         assert_eq!(
             [1, 2, 3, 4].map(|seq| waits(greedy, seq)),
             [false, false, true, true]
         );
         assert!(!waits(other, 1) && !waits(NetworkHash::UNKNOWN, 1));
-        assert!(pace.next_due(NOW, greedy).is_none());
+        assert!(pace.pop_due(NOW, greedy).is_none());
         for seq in [3, 4] {
             let due = pace.next_at(NOW, greedy).unwrap();
-            let next = pace.next_due(due, greedy).unwrap();
+            let next = pace.pop_due(due, greedy).unwrap();
             assert_eq!(next.seq, ClientSeq(seq));
         }
         assert_eq!(pace.next_at(NOW, greedy), None);
@@ -224,10 +200,10 @@ mod tests {
 
     #[test]
     fn many_sites_share_one_limit_and_each_releases_its_part() {
-        let mut pace = ProposalPace::new();
+        let mut pace = ProposalPacer::new();
         for (site, fraction) in [(1, 2), (2, 4), (3, 8)] {
             for seq in 0..1_100 {
-                pace.offer(NOW, NetworkHash(site), proposal(site, seq));
+                pace.enqueue(NOW, NetworkHash(site), proposal(site, seq));
             }
             let own = pace.queues[&NetworkHash(site)].bytes;
             assert!(

@@ -2,13 +2,9 @@
 
 use std::collections::VecDeque;
 
-use synced_protocol::{link::ConnectionId, live::Loss, time::Micros};
+use synced_protocol::{live::Loss, time::Micros};
 
-use crate::{
-    config::{LOSS_REPORT_AGE_MAX, LOSS_SAMPLES_MIN, LOSS_WINDOW, REORDERING_MAX},
-    connection::Connection,
-    server::Server,
-};
+use crate::config::{LOSS_SAMPLES_MIN, LOSS_WINDOW, REORDERING_MAX};
 
 /// The size of the window of sequence numbers: a power of two, so that it divides their range.
 const SEQUENCES: usize = 4_096;
@@ -94,43 +90,6 @@ impl UplinkLossMeter {
 const fn bit_of(sequence: u32) -> (usize, u64) {
     let index = sequence as usize % SEQUENCES;
     (index / WORD_BITS, 1 << (index % WORD_BITS))
-}
-
-/// The loss that a player reported for the datagrams sent to it.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct LossReport {
-    at: Micros,
-    loss: Loss,
-}
-
-impl Connection {
-    pub(crate) fn set_loss_report(&mut self, now: Micros, loss: Loss) {
-        self.loss_report = Some(LossReport { at: now, loss });
-    }
-
-    /// A player with unwanted nodes finds gaps where nothing was lost, so its report does not count.
-    fn recent_loss_report(&self, now: Micros) -> Option<Loss> {
-        let report = self.loss_report?;
-        let counts = self.is_joined()
-            && self.unwanted.is_empty()
-            && now.since(report.at) <= LOSS_REPORT_AGE_MAX;
-        counts.then_some(report.loss)
-    }
-}
-
-impl Server {
-    /// The highest loss that any other player reported lately.
-    pub(crate) fn peers_loss(&self, now: Micros, id: ConnectionId) -> Loss {
-        self.highest_loss(now, Some(id)).max(self.log.loss(now))
-    }
-
-    /// The highest loss that a player of this server reported lately, apart from one.
-    pub(crate) fn highest_loss(&self, now: Micros, apart_from: Option<ConnectionId>) -> Loss {
-        let others = self.connections.iter();
-        let others = others.filter(|(other, _)| Some(**other) != apart_from);
-        let reports = others.filter_map(|(_, peer)| peer.recent_loss_report(now));
-        reports.max().unwrap_or(Loss::NONE)
-    }
 }
 
 #[cfg(test)]

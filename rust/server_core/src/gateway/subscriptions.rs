@@ -1,21 +1,14 @@
-//! Interest management: each player can opt out of the live values of single nodes.
+//! A client can unsubscribe from the live values of single nodes.
 
 use std::collections::BTreeSet;
 
-use synced_protocol::{
-    id::NodeId,
-    limits::MAX_UNSUBSCRIBED_NODES,
-    link::{CloseCode, ConnectionId},
-    time::Micros,
-};
+use synced_protocol::{id::NodeId, limits::MAX_UNSUBSCRIBED_NODES};
 
-use crate::server::Server;
-
-/// The nodes whose live blocks are not relayed to one player.
+/// The nodes whose live blocks are not relayed to one client.
 #[derive(Debug, Default)]
-pub(crate) struct UnwantedNodes(BTreeSet<NodeId>);
+pub(crate) struct UnsubscribedNodes(BTreeSet<NodeId>);
 
-impl UnwantedNodes {
+impl UnsubscribedNodes {
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -24,38 +17,12 @@ impl UnwantedNodes {
         self.0.contains(&node)
     }
 
-    /// Nodes beyond the limit are still relayed: that costs this player bandwidth, and nobody else anything.
-    fn insert(&mut self, node: NodeId) {
-        if self.0.len() < MAX_UNSUBSCRIBED_NODES {
+    /// Nodes beyond the limit stay subscribed, which costs only this client bandwidth.
+    pub(super) fn set(&mut self, node: NodeId, is_unsubscribed: bool) {
+        if !is_unsubscribed {
+            self.0.remove(&node);
+        } else if self.0.len() < MAX_UNSUBSCRIBED_NODES {
             self.0.insert(node);
         }
-    }
-
-    /// Relays the node again.
-    pub(crate) fn remove(&mut self, node: NodeId) {
-        self.0.remove(&node);
-    }
-}
-
-impl Server {
-    pub(crate) fn on_interest(
-        &mut self,
-        now: Micros,
-        id: ConnectionId,
-        node: NodeId,
-        wanted: bool,
-    ) -> Result<(), CloseCode> {
-        let Some(connection) = self.connections.get_mut(&id) else {
-            return Ok(());
-        };
-        if !connection.limiters.interests.take(now, 1) {
-            return Err(CloseCode::Flooding);
-        }
-        if wanted {
-            connection.unwanted.remove(node);
-        } else {
-            connection.unwanted.insert(node);
-        }
-        Ok(())
     }
 }

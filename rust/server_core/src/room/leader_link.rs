@@ -1,114 +1,121 @@
-//! The leader as the other servers use it: requests for their players go to it, once it has said that it takes them.
+//! The link to the leader, which decides whether this server can serve players.
+
+use std::mem;
 
 use synced_protocol::{
-    hlc::HlcTimestamp,
     id::{ServerId, Term},
-    replica::{self, LeaderReply, LeaderRequest, LiveSnapshot},
+    link::ConnectionId,
+    message::Leader,
     time::Micros,
 };
 
-use super::{config::LEADERLESS_MAX, envelope::EnvelopeKind, log::ReplicatedLog};
-use crate::{server::Server, timers::Timer};
+use super::io::RoomIo;
+use crate::{
+    cluster::{Cluster, config::LEADERLESS_MAX},
+    gateway::Gateway,
+};
 
-/// Which leader this server follows.
+/// The leader that receives this server's requests.
 #[derive(Debug, Default)]
-pub(super) struct Upstream {
-    /// The latest leader that has said to be ready.
+pub(super) struct LeaderLink {
+    /// The latest leader that has announced that it accepts requests.
     ready: Option<(Term, ServerId)>,
-    /// The leader that this server sends requests to.
     leader: Option<ServerId>,
-    /// Until when players are served without one.
-    patient_until: Micros,
+    /// Until when players are served without a leader, so that an election does not disturb them.
+    grace_until: Option<Micros>,
 }
 
-impl Upstream {
-    pub(super) fn is_near(&self, now: Micros) -> bool {
-        self.leader.is_some() || now < self.patient_until
+impl LeaderLink {
+    pub(super) const fn leader(&self) -> Option<ServerId> {
+        self.leader
     }
-}
 
-impl Server {
-    /// A server says that it leads and takes requests.
-    pub(super) fn on_leader_ready(&mut self, now: Micros, from: ServerId, term: Term) {
-        let known = self.log.upstream.ready;
-        if known.is_none_or(|(known, _)| known <= term) {
-            self.log.upstream.ready = Some((term, from));
-            // Even if it was known: requests may have been lost with an earlier connection.
-            self.log.upstream.leader = None;
-            self.update_upstream(now);
+    /// Records a leader's announcement. [`Self::update`] must follow.
+    pub(super) fn on_ready(&mut self, from: ServerId, term: Term) {
+        if self.ready.is_none_or(|(known, _)| known <= term) {
+            self.ready = Some((term, from));
+            // Even a known leader may have lost requests with an earlier connection.
+            self.leader = None;
         }
     }
 
-    /// The connection to a server is lost, and with it the requests in flight.
-    pub(super) fn lose_upstream(&mut self, now: Micros, server: ServerId) {
-        let ready = &mut self.log.upstream.ready;
-        *ready = ready.filter(|(_, leader)| *leader != server);
-        self.update_upstream(now);
+    /// Records a lost connection. [`Self::update`] must follow.
+    pub(super) fn on_peer_down(&mut self, server: ServerId) {
+        self.ready.take_if(|(_, leader)| *leader == server);
     }
 
-    /// As leader, tells a server, or all of them, to send its requests.
-    pub(super) fn announce_leadership(&mut self, now: Micros, to: Option<ServerId>) {
-        if !self.is_leader {
-            return;
+    /// Follows the leader of the current term once it is ready. Returns whether the link is new, so
+    /// that all undecided requests must be repeated.
+    pub(super) fn update(&mut self, now: Micros, cluster: &Cluster) -> bool {
+        let membership = cluster.membership();
+        if membership.is_leader() {
+            self.leader = membership.leader();
+            return false;
         }
-        let peers = self.log.peers.iter().map(|(server, _)| server);
-        let receivers: Vec<_> = peers.filter(|it| to.is_none_or(|to| to == *it)).collect();
-        let ready = LeaderReply::Ready {
-            term: self.log.term,
-        };
-        for server in receivers {
-            let hlc = self.stamp(now);
-            self.log.reply(hlc, server, ready);
+        // A removed server is not notified of later leaders.
+        let next = membership.leader().filter(|&leader| self.ready == Some((membership.term(), leader)) && membership.is_member());
+        let before = mem::replace(&mut self.leader, next);
+        if next.is_none() && before.is_some() {
+            self.grace_until = Some(now + LEADERLESS_MAX);
         }
+        next.is_some() && next != before
     }
 
-    /// Follows the leader of the current term, as soon as it is ready, and asks it for everything that is not decided.
-    pub(super) fn update_upstream(&mut self, now: Micros) {
-        let (term, leader) = (self.log.term, self.log.leader);
-        if self.is_leader {
-            self.log.upstream.leader = leader;
-            return;
-        }
-        let ready = self.log.upstream.ready;
-        let ready = ready.filter(|(of, server)| *of == term && Some(*server) == leader);
-        // A server that was removed learns of no later leader.
-        let ready = ready.filter(|_| self.log.is_member());
-        let next = ready.map(|(_, server)| server);
-        let before = std::mem::replace(&mut self.log.upstream.leader, next);
-        if next.is_some() && next != before {
-            self.leader_update_pending = true;
-            self.repeat_requests(now);
-        } else if next.is_none() && before.is_some() {
-            let until = now + LEADERLESS_MAX;
-            self.log.upstream.patient_until = until;
-            self.timers.set(until, Timer::Leaderless);
-        }
+    pub(super) const fn deadline(&self) -> Option<Micros> {
+        self.grace_until
     }
-}
 
-impl ReplicatedLog {
-    /// Sends a request to the leader, if there is one. Requests arrive in order.
-    pub(crate) fn request(&mut self, hlc: HlcTimestamp, request: &LeaderRequest) {
-        let Some(leader) = self.upstream.leader else {
-            return;
-        };
-        match replica::encode(request) {
-            Ok(body) => self.peers.frame(leader, EnvelopeKind::Request, hlc, &body),
-            Err(error) => tracing::error!("the leader cannot be asked: {error}"),
+    /// Returns `true` once when the grace period without a leader has ended.
+    pub(super) fn take_timeout(&mut self, now: Micros) -> bool {
+        self.grace_until.take_if(|until| *until <= now).is_some()
+    }
+
+    /// Whether this server accepts players: it leads or reaches the leader, and is not drained.
+    pub(super) fn serves(&self, now: Micros, gateway: &Gateway, cluster: &Cluster) -> bool {
+        if gateway.is_draining() {
+            false
+        } else if cluster.is_leader() {
+            cluster.leads(now)
+        } else {
+            cluster.is_synced() && (self.leader.is_some() || self.grace_until.is_some_and(|until| now < until))
         }
     }
 
-    /// As leader, sends a reply to another server.
-    pub(crate) fn reply(&mut self, hlc: HlcTimestamp, to: ServerId, reply: LeaderReply) {
-        if let Ok(body) = replica::encode(&reply) {
-            self.peers.frame(to, EnvelopeKind::Reply, hlc, &body);
+    /// Returns the leader update for clients. A leader without a lease does not name itself.
+    pub(super) fn leader_update(&self, io: &RoomIo<'_>) -> Leader {
+        let update = io.cluster.leader_update();
+        let is_certain = update.leader != Some(update.from) || io.cluster.leads(io.now);
+        Leader {
+            leader: update.leader.filter(|_| is_certain),
+            serves: self.serves(io.now, io.gateway, io.cluster) && !io.gateway.is_stopping(),
+            ..update
         }
     }
 
-    /// Sends the leader live values before the next request.
-    pub(crate) fn send_before_requests(&mut self, hlc: HlcTimestamp, values: &LiveSnapshot) {
-        if let (Some(leader), Ok(body)) = (self.upstream.leader, replica::encode(values)) {
-            self.peers.frame(leader, EnvelopeKind::Standby, hlc, &body);
+    /// Sends watching clients a leader update if one is due. A new leader waits for its lease.
+    pub(super) fn update_watchers(&self, io: &mut RoomIo<'_>) {
+        if io.cluster.take_changed() {
+            io.gateway.invalidate_leader();
         }
+        if io.gateway.has_leader_update() && (!io.cluster.is_leader() || io.cluster.holds_lease(io.now)) {
+            let update = self.leader_update(io);
+            io.gateway.update_watchers(&update);
+        }
+    }
+
+    /// Redirects a client that this server cannot serve now.
+    pub(super) fn redirect(&self, id: ConnectionId, io: &mut RoomIo<'_>) {
+        if io.cluster.is_leader() && !io.gateway.is_draining() {
+            // The client needs another update as soon as the lease is valid.
+            io.gateway.invalidate_leader();
+        }
+        let update = self.leader_update(io);
+        io.gateway.redirect(id, update);
+    }
+
+    /// Separates a client from its player and redirects it.
+    pub(super) fn redirect_player(&self, id: ConnectionId, io: &mut RoomIo<'_>) {
+        io.gateway.release(id);
+        self.redirect(id, io);
     }
 }

@@ -1,216 +1,607 @@
-//! Applies committed entries and publishes them to the players.
+//! A room: one world with its players, rules, log and live values.
+//!
+//! [`Room`] only connects its parts. Each part has private state, takes the other parts that it
+//! needs as arguments, and returns events.
+
+pub(crate) mod io;
+mod leader;
+mod leader_link;
+mod live;
+pub(crate) mod log;
+mod players;
+mod proposals;
+mod replication;
+pub(crate) mod rules;
 
 use bytes::Bytes;
+use synced_consensus::RaftEvent;
 use synced_protocol::{
-    control,
-    id::{ClientSeq, PlayerId},
+    id::{ClientSeq, LogIndex, PlayerId, ServerId},
     link::{CloseCode, ConnectionId},
-    message::{Change, Commit, LogEntry, NetworkHash, ServerMessage},
-    mutation::Rejection,
+    live::LiveDatagram,
+    message::{Change, Commit, NetworkHash, Refusal},
+    mutation::{Rejection, Transaction},
+    replica::{LeaderReply, LeaderRequest, ReplicaError},
     time::Micros,
 };
-use synced_world::{ApplyOutcome, Effect};
+use synced_world::{ApplyOutcome, Effect, Player, World};
 
+use self::{
+    io::RoomIo,
+    leader::{LeaderContext, LeaderState},
+    leader_link::LeaderLink,
+    live::LiveLane,
+    log::{RoomLog, restore},
+    players::{PlayerEvent, Players},
+    proposals::Proposals,
+    replication::{join_snapshot::JoinSnapshots, publisher::Publisher},
+    rules::{
+        ActiveRules,
+        game_rules::RuleSet,
+        scene_rules::{SceneRules, SpawnAccess},
+    },
+};
 use crate::{
-    resume_buffer::{Recipient, ResumeMessage},
-    server::Server,
+    cluster::{Cluster, PeerMessage},
+    config::Limits,
+    gateway::{
+        Gateway,
+        event::{ClientEvent, ConnectionState, Proposal},
+    },
+    secret::Secret,
+    stats::ServerStats,
+    timers::earliest,
 };
 
-impl Server {
-    /// Applies and publishes a committed entry.
-    pub(crate) fn on_committed(&mut self, now: Micros, commit: Commit) {
-        let hlc = commit.entry.hlc;
-        self.apply_entry(now, commit);
-        let (session_time, replication) = (self.session_time(now), &mut self.metrics.replication);
-        self.in_flight.committed(hlc, |ordered_at| {
-            replication.record(session_time.since(ordered_at));
-        });
-    }
+/// One replica of a room. Every server applies all commits and sends them to its own players.
+#[derive(Debug)]
+pub(crate) struct Room {
+    world: World,
+    /// The effects of the last commit; kept to reuse the allocation.
+    effects: Vec<Effect>,
+    players: Players,
+    proposals: Proposals,
+    link: LeaderLink,
+    /// Present while this server is the leader.
+    leader: Option<LeaderState>,
+    rules: ActiveRules,
+    log: RoomLog,
+    publisher: Publisher,
+    join_snapshots: JoinSnapshots,
+    live: LiveLane,
+    /// Whether this replica can no longer follow the log, and would diverge if it continued.
+    has_failed: bool,
+}
 
-    /// Tells a player of the proposals that were rejected without the log, as far as everything before them is decided.
-    pub(crate) fn publish_early_rejections(&mut self, now: Micros, player: PlayerId) {
-        while let Some(session) = self.sessions.get_mut(player)
-            && let Some((seq, reason)) = session.undecided.pop_rejected()
-        {
-            self.send_rejection(now, (player, seq), reason);
+// Configuration and state.
+impl Room {
+    pub(crate) fn new(limits: &Limits, secret: Secret) -> Self {
+        Self {
+            world: World::new(),
+            effects: Vec::new(),
+            players: Players::new(secret),
+            proposals: Proposals::default(),
+            link: LeaderLink::default(),
+            leader: None,
+            rules: ActiveRules::default(),
+            log: RoomLog::default(),
+            publisher: Publisher::new(limits),
+            join_snapshots: JoinSnapshots::default(),
+            live: LiveLane::new(),
+            has_failed: false,
         }
     }
 
-    /// Tells the player who proposed it, and nobody else, that a proposal was rejected. Returns the frame.
-    pub(crate) fn send_rejection(
-        &mut self,
-        now: Micros,
-        (player, seq): (PlayerId, ClientSeq),
-        reason: Rejection,
-    ) -> Option<Bytes> {
-        self.metrics.counters.rejections += 1;
-        let log_index = self.world.log_index();
-        let message = ServerMessage::Rejected {
-            seq,
-            log_index,
-            reason,
+    pub(crate) const fn world(&self) -> &World {
+        &self.world
+    }
+
+    pub(crate) const fn has_failed(&self) -> bool {
+        self.has_failed
+    }
+
+    pub(crate) fn serves(&self, now: Micros, gateway: &Gateway, cluster: &Cluster) -> bool {
+        self.link.serves(now, gateway, cluster)
+    }
+
+    pub(crate) const fn scene_rules(&self) -> Option<&SceneRules> {
+        self.rules.scene_rules()
+    }
+
+    /// Returns the present players, and the recent ones who have left.
+    pub(crate) fn recent_players(&self) -> impl Iterator<Item = (PlayerId, &Player)> {
+        self.players.recent(&self.world)
+    }
+
+    pub(crate) fn set_scene_rules(&mut self, scenes: SceneRules) {
+        self.rules.set_scene_rules(scenes, &self.world);
+    }
+
+    pub(crate) fn set_spawn_access(&mut self, access: SpawnAccess) {
+        self.rules.set_spawn_access(access);
+    }
+
+    pub(crate) fn set_rules(&mut self, now: Micros, rules: RuleSet) {
+        self.log.set_speculative(!rules.is_empty());
+        self.rules.set_game_rules(now, rules);
+    }
+
+    pub(crate) fn add_stats(&self, stats: &mut ServerStats) {
+        stats.players = self.world.players().len();
+        stats.nodes = self.world.nodes().len();
+        stats.despawned = self.world.count_despawned();
+        stats.log_index = self.world.log_index().0;
+        stats.digest = format!("{:016x}", self.world.digest());
+        self.players.add_stats(stats);
+        self.proposals.add_stats(stats);
+        self.log.add_stats(stats);
+        self.publisher.add_stats(stats);
+        self.join_snapshots.add_stats(stats);
+        self.live.add_stats(stats);
+    }
+}
+
+// Timers, and the work that follows each event.
+impl Room {
+    pub(crate) fn deadline(&self, last_event_at: Micros) -> Option<Micros> {
+        earliest([
+            self.players.deadline(),
+            self.link.deadline(),
+            self.leader.as_ref().and_then(LeaderState::deadline),
+            self.rules.deadline(),
+            self.log.deadline(last_event_at),
+            self.join_snapshots.deadline(),
+            self.live.deadline(),
+        ])
+    }
+
+    /// Handles the timeouts that are due. Runs before each event.
+    pub(crate) fn run_timers(&mut self, io: &mut RoomIo<'_>) {
+        let now = io.now;
+        if self.leader.as_ref().and_then(LeaderState::deadline).is_some_and(|at| at <= now) {
+            self.as_leader(io, LeaderState::remove_overdue_players);
+        }
+        self.players.expire_waiting(io);
+        if self.link.take_timeout(now) {
+            self.redirect_unless_serving(io);
+        }
+        if self.rules.take_tick(now) && self.leader.is_some() && self.world.players().len() > 0 {
+            let actions = self.rules.tick(self.log.latest_world(&self.world), io.cluster.session_time(now));
+            self.append_as_server(actions, io);
+        }
+        self.handle_released(io);
+    }
+
+    /// Does the next step of the work that is spread over time. Runs on each wake-up.
+    pub(crate) fn tick(&mut self, io: &mut RoomIo<'_>) {
+        self.live.replicate(io);
+        self.log.continue_snapshot(io.cluster);
+        self.join_snapshots.send_next_part(&self.live, io);
+    }
+
+    /// Passes the consequences of an event on to the log. Runs before the log is polled.
+    pub(crate) fn flush(&mut self, io: &mut RoomIo<'_>) {
+        self.handle_released(io);
+        self.log.flush_queue(&self.world, io);
+    }
+
+    /// Continues the work that waited for the log. Runs after the log was polled.
+    pub(crate) fn resume_waiting_work(&mut self, io: &mut RoomIo<'_>) {
+        if self.leader.as_ref().is_some_and(LeaderState::has_deferred_requests) {
+            self.as_leader(io, LeaderState::handle_deferred_requests);
+        }
+        while let Some(event) = self.players.resume_next_waiting(&self.world, io) {
+            self.on_player_event(event, io);
+        }
+        self.start_join_snapshot(io);
+        self.link.update_watchers(io);
+        self.handle_released(io);
+        if self.leader.is_some() {
+            let is_idle = io.gateway.connections().len() == 0 && self.world.players().len() == 0;
+            io.cluster.set_idle(io.now, is_idle);
+        }
+    }
+}
+
+// Clients.
+impl Room {
+    pub(crate) fn on_client_event(&mut self, event: ClientEvent, io: &mut RoomIo<'_>) {
+        self.handle_released(io);
+        match event {
+            ClientEvent::Proposal(proposal) => self.on_proposal(proposal, io),
+            ClientEvent::Hello(id, hello) => {
+                if let Some(event) = self.players.on_hello(id, *hello, &self.world, &self.link, io) {
+                    self.on_player_event(event, io);
+                }
+            }
+            ClientEvent::LeaderQuery(id) => {
+                let update = self.link.leader_update(io);
+                io.gateway.send_leader_update(id, update);
+            }
+            ClientEvent::Leave(id) => {
+                self.leave(id, io);
+                io.gateway.close(id, CloseCode::Done);
+            }
+        }
+    }
+
+    pub(crate) fn on_datagram(&mut self, id: ConnectionId, player: PlayerId, live: &LiveDatagram<'_>, io: &mut RoomIo<'_>) {
+        if self.live.on_datagram(id, player, live, &self.world, io).is_err() {
+            io.gateway.close(id, CloseCode::Malformed);
+        }
+    }
+
+    /// Removes a player on behalf of the operator. The player's own server sends the refusal; the
+    /// leader removes a player who is not connected.
+    pub(crate) fn kick(&mut self, player: PlayerId, refusal: &Refusal, io: &mut RoomIo<'_>) {
+        let Some(id) = self.players.connection_of(player) else {
+            return self.as_leader(io, |leader, context| leader.remove_if_disconnected(player, context));
         };
-        // A copy without the encoder's spare capacity, which no queue counts: a client that does
-        // not read can have many of these frames queued for itself alone.
-        let frame = Bytes::copy_from_slice(&self.encode(&message)?);
-        if let Some(id) = self.connection_of(player) {
-            self.send(now, id, frame.clone());
-        }
-        Some(frame)
+        tracing::info!(connection = id.0, player = player.0, "player kicked by the operator");
+        io.gateway.clear_backlog(id);
+        self.leave(id, io);
+        io.gateway.refuse(io.now, id, refusal.clone(), "");
     }
 
-    /// A proposal was rejected in the log: its player is told even after a reconnection.
-    fn reject(&mut self, now: Micros, proposal: (PlayerId, ClientSeq), reason: Rejection) {
-        if let Some(frame) = self.send_rejection(now, proposal, reason) {
-            let (log_index, to) = (self.world.log_index(), Recipient::Player(proposal.0));
-            self.resume_buffer
-                .push(log_index, to, ResumeMessage::Frame(frame));
+    /// Redirects all players of this server to another one.
+    pub(crate) fn redirect_all(&mut self, io: &mut RoomIo<'_>) {
+        self.join_snapshots.cancel();
+        let players = io.gateway.connections().filter(|(_, state)| state.is_player());
+        for (id, _) in players.collect::<Vec<_>>() {
+            self.link.redirect_player(id, io);
+        }
+        self.handle_released(io);
+    }
+
+    fn redirect_unless_serving(&mut self, io: &mut RoomIo<'_>) {
+        if self.leader.is_none() && !self.serves(io.now, io.gateway, io.cluster) {
+            self.redirect_all(io);
         }
     }
 
-    fn apply_entry(&mut self, now: Micros, commit: Commit) {
-        self.effects.clear();
-        self.clock.adopt(commit.entry.hlc);
-        self.reject_skipped_proposals(now, &commit.entry.change);
-        let result = self
-            .world
-            .apply(commit.log_index, &commit.entry, &mut self.effects);
-        let proposal = match &commit.entry.change {
-            Change::Transaction { player, seq, .. } => Some((*player, *seq)),
-            Change::PlayerJoined { .. }
-            | Change::PlayerLeft { .. }
-            | Change::FinalValues { .. }
-            | Change::TokenUsed { .. } => None,
+    fn leave(&mut self, id: ConnectionId, io: &mut RoomIo<'_>) {
+        if let Some(event) = io.gateway.state(id).and_then(|state| self.players.leave(id, state)) {
+            self.on_player_event(event, io);
+        }
+    }
+
+    /// Starts the grace period of the players whose connections were closed or released.
+    fn handle_released(&mut self, io: &mut RoomIo<'_>) {
+        while let Some((id, state)) = io.gateway.poll_released() {
+            if let Some(event) = self.players.release(io.now, id, state) {
+                self.on_player_event(event, io);
+            }
+        }
+    }
+
+    fn on_player_event(&mut self, event: PlayerEvent, io: &mut RoomIo<'_>) {
+        match event {
+            PlayerEvent::Request(request) => self.ask_leader(request, io),
+            PlayerEvent::Attached { connection, player, token_used, cursor } => {
+                let decided = self.world.player(player).map(Player::last_seq);
+                self.proposals.open(player, decided.unwrap_or_default());
+                self.ask_leader(LeaderRequest::Attached { player, token_used }, io);
+                self.catch_up(connection, player, cursor, io);
+            }
+            PlayerEvent::Detached(player) => {
+                self.proposals.close(player);
+                self.hand_over_live_values(player, io);
+                let ago = Micros::ZERO;
+                self.ask_leader(LeaderRequest::Detached { player, ago }, io);
+            }
+            PlayerEvent::Leaving(player) => {
+                self.hand_over_live_values(player, io);
+                self.ask_leader(LeaderRequest::Leave { player }, io);
+            }
+        }
+    }
+
+    /// Sends a client the commits after its cursor, or queues it for the next snapshot.
+    fn catch_up(&mut self, id: ConnectionId, player: PlayerId, cursor: LogIndex, io: &mut RoomIo<'_>) {
+        let Some(missed) = self.publisher.missed_frames(player, cursor, &self.world) else {
+            io.gateway.set_state(id, ConnectionState::Joining(player));
+            return self.join_snapshots.add(id);
         };
-        match (result, proposal) {
-            (Ok(ApplyOutcome::Applied), _) => {
-                self.tell_rules(now, &commit.entry.change);
-                self.publish(now, commit);
-            }
-            (Ok(ApplyOutcome::Duplicate), _) => self.metrics.counters.duplicates += 1,
-            (Err(reason), Some((PlayerId::SERVER, _))) => {
-                tracing::warn!("what the game's rules would change is rejected: {reason}");
-            }
-            (Err(reason), Some(proposal)) => self.reject(now, proposal, reason),
-            (Err(reason), None) => tracing::error!("the log holds an impossible entry: {reason}"),
-        }
-        if let Some((player, _)) = proposal {
-            self.publish_early_rejections(now, player);
+        if self.players.welcome(id, player, true, &self.world, io) {
+            io.gateway.send_paced(io.now, id, missed, false);
         }
     }
 
-    fn publish(&mut self, now: Micros, mut commit: Commit) {
-        self.metrics.counters.commits += 1;
-        let log_index = commit.log_index;
-        let joined = match &mut commit.entry.change {
-            Change::PlayerJoined {
-                player,
-                key_hash,
-                network,
-                admission,
-            } => {
-                (*network, *admission) = (NetworkHash::UNKNOWN, None);
-                let request = self.sessions.joined(player.player, *key_hash);
-                request.map(|request| (player.player, request))
-            }
-            Change::TokenUsed { player, number } => {
-                self.sessions.use_token(*player, *number);
-                return;
-            }
-            _ => None,
-        };
-        self.apply_effects(now, &commit.entry);
-        let Some(frame) = self.encode(&ServerMessage::Commit(commit)) else {
+    fn start_join_snapshot(&mut self, io: &mut RoomIo<'_>) {
+        let Some(mut receivers) = self.join_snapshots.take_waiting() else {
             return;
         };
-        self.resume_buffer.push(
-            log_index,
-            Recipient::All,
-            ResumeMessage::Frame(frame.clone()),
-        );
-        self.broadcast(now, &frame);
-        if let Some((player, request)) = joined {
-            self.welcome_joined(now, player, &request);
+        receivers.retain(|&id| match io.gateway.state(id) {
+            Some(ConnectionState::Joining(player)) => self.players.welcome(id, player, false, &self.world, io),
+            _ => false,
+        });
+        self.join_snapshots.start(receivers, &self.world, &self.live, io);
+    }
+
+    fn on_proposal(&mut self, proposal: Proposal, io: &mut RoomIo<'_>) {
+        let player = proposal.player;
+        if self.proposals.is_flooding(player) {
+            return io.gateway.close(proposal.connection, CloseCode::Flooding);
+        }
+        let confirmed_token = self.players.confirm_token(player);
+        match self.proposals.receive(proposal) {
+            Some(forwarded) => self.ask_leader(LeaderRequest::Propose(forwarded), io),
+            None => self.send_early_rejections(player, io),
+        }
+        if let Some(token_used) = confirmed_token {
+            self.ask_leader(LeaderRequest::Attached { player, token_used }, io);
         }
     }
 
-    fn broadcast(&mut self, now: Micros, frame: &Bytes) {
-        let mut overflowed = Vec::new();
-        for (&id, connection) in &mut self.connections {
-            if !connection.is_joined() {
-                continue;
+    /// Sends the rejections without a log entry that follow no undecided proposal.
+    fn send_early_rejections(&mut self, player: PlayerId, io: &mut RoomIo<'_>) {
+        while let Some((seq, reason)) = self.proposals.pop_rejected(player) {
+            self.send_rejection(player, seq, reason, io);
+        }
+    }
+
+    fn send_rejection(&mut self, player: PlayerId, seq: ClientSeq, reason: Rejection, io: &mut RoomIo<'_>) -> Option<Bytes> {
+        let (connection, log_index) = (self.players.connection_of(player), self.world.log_index());
+        self.publisher.reject(connection, seq, log_index, reason, io.gateway)
+    }
+}
+
+// The leader and the other servers.
+impl Room {
+    pub(crate) fn on_peer_up(&mut self, server: ServerId, io: &mut RoomIo<'_>) {
+        self.live.add_peer(server);
+        self.announce_leadership(&[server], io);
+    }
+
+    pub(crate) fn on_peer_down(&mut self, server: ServerId, io: &mut RoomIo<'_>) {
+        self.live.remove_peer(server);
+        self.link.on_peer_down(server);
+        self.update_link(io);
+        self.as_leader(io, |leader, context| leader.on_server_lost(server, context));
+    }
+
+    pub(crate) fn on_peer_message(&mut self, from: ServerId, message: PeerMessage<'_>, io: &mut RoomIo<'_>) {
+        let result = match message {
+            PeerMessage::Request(request) => {
+                return self.as_leader(io, |leader, context| leader.handle(from, request, context));
             }
-            if connection.backlog.is_empty() {
-                self.outbox.frame(id, frame.clone());
-            } else if connection.backlog.push(frame.clone()).is_err() {
-                overflowed.push(id);
+            PeerMessage::Reply(reply) => return self.on_leader_reply(from, reply, io),
+            PeerMessage::LiveValues(values) => self.live.store_replicated(values, io),
+            PeerMessage::Relayed { player, hlc, live } => self.live.on_relayed(player, hlc, &live, &self.world, io),
+        };
+        if let Err(error) = result {
+            io.cluster.report_malformed(io.now, from, ReplicaError::Broken(error));
+        }
+    }
+
+    /// Appends transactions of the game's rules or of the operator. Only the leader may call this.
+    pub(crate) fn append_as_server(&mut self, transactions: impl IntoIterator<Item = Transaction>, io: &mut RoomIo<'_>) {
+        for transaction in transactions {
+            let (player, seq) = (PlayerId::SERVER, ClientSeq::default());
+            self.log.append(Change::Transaction { player, seq, transaction }, &self.world, io);
+        }
+    }
+
+    /// Sends a request to the leader, which may be this server. A request without a leader is
+    /// dropped, and [`Self::repeat_requests`] sends it again.
+    fn ask_leader(&mut self, request: LeaderRequest, io: &mut RoomIo<'_>) {
+        if self.leader.is_some() {
+            let from = io.cluster.membership().own_id();
+            self.as_leader(io, |leader, context| leader.handle(from, request, context));
+        } else if let Some(leader) = self.link.leader() {
+            io.cluster.send_request(io.now, leader, &request);
+        }
+    }
+
+    /// Sends a new leader all requests that are not decided yet.
+    fn repeat_requests(&mut self, io: &mut RoomIo<'_>) {
+        let proposals = self.proposals.resubmit().into_iter().map(LeaderRequest::Propose);
+        for request in proposals.chain(self.players.pending_requests(io.now)) {
+            self.ask_leader(request, io);
+        }
+    }
+
+    /// Gives the leader a player's latest live values before it learns that the player is gone.
+    fn hand_over_live_values(&self, player: PlayerId, io: &mut RoomIo<'_>) {
+        if self.leader.is_none() && let Some(leader) = self.link.leader() {
+            for values in self.live.streamed_by(player, &self.world) {
+                io.cluster.hand_over_live_values(io.now, leader, &values);
             }
         }
-        for id in overflowed {
-            self.disconnect(now, id, CloseCode::TooSlow);
+    }
+
+    /// Runs `action` if this server is the leader, and handles the replies to this server.
+    fn as_leader(&mut self, io: &mut RoomIo<'_>, action: impl FnOnce(&mut LeaderState, &mut LeaderContext<'_, '_>)) {
+        let Self { leader: Some(leader), world, rules, log, live, .. } = self else {
+            return;
+        };
+        action(leader, &mut LeaderContext { world, rules, log, live, io });
+        while let Some(reply) = self.leader.as_mut().and_then(LeaderState::poll_local_reply) {
+            self.on_leader_reply(io.cluster.membership().own_id(), reply, io);
         }
     }
 
-    fn apply_effects(&mut self, now: Micros, entry: &LogEntry) {
-        let stamp = entry.hlc.physical();
-        let rests = matches!(entry.change, Change::FinalValues { .. });
-        let mut expired = None;
-        for effect in &self.effects {
-            match *effect {
-                Effect::PlayerJoined { player } => {
-                    self.metrics.counters.players_joined += 1;
-                    if let Some(joined) = self.world.player(player) {
-                        self.recent_players.joined(player, joined);
-                    }
+    fn on_leader_reply(&mut self, from: ServerId, reply: LeaderReply, io: &mut RoomIo<'_>) {
+        match reply {
+            LeaderReply::Ready { term } => {
+                self.link.on_ready(from, term);
+                self.update_link(io);
+            }
+            LeaderReply::Full { key_hash, for_network } => self.players.refuse_join(key_hash, for_network, io),
+            // The refusal of a former leader is void: the proposal was resubmitted to the next one.
+            LeaderReply::Refused { .. } if io.cluster.membership().leader() != Some(from) => {}
+            LeaderReply::Refused { player, seq, reason } => {
+                self.proposals.on_refused(player, seq, reason);
+                self.send_early_rejections(player, io);
+            }
+            LeaderReply::Moved { player } => {
+                if let Some(id) = self.players.connection_of(player) {
+                    self.link.redirect_player(id, io);
                 }
-                Effect::PlayerLeft { player } => {
-                    self.metrics.counters.players_left += 1;
-                    expired = self.sessions.close(player);
+            }
+            LeaderReply::Replaced { player } => {
+                if let Some(id) = self.players.connection_of(player) {
+                    io.gateway.close(id, CloseCode::Superseded);
                 }
-                Effect::Despawned { node } => {
-                    self.live_values.remove_node(node);
-                    self.trackers.remove(node);
-                    let connections = self.connections.values_mut();
-                    connections.for_each(|connection| connection.unwanted.remove(node));
-                }
-                Effect::OwnerChanged { node, .. } => self.trackers.remove(node),
-                Effect::PropertySet { node, property } if rests => {
-                    self.live_values.on_rested(node, property, stamp);
-                }
-                Effect::PropertySet { node, property } => {
-                    let set = self
-                        .world
-                        .node(node)
-                        .and_then(|node| node.property(property));
-                    if set.is_some_and(|property| property.lane().is_live()) {
-                        self.live_values.on_confirmed(node, property, stamp);
-                    }
-                }
-                Effect::Spawned { .. }
-                | Effect::Reparented { .. }
-                | Effect::Detached { .. }
-                | Effect::SimulatorChanged { .. }
-                | Effect::Called { .. } => {}
             }
         }
-        // The player has connected to this server just when its time was over.
-        if let Some(id) = expired {
-            self.dismiss(now, id);
+    }
+
+    /// As leader, asks other servers to send their requests.
+    fn announce_leadership(&self, servers: &[ServerId], io: &mut RoomIo<'_>) {
+        if self.leader.is_some() {
+            let term = io.cluster.membership().term();
+            for &server in servers {
+                io.cluster.send_reply(io.now, server, LeaderReply::Ready { term });
+            }
         }
     }
 
-    fn connection_of(&self, player: PlayerId) -> Option<ConnectionId> {
-        self.sessions.get(player)?.connection
+    fn update_link(&mut self, io: &mut RoomIo<'_>) {
+        if self.link.update(io.now, io.cluster) {
+            io.gateway.invalidate_leader();
+            self.repeat_requests(io);
+        }
+    }
+}
+
+// The log.
+impl Room {
+    pub(crate) fn on_raft_event(&mut self, event: RaftEvent, io: &mut RoomIo<'_>) {
+        match event {
+            RaftEvent::Committed { index, data, .. } => match self.log.decode(index, &data) {
+                Ok(Some(commit)) => self.on_committed(commit, io),
+                Ok(None) => {}
+                Err(error) => {
+                    tracing::error!("log entry {index} needs a newer version of this program: {error}; update the server");
+                    self.has_failed = true;
+                }
+            },
+            RaftEvent::Leading { .. } => {
+                self.log.forget_uncommitted();
+                self.leader = Some(LeaderState::new(&self.world, io.now + io.config.resume_grace));
+                self.repeat_requests(io);
+                self.live.retain_existing(&self.world);
+                self.on_members_changed(io);
+            }
+            RaftEvent::Following { .. } => {
+                if self.leader.take().is_some() {
+                    self.log.forget_uncommitted();
+                }
+                self.update_link(io);
+                self.redirect_unless_serving(io);
+            }
+            RaftEvent::MembersChanged(_) => self.on_members_changed(io),
+            RaftEvent::Restored { parts, .. } => self.restore(&parts, io),
+            RaftEvent::SnapshotWanted => self.log.start_snapshot(&self.world, io),
+        }
+        self.handle_released(io);
     }
 
-    /// Everything that the protocol's limits allow into the world fits into a frame. If that ever fails, the server stops, or
-    /// the players' worlds would diverge.
-    fn encode(&mut self, message: &ServerMessage) -> Option<Bytes> {
-        let frame = control::encode(message);
-        if let Err(error) = &frame {
-            tracing::error!("a message cannot be sent: {error}");
-            self.stop();
+    fn on_members_changed(&mut self, io: &mut RoomIo<'_>) {
+        self.announce_leadership(&io.cluster.peer_ids(), io);
+        self.update_link(io);
+    }
+
+    /// Replaces the world by a snapshot. The players must reconnect, because this server does not
+    /// have the commits that they missed.
+    fn restore(&mut self, parts: &[Bytes], io: &mut RoomIo<'_>) {
+        let (world, hlc) = match restore::decode_snapshot(parts) {
+            Ok(snapshot) => snapshot,
+            Err(error) => {
+                tracing::error!("cannot restore the world from a snapshot: {error}");
+                self.has_failed = true;
+                return;
+            }
+        };
+        io.cluster.adopt_stamp(hlc);
+        self.redirect_all(io);
+        self.world = world;
+        self.log.restart_at(self.world.log_index());
+        self.publisher.restart_at(self.world.log_index());
+        self.players.reset(&self.world);
+        self.proposals.close_all();
+        self.live.retain_existing(&self.world);
+    }
+
+    fn on_committed(&mut self, commit: Commit, io: &mut RoomIo<'_>) {
+        let hlc = commit.entry.hlc;
+        io.cluster.adopt_stamp(hlc);
+        let proposal = match commit.entry.change {
+            Change::Transaction { player, seq, .. } => Some((player, seq)),
+            _ => None,
+        };
+        if let Some((player, seq)) = proposal {
+            self.reject_skipped(player, seq, io);
         }
-        frame.ok()
+        self.effects.clear();
+        match (self.world.apply(commit.log_index, &commit.entry, &mut self.effects), proposal) {
+            (Ok(ApplyOutcome::Applied), _) => self.on_applied(commit, io),
+            (Ok(ApplyOutcome::Duplicate), _) => self.log.count_duplicate(),
+            (Err(reason), Some((PlayerId::SERVER, _))) => {
+                tracing::warn!("a change by the game's rules was rejected: {reason}");
+            }
+            (Err(reason), Some((player, seq))) => {
+                if let Some(frame) = self.send_rejection(player, seq, reason, io) {
+                    self.publisher.keep_rejection(self.world.log_index(), player, frame);
+                }
+            }
+            (Err(reason), None) => tracing::error!("cannot apply a log entry: {reason}"),
+        }
+        if let Some((player, _)) = proposal {
+            self.send_early_rejections(player, io);
+        }
+        self.log.on_applied(hlc, io.cluster.session_time(io.now));
+    }
+
+    /// Rejects a player's proposals before `seq` that are not in the log. A limit has rejected them,
+    /// possibly on another server.
+    fn reject_skipped(&mut self, player: PlayerId, seq: ClientSeq, io: &mut RoomIo<'_>) {
+        let Some(first) = self.world.player(player).map(|known| known.last_seq().next()) else {
+            return;
+        };
+        if first < seq {
+            self.publisher.keep_skipped(self.world.log_index(), player, first, ClientSeq(seq.0 - 1));
+        }
+        while first <= seq && let Some((skipped, reason)) = self.proposals.pop_skipped(player, seq) {
+            self.send_rejection(player, skipped, reason, io);
+        }
+    }
+
+    /// Lets all parts follow a commit that has changed the world, and publishes it.
+    fn on_applied(&mut self, mut commit: Commit, io: &mut RoomIo<'_>) {
+        self.log.count_commit();
+        let mut joined = None;
+        match &mut commit.entry.change {
+            Change::Transaction { player, transaction, .. } => {
+                if self.leader.is_some() && *player != PlayerId::SERVER {
+                    let reactions = self.rules.react(io.now, self.log.latest_world(&self.world), *player, transaction);
+                    self.append_as_server(reactions, io);
+                }
+            }
+            Change::PlayerJoined { player, key_hash, network, admission } => {
+                // Players must not learn each other's networks and accounts.
+                (*network, *admission) = (NetworkHash::UNKNOWN, None);
+                joined = Some((player.player, *key_hash));
+            }
+            Change::PlayerLeft { player } => {
+                self.proposals.close(*player);
+                // The player may have reconnected just as its grace period ended.
+                if let Some(id) = self.players.on_left(*player) {
+                    self.link.redirect_player(id, io);
+                }
+            }
+            Change::TokenUsed { player, number } => return self.players.on_token_used(*player, *number),
+            Change::FinalValues { .. } => {}
+        }
+        self.live.on_commit(&commit.entry, &self.effects, &self.world, io.gateway);
+        if let Err(error) = self.publisher.publish(commit, io.gateway) {
+            tracing::error!("cannot encode a commit: {error}");
+            self.has_failed = true;
+        } else if let Some((player, key_hash)) = joined
+            && let Some(event) = self.players.on_joined(player, key_hash, &self.world, io.gateway)
+        {
+            self.on_player_event(event, io);
+        }
     }
 }

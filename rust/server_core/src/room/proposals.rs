@@ -1,16 +1,117 @@
-//! A player's proposals until they are decided: by the log, or before it by a limit.
+//! The proposals of this server's players, until they are decided.
 //!
-//! Their server sends them to one log at a time, and again to the next log or leader. A rejection by a limit has to wait until all
-//! proposals before it are decided, so that the last decided number acknowledges all up to it.
+//! A proposal is forwarded to the leader, and again to each later leader. A proposal that a limit
+//! rejects has no log entry. Its rejection waits until all earlier proposals are decided, so that
+//! each decision also acknowledges all lower sequence numbers.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
-use synced_protocol::{id::ClientSeq, mutation::Rejection};
+use synced_protocol::{
+    control,
+    id::{ClientSeq, PlayerId},
+    limits::{MAX_MUTATION_BYTES, MAX_MUTATION_MEMORY_BYTES},
+    message::ClientMessage,
+    mutation::{Limit, Rejection},
+    replica::ForwardedProposal,
+};
+
+use crate::{
+    config::{PROPOSAL_OVERHEAD_BYTES, UNDECIDED_BYTES_MAX, WAITING_PROPOSALS_MAX},
+    gateway::event::Proposal,
+    stats::ServerStats,
+};
+
+/// The undecided proposals of the players who are connected to this server, or are leaving it.
+#[derive(Debug, Default)]
+pub(super) struct Proposals {
+    players: BTreeMap<PlayerId, UndecidedProposals>,
+    throttled: u64,
+    duplicates: u64,
+}
+
+impl Proposals {
+    /// Starts over for a new connection, on which the client repeats all proposals after `decided`.
+    pub(super) fn open(&mut self, player: PlayerId, decided: ClientSeq) {
+        self.players.insert(player, UndecidedProposals::after(decided));
+    }
+
+    pub(super) fn close(&mut self, player: PlayerId) {
+        self.players.remove(&player);
+    }
+
+    pub(super) fn close_all(&mut self) {
+        self.players.clear();
+    }
+
+    /// Whether a player has far more undecided proposals than the protocol allows.
+    pub(super) fn is_flooding(&self, player: PlayerId) -> bool {
+        self.players.get(&player).is_some_and(|undecided| undecided.queue.len() >= WAITING_PROPOSALS_MAX)
+    }
+
+    /// Records a proposal. Returns it for the leader, unless it is a duplicate or exceeds a limit.
+    pub(super) fn receive(&mut self, proposal: Proposal) -> Option<ForwardedProposal> {
+        let Proposal { player, seq, content, .. } = proposal;
+        let undecided = self.players.get_mut(&player)?;
+        if !undecided.receive(seq) {
+            self.duplicates += 1;
+            return None;
+        }
+        let fits = |frame: &Bytes| undecided.bytes + frame.len() <= UNDECIDED_BYTES_MAX;
+        let Some((transaction, frame)) = content.filter(|(_, frame)| fits(frame)) else {
+            self.throttled += 1;
+            undecided.reject(seq, Rejection::TooMany);
+            return None;
+        };
+        if frame.len() > MAX_MUTATION_BYTES + PROPOSAL_OVERHEAD_BYTES || transaction.memory_bytes() > MAX_MUTATION_MEMORY_BYTES {
+            undecided.reject(seq, Rejection::TooLarge(Limit::MutationBytes));
+            return None;
+        }
+        let after = undecided.submit(seq, frame);
+        Some(ForwardedProposal { player, seq, after, transaction })
+    }
+
+    /// Records that the leader has refused a proposal. A refusal of a decided proposal is ignored.
+    pub(super) fn on_refused(&mut self, player: PlayerId, seq: ClientSeq, reason: Rejection) {
+        if let Some(undecided) = self.players.get_mut(&player) && undecided.position(seq).is_ok() {
+            self.throttled += u64::from(reason == Rejection::TooMany);
+            undecided.reject(seq, reason);
+        }
+    }
+
+    /// Returns the next rejection without a log entry, once all earlier proposals are decided.
+    pub(super) fn pop_rejected(&mut self, player: PlayerId) -> Option<(ClientSeq, Rejection)> {
+        self.players.get_mut(&player)?.pop_rejected()
+    }
+
+    /// Handles the commit of proposal `decided`. Returns an earlier proposal that the log has
+    /// skipped, if one is left.
+    pub(super) fn pop_skipped(&mut self, player: PlayerId, decided: ClientSeq) -> Option<(ClientSeq, Rejection)> {
+        self.players.get_mut(&player)?.pop_skipped(decided)
+    }
+
+    /// Returns all undecided proposals for a new leader, each player's in order.
+    pub(super) fn resubmit(&mut self) -> Vec<ForwardedProposal> {
+        let mut proposals = Vec::new();
+        for (&player, undecided) in &mut self.players {
+            for (after, frame) in undecided.resubmit() {
+                if let Ok(ClientMessage::Propose { seq, transaction }) = control::decode(frame) {
+                    proposals.push(ForwardedProposal { player, seq, after, transaction });
+                }
+            }
+        }
+        proposals
+    }
+
+    pub(super) const fn add_stats(&self, stats: &mut ServerStats) {
+        stats.counters.proposals_throttled += self.throttled;
+        stats.counters.duplicates += self.duplicates;
+    }
+}
 
 /// The proposals of one connection, ordered by their numbers.
 #[derive(Debug, Default)]
-pub(crate) struct UndecidedProposals {
+struct UndecidedProposals {
     queue: VecDeque<Undecided>,
     /// The bytes of the frames in the queue.
     bytes: usize,
@@ -43,50 +144,24 @@ impl UndecidedState {
     }
 }
 
-/// A proposal that the leader may not have received.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Resubmission {
-    /// The one before it; 0 for the first.
-    pub(crate) after: ClientSeq,
-    /// The client's frame.
-    pub(crate) frame: Bytes,
-}
-
 impl UndecidedProposals {
-    /// For a new connection, on which the client repeats whatever was not decided at `decided`.
-    pub(crate) fn restart(&mut self, decided: ClientSeq) {
-        *self = Self {
-            received: decided,
-            ..Self::default()
-        };
+    fn after(decided: ClientSeq) -> Self {
+        Self { received: decided, ..Self::default() }
     }
 
     /// Records a proposal; returns false for a duplicate.
-    pub(crate) fn receive(&mut self, seq: ClientSeq) -> bool {
+    fn receive(&mut self, seq: ClientSeq) -> bool {
         let is_new = seq > self.received;
         self.received = self.received.max(seq);
         is_new
     }
 
-    /// The number of undecided proposals.
-    pub(crate) fn count(&self) -> usize {
-        self.queue.len()
-    }
-
-    /// The bytes of their frames.
-    pub(crate) const fn bytes(&self) -> usize {
-        self.bytes
-    }
-
-    /// Whether a proposal is undecided.
-    pub(crate) fn contains(&self, seq: ClientSeq) -> bool {
-        self.queue
-            .binary_search_by_key(&seq, |entry| entry.seq)
-            .is_ok()
+    fn position(&self, seq: ClientSeq) -> Result<usize, usize> {
+        self.queue.binary_search_by_key(&seq, |entry| entry.seq)
     }
 
     /// Keeps a received proposal until it is decided; returns the one that was submitted before it.
-    pub(crate) fn submit(&mut self, seq: ClientSeq, frame: Bytes) -> ClientSeq {
+    fn submit(&mut self, seq: ClientSeq, frame: Bytes) -> ClientSeq {
         self.bytes += frame.len();
         let state = UndecidedState::Submitted(frame);
         self.queue.push_back(Undecided { seq, state });
@@ -94,9 +169,9 @@ impl UndecidedProposals {
     }
 
     /// Rejects a proposal without the log: one that was received just now, or submitted before.
-    pub(crate) fn reject(&mut self, seq: ClientSeq, reason: Rejection) {
+    fn reject(&mut self, seq: ClientSeq, reason: Rejection) {
         let state = UndecidedState::Rejected(reason);
-        match self.queue.binary_search_by_key(&seq, |entry| entry.seq) {
+        match self.position(seq) {
             Ok(index) => {
                 self.bytes -= std::mem::replace(&mut self.queue[index].state, state).bytes()
             }
@@ -104,8 +179,7 @@ impl UndecidedProposals {
         }
     }
 
-    /// The next rejection without the log, once everything before it is decided.
-    pub(crate) fn pop_rejected(&mut self) -> Option<(ClientSeq, Rejection)> {
+    fn pop_rejected(&mut self) -> Option<(ClientSeq, Rejection)> {
         match self.queue.front()?.state {
             UndecidedState::Submitted(_) => None,
             UndecidedState::Rejected(reason) => {
@@ -115,9 +189,7 @@ impl UndecidedProposals {
         }
     }
 
-    /// The log has decided this proposal. Returns one before it that the log skipped, if there is any left: it will never be
-    /// decided there.
-    pub(crate) fn pop_skipped(&mut self, decided: ClientSeq) -> Option<(ClientSeq, Rejection)> {
+    fn pop_skipped(&mut self, decided: ClientSeq) -> Option<(ClientSeq, Rejection)> {
         self.received = self.received.max(decided);
         let first = self.queue.pop_front_if(|entry| entry.seq <= decided)?;
         self.bytes -= first.state.bytes();
@@ -129,15 +201,14 @@ impl UndecidedProposals {
     }
 
     /// For another leader or log, all that were submitted, in order.
-    pub(crate) fn resubmit(&mut self) -> impl Iterator<Item = Resubmission> + '_ {
+    fn resubmit(&mut self) -> impl Iterator<Item = (ClientSeq, &Bytes)> {
         self.submitted = ClientSeq::default();
         self.queue.iter().filter_map(|entry| {
             let UndecidedState::Submitted(frame) = &entry.state else {
                 return None;
             };
             let after = std::mem::replace(&mut self.submitted, entry.seq);
-            let frame = frame.clone();
-            Some(Resubmission { after, frame })
+            Some((after, frame))
         })
     }
 }
@@ -164,7 +235,7 @@ mod tests {
 
     fn resubmitted(undecided: &mut UndecidedProposals) -> Vec<(u64, u8)> {
         let all = undecided.resubmit();
-        all.map(|it| (it.after.0, it.frame[0])).collect()
+        all.map(|(after, frame)| (after.0, frame[0])).collect()
     }
 
     #[test]
@@ -204,7 +275,7 @@ mod tests {
         undecided.reject(ClientSeq(2), TOO_MANY);
         assert_eq!(resubmitted(&mut undecided), [(0, 1), (1, 4), (4, 5)]);
         undecided.pop_skipped(ClientSeq(1));
-        assert_eq!((undecided.count(), undecided.bytes()), (4, 2));
+        assert_eq!((undecided.queue.len(), undecided.bytes), (4, 2));
         let rejected = [undecided.pop_rejected(), undecided.pop_rejected()];
         assert_eq!(
             rejected.map(|it| it.map(|(seq, _)| seq.0)),
@@ -230,8 +301,7 @@ mod tests {
 
     #[test]
     fn a_new_connection_repeats_what_is_not_decided() {
-        let mut undecided = five();
-        undecided.restart(ClientSeq(2));
+        let mut undecided = UndecidedProposals::after(ClientSeq(2));
         assert_eq!(resubmitted(&mut undecided), []);
         assert!(!undecided.receive(ClientSeq(2)) && undecided.receive(ClientSeq(3)));
         assert_eq!(undecided.submit(ClientSeq(3), Bytes::new()), ClientSeq(0));

@@ -1,170 +1,327 @@
-//! Clock synchronization: keeps session time the same on all servers, and continuous over changes of leader.
+//! Keeps session time the same on all servers, and continuous across changes of leader.
+//!
+//! Session time is the leader's clock. Every server measures its offset to all others, as NTP does.
+//! A follower adopts the leader's session time and continues it after winning an election, so that
+//! no player's clock jumps. A server that has too few samples, or whose clock may have been set, is
+//! *not synchronized*: its timestamps follow the latest one that it received, not its own clock.
+//!
+//! An *offset* is a clock's time minus this server's local time, in microseconds.
 
-use synced_protocol::{id::ServerId, time::Micros};
+mod samples;
+pub(super) mod time_sync;
+mod wall_clock;
 
-use super::{clock::ClockSample, config::GROUP};
-use crate::server::Server;
+use std::collections::BTreeMap;
 
-impl Server {
-    /// Adopts session time from the other servers, until this server leads and is certain of it: then its own clock continues
-    /// it.
-    pub(super) fn sync_time(&mut self, now: Micros) {
-        if !self.is_leader {
-            self.follow_leader_time(now);
-        } else if !self.clock.is_synced() {
-            self.keep_time_as_leader(now);
+use synced_protocol::{
+    error::DecodeError,
+    hlc::{ClockAhead, HlcClock, HlcTimestamp},
+    id::ServerId,
+    log_throttle::LogThrottle,
+    time::Micros,
+};
+
+use self::{
+    samples::{ClockSample, Disagreement, PeerClock},
+    time_sync::{TimeResponse, TimeSync},
+    wall_clock::WallClock,
+};
+use super::{config::CLOCK_STEP_MAX, membership::Membership, stats::ClusterStats};
+
+/// Session time as this server knows it, with a hybrid logical clock on top.
+#[derive(Debug)]
+pub(super) struct ClusterClock {
+    hlc: HlcClock,
+    /// The offset of session time.
+    offset_us: i64,
+    is_synced: bool,
+    max_offset: Micros,
+    /// How far the local clock has jumped ahead since it was last synchronized.
+    uncertainty: Micros,
+    last_event_at: Option<Micros>,
+    wall: WallClock,
+    peers: BTreeMap<ServerId, PeerClock>,
+    /// Tracks whether most peers have another session time.
+    disagreement: Disagreement,
+    offsets_refused: u64,
+    log_throttle: LogThrottle,
+}
+
+impl ClusterClock {
+    /// `epoch_offset` is the Unix time at which the local clock was zero.
+    pub(super) fn new(max_offset: Micros, epoch_offset: Micros) -> Self {
+        let offset_us = epoch_offset.0.cast_signed();
+        Self {
+            hlc: HlcClock::new(max_offset),
+            offset_us,
+            is_synced: false,
+            max_offset,
+            uncertainty: Micros::ZERO,
+            last_event_at: None,
+            wall: WallClock::new(offset_us, max_offset),
+            peers: BTreeMap::new(),
+            disagreement: Disagreement::default(),
+            offsets_refused: 0,
+            log_throttle: LogThrottle::default(),
         }
-        self.check_disagreement(now);
-        self.check_wall_clock(now);
     }
 
-    /// Follows the leader. A server that cannot know the leader yet, because its wall clock is too far from session time,
-    /// follows all peers.
-    fn follow_leader_time(&mut self, now: Micros) {
-        let leader = self
-            .log
-            .leader
-            .and_then(|leader| self.log.peers.get(leader));
-        let best = leader.and_then(|leader| leader.clock.best());
-        let offset_us = match best {
-            Some(best) => best.is_synced.then_some(best.offset_us),
-            None if self.clock.is_synced() => None,
-            None => {
-                let peers = self.log.peers.iter();
-                let bests = peers.filter_map(|(_, peer)| peer.clock.best());
-                self.median_offset(&bests.collect::<Vec<_>>())
+    pub(super) const fn session_time(&self, now: Micros) -> Micros {
+        now.shifted(self.offset_us)
+    }
+
+    pub(super) const fn is_synced(&self) -> bool {
+        self.is_synced
+    }
+
+    pub(super) fn last_event_at(&self) -> Micros {
+        self.last_event_at.unwrap_or_default()
+    }
+
+    pub(super) fn stamp(&mut self, now: Micros) -> HlcTimestamp {
+        if self.is_synced {
+            self.hlc.now(self.session_time(now))
+        } else {
+            self.hlc.after_latest()
+        }
+    }
+
+    pub(super) fn adopt(&mut self, committed: HlcTimestamp) {
+        self.hlc.adopt(committed);
+    }
+
+    pub(super) fn observe(&mut self, now: Micros, remote: HlcTimestamp) -> Result<(), ClockAhead> {
+        self.hlc.observe(remote, self.session_time(now) + self.uncertainty)
+    }
+
+    /// Records the local time. A server with peers wakes up at every tick, so a long gap means that
+    /// the process was suspended or the clock was set. Session time then continues from where it
+    /// was until it is synchronized again.
+    pub(super) fn record_time(&mut self, now: Micros, has_peers: bool) {
+        let step = now.since(self.last_event_at.replace(now).unwrap_or(now));
+        if !has_peers {
+            self.uncertainty = Micros::ZERO;
+        } else if step > CLOCK_STEP_MAX {
+            self.uncertainty = self.uncertainty + step;
+            self.offset_us -= step.0.cast_signed();
+            self.is_synced = false;
+            self.peers.values_mut().for_each(|peer| *peer = PeerClock::new(now));
+        }
+    }
+
+    pub(super) fn set_wall_clock(&mut self, now: Micros, wall: Micros) {
+        self.wall.set_offset(wall.offset_from(now));
+    }
+
+    pub(super) fn add_peer(&mut self, now: Micros, server: ServerId) {
+        self.peers.insert(server, PeerClock::new(now));
+    }
+
+    pub(super) fn remove_peer(&mut self, server: ServerId) {
+        self.peers.remove(&server);
+    }
+
+    pub(super) fn next_probe_at(&self) -> Option<Micros> {
+        self.peers.values().map(PeerClock::next_probe_at).min()
+    }
+
+    /// Returns a peer that is due a probe, and schedules its next one.
+    pub(super) fn take_due_probe(&mut self, now: Micros) -> Option<ServerId> {
+        let (server, peer) = self.peers.iter_mut().find(|(_, peer)| peer.next_probe_at() <= now)?;
+        peer.on_probe_sent(now, self.is_synced);
+        Some(*server)
+    }
+
+    pub(super) const fn respond(&self, now: Micros, requested_at: Micros) -> TimeSync {
+        TimeSync::Response(TimeResponse {
+            requested_at,
+            session_time: self.session_time(now),
+            wall: now.shifted(self.wall.offset_us()),
+            is_synced: self.is_synced,
+        })
+    }
+
+    /// Records a response to a probe. Returns `false` if its sender is not connected.
+    pub(super) fn add_sample(&mut self, now: Micros, from: ServerId, response: &TimeResponse) -> Result<bool, DecodeError> {
+        if response.requested_at > now {
+            return Err(DecodeError::OutOfRange { what: "request time" });
+        }
+        let peer = self.peers.get_mut(&from);
+        Ok(peer.map(|peer| peer.push(ClockSample::new(now, response))).is_some())
+    }
+
+    /// Adopts session time from the peers, unless this server is a synchronized leader. Returns
+    /// `true` if this server leads with a wrong clock and must step down.
+    pub(super) fn sync(&mut self, now: Micros, membership: &Membership) -> bool {
+        let mut must_step_down = false;
+        if !membership.is_leader() {
+            self.follow_leader(now, membership.leader());
+        } else if !self.is_synced {
+            must_step_down = !self.sync_as_leader(now, membership);
+        }
+        let others = self.best_samples().filter(|(_, best)| best.is_synced && !self.is_near(best.offset_us));
+        let most_disagree = 2 * others.count() > membership.peer_count();
+        if self.disagreement.update(now, most_disagree) {
+            if membership.is_leader() {
+                must_step_down = true;
+            } else if self.is_synced {
+                self.uncertainty = Micros::ZERO;
+                self.offset_us = self.wall.offset_us();
+                self.is_synced = false;
             }
-        };
-        if let Some(offset_us) = offset_us {
-            self.adopt_offset(now, offset_us);
+        }
+        self.check_wall_clock(now, membership.peer_count());
+        must_step_down
+    }
+
+    pub(super) fn add_stats(&self, stats: &mut ClusterStats) {
+        stats.time_is_sure = self.is_synced;
+        stats.clock_trouble = self.wall_clock_error();
+        stats.counters.answers_refused = self.offsets_refused;
+        stats.counters.disagrees = self.disagreement.has_lasted(self.last_event_at());
+        for peer in &mut stats.peers {
+            if let Some(best) = self.best_sample(ServerId(peer.server)) {
+                peer.clock_offset_us = Some(best.offset_us.saturating_sub(self.offset_us));
+                peer.wall_offset_us = Some(best.wall_offset_us.saturating_sub(self.wall.offset_us()));
+                peer.delay_us = Some(best.delay.0);
+            }
         }
     }
 
-    /// Adopts the median session time of the voters that are certain of it. If none is, this server starts it.
-    fn keep_time_as_leader(&mut self, now: Micros) {
-        let voters = &self.log.members.voters;
-        let voters: Vec<ServerId> = voters.iter().map(|voter| voter.server()).collect();
-        let others = voters.iter().filter(|server| **server != self.log.server);
-        let clocks = others.filter_map(|server| self.log.peers.get(*server)?.clock.best());
-        let samples: Vec<ClockSample> = clocks.collect();
-        if 2 * (samples.len() + 1) <= voters.len() {
+    fn best_sample(&self, server: ServerId) -> Option<ClockSample> {
+        self.peers.get(&server)?.best()
+    }
+
+    fn best_samples(&self) -> impl Iterator<Item = (ServerId, ClockSample)> {
+        self.peers.iter().filter_map(|(server, peer)| Some((*server, peer.best()?)))
+    }
+
+    /// A server whose wall clock is far from session time ignores all Raft messages, and so does not
+    /// know the leader. Such a server follows the median of its peers.
+    fn follow_leader(&mut self, now: Micros, leader: Option<ServerId>) {
+        let offset_us = match leader.and_then(|leader| self.best_sample(leader)) {
+            Some(best) => best.is_synced.then_some(best.offset_us),
+            None if self.is_synced => None,
+            None => self.median_offset(self.best_samples().map(|(_, best)| best)),
+        };
+        let Some(offset_us) = offset_us else {
             return;
+        };
+        if self.is_plausible(offset_us) {
+            return self.set_synced(offset_us);
+        }
+        self.offsets_refused += 1;
+        if self.log_throttle.allows(now) {
+            let leader = leader.map_or(0, |leader| leader.0);
+            let ahead_us = offset_us.saturating_sub(self.offset_us);
+            tracing::warn!(leader, ahead_us, "rejected the implausible session time of another server");
+        }
+    }
+
+    /// Adopts the median session time of the synchronized voters, or starts session time if none is
+    /// synchronized. Returns `false` if this server's clock is too wrong to accept their time.
+    fn sync_as_leader(&mut self, now: Micros, membership: &Membership) -> bool {
+        let others = membership.voters().filter(|server| *server != membership.own_id());
+        let samples: Vec<_> = others.filter_map(|server| self.best_sample(server)).collect();
+        if 2 * (samples.len() + 1) <= membership.voters().count() {
+            return true;
         }
         let synced = samples.iter().filter(|sample| sample.is_synced).count();
-        match self.median_offset(&samples) {
-            Some(offset_us) => self.adopt_offset(now, offset_us),
-            // The others know session time, but this server's clock is too wrong to accept it.
-            None if 2 * synced > samples.len() => self.step_down(),
+        match self.median_offset(samples.iter().copied()) {
+            Some(offset_us) => self.set_synced(offset_us),
+            None if 2 * synced > samples.len() => return false,
             None => self.start_session_time(now, &samples),
         }
+        true
     }
 
-    /// The median of all plausible session offsets.
-    fn median_offset(&self, samples: &[ClockSample]) -> Option<i64> {
-        let synced = samples.iter().filter(|sample| sample.is_synced);
-        let offsets = synced.map(|sample| sample.offset_us);
-        let mut plausible: Vec<i64> = offsets.filter(|it| self.is_offset_plausible(*it)).collect();
+    /// Starts session time at the median of the wall clocks, but never before the latest timestamp.
+    /// Of two clocks the earlier one counts, because both servers accept it.
+    ///
+    /// After a jump of the local clock, the wall clocks show whether all servers were suspended
+    /// together. If this server's clock jumped alone, no other server would accept its time.
+    fn start_session_time(&mut self, now: Micros, samples: &[ClockSample]) {
+        let mut walls: Vec<_> = samples.iter().map(|sample| sample.wall_offset_us).collect();
+        walls.push(self.wall.offset_us());
+        walls.sort_unstable();
+        let wall_us = walls[(walls.len() - 1) / 2];
+        let pause_us = self.uncertainty.0.cast_signed();
+        let offset_us = if pause_us == 0 {
+            wall_us
+        } else if self.wall.is_close(wall_us) {
+            self.offset_us + pause_us
+        } else {
+            wall_us.clamp(self.offset_us, self.offset_us + pause_us)
+        };
+        self.set_synced(offset_us.max(self.hlc.latest().physical().offset_from(now)));
+    }
+
+    fn median_offset(&self, samples: impl Iterator<Item = ClockSample>) -> Option<i64> {
+        let offsets = samples.filter(|sample| sample.is_synced).map(|sample| sample.offset_us);
+        let mut plausible: Vec<_> = offsets.filter(|offset| self.is_plausible(*offset)).collect();
         plausible.sort_unstable();
         plausible.get(plausible.len() / 2).copied()
     }
 
-    fn step_down(&mut self) {
-        if self.log.is_raft_leader() {
-            let _ = self.log.consensus.transfer(GROUP, None);
-        }
+    /// Whether an offset is within the allowed distance of this server's session time.
+    fn is_near(&self, offset_us: i64) -> bool {
+        let behind_max = self.max_offset.0.cast_signed();
+        let ahead_max = (self.max_offset + self.uncertainty).0.cast_signed();
+        (-behind_max..=ahead_max).contains(&offset_us.saturating_sub(self.offset_us))
     }
 
-    /// Starts session time when no server knows it: at the median of the wall clocks, or at the earlier of two, which both
-    /// servers accept. If all servers were suspended together, their clocks were right to jump ahead; a clock that
-    /// differs from the others' has jumped alone, and nobody would accept its time. It never starts before the last timestamp
-    /// in the log.
-    fn start_session_time(&mut self, now: Micros, samples: &[ClockSample]) {
-        let pause_us = self.log.clock.uncertainty().0.cast_signed();
-        let least = self.clock.latest().physical().offset_from(now);
-        let (clock, before_us) = (&self.log.clock, self.clock.offset_us());
-        let wall_us = self.median_wall_offset(samples);
-        let offset_us = if pause_us == 0 {
-            wall_us
-        } else if clock.are_close(wall_us, clock.wall_offset_us) {
-            before_us + pause_us
-        } else {
-            wall_us.clamp(before_us, before_us + pause_us)
-        };
-        self.sync_clock(offset_us.max(least));
-    }
-
-    fn median_wall_offset(&self, samples: &[ClockSample]) -> i64 {
-        let mut walls: Vec<i64> = samples.iter().map(|sample| sample.wall_offset_us).collect();
-        walls.push(self.log.clock.wall_offset_us);
-        walls.sort_unstable();
-        let middle = walls.get((walls.len() - 1) / 2);
-        middle.copied().unwrap_or(self.clock.offset_us())
-    }
-
-    /// Whether an offset may be session time. It must be close to this server's own; or, if this server is not synced, to that
-    /// of a synced peer whose wall clock agrees with this server's. Session time may differ from all wall clocks by then.
-    fn is_offset_plausible(&self, offset_us: i64) -> bool {
-        let clock = &self.log.clock;
-        let confirms = |sample: ClockSample| {
+    /// Whether an offset can be session time. Session time may have drifted from all wall clocks, so
+    /// an unsynchronized server also accepts that of a peer whose wall clock agrees with its own.
+    fn is_plausible(&self, offset_us: i64) -> bool {
+        let confirms = |(_, sample): (_, ClockSample)| {
             sample.is_synced
-                && clock.has_close_wall_clock(&sample)
-                && clock.are_close(sample.offset_us, offset_us)
+                && self.wall.is_close(sample.wall_offset_us)
+                && sample.offset_us.abs_diff(offset_us) <= self.max_offset.0
         };
-        let mut bests = self.log.peers.iter();
-        clock.is_plausible(offset_us, self.clock.offset_us())
-            || !self.clock.is_synced()
-                && bests.any(|(_, peer)| peer.clock.best().is_some_and(confirms))
+        self.is_near(offset_us) || !self.is_synced && self.best_samples().any(confirms)
     }
 
-    fn adopt_offset(&mut self, now: Micros, offset_us: i64) {
-        if self.is_offset_plausible(offset_us) {
-            self.sync_clock(offset_us);
-        } else {
-            self.log.peers.counters.answers_refused += 1;
-            self.log_rejected_offset(now, offset_us.saturating_sub(self.clock.offset_us()));
+    const fn set_synced(&mut self, offset_us: i64) {
+        self.offset_us = offset_us;
+        self.is_synced = true;
+        self.uncertainty = Micros::ZERO;
+    }
+
+    /// Logs an error if the wall clock stays far from that of most peers. An unsynchronized server
+    /// counts only the peers that respond.
+    fn check_wall_clock(&mut self, now: Micros, peer_count: usize) {
+        let peers = if self.is_synced { peer_count } else { self.best_samples().count() };
+        let far = self.best_samples().filter(|(_, best)| !self.wall.is_close(best.wall_offset_us));
+        let is_wrong = 2 * far.count() > peers;
+        if self.wall.should_log(now, is_wrong) && let Some(error) = self.wall_clock_error() {
+            tracing::error!("{error}");
         }
     }
 
-    fn sync_clock(&mut self, offset_us: i64) {
-        if self.clock.sync(offset_us) {
-            // A leader can serve from now on.
-            self.leader_update_pending = true;
-        }
-        self.log.clock.clear_uncertainty();
+    fn wall_clock_error(&self) -> Option<String> {
+        let peers = self.best_samples().map(|(server, best)| (server, best.wall_offset_us));
+        self.wall.error(self.last_event_at(), peers, self.is_synced)
     }
+}
 
-    /// If most others have another session time, a leader steps down, and a follower syncs again.
-    fn check_disagreement(&mut self, now: Micros) {
-        let mine_us = self.clock.offset_us();
-        let bests = self
-            .log
-            .peers
-            .iter()
-            .filter_map(|(_, peer)| peer.clock.best());
-        let is_other = |best: &ClockSample| {
-            best.is_synced && !self.log.clock.is_plausible(best.offset_us, mine_us)
-        };
-        let others = bests.filter(is_other).count();
-        let peers = self.log.members.addresses.len().saturating_sub(1);
-        let disagrees = self.log.clock.disagrees_for_long(now, 2 * others > peers);
-        self.log.peers.counters.disagrees = disagrees;
-        if disagrees && self.is_leader {
-            self.step_down();
-        } else if disagrees && self.clock.is_synced() {
-            self.reset_to_wall_clock();
-        }
-    }
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-    /// Falls back to the wall clock.
-    fn reset_to_wall_clock(&mut self) {
-        self.log.clock.clear_uncertainty();
-        self.clock.lose_sync(self.log.clock.wall_offset_us);
-    }
-
-    fn log_rejected_offset(&mut self, now: Micros, ahead_us: i64) {
-        if self.log.clock.peer_log.allows(now) {
-            let leader = self.log.leader.map_or(0, |leader| leader.0);
-            tracing::warn!(leader, ahead_us, "another server's clock is not believed");
-        }
+    #[test]
+    fn a_clock_jump_widens_the_accepted_range_until_the_next_synchronization() {
+        let mut clock = ClusterClock::new(Micros::from_millis(250), Micros::ZERO);
+        let (start, jump) = (Micros::from_secs(5), Micros::from_secs(10));
+        clock.set_synced(0);
+        clock.record_time(start, true);
+        clock.record_time(start + CLOCK_STEP_MAX, true);
+        assert!(clock.is_synced());
+        clock.record_time(start + CLOCK_STEP_MAX + jump, true);
+        let paused_us = -jump.0.cast_signed();
+        assert_eq!((clock.is_synced(), clock.offset_us), (false, paused_us));
+        assert!(clock.is_near(0) && clock.is_near(paused_us));
+        assert!(!clock.is_near(250_001) && !clock.is_near(paused_us - 250_001));
+        clock.set_synced(paused_us);
+        assert!(!clock.is_near(0));
     }
 }

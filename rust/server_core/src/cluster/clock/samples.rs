@@ -1,16 +1,11 @@
-//! Clock offsets to the other servers, and how certain session time is.
-//!
-//! Session time is the leader's. Every server measures its offset to all others, as NTP does. A follower adopts the leader's
-//! session time, and continues from there when it becomes leader, so that no player's clock jumps. A server without enough
-//! samples, or whose clock may have been set, is *not synced*: its timestamps follow the latest that it has seen, and not its
-//! own clock.
+//! Measurements of the other servers' clocks.
 
 use std::collections::VecDeque;
 
 use synced_protocol::time::Micros;
 
-use super::config::{CLOCK_STEP_MAX, DISAGREEMENT_MAX, PROBE_AGE_MAX, PROBES_MIN};
-use crate::log_throttle::LogThrottle;
+use super::time_sync::TimeResponse;
+use crate::cluster::config::{DISAGREEMENT_MAX, EAGER_PROBE_INTERVAL, EAGER_PROBES_MAX, PROBE_AGE_MAX, PROBE_INTERVAL, PROBES_MIN};
 
 /// One measurement of the offset to another server's clocks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,13 +24,8 @@ pub(super) struct ClockSample {
 
 impl ClockSample {
     /// The sample from a response that arrived at `now`.
-    pub(super) const fn new(
-        requested_at: Micros,
-        now: Micros,
-        session_time: Micros,
-        wall: Micros,
-        is_synced: bool,
-    ) -> Self {
+    pub(super) const fn new(now: Micros, response: &TimeResponse) -> Self {
+        let TimeResponse { requested_at, session_time, wall, is_synced } = *response;
         let delay = now.since(requested_at);
         let between = Micros(requested_at.0 + delay.0 / 2);
         Self {
@@ -52,25 +42,40 @@ impl ClockSample {
 #[derive(Debug, Default)]
 pub(super) struct PeerClock {
     samples: VecDeque<ClockSample>,
+    next_probe_at: Micros,
+    probes_sent: usize,
 }
 
 impl PeerClock {
+    /// Starts without samples. The first probe is due at once.
+    pub(super) fn new(now: Micros) -> Self {
+        Self { next_probe_at: now, ..Self::default() }
+    }
+
+    pub(super) const fn next_probe_at(&self) -> Micros {
+        self.next_probe_at
+    }
+
+    /// Schedules the next probe. The first ones follow quickly, so that a server can serve soon.
+    pub(super) fn on_probe_sent(&mut self, now: Micros, is_synced: bool) {
+        let eager_max = if is_synced { 2 * PROBES_MIN } else { EAGER_PROBES_MAX };
+        let is_eager = self.probes_sent < eager_max;
+        self.probes_sent = self.probes_sent.saturating_add(1);
+        self.next_probe_at = now + if is_eager { EAGER_PROBE_INTERVAL } else { PROBE_INTERVAL };
+    }
+
     /// Adds a sample. A peer that has become synced, or is no longer, may have another session time: its older samples are
     /// dropped.
     pub(super) fn push(&mut self, sample: ClockSample) {
         let before = self.samples.back();
         if before.is_some_and(|before| before.is_synced != sample.is_synced) {
-            self.clear();
+            self.samples.clear();
         }
         self.samples.push_back(sample);
         let oldest = sample.at - PROBE_AGE_MAX;
         while self.samples.front().is_some_and(|first| first.at < oldest) {
             self.samples.pop_front();
         }
-    }
-
-    pub(super) fn clear(&mut self) {
-        self.samples.clear();
     }
 
     /// The most accurate sample, or `None` while there are too few.
@@ -83,99 +88,21 @@ impl PeerClock {
     }
 }
 
-/// How well this server knows session time.
-#[derive(Debug)]
-pub(super) struct ClusterClock {
-    pub(super) max_offset: Micros,
-    /// This server's wall clock less local time, in microseconds.
-    pub(super) wall_offset_us: i64,
-    /// How far the local clock has jumped ahead since session time was last certain.
-    uncertainty: Micros,
-    last_event_at: Option<Micros>,
-    disagrees_since: Option<Micros>,
-    pub(super) wall_off_since: Option<Micros>,
-    /// For messages about others, and about their clocks.
-    pub(super) peer_log: LogThrottle,
-    /// For messages about this server's own clock.
-    pub(super) own_log: LogThrottle,
-}
+/// The local time since which this server's clock has differed from most others.
+#[derive(Debug, Default)]
+pub(super) struct Disagreement(Option<Micros>);
 
-impl ClusterClock {
-    pub(super) fn new(max_offset: Micros, wall_offset_us: i64) -> Self {
-        Self {
-            max_offset,
-            wall_offset_us,
-            uncertainty: Micros::ZERO,
-            last_event_at: None,
-            disagrees_since: None,
-            wall_off_since: None,
-            peer_log: LogThrottle::default(),
-            own_log: LogThrottle::default(),
-        }
+impl Disagreement {
+    /// Records the present state, and returns [`Self::has_lasted`].
+    pub(super) fn update(&mut self, now: Micros, disagrees: bool) -> bool {
+        self.0 = disagrees.then(|| self.0.unwrap_or(now));
+        self.has_lasted(now)
     }
 
-    pub(super) const fn uncertainty(&self) -> Micros {
-        self.uncertainty
+    /// Whether the disagreement has lasted for [`DISAGREEMENT_MAX`].
+    pub(super) fn has_lasted(&self, now: Micros) -> bool {
+        self.0.is_some_and(|since| now.since(since) >= DISAGREEMENT_MAX)
     }
-
-    /// Records the local time; returns how far it jumped ahead, if that is too far for normal operation. The driver passes the
-    /// time every tick: the process was suspended, or the clock was set.
-    pub(super) fn step(&mut self, now: Micros) -> Option<Micros> {
-        let before = self.last_event_at.replace(now).unwrap_or(now);
-        let step = now.since(before);
-        if step <= CLOCK_STEP_MAX {
-            return None;
-        }
-        self.uncertainty = self.uncertainty + step;
-        Some(step)
-    }
-
-    /// Whether another server's session offset is possible, if this server's own is `offset_us`.
-    pub(super) fn is_plausible(&self, sample_us: i64, offset_us: i64) -> bool {
-        let ahead = sample_us.saturating_sub(offset_us);
-        let (least, most) = (
-            -signed(self.max_offset),
-            signed(self.max_offset + self.uncertainty),
-        );
-        (least..=most).contains(&ahead)
-    }
-
-    /// Whether two offsets differ by no more than the configured maximum.
-    pub(super) const fn are_close(&self, one_us: i64, other_us: i64) -> bool {
-        one_us.abs_diff(other_us) <= self.max_offset.0
-    }
-
-    /// Whether the other server's wall clock is as close to this server's as it must be.
-    pub(super) const fn has_close_wall_clock(&self, sample: &ClockSample) -> bool {
-        self.are_close(sample.wall_offset_us, self.wall_offset_us)
-    }
-
-    /// From now on session time is certain.
-    pub(super) const fn clear_uncertainty(&mut self) {
-        self.uncertainty = Micros::ZERO;
-    }
-
-    /// Records whether more than half of the peers have another session time; returns whether that has lasted too long.
-    pub(super) fn disagrees_for_long(&mut self, now: Micros, with_most: bool) -> bool {
-        lasts_too_long(&mut self.disagrees_since, now, with_most)
-    }
-
-    /// Records whether this server's wall clock is wrong; returns whether that has lasted too long.
-    pub(super) fn is_wall_off_for_long(&mut self, now: Micros, is_off: bool) -> bool {
-        lasts_too_long(&mut self.wall_off_since, now, is_off)
-    }
-}
-
-fn lasts_too_long(since: &mut Option<Micros>, now: Micros, is_so: bool) -> bool {
-    if !is_so {
-        *since = None;
-        return false;
-    }
-    now.since(*since.get_or_insert(now)) >= DISAGREEMENT_MAX
-}
-
-const fn signed(span: Micros) -> i64 {
-    span.0.cast_signed()
 }
 
 #[cfg(test)]
@@ -183,19 +110,17 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::config::LOG_THROTTLE_INTERVAL;
 
     const OFFSET_US: i64 = -200_000;
 
     fn sample(requested_at: u64, there_us: u64, back_us: u64) -> ClockSample {
-        let session = Micros(requested_at + there_us).shifted(OFFSET_US);
-        ClockSample::new(
-            Micros(requested_at),
-            Micros(requested_at + there_us + back_us),
-            session,
-            Micros::ZERO,
-            true,
-        )
+        let response = TimeResponse {
+            requested_at: Micros(requested_at),
+            session_time: Micros(requested_at + there_us).shifted(OFFSET_US),
+            wall: Micros::ZERO,
+            is_synced: true,
+        };
+        ClockSample::new(Micros(requested_at + there_us + back_us), &response)
     }
 
     #[test]
@@ -244,39 +169,16 @@ mod tests {
         }
     }
 
-    #[test]
-    fn a_clock_jump_leaves_uncertainty_until_time_is_synced_again() {
-        let mut clock = ClusterClock::new(Micros::from_millis(250), 0);
-        clock.clear_uncertainty();
-        let (start, step) = (Micros::from_secs(5), Micros::from_secs(10));
-        assert_eq!(clock.step(start), None);
-        assert_eq!(clock.step(start + CLOCK_STEP_MAX), None);
-        assert_eq!(clock.step(start + CLOCK_STEP_MAX + step), Some(step));
-        assert!(clock.is_plausible(signed(step), 0) && clock.is_plausible(0, 0));
-        assert!(!clock.is_plausible(signed(step) + 250_001, 0) && !clock.is_plausible(-250_001, 0));
-        clock.clear_uncertainty();
-        assert!(!clock.is_plausible(signed(step), 0));
-    }
 
     #[test]
     fn only_a_lasting_disagreement_counts() {
-        let mut clock = ClusterClock::new(Micros::from_millis(250), 0);
+        let mut clock = Disagreement::default();
         let start = Micros::from_secs(5);
-        assert!(!clock.disagrees_for_long(start, true));
-        assert!(!clock.disagrees_for_long(start + DISAGREEMENT_MAX - Micros(1), true));
-        assert!(clock.disagrees_for_long(start + DISAGREEMENT_MAX, true));
-        assert!(!clock.disagrees_for_long(start + DISAGREEMENT_MAX, false));
-        assert!(!clock.disagrees_for_long(start + DISAGREEMENT_MAX, true));
+        assert!(!clock.update(start, true));
+        assert!(!clock.update(start + DISAGREEMENT_MAX - Micros(1), true));
+        assert!(clock.update(start + DISAGREEMENT_MAX, true));
+        assert!(!clock.update(start + DISAGREEMENT_MAX, false));
+        assert!(!clock.update(start + DISAGREEMENT_MAX, true));
     }
 
-    #[test]
-    fn each_kind_of_clock_trouble_is_logged_once_a_minute() {
-        let mut clock = ClusterClock::new(Micros::from_millis(250), 0);
-        let start = Micros::from_secs(5);
-        assert!(clock.peer_log.allows(start) && clock.own_log.allows(start));
-        let soon = start + LOG_THROTTLE_INTERVAL - Micros(1);
-        assert!(!clock.peer_log.allows(soon) && !clock.own_log.allows(soon));
-        let later = start + LOG_THROTTLE_INTERVAL;
-        assert!(clock.own_log.allows(later) && clock.peer_log.allows(later));
-    }
 }

@@ -5,33 +5,35 @@ use synced_protocol::{error::DecodeError, time::Micros};
 
 /// A request for another server's time, or the response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum TimeSync {
-    Request {
-        requested_at: Micros,
-    },
-    Response {
-        requested_at: Micros,
-        session_time: Micros,
-        /// The responder's wall clock.
-        wall: Micros,
-        is_synced: bool,
-    },
+pub(crate) enum TimeSync {
+    Request { requested_at: Micros },
+    Response(TimeResponse),
+}
+
+/// The responder's clocks at the arrival of a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct TimeResponse {
+    /// The requester's local time, copied from the request.
+    pub(super) requested_at: Micros,
+    pub(super) session_time: Micros,
+    pub(super) wall: Micros,
+    pub(super) is_synced: bool,
 }
 
 impl TimeSync {
-    pub(super) fn encode(self) -> Vec<u8> {
+    pub(crate) fn encode(self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(26);
         match self {
             Self::Request { requested_at } => {
                 bytes.push(0);
                 bytes.extend(requested_at.0.to_le_bytes());
             }
-            Self::Response {
+            Self::Response(TimeResponse {
                 requested_at,
                 session_time,
                 wall,
                 is_synced,
-            } => {
+            }) => {
                 bytes.push(1);
                 for time in [requested_at, session_time, wall] {
                     bytes.extend(time.0.to_le_bytes());
@@ -42,7 +44,7 @@ impl TimeSync {
         bytes
     }
 
-    pub(super) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let (&tag, rest) = bytes.split_first().ok_or(DecodeError::Truncated)?;
         let (requested_at, rest) = split_time(rest)?;
         match tag {
@@ -62,12 +64,12 @@ impl TimeSync {
                     }
                     _ => return Err(DecodeError::Trailing),
                 };
-                Ok(Self::Response {
+                Ok(Self::Response(TimeResponse {
                     requested_at,
                     session_time,
                     wall,
                     is_synced,
-                })
+                }))
             }
             tag => Err(DecodeError::BadTag {
                 what: "time sync message",
@@ -93,12 +95,12 @@ mod tests {
         let requested_at = Micros(0x0807_0605_0403_0201);
         let request = TimeSync::Request { requested_at };
         assert_eq!(request.encode(), [0, 1, 2, 3, 4, 5, 6, 7, 8]);
-        let response = TimeSync::Response {
+        let response = TimeSync::Response(TimeResponse {
             requested_at,
             session_time: Micros(9),
             wall: Micros(10),
             is_synced: true,
-        };
+        });
         let zeros = [0; 7].as_slice();
         let head = [1, 1, 2, 3, 4, 5, 6, 7, 8].as_slice();
         let bytes = [head, &[9], zeros, &[10], zeros, &[1]].concat();

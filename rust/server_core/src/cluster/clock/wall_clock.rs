@@ -1,82 +1,61 @@
 //! Detects and reports a wrong wall clock.
 
-use std::fmt::Write as _;
+use synced_protocol::{id::ServerId, log_throttle::LogThrottle, time::Micros};
 
-use synced_protocol::{id::ServerId, time::Micros};
+use super::samples::Disagreement;
 
-use crate::server::Server;
+/// This server's wall clock.
+#[derive(Debug)]
+pub(super) struct WallClock {
+    /// The wall clock minus local time, in microseconds.
+    offset_us: i64,
+    max_offset: Micros,
+    disagreement: Disagreement,
+    log_throttle: LogThrottle,
+}
 
-impl Server {
-    /// Takes the wall clock's time at local time `now`; the driver reads it about once a second. A server that was excluded for
-    /// its wrong clock joins as soon as that is right.
-    pub fn notice_wall_clock(&mut self, now: Micros, wall: Micros) {
-        self.log.clock.wall_offset_us = wall.offset_from(now);
-        self.sync_time(now);
+impl WallClock {
+    pub(super) fn new(offset_us: i64, max_offset: Micros) -> Self {
+        Self { offset_us, max_offset, disagreement: Disagreement::default(), log_throttle: LogThrottle::default() }
     }
 
-    /// Logs what is wrong with this server's clock, at a limited rate.
-    pub(super) fn check_wall_clock(&mut self, now: Micros) {
-        let is_off = self.is_wall_off();
-        if self.log.clock.is_wall_off_for_long(now, is_off)
-            && self.log.clock.own_log.allows(now)
-            && let Some(trouble) = self.clock_trouble()
-        {
-            tracing::error!("{trouble}");
-        }
+    pub(super) const fn offset_us(&self) -> i64 {
+        self.offset_us
     }
 
-    /// What is wrong with this server's clock and what to do, once that has lasted too long.
-    pub(super) fn clock_trouble(&self) -> Option<String> {
-        let since = self.log.clock.wall_off_since?;
-        if self.last_event_at.since(since) < super::config::DISAGREEMENT_MAX {
+    pub(super) const fn set_offset(&mut self, offset_us: i64) {
+        self.offset_us = offset_us;
+    }
+
+    /// Whether another wall clock is within the allowed distance of this one.
+    pub(super) const fn is_close(&self, offset_us: i64) -> bool {
+        offset_us.abs_diff(self.offset_us) <= self.max_offset.0
+    }
+
+    /// Records whether the clock is wrong now. Returns whether an error should be logged.
+    pub(super) fn should_log(&mut self, now: Micros, is_wrong: bool) -> bool {
+        self.disagreement.update(now, is_wrong) && self.log_throttle.allows(now)
+    }
+
+    /// Returns a message for the operator if the clock has been wrong for too long. `peers` are the
+    /// offsets of the other servers' wall clocks.
+    pub(super) fn error(&self, now: Micros, peers: impl Iterator<Item = (ServerId, i64)>, is_synced: bool) -> Option<String> {
+        if !self.disagreement.has_lasted(now) {
             return None;
         }
-        let mut trouble = String::from("this server's clock is");
-        for (index, (server, ahead_us)) in self.distant_wall_clocks().enumerate() {
-            let and = if index == 0 { "" } else { "," };
-            let way = if ahead_us > 0 { "behind" } else { "ahead of" };
-            let ms = ahead_us.unsigned_abs() / 1_000;
-            let _ = write!(trouble, "{and} {ms} ms {way} that of {server}");
-        }
-        let allowed_ms = self.log.clock.max_offset.0 / 1_000;
-        let until = if self.clock.is_synced() {
-            "or it takes no part after its next start"
+        let far = peers.filter(|(_, offset_us)| !self.is_close(*offset_us));
+        let differences = far.map(|(server, offset_us)| {
+            let direction = if offset_us > self.offset_us { "behind" } else { "ahead of" };
+            let ms = offset_us.abs_diff(self.offset_us) / 1_000;
+            format!("{ms} ms {direction} that of {server}")
+        });
+        let differences = differences.collect::<Vec<_>>().join(", ");
+        let consequence = if is_synced {
+            "or the server cannot rejoin the cluster after a restart"
         } else {
-            "and it takes part from then on"
+            "and the server will join the cluster"
         };
-        let _ = write!(
-            trouble,
-            ", where {allowed_ms} ms are allowed: set it, {until}"
-        );
-        Some(trouble)
-    }
-
-    /// Whether this server's wall clock is far from most others'. While this server is not synced, only those that respond
-    /// count.
-    fn is_wall_off(&self) -> bool {
-        let far = self.distant_wall_clocks().count();
-        let clocks = self.log.peers.iter();
-        let samples = clocks.filter(|(_, peer)| peer.clock.best().is_some());
-        let others = if self.clock.is_synced() {
-            self.log.members.addresses.len().saturating_sub(1)
-        } else {
-            samples.count()
-        };
-        2 * far > others
-    }
-
-    /// By how much the wall clocks of others are ahead of this server's, if that is more than allowed.
-    fn distant_wall_clocks(&self) -> impl Iterator<Item = (ServerId, i64)> {
-        let own = &self.log.clock;
-        self.log.peers.iter().filter_map(|(server, peer)| {
-            let best = peer
-                .clock
-                .best()
-                .filter(|best| !own.has_close_wall_clock(best))?;
-            Some((
-                server,
-                best.wall_offset_us.saturating_sub(own.wall_offset_us),
-            ))
-        })
+        let allowed_ms = self.max_offset.0 / 1_000;
+        Some(format!("this server's clock is {differences}; at most {allowed_ms} ms are allowed. Correct the clock, {consequence}"))
     }
 }

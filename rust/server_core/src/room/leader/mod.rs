@@ -1,322 +1,294 @@
-//! What only the leader decides: who is in the session, and which proposals the log takes. A server that does not lead asks the
-//! leader for it.
+//! The leader's decisions: which players are in the room, and which proposals enter the log.
+
+mod registry;
+
+use std::collections::{BTreeMap, VecDeque};
 
 use synced_protocol::{
     id::{ClientSeq, PlayerId, ServerId},
     limits::MAX_PLAYERS,
-    link::CloseCode,
-    message::{AccountHash, Change, NetworkHash, PlayerEntry, Refusal},
-    mutation::Rejection,
+    message::{AccountHash, Change, NetworkHash, PlayerEntry},
     network::{is_fair_share, is_fair_site_share},
     replica::{ForwardedProposal, LeaderReply, LeaderRequest},
     time::Micros,
 };
+use synced_world::World;
 
+use self::registry::PlayerRegistry;
+use super::{io::RoomIo, live::LiveLane, log::RoomLog, rules::ActiveRules};
 use crate::{
-    config::NETWORK_PLAYERS_MIN,
-    registry::{PlayerRegistry, Receipt},
-    server::Server,
-    timers::Timer,
+    config::{APPEND_QUEUE_MAX, NETWORK_PLAYERS_MIN},
+    timers::Timers,
 };
 
-/// How long all servers may take to tell a new leader where the players are.
+/// The time that other servers get to report their players to a new leader.
 const REPORT_TIME_MAX: Micros = Micros::from_secs(1);
 
-impl Server {
-    /// Asks the leader, which may be this server. Without a leader the request is lost: [`Self::repeat_requests`] asks again.
-    pub(crate) fn ask_leader(&mut self, now: Micros, request: LeaderRequest) {
-        if self.is_leader {
-            self.on_leader_request(now, self.log.server_id(), request);
-        } else {
-            let hlc = self.stamp(now);
-            self.log.request(hlc, &request);
+/// The parts of the room that the leader works with.
+#[derive(Debug)]
+pub(super) struct LeaderContext<'a, 'io> {
+    pub(super) world: &'a World,
+    pub(super) rules: &'a mut ActiveRules,
+    pub(super) log: &'a mut RoomLog,
+    pub(super) live: &'a LiveLane,
+    pub(super) io: &'a mut RoomIo<'io>,
+}
+
+/// The state that exists only during one term of leadership. The next leader rebuilds it from the
+/// world and from the requests that the other servers repeat.
+#[derive(Debug)]
+pub(super) struct LeaderState {
+    registry: PlayerRegistry,
+    sequences: BTreeMap<PlayerId, ProposalSequence>,
+    /// Requests for players whose join another server has applied before this one.
+    deferred: BTreeMap<PlayerId, Vec<(ServerId, LeaderRequest)>>,
+    /// The ends of the grace periods of disconnected players.
+    grace_timers: Timers<PlayerId>,
+    local_replies: VecDeque<LeaderReply>,
+}
+
+impl LeaderState {
+    /// Starts a term. Players that no server reports as connected are removed at `leaves_at`.
+    pub(super) fn new(world: &World, leaves_at: Micros) -> Self {
+        let (mut sequences, mut grace_timers) = (BTreeMap::new(), Timers::new());
+        for (id, player) in world.players() {
+            let (appended, received) = (player.last_seq(), player.last_seq());
+            sequences.insert(id, ProposalSequence { appended, received });
+            grace_timers.set(leaves_at, id);
+        }
+        Self {
+            registry: PlayerRegistry::from_world(world, leaves_at),
+            sequences,
+            deferred: BTreeMap::new(),
+            grace_timers,
+            local_replies: VecDeque::new(),
         }
     }
 
-    /// Asks a leader, which may have missed something, for everything that is not decided yet.
-    pub(crate) fn repeat_requests(&mut self, now: Micros) {
-        self.repeat_proposals(now);
-        let mut requests = Vec::new();
-        for (key_hash, joining) in self.sessions.joining() {
-            requests.push(joining.for_leader(key_hash));
-        }
-        for (player, session) in self.sessions.iter() {
-            if session.connection.is_some() {
-                let token_used = session.token_used();
-                requests.push(LeaderRequest::Attached { player, token_used });
-            } else if let Some(lost_at) = session.lost_at {
-                // The leader ignores it if the player is connected elsewhere.
-                let ago = now.since(lost_at);
-                requests.push(LeaderRequest::Detached { player, ago });
-            }
-            if session.is_leaving() {
-                requests.push(LeaderRequest::Leave { player });
-            }
-        }
-        for request in requests {
-            self.ask_leader(now, request);
-        }
+    pub(super) fn deadline(&self) -> Option<Micros> {
+        self.grace_timers.deadline()
     }
 
-    /// Handles a request of a server, if this one leads. It may be repeated.
-    pub(crate) fn on_leader_request(
-        &mut self,
-        now: Micros,
-        from: ServerId,
-        request: LeaderRequest,
-    ) {
-        if !self.is_leader {
-            return;
-        }
+    /// Returns the next reply to a request of this server. Other replies are sent directly.
+    pub(super) fn poll_local_reply(&mut self) -> Option<LeaderReply> {
+        self.local_replies.pop_front()
+    }
+
+    /// Handles a request, which may be a repetition.
+    pub(super) fn handle(&mut self, from: ServerId, request: LeaderRequest, context: &mut LeaderContext<'_, '_>) {
         match request {
-            LeaderRequest::Propose(ForwardedProposal { player, .. })
-            | LeaderRequest::Leave { player }
-                if player > self.world.last_player() =>
+            // The rules must know the player, so the request waits for the commit of the join.
+            LeaderRequest::Propose(ForwardedProposal { player, .. }) | LeaderRequest::Leave { player }
+                if player > context.world.last_player() =>
             {
-                self.registry.defer(player, from, request)
+                self.deferred.entry(player).or_default().push((from, request));
             }
-            request => self.decide_request(now, from, request),
+            request => self.decide(from, request, context),
         }
     }
 
-    /// Handles the requests that have waited for their player's join.
-    pub(crate) fn decide_early_requests(&mut self, now: Micros) {
-        for (from, request) in self.registry.take_due(self.world.last_player()) {
-            self.decide_request(now, from, request);
+    pub(super) fn has_deferred_requests(&self) -> bool {
+        !self.deferred.is_empty()
+    }
+
+    /// Handles the deferred requests of players who have joined, or who have too many to wait.
+    pub(super) fn handle_deferred_requests(&mut self, context: &mut LeaderContext<'_, '_>) {
+        let joined = context.world.last_player();
+        let due = self.deferred.extract_if(.., |player, requests| *player <= joined || requests.len() >= APPEND_QUEUE_MAX);
+        for (from, request) in due.flat_map(|(_, requests)| requests).collect::<Vec<_>>() {
+            self.decide(from, request, context);
         }
     }
 
-    fn decide_request(&mut self, now: Micros, from: ServerId, request: LeaderRequest) {
+    /// Starts the grace period of all players of a server.
+    pub(super) fn on_server_lost(&mut self, server: ServerId, context: &LeaderContext<'_, '_>) {
+        for player in self.registry.players_at(server) {
+            self.detach(player, server, Micros::ZERO, context.io);
+        }
+    }
+
+    pub(super) fn remove_overdue_players(&mut self, context: &mut LeaderContext<'_, '_>) {
+        while let Some(player) = self.grace_timers.pop_due(context.io.now) {
+            if self.registry.is_overdue(player, context.io.now) {
+                self.remove(player, context);
+            }
+        }
+    }
+
+    pub(super) fn remove_if_disconnected(&mut self, player: PlayerId, context: &mut LeaderContext<'_, '_>) {
+        if !self.registry.is_connected(player) {
+            self.remove(player, context);
+        }
+    }
+
+    fn decide(&mut self, from: ServerId, request: LeaderRequest, context: &mut LeaderContext<'_, '_>) {
         match request {
-            LeaderRequest::Join {
-                name,
-                hosts,
-                roles,
-                admission,
-                key_hash,
-                network,
-            } => {
+            LeaderRequest::Propose(proposal) => self.propose(from, proposal, context),
+            LeaderRequest::Join { name, hosts, roles, admission, key_hash, network } => {
                 if let Some(player) = self.registry.find(key_hash) {
-                    self.register_connection(now, player, from);
-                    return;
+                    return self.attach(player, from, context.io);
                 }
                 if let Some(admission) = admission {
-                    self.replace_account(now, admission.account);
+                    self.replace_account(admission.account, context);
                 }
-                let seats = MAX_PLAYERS.min(self.config.players_max as usize);
-                let left = seats.checked_sub(self.registry.count() + 1);
-                let own = self.registry.count_at(network) + 1;
-                let of_site = self.registry.count_at_site(network) + 1;
-                let is_fair = network == NetworkHash::UNKNOWN
-                    || left.is_some_and(|left| {
-                        is_fair_share(own, left, NETWORK_PLAYERS_MIN)
-                            && is_fair_site_share(of_site, left, NETWORK_PLAYERS_MIN)
-                    });
-                let has_room = left.is_some() && is_fair;
-                let admitted = (admission, network);
-                let added = has_room.then(|| self.registry.add(key_hash, admitted, from));
+                let seats = MAX_PLAYERS.min(context.io.config.players_max as usize);
+                let seats_left = seats.checked_sub(self.registry.count() + 1);
+                let has_seat = seats_left.is_some_and(|left| self.is_fair(network, left));
+                let added = has_seat.then(|| self.registry.add(key_hash, admission, network, from));
                 let Some(player) = added.flatten() else {
-                    let for_network = left.is_some();
-                    let reply = LeaderReply::Full {
-                        key_hash,
-                        for_network,
-                    };
-                    return self.answer(now, from, reply);
+                    let for_network = seats_left.is_some();
+                    return self.reply(from, LeaderReply::Full { key_hash, for_network }, context.io);
                 };
-                tracing::info!(player = player.0, ?name, hosts, "joins");
-                let player = PlayerEntry {
-                    player,
-                    name,
-                    hosts,
-                    roles,
-                };
-                let joined = Change::PlayerJoined {
-                    player,
-                    key_hash,
-                    network,
-                    admission,
-                };
-                self.append(now, joined);
+                tracing::info!(player = player.0, ?name, hosts, "player joined");
+                self.sequences.insert(player, ProposalSequence::default());
+                let player = PlayerEntry { player, name, hosts, roles };
+                append(Change::PlayerJoined { player, key_hash, network, admission }, context);
             }
-            LeaderRequest::Propose(mut proposal) => {
-                let mut refusal = None;
-                let queued = self.queued();
-                let (player, numbers) = (proposal.player, (proposal.seq, proposal.after));
-                let is_refused = || {
-                    let (rules, transaction) = (&mut self.rules, &mut proposal.transaction);
-                    refusal = rules
-                        .admit(now, &self.world, queued, player, transaction)
-                        .err();
-                    refusal.is_some()
-                };
-                let receipt = self.registry.receive(player, numbers, is_refused);
-                self.write_proposal(now, from, proposal, (receipt, refusal));
-            }
-            LeaderRequest::Leave { player } => self.remove_player(now, player),
-            LeaderRequest::Attached { player, token_used } => {
-                self.register_connection(now, player, from);
-                if self.registry.use_token(player, token_used) {
-                    let number = token_used;
-                    self.append(now, Change::TokenUsed { player, number });
+            LeaderRequest::Leave { player } => self.remove(player, context),
+            LeaderRequest::Attached { player, token_used: number } => {
+                self.attach(player, from, context.io);
+                if self.registry.use_token(player, number) {
+                    append(Change::TokenUsed { player, number }, context);
                 }
             }
-            LeaderRequest::Detached { player, ago } => {
-                // Another server may be about to say that the player is there.
-                let left = self.config.resume_grace.since(ago).max(REPORT_TIME_MAX);
-                let leaves_at = now + left;
-                if self.registry.detach(player, from, leaves_at) {
-                    self.timers.set(leaves_at, Timer::ResumeGrace(player));
-                }
-            }
+            LeaderRequest::Detached { player, ago } => self.detach(player, from, ago, context.io),
         }
     }
 
-    /// Appends a proposal to the log that this server writes, or tells its server why not.
-    pub(crate) fn write_proposal(
-        &mut self,
-        now: Micros,
-        from: ServerId,
-        proposal: ForwardedProposal,
-        (receipt, refusal): (Receipt, Option<Rejection>),
-    ) {
-        let (player, seq, transaction) = (proposal.player, proposal.seq, proposal.transaction);
-        match receipt {
-            Receipt::Taken => {
-                let change = Change::Transaction {
-                    player,
-                    seq,
-                    transaction,
-                };
-                self.append(now, change);
-            }
-            Receipt::Refused => {
-                let reason = refusal.unwrap_or(Rejection::TooMany);
-                let reply = LeaderReply::Refused {
-                    player,
-                    seq,
-                    reason,
-                };
-                self.answer(now, from, reply);
-            }
-            Receipt::Duplicate => self.metrics.counters.duplicates += 1,
-            Receipt::Gap => {}
-        }
-    }
-
-    /// Handles what the leader says about a player of this server.
-    pub(crate) fn on_leader_reply(&mut self, now: Micros, from: ServerId, reply: LeaderReply) {
-        match reply {
-            // The log handles it, which knows the terms.
-            LeaderReply::Ready { .. } => {}
-            LeaderReply::Full {
-                key_hash,
-                for_network,
-            } => {
-                let joining = self.sessions.cancel_join(key_hash);
-                let players_max = self.config.players_max;
-                let refusal = if for_network {
-                    Refusal::NetworkFull
-                } else {
-                    Refusal::Full { players_max }
-                };
-                if let Some(id) = joining.and_then(|joining| joining.connection)
-                    && let Err(code) = self.refuse(now, id, refusal)
-                {
-                    self.disconnect(now, id, code);
-                }
-            }
-            LeaderReply::Refused {
-                player,
-                seq,
-                reason,
-            } => {
-                if !self.is_refusal_final(from, (player, seq), reason) {
-                    return;
-                }
-                if reason == Rejection::TooMany {
-                    self.metrics.counters.proposals_throttled += 1;
-                }
-                self.reject_early(now, player, seq, reason);
-            }
-            LeaderReply::Moved { player } => {
-                let session = self.sessions.get(player);
-                if let Some(id) = session.and_then(|session| session.connection) {
-                    self.dismiss(now, id);
-                }
-            }
-            LeaderReply::Replaced { player } => {
-                let session = self.sessions.get(player);
-                if let Some(id) = session.and_then(|session| session.connection) {
-                    self.disconnect(now, id, CloseCode::Superseded);
-                }
-            }
-        }
-    }
-
-    /// Begins to decide: everyone who was in the session has the usual grace period to be reported as connected.
-    pub(crate) fn open_registry(&mut self, now: Micros) {
-        let leaves_at = now + self.config.resume_grace;
-        self.registry = PlayerRegistry::of_world(&self.world, leaves_at);
-        for player in self.registry.ids() {
-            self.timers.set(leaves_at, Timer::ResumeGrace(player));
-        }
-        self.repeat_requests(now);
-    }
-
-    /// Starts the grace period of all players who were connected to a server that is lost.
-    pub(crate) fn lose_server(&mut self, now: Micros, server: ServerId) {
-        for player in self.registry.at(server) {
-            let ago = Micros::ZERO;
-            self.on_leader_request(now, server, LeaderRequest::Detached { player, ago });
-        }
-    }
-
-    /// Removes a player for good; the last live values of its nodes are committed first.
-    pub(crate) fn remove_player(&mut self, now: Micros, player: PlayerId) {
-        if self.registry.remove(player) {
-            tracing::info!(player = player.0, "leaves");
-            self.confirm_live_values(now, player);
-            self.append(now, Change::PlayerLeft { player });
-        }
-    }
-
-    /// The player of an account that joins anew leaves, so that nobody takes two places.
-    fn replace_account(&mut self, now: Micros, account: AccountHash) {
-        let Some((player, server)) = self.registry.find_account(account) else {
-            return;
+    fn propose(&mut self, from: ServerId, proposal: ForwardedProposal, context: &mut LeaderContext<'_, '_>) {
+        let ForwardedProposal { player, seq, after, mut transaction } = proposal;
+        let Some(sequence) = self.sequences.get_mut(&player) else {
+            return context.log.count_duplicate();
         };
-        if let Some(server) = server {
-            self.answer(now, server, LeaderReply::Replaced { player });
+        match sequence.receive(seq, after) {
+            Receipt::New => {}
+            Receipt::Duplicate => return context.log.count_duplicate(),
+            Receipt::Gap => return,
         }
-        self.remove_player(now, player);
+        let (world, queued) = (context.log.latest_world(context.world), context.log.queued());
+        match context.rules.admit(context.io.now, world, queued, player, &mut transaction) {
+            Ok(()) => {
+                sequence.appended = seq;
+                append(Change::Transaction { player, seq, transaction }, context);
+            }
+            Err(reason) => self.reply(from, LeaderReply::Refused { player, seq, reason }, context.io),
+        }
     }
 
-    fn register_connection(&mut self, now: Micros, player: PlayerId, at: ServerId) {
-        if let Some(before) = self.registry.attach(player, at) {
-            self.answer(now, before, LeaderReply::Moved { player });
+    /// Whether another player of a network leaves enough of the remaining seats to other networks.
+    fn is_fair(&self, network: NetworkHash, seats_left: usize) -> bool {
+        let (in_network, in_site) = (self.registry.count_in_network(network), self.registry.count_in_site(network));
+        network == NetworkHash::UNKNOWN
+            || is_fair_share(in_network + 1, seats_left, NETWORK_PLAYERS_MIN)
+                && is_fair_site_share(in_site + 1, seats_left, NETWORK_PLAYERS_MIN)
+    }
+
+    /// Removes the earlier player of an account, so that no account has two seats.
+    fn replace_account(&mut self, account: AccountHash, context: &mut LeaderContext<'_, '_>) {
+        if let Some((player, server)) = self.registry.find_account(account) {
+            if let Some(server) = server {
+                self.reply(server, LeaderReply::Replaced { player }, context.io);
+            }
+            self.remove(player, context);
         }
     }
 
-    fn answer(&mut self, now: Micros, to: ServerId, reply: LeaderReply) {
-        if to == self.log.server_id() {
-            self.on_leader_reply(now, to, reply);
+    fn attach(&mut self, player: PlayerId, server: ServerId, io: &mut RoomIo<'_>) {
+        if let Some(previous) = self.registry.attach(player, server) {
+            self.reply(previous, LeaderReply::Moved { player }, io);
+        }
+    }
+
+    fn detach(&mut self, player: PlayerId, server: ServerId, ago: Micros, io: &RoomIo<'_>) {
+        // Another server may be about to report the player as connected.
+        let leaves_at = io.now + io.config.resume_grace.since(ago).max(REPORT_TIME_MAX);
+        if self.registry.detach(player, server, leaves_at) {
+            self.grace_timers.set(leaves_at, player);
+        }
+    }
+
+    /// Removes a player permanently, after committing the last live values of its nodes.
+    fn remove(&mut self, player: PlayerId, context: &mut LeaderContext<'_, '_>) {
+        if !self.registry.remove(player) {
+            return;
+        }
+        tracing::info!(player = player.0, "player left");
+        self.sequences.remove(&player);
+        let (world, log) = (context.world, &*context.log);
+        let last_entry_before = |stamp| log.last_in_flight_before(stamp).unwrap_or(world.log_index());
+        for values in context.live.final_values(player, world, last_entry_before) {
+            append(Change::FinalValues { player, values }, context);
+        }
+        append(Change::PlayerLeft { player }, context);
+    }
+
+    fn reply(&mut self, to: ServerId, reply: LeaderReply, io: &mut RoomIo<'_>) {
+        if to == io.cluster.membership().own_id() {
+            self.local_replies.push_back(reply);
         } else {
-            let hlc = self.stamp(now);
-            self.log.reply(hlc, to, reply);
+            io.cluster.send_reply(io.now, to, reply);
         }
     }
+}
 
-    /// Rejects a proposal without the log; its player is told once everything before it is decided.
-    pub(crate) fn reject_early(
-        &mut self,
-        now: Micros,
-        player: PlayerId,
-        seq: ClientSeq,
-        reason: Rejection,
-    ) {
-        if let Some(session) = self.sessions.get_mut(player) {
-            session.undecided.reject(seq, reason);
-            self.publish_early_rejections(now, player);
+fn append(change: Change, context: &mut LeaderContext<'_, '_>) {
+    context.log.append(change, context.world, context.io);
+}
+
+/// The leader's progress through the proposals of one player.
+#[derive(Debug, Default)]
+struct ProposalSequence {
+    /// The last proposal that was appended. A refused one is decided again if it is repeated.
+    appended: ClientSeq,
+    /// The last proposal that was received.
+    received: ClientSeq,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Receipt {
+    New,
+    Duplicate,
+    /// The previous proposal is missing. The player's server will repeat both.
+    Gap,
+}
+
+impl ProposalSequence {
+    /// `after` is the proposal that the player's server forwarded before this one.
+    fn receive(&mut self, seq: ClientSeq, after: ClientSeq) -> Receipt {
+        if seq <= self.appended {
+            Receipt::Duplicate
+        } else if after > self.received {
+            Receipt::Gap
+        } else {
+            self.received = self.received.max(seq);
+            Receipt::New
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_proposal_is_appended_once_and_only_after_its_predecessor() {
+        let mut sequence = ProposalSequence::default();
+        let mut receive = |seq, after, is_allowed| {
+            let receipt = sequence.receive(ClientSeq(seq), ClientSeq(after));
+            if receipt == Receipt::New && is_allowed {
+                sequence.appended = ClientSeq(seq);
+            }
+            receipt
+        };
+        assert_eq!(receive(1, 0, true), Receipt::New);
+        assert_eq!(receive(3, 2, true), Receipt::Gap);
+        assert_eq!(receive(1, 0, true), Receipt::Duplicate);
+        assert_eq!(receive(2, 1, true), Receipt::New);
+        assert_eq!(receive(4, 2, true), Receipt::New, "a limit rejected 3");
+        assert_eq!(receive(5, 4, false), Receipt::New);
+        assert_eq!(receive(5, 4, true), Receipt::New, "a refused proposal is decided again");
+        assert_eq!(receive(6, 5, false), Receipt::New);
+        assert_eq!(receive(7, 6, true), Receipt::New);
+        assert_eq!(receive(6, 0, true), Receipt::Duplicate);
     }
 }

@@ -7,11 +7,11 @@ use synced_protocol::{
     replica::LiveSnapshot,
 };
 
-use crate::{
-    config::{LIVE_CATCH_UP_FRAME_BYTES, LIVE_CATCH_UP_SCAN_MAX},
-    live_values::{ChangeTick, LiveValues, PropertyKey},
+use super::{
     trackers::Trackers,
+    values::{ChangeTick, LiveValues, PropertyKey},
 };
+use crate::config::{LIVE_CATCH_UP_FRAME_BYTES, LIVE_CATCH_UP_SCAN_MAX};
 
 /// Node, property, timestamp and lengths of an entry, at their longest.
 const ENTRY_OVERHEAD_BYTES: usize = 32;

@@ -5,74 +5,43 @@
 
 use synced_protocol::{
     id::{LogIndex, PlayerId},
-    message::{Change, FinalValue, LiveEntry},
+    message::FinalValue,
     mutation::OnOwnerLeft,
     replica::LiveSnapshot,
     time::Micros,
     value::Value,
 };
+use synced_world::World;
 
-use crate::{config::RESTED_ENTRY_BYTES, server::Server};
+use super::values::LiveValues;
+use crate::config::FINAL_VALUES_ENTRY_BYTES;
 
 /// Index, timestamp, tags, player and count in an entry's frame, at their longest.
 const ENTRY_OVERHEAD_BYTES: usize = 64;
 /// Node, property, index and length of a value, at their longest.
 const VALUE_OVERHEAD_BYTES: usize = 32;
 
-impl Server {
-    /// Appends the latest live values of all nodes that outlive their leaving owner.
-    pub(crate) fn confirm_live_values(&mut self, now: Micros, player: PlayerId) {
-        for values in split_by_size(self.outliving_values(player), |entry| &entry.value) {
-            self.append(now, Change::FinalValues { player, values });
-        }
-    }
+pub(super) fn streamed_by(player: PlayerId, world: &World, values: &LiveValues) -> Vec<LiveSnapshot> {
+    let nodes = world.nodes().filter(|node| world.may_stream(player, node));
+    let entries = nodes.flat_map(|node| values.of_node(node.id()));
+    let frames = split_by_size(entries, |entry| &entry.value).into_iter();
+    frames.map(|live| LiveSnapshot { live, poses: Vec::new() }).collect()
+}
 
-    /// Sends the leader the latest live values of a player of this server, before it is told that the player is gone.
-    pub(crate) fn hand_over_live_values(&mut self, now: Micros, player: PlayerId) {
-        if self.is_leader {
-            return;
-        }
-        let own = self.world.nodes();
-        let own = own.filter(|node| self.world.may_stream(player, node));
-        let values = own.flat_map(|node| self.live_values.of_node(node.id()));
-        let values: Vec<LiveEntry> = values.collect();
-        let hlc = self.stamp(now);
-        for values in split_by_size(values.into_iter(), |entry| &entry.value) {
-            let snapshot = LiveSnapshot {
-                live: values,
-                poses: Vec::new(),
-            };
-            self.log.send_before_requests(hlc, &snapshot);
-        }
-    }
-
-    fn outliving_values(&self, player: PlayerId) -> impl Iterator<Item = FinalValue> {
-        let nodes = self.world.nodes().filter(move |node| {
-            let is_despawned =
-                node.owner() == player && node.policy().on_owner_left == OnOwnerLeft::Despawn;
-            self.world.owns(player, node) && !is_despawned
-        });
-        // Another player goes on simulating a body: it does not rest where it was last.
-        let nodes = nodes.filter(|node| !node.is_body());
-        let entries = nodes.flat_map(|node| self.live_values.of_node(node.id()));
-        entries.map(|entry| self.rested(entry))
-    }
-
-    fn rested(&self, entry: LiveEntry) -> FinalValue {
-        FinalValue {
-            node: entry.node,
-            property: entry.property,
-            newer_than: self.newer_than(entry.stamp),
-            value: entry.value,
-        }
-    }
-
-    /// The last log entry before a live value with this timestamp. It is newer than every committed entry, or it would not be
-    /// stored any more. Where several servers write logs, an entry on its way may get a later place, and its value stays then.
-    fn newer_than(&self, stamp: Micros) -> LogIndex {
-        let in_flight = self.in_flight.last_before(stamp);
-        in_flight.unwrap_or(self.world.log_index())
-    }
+/// Returns the values of the nodes that outlive their owner. Bodies are left out, because another
+/// player continues to simulate them.
+pub(super) fn outliving(player: PlayerId, world: &World, values: &LiveValues, last_entry_before: impl Fn(Micros) -> LogIndex) -> Vec<Vec<FinalValue>> {
+    let nodes = world.nodes().filter(|node| {
+        let is_despawned = node.owner() == player && node.policy().on_owner_left == OnOwnerLeft::Despawn;
+        world.owns(player, node) && !is_despawned && !node.is_body()
+    });
+    let entries = nodes.flat_map(|node| values.of_node(node.id())).map(|entry| FinalValue {
+        node: entry.node,
+        property: entry.property,
+        newer_than: last_entry_before(entry.stamp),
+        value: entry.value,
+    });
+    split_by_size(entries, |entry| &entry.value)
 }
 
 /// Splits values into lists that each fit into a frame.
@@ -87,7 +56,7 @@ fn split_by_size<T>(
         match entries.last_mut() {
             Some(entry) if bytes <= room => Vec::push(entry, value),
             _ => {
-                room = RESTED_ENTRY_BYTES - ENTRY_OVERHEAD_BYTES;
+                room = FINAL_VALUES_ENTRY_BYTES - ENTRY_OVERHEAD_BYTES;
                 entries.push(vec![value]);
             }
         }
@@ -103,7 +72,7 @@ mod tests {
         hlc::HlcTimestamp,
         id::{NodeId, PropertyId},
         limits::MAX_LIVE_VALUE_BYTES,
-        message::{Commit, LogEntry, ServerMessage},
+        message::{Change, Commit, LogEntry, ServerMessage},
     };
 
     use super::*;
@@ -137,13 +106,13 @@ mod tests {
     #[test]
     fn every_value_is_in_an_entry_and_every_entry_fits_its_limit() {
         for bytes in [4, 20, 200, MAX_LIVE_VALUE_BYTES] {
-            let count = 3 * RESTED_ENTRY_BYTES / bytes;
+            let count = 3 * FINAL_VALUES_ENTRY_BYTES / bytes;
             let entries = split_by_size((0..count).map(|_| value(bytes)), |entry| &entry.value);
             assert_eq!(entries.iter().map(Vec::len).sum::<usize>(), count);
             let sizes: Vec<_> = entries.into_iter().map(frame_bytes).collect();
             let largest = sizes.iter().max().copied().unwrap();
-            assert!(largest <= RESTED_ENTRY_BYTES, "{sizes:?}");
-            assert!(2 * sizes[0] > RESTED_ENTRY_BYTES, "{sizes:?}");
+            assert!(largest <= FINAL_VALUES_ENTRY_BYTES, "{sizes:?}");
+            assert!(2 * sizes[0] > FINAL_VALUES_ENTRY_BYTES, "{sizes:?}");
         }
     }
 

@@ -1,264 +1,254 @@
-//! The live lane: checks the blocks of unreliable datagrams and relays them to the other players.
+//! The live lane: validates the blocks of unreliable datagrams, relays them, and keeps the latest
+//! values for players who join later.
 
-use bytes::Bytes;
+pub(super) mod catch_up;
+mod final_values;
+mod relay;
+mod replication;
+mod trackers;
+mod validation;
+mod values;
+
 use synced_protocol::{
     error::DecodeError,
-    id::{NodeId, PlayerId},
-    link::{CloseCode, ConnectionId},
-    live::{Block, BlockKind, Datagram, LiveDatagram, MAX_UP_DATAGRAM_BYTES, Pong, encode_pong},
-    message::LiveEntry,
+    hlc::HlcTimestamp,
+    id::{LogIndex, NodeId, PlayerId, ServerId},
+    latency::LatencyHistogram,
+    limits::{MAX_LIVE_VALUE_BYTES, MAX_LIVE_VALUE_MEMORY_BYTES, MAX_PLAYERS},
+    link::ConnectionId,
+    live::{Block, BlockKind, LiveDatagram},
+    log_throttle::LogThrottle,
+    message::{Change, FinalValue, LiveEntry, LogEntry},
+    replica::LiveSnapshot,
     time::Micros,
     value::Value,
 };
+use synced_world::{Effect, World};
 
+use self::{
+    catch_up::LiveCatchUp,
+    relay::RelayWriter,
+    replication::LiveReplication,
+    trackers::{InputArrival, Trackers},
+    validation::{InputViolation, check_aim, check_joints},
+    values::LiveValues,
+};
+use super::io::RoomIo;
 use crate::{
-    config::NETWORK_STREAMS_DATAGRAM_BYTES_MIN,
-    connection::ConnectionState,
-    input_validation::{InputViolation, check_aim, check_joints},
-    network_limits::ShareVerdict,
-    rate_limit::RateVerdict,
-    server::Server,
-    trackers::InputArrival,
+    gateway::Gateway,
+    stats::{BlockRejections, ServerStats},
 };
 
-impl Server {
-    pub(crate) fn on_datagram(
-        &mut self,
-        now: Micros,
-        id: ConnectionId,
-        bytes: &Bytes,
-    ) -> Result<(), CloseCode> {
-        let Some(connection) = self.connections.get_mut(&id) else {
-            return Ok(());
-        };
-        self.metrics.counters.datagrams_received += 1;
-        self.metrics.counters.datagram_bytes_received += bytes.len() as u64;
-        if !connection.limiters.bytes.take(now, bytes.len()) {
-            return Err(CloseCode::Flooding);
+#[derive(Debug)]
+pub(super) struct LiveLane {
+    values: LiveValues,
+    trackers: Trackers,
+    writer: RelayWriter,
+    replication: LiveReplication,
+    log_throttle: LogThrottle<PlayerId>,
+    propagation: LatencyHistogram,
+    rejections: BlockRejections,
+    blocks_relayed: u64,
+    datagrams_ahead: u64,
+}
+
+impl LiveLane {
+    pub(super) fn new() -> Self {
+        Self {
+            values: LiveValues::default(),
+            trackers: Trackers::default(),
+            writer: RelayWriter::default(),
+            replication: LiveReplication::default(),
+            log_throttle: LogThrottle::new(MAX_PLAYERS),
+            propagation: LatencyHistogram::default(),
+            rejections: BlockRejections::default(),
+            blocks_relayed: 0,
+            datagrams_ahead: 0,
         }
-        let state = connection.state;
-        match connection.limiters.datagrams.check(now) {
-            RateVerdict::Allowed => {}
-            RateVerdict::Flooding => return Err(CloseCode::Flooding),
-            RateVerdict::Throttled => {
-                self.metrics.counters.datagrams_throttled += 1;
-                return Ok(());
-            }
-        }
-        match Datagram::decode(bytes).map_err(|_| CloseCode::Malformed)? {
-            Datagram::Ping { sent_at, down_loss } => {
-                connection.set_loss_report(now, down_loss);
-                self.pong(now, id, sent_at);
-            }
-            Datagram::Up(live) if bytes.len() <= MAX_UP_DATAGRAM_BYTES => {
-                if let ConnectionState::Joined(player) = state {
-                    connection.uplink_loss.on_arrival(now, live.sequence);
-                    let cost = bytes.len().max(NETWORK_STREAMS_DATAGRAM_BYTES_MIN);
-                    match self.streams.take(now, connection.network, cost) {
-                        ShareVerdict::Taken => self.on_live(now, id, player, &live)?,
-                        ShareVerdict::Exceeded { is_news } => {
-                            self.metrics.counters.datagrams_throttled += 1;
-                            if is_news {
-                                let address = connection.remote.ip();
-                                tracing::warn!(player = player.0, %address, "the players of this address stream more than their share: the rest is dropped");
-                            }
-                        }
-                    }
-                }
-            }
-            Datagram::Up(_) | Datagram::Down { .. } | Datagram::Pong(_) => {
-                return Err(CloseCode::Malformed);
-            }
-        }
-        Ok(())
     }
 
-    fn pong(&mut self, now: Micros, id: ConnectionId, ping_sent_at: Micros) {
-        let Some(connection) = self.connections.get(&id) else {
-            return;
-        };
-        let received_at = self.session_time(now);
-        let pong = Pong {
-            ping_sent_at,
-            received_at,
-            sent_at: received_at,
-            up_loss: connection.uplink_loss.loss(now),
-            peers_loss: self.peers_loss(now, id),
-        };
-        let bytes = Bytes::copy_from_slice(&encode_pong(&pong));
-        self.outbox.datagram(id, bytes);
-    }
-
-    fn on_live(
-        &mut self,
-        now: Micros,
-        from: ConnectionId,
-        player: PlayerId,
-        live: &LiveDatagram<'_>,
-    ) -> Result<(), CloseCode> {
-        let time = self.session_time(now);
-        if live.sent_at.since(time) > self.config.clock_offset_max {
-            self.metrics.counters.datagrams_ahead += 1;
+    /// Relays the valid blocks of a datagram from a player of this server.
+    pub(super) fn on_datagram(&mut self, sender: ConnectionId, player: PlayerId, live: &LiveDatagram<'_>, world: &World, io: &mut RoomIo<'_>) -> Result<(), DecodeError> {
+        let session_time = io.cluster.session_time(io.now);
+        if live.sent_at.since(session_time) > io.config.clock_offset_max {
+            self.datagrams_ahead += 1;
             return Ok(());
         }
-        self.metrics.propagation.record(time.since(live.sent_at));
-        self.collect_blocks(now, player, live)?;
-        if let Some(datagram) = self.relay_writer.finish() {
-            self.log.relay(now, &datagram);
-            self.relay(now, &datagram, Some(from));
-        }
-        Ok(())
-    }
-
-    /// Timestamps the datagram and copies the blocks that may be relayed.
-    fn collect_blocks(
-        &mut self,
-        now: Micros,
-        player: PlayerId,
-        live: &LiveDatagram<'_>,
-    ) -> Result<(), CloseCode> {
-        let hlc = self.stamp(now);
-        self.relay_writer.begin(player, hlc, live);
+        self.propagation.record(session_time.since(live.sent_at));
+        self.writer.begin(player, io.cluster.stamp(io.now), live);
         for block in live.blocks() {
-            let block = block.map_err(|_| CloseCode::Malformed)?;
-            let Some(node) = self.authorized_node(player, &block) else {
-                self.metrics.count_rejected_block(None);
+            let block = block?;
+            let Some(node) = authorized_node(player, &block, world) else {
+                self.rejections.authority += 1;
                 continue;
             };
-            let checked = self.check_block(now, live.sent_at, node, &block);
-            match checked.map_err(|_| CloseCode::Malformed)? {
-                Ok(()) => self.relay_block(node, block),
-                Err(violation) => self.reject_block(now, player, node, violation),
+            if let Err(violation) = self.validate(node, &block, live.sent_at, world, io)? {
+                self.reject(io.now, player, node, violation);
+                continue;
             }
+            self.blocks_relayed += 1;
+            self.writer.add(node, &block);
+            if let Some(entry) = live_entry(node, block.kind) {
+                self.values.insert(entry);
+            }
+        }
+        if let Some(datagram) = self.writer.finish() {
+            io.cluster.relay(io.now, &datagram);
+            io.gateway.relay(io.now, Some(sender), datagram.len(), |unsubscribed| self.writer.filter(&datagram, unsubscribed));
         }
         Ok(())
     }
 
-    /// Checks a block's input against [`InputLimits`](crate::InputLimits).
-    fn check_block(
-        &mut self,
-        now: Micros,
-        sent_at: Micros,
-        node: NodeId,
-        block: &Block<'_>,
-    ) -> Result<Result<(), InputViolation>, DecodeError> {
-        let session_time = self.session_time(now);
-        let limits = &self.config.limits.input;
+    /// Relays a datagram that another server has validated. Blocks are dropped if this server does
+    /// not know their node yet, or knows it as another player's.
+    pub(super) fn on_relayed(&mut self, player: PlayerId, hlc: HlcTimestamp, live: &LiveDatagram<'_>, world: &World, io: &mut RoomIo<'_>) -> Result<(), DecodeError> {
+        self.writer.begin(player, hlc, live);
+        for block in live.blocks() {
+            let block = block?;
+            if let Some(node) = authorized_node(player, &block, world) {
+                self.writer.add(node, &block);
+                if let Some(entry) = live_entry(node, block.kind) {
+                    self.values.insert_replicated(entry);
+                }
+            }
+        }
+        if let Some(datagram) = self.writer.finish() {
+            io.gateway.relay(io.now, None, datagram.len(), |unsubscribed| self.writer.filter(&datagram, unsubscribed));
+        }
+        Ok(())
+    }
+
+    fn validate(&mut self, node: NodeId, block: &Block<'_>, sent_at: Micros, world: &World, io: &RoomIo<'_>) -> Result<Result<(), InputViolation>, DecodeError> {
+        let (now, limits) = (io.now, &io.config.limits.input);
         match &block.kind {
             BlockKind::Input { batch } => {
-                let arrival = InputArrival {
-                    now,
-                    session_time,
-                    sent_at,
-                    batch,
-                };
-                self.trackers.accept(limits, node, arrival)
+                let session_time = io.cluster.session_time(now);
+                self.trackers.accept(limits, node, InputArrival { now, session_time, sent_at, batch })
             }
             BlockKind::Aim { aim, .. } => Ok(check_aim(limits, aim)),
             BlockKind::Joints { packed, .. } => check_joints(limits, packed),
-            BlockKind::Value {
-                value: Value::Body(body),
-                ..
-            } if !body.is_plausible() => Ok(Err(InputViolation::Speed)),
-            BlockKind::Value {
-                property, value, ..
-            } => {
-                let is_valid = self.world.accepts_live(node, *property, value);
+            BlockKind::Value { value: Value::Body(body), .. } if !body.is_plausible() => Ok(Err(InputViolation::Speed)),
+            BlockKind::Value { property, value, .. } => {
+                let is_valid = world.accepts_live(node, *property, value);
                 Ok(is_valid.then_some(()).ok_or(InputViolation::Area))
             }
         }
     }
 
-    fn relay_block(&mut self, node: NodeId, block: Block<'_>) {
-        self.relay_writer.add(node, &block);
-        self.store_live_value(node, block.kind);
-        self.metrics.counters.blocks_relayed += 1;
-    }
-
-    fn reject_block(
-        &mut self,
-        now: Micros,
-        player: PlayerId,
-        node: NodeId,
-        violation: InputViolation,
-    ) {
-        self.metrics.count_rejected_block(Some(violation));
-        if self.sessions.may_log(player, now) {
-            let (player, node) = (player.0, node.0);
-            tracing::warn!(player, node, "input is not relayed: {violation}");
+    fn reject(&mut self, now: Micros, player: PlayerId, node: NodeId, violation: InputViolation) {
+        match violation {
+            InputViolation::Speed => self.rejections.speed += 1,
+            InputViolation::AngularSpeed => self.rejections.angular_speed += 1,
+            InputViolation::Area => self.rejections.area += 1,
+            InputViolation::Age => self.rejections.age += 1,
+            InputViolation::Samples => self.rejections.samples += 1,
+        }
+        if self.log_throttle.check(now, player).is_some() {
+            tracing::warn!(player = player.0, node = node.0, "input is not relayed: {violation}");
         }
     }
 
-    /// The node that a block belongs to, if the player may send it.
-    pub(crate) fn authorized_node(&self, player: PlayerId, block: &Block<'_>) -> Option<NodeId> {
-        let only = |ids| self.world.only_node_in(ids);
-        let node = self.world.node(block.node.resolve(player, only)?)?;
-        let may_stream = match block.kind {
-            BlockKind::Input { .. } | BlockKind::Aim { .. } | BlockKind::Joints { .. } => {
-                self.world.may_stream(player, node)
+    /// Drops the live values that a commit has made obsolete.
+    pub(super) fn on_commit(&mut self, entry: &LogEntry, effects: &[Effect], world: &World, gateway: &mut Gateway) {
+        let stamp = entry.hlc.physical();
+        let is_final = matches!(entry.change, Change::FinalValues { .. });
+        for effect in effects {
+            match *effect {
+                Effect::Despawned { node } => {
+                    self.values.remove_node(node);
+                    self.trackers.remove(node);
+                    gateway.forget_node(node);
+                }
+                Effect::OwnerChanged { node, .. } => self.trackers.remove(node),
+                Effect::PropertySet { node, property } if is_final => self.values.on_final(node, property, stamp),
+                Effect::PropertySet { node, property } => {
+                    let written = world.node(node).and_then(|node| node.property(property));
+                    if written.is_some_and(|written| written.lane().is_live()) {
+                        self.values.on_confirmed(node, property, stamp);
+                    }
+                }
+                _ => {}
             }
-            BlockKind::Value { property, .. } => {
-                self.world.may_stream_value(player, node, property)
-            }
-        };
-        may_stream.then(|| node.id())
-    }
-
-    fn store_live_value(&mut self, node: NodeId, kind: BlockKind<'_>) {
-        if let Some(entry) = live_entry(node, kind) {
-            self.live_values.insert(entry);
-        }
-    }
-
-    /// Sends the copied blocks to all players but their sender, at once or with the current batch.
-    pub(crate) fn relay(&mut self, now: Micros, datagram: &Bytes, from: Option<ConnectionId>) {
-        let at_once = self.relay_batch.is_idle(now);
-        for (&id, peer) in &mut self.connections {
-            if Some(id) == from || !peer.is_joined() {
-                continue;
-            }
-            match self.relay_writer.filter_for(datagram, &peer.unwanted) {
-                Some(wanted) if at_once => self.outbox.datagram(id, wanted),
-                Some(wanted) => peer.batched.push(wanted),
-                None => {}
-            }
-        }
-        if at_once {
-            self.relay_batch.restart(now, self.connections.len());
-        } else {
-            self.relay_batch.add(datagram.len());
-            self.flush_relay_batch(now);
         }
     }
 
-    /// Sends the current batch if it is due, player by player, which keeps each connection in the cache.
-    pub(crate) fn flush_relay_batch(&mut self, now: Micros) {
-        if self.relay_batch.flush_at().is_none_or(|at| now < at) {
-            return;
+    /// Drops the values and poses of nodes that are not in the world.
+    pub(super) fn retain_existing(&mut self, world: &World) {
+        let exists = |node| world.node(node).is_some();
+        self.values.retain(exists);
+        self.trackers.retain(exists);
+    }
+
+    /// Returns the next values and poses for a join snapshot, at most `bytes_max` bytes.
+    pub(super) fn next_for_snapshot(&self, progress: &mut LiveCatchUp, bytes_max: usize) -> Vec<LiveSnapshot> {
+        progress.next_frames(0, bytes_max, &self.values, &self.trackers)
+    }
+
+    /// Returns the latest values of the nodes that a player may stream, split into frames.
+    pub(super) fn streamed_by(&self, player: PlayerId, world: &World) -> Vec<LiveSnapshot> {
+        final_values::streamed_by(player, world, &self.values)
+    }
+
+    /// Returns the values to commit before a player is removed, split into log entries.
+    /// `last_entry_before` returns the last log entry that was appended before a session time.
+    pub(super) fn final_values(&self, player: PlayerId, world: &World, last_entry_before: impl Fn(Micros) -> LogIndex) -> Vec<Vec<FinalValue>> {
+        final_values::outliving(player, world, &self.values, last_entry_before)
+    }
+
+    pub(super) fn add_peer(&mut self, server: ServerId) {
+        self.replication.add_peer(server);
+    }
+
+    pub(super) fn remove_peer(&mut self, server: ServerId) {
+        self.replication.remove_peer(server);
+    }
+
+    pub(super) const fn deadline(&self) -> Option<Micros> {
+        self.replication.deadline()
+    }
+
+    /// Sends the other servers the values that have changed, if an update is due.
+    pub(super) fn replicate(&mut self, io: &mut RoomIo<'_>) {
+        let has_clients = io.gateway.connections().len() > 0;
+        for (server, frame) in self.replication.poll(io.now, has_clients, &mut self.values, &mut self.trackers) {
+            io.cluster.replicate_live_values(io.now, server, &frame);
         }
-        for (&id, peer) in &mut self.connections {
-            for datagram in peer.batched.drain(..) {
-                self.outbox.datagram(id, datagram);
+    }
+
+    /// Stores values from another server. Their nodes may not be in this server's world yet.
+    pub(super) fn store_replicated(&mut self, snapshot: LiveSnapshot, io: &RoomIo<'_>) -> Result<(), DecodeError> {
+        for entry in snapshot.live {
+            if entry.value.encoded_len() <= MAX_LIVE_VALUE_BYTES && entry.value.memory_bytes() <= MAX_LIVE_VALUE_MEMORY_BYTES {
+                self.values.insert_replicated(entry);
             }
         }
-        self.relay_batch.restart(now, self.connections.len());
+        let mut poses = snapshot.poses.iter();
+        poses.try_for_each(|pose| self.trackers.insert_replicated(&io.config.limits.input, io.now, pose))
+    }
+
+    pub(super) fn add_stats(&self, stats: &mut ServerStats) {
+        let BlockRejections { authority, speed, angular_speed, area, age, samples } = self.rejections;
+        stats.propagation = self.propagation.summary();
+        stats.refused = self.rejections;
+        stats.counters.blocks_refused += authority + speed + angular_speed + area + age + samples;
+        stats.counters.blocks_relayed += self.blocks_relayed;
+        stats.counters.datagrams_ahead += self.datagrams_ahead;
     }
 }
 
-/// The value in a block.
-pub(crate) fn live_entry(node: NodeId, kind: BlockKind<'_>) -> Option<LiveEntry> {
-    let BlockKind::Value {
-        property,
-        stamp,
-        value,
-    } = kind
-    else {
+/// Returns the node of a block if the player may stream it.
+fn authorized_node(player: PlayerId, block: &Block<'_>, world: &World) -> Option<NodeId> {
+    let node = world.node(block.node.resolve(player, |ids| world.only_node_in(ids))?)?;
+    let may_stream = match block.kind {
+        BlockKind::Input { .. } | BlockKind::Aim { .. } | BlockKind::Joints { .. } => world.may_stream(player, node),
+        BlockKind::Value { property, .. } => world.may_stream_value(player, node, property),
+    };
+    may_stream.then(|| node.id())
+}
+
+fn live_entry(node: NodeId, kind: BlockKind<'_>) -> Option<LiveEntry> {
+    let BlockKind::Value { property, stamp, value } = kind else {
         return None;
     };
-    Some(LiveEntry {
-        node,
-        property,
-        stamp,
-        value,
-    })
+    Some(LiveEntry { node, property, stamp, value })
 }

@@ -12,7 +12,7 @@ use synced_protocol::{
     },
 };
 
-use crate::interest::UnwantedNodes;
+use crate::gateway::subscriptions::UnsubscribedNodes;
 
 /// Datagrams share buffers of this size; a buffer is freed when the last of its datagrams is sent.
 const CHUNK_BYTES: usize = 64 * 1024;
@@ -60,25 +60,25 @@ impl RelayWriter {
         (!self.blocks.is_empty()).then(|| self.buffer.split().freeze())
     }
 
-    /// The last datagram without a player's unwanted nodes; not copied if there are none in it.
-    pub(crate) fn filter_for(
+    /// The last datagram without a player's unsubscribed nodes; not copied if there are none in it.
+    pub(crate) fn filter(
         &mut self,
         datagram: &Bytes,
-        unwanted: &UnwantedNodes,
+        unsubscribed: &UnsubscribedNodes,
     ) -> Option<Bytes> {
-        let is_unwanted =
-            |(node, _): &(Option<NodeId>, _)| node.is_some_and(|node| unwanted.contains(node));
-        if unwanted.is_empty() || !self.blocks.iter().any(is_unwanted) {
+        let is_unsubscribed =
+            |(node, _): &(Option<NodeId>, _)| node.is_some_and(|node| unsubscribed.contains(node));
+        if unsubscribed.is_empty() || !self.blocks.iter().any(is_unsubscribed) {
             return Some(datagram.clone());
         }
         let mut nodes = self.blocks.iter().filter(|(node, _)| node.is_some());
-        if nodes.all(is_unwanted) {
+        if nodes.all(is_unsubscribed) {
             return None;
         }
         self.reserve_buffer();
         self.buffer
             .extend_from_slice(&datagram[..self.header_bytes]);
-        for (_, range) in self.blocks.iter().filter(|block| !is_unwanted(block)) {
+        for (_, range) in self.blocks.iter().filter(|block| !is_unsubscribed(block)) {
             self.buffer.extend_from_slice(&datagram[range.clone()]);
         }
         Some(self.buffer.split().freeze())

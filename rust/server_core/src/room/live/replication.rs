@@ -1,78 +1,57 @@
-//! Replicates live values to the other servers, which need them for newcomers, and the leader for when a player leaves: they are
-//! not in the log.
+//! Replicates live values to the other servers, because the values are not in the log. Every server
+//! needs them for joining players, and the leader commits them when their player leaves.
 
-use synced_protocol::{
-    id::ServerId,
-    limits::{MAX_LIVE_VALUE_BYTES, MAX_LIVE_VALUE_MEMORY_BYTES},
-    replica::{self, LiveSnapshot, ReplicaError},
-    time::Micros,
-};
+use std::collections::BTreeMap;
 
-use super::{
-    config::{STANDBY_BYTES_MAX, STANDBY_INTERVAL},
-    envelope::EnvelopeKind,
-};
-use crate::server::Server;
+use synced_protocol::{id::ServerId, replica::LiveSnapshot, time::Micros};
 
-impl Server {
-    /// Sends every other server the next live values of this one's players, if they are due.
-    pub(super) fn replicate_live_values(&mut self, now: Micros) {
-        if self.log.peers.standby_due.is_some_and(|due| due > now) {
-            return;
-        }
-        let peers = self.log.peers.iter();
-        let is_told = peers.fold(true, |all, (_, peer)| all && peer.has_live_values);
-        if is_told && self.connections.is_empty() {
-            self.log.peers.standby_due = None;
-            return;
-        }
-        self.log.peers.standby_due = Some(now + STANDBY_INTERVAL);
-        let tick = self.live_values.advance_tick();
-        self.trackers.advance_tick();
+use super::{catch_up::LiveCatchUp, trackers::Trackers, values::LiveValues};
+use crate::cluster::config::{LIVE_REPLICATION_BYTES_MAX, LIVE_REPLICATION_INTERVAL};
+
+#[derive(Debug, Default)]
+pub(super) struct LiveReplication {
+    peers: BTreeMap<ServerId, PeerProgress>,
+    /// `None` while no value can change, so that an idle server does not wake up.
+    next_update_at: Option<Micros>,
+}
+
+#[derive(Debug, Default)]
+struct PeerProgress {
+    catch_up: LiveCatchUp,
+    has_all: bool,
+}
+
+impl LiveReplication {
+    pub(super) fn add_peer(&mut self, server: ServerId) {
+        self.peers.insert(server, PeerProgress::default());
+    }
+
+    pub(super) fn remove_peer(&mut self, server: ServerId) {
+        self.peers.remove(&server);
+    }
+
+    pub(super) const fn deadline(&self) -> Option<Micros> {
+        self.next_update_at
+    }
+
+    /// Returns the frames to send, if an update is due.
+    pub(super) fn poll(&mut self, now: Micros, has_clients: bool, values: &mut LiveValues, trackers: &mut Trackers) -> Vec<(ServerId, LiveSnapshot)> {
         let mut outgoing = Vec::new();
-        for (server, peer) in self.log.peers.iter_mut() {
-            let frames = peer.live_catch_up.next_frames(
-                tick,
-                STANDBY_BYTES_MAX,
-                &self.live_values,
-                &self.trackers,
-            );
-            peer.has_live_values = frames.is_empty() && peer.live_catch_up.is_complete();
+        if self.next_update_at.is_some_and(|at| at > now) {
+            return outgoing;
+        }
+        if !has_clients && self.peers.values().all(|peer| peer.has_all) {
+            self.next_update_at = None;
+            return outgoing;
+        }
+        self.next_update_at = Some(now + LIVE_REPLICATION_INTERVAL);
+        let tick = values.advance_tick();
+        trackers.advance_tick();
+        for (&server, peer) in &mut self.peers {
+            let frames = peer.catch_up.next_frames(tick, LIVE_REPLICATION_BYTES_MAX, values, trackers);
+            peer.has_all = frames.is_empty() && peer.catch_up.is_complete();
             outgoing.extend(frames.into_iter().map(|frame| (server, frame)));
         }
-        for (server, frame) in outgoing {
-            self.send_standby(now, server, &frame);
-        }
-    }
-
-    /// Stores live values from another server. Whether their nodes exist is checked when this server becomes leader.
-    pub(super) fn on_standby(&mut self, now: Micros, body: &[u8]) -> Result<(), ReplicaError> {
-        let standby: LiveSnapshot = replica::decode(body)?;
-        for entry in standby.live {
-            if entry.value.encoded_len() <= MAX_LIVE_VALUE_BYTES
-                && entry.value.memory_bytes() <= MAX_LIVE_VALUE_MEMORY_BYTES
-            {
-                self.live_values.insert_replicated(entry);
-            }
-        }
-        let limits = &self.config.limits.input;
-        for pose in standby.poses {
-            let inserted = self.trackers.insert_replicated(limits, now, &pose);
-            inserted.map_err(ReplicaError::Broken)?;
-        }
-        Ok(())
-    }
-
-    fn send_standby(&mut self, now: Micros, server: ServerId, standby: &LiveSnapshot) {
-        match replica::encode(standby) {
-            Ok(body) => {
-                let hlc = self.stamp(now);
-                self.log.peers.counters.standby_frames_sent += 1;
-                self.log
-                    .peers
-                    .bulk(server, EnvelopeKind::Standby, hlc, &body);
-            }
-            Err(error) => tracing::error!("live values cannot be told to {server}: {error}"),
-        }
+        outgoing
     }
 }

@@ -6,10 +6,12 @@ use synced_protocol::{
     error::DecodeError, id::NodeId, input::decode_batch, message::LivePose, time::Micros,
 };
 
+use super::{
+    validation::{InputViolation, SamplePoint, check_batch},
+    values::ChangeTick,
+};
 use crate::{
     config::{InputLimits, POSES_BYTES_MAX},
-    input_validation::{InputViolation, SamplePoint, check_batch},
-    live_values::ChangeTick,
     rate_limit::TokenBucket,
 };
 

@@ -29,11 +29,11 @@ pub(crate) enum InputViolation {
 impl fmt::Display for InputViolation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Speed => "it moves faster than it may",
-            Self::AngularSpeed => "it turns faster than it may",
-            Self::Area => "it is too far away",
-            Self::Age => "it is of too long ago",
-            Self::Samples => "it has more new samples than it may",
+            Self::Speed => "the speed exceeds the limit",
+            Self::AngularSpeed => "the angular speed exceeds the limit",
+            Self::Area => "the position is too far from the origin",
+            Self::Age => "the samples are too old",
+            Self::Samples => "the sample rate exceeds the limit",
         })
     }
 }

@@ -79,7 +79,7 @@ impl LiveValues {
     }
 
     /// The latest live value itself was committed, at `stamp`.
-    pub(crate) fn on_rested(&mut self, node: NodeId, property: PropertyId, stamp: Micros) {
+    pub(crate) fn on_final(&mut self, node: NodeId, property: PropertyId, stamp: Micros) {
         let latest_stamp = self.latest_stamp(node, property);
         self.clear(node, property, stamp.max(latest_stamp));
     }
@@ -202,7 +202,7 @@ mod tests {
         values.insert(entry(1, 5));
         values.on_confirmed(node, property, Micros(4));
         assert_eq!(values.of_node(node).collect::<Vec<_>>(), [entry(1, 5)]);
-        values.on_rested(node, property, Micros(4));
+        values.on_final(node, property, Micros(4));
         values.insert(entry(1, 5));
         assert_eq!((values.of_node(node).count(), values.bytes), (0, 0));
         values.insert(entry(1, 6));

@@ -1,56 +1,186 @@
-//! Queues changes that the log cannot append right now: too much is uncommitted, or leadership is being transferred.
+//! The room's side of the Raft log: appends changes, decodes commits and takes snapshots.
 
+mod change_queue;
+mod in_flight;
+pub(crate) mod restore;
+pub(crate) mod snapshot;
+
+use synced_consensus::ProposeError;
 use synced_protocol::{
-    message::{Change, LogEntry},
+    hlc::HlcTimestamp,
+    id::LogIndex,
+    latency::LatencyHistogram,
+    message::{Change, Commit, LogEntry},
+    replica::{self, ReplicaError},
     time::Micros,
 };
+use synced_world::World;
 
-use crate::{config::APPEND_QUEUE_MAX, server::Server};
+use self::{change_queue::ChangeQueue, in_flight::InFlight, snapshot::LogSnapshotWriter};
+use super::io::RoomIo;
+use crate::{
+    cluster::Cluster,
+    config::{APPEND_QUEUE_MAX, LOG_SNAPSHOT_PART_INTERVAL},
+    stats::ServerStats,
+};
 
-impl Server {
-    /// Timestamps a change and appends it to the log, or queues it until the log accepts it.
-    pub(crate) fn append(&mut self, now: Micros, change: Change) {
-        if !self.append_queue.is_empty() {
-            self.append_queue.push_back(change);
-        } else if let Err(entry) = self.try_append(now, change) {
-            self.append_queue.push_back(entry.change);
+#[derive(Debug, Default)]
+pub(super) struct RoomLog {
+    /// Changes that Raft cannot accept yet: too much is uncommitted, or leadership is in transfer.
+    queue: ChangeQueue,
+    in_flight: InFlight,
+    is_speculative: bool,
+    /// The world with all uncommitted entries applied. The game's rules must see those entries.
+    speculative_world: Option<World>,
+    /// The last entry that was returned as committed.
+    applied: LogIndex,
+    /// The snapshot that is being encoded, and its last entry.
+    snapshot: Option<(LogSnapshotWriter, LogIndex)>,
+    commit_latency: LatencyHistogram,
+    commits: u64,
+    duplicates: u64,
+}
+
+impl RoomLog {
+    /// Sets whether entries are applied speculatively when they are appended.
+    pub(super) fn set_speculative(&mut self, is_speculative: bool) {
+        self.is_speculative = is_speculative;
+        self.speculative_world = None;
+    }
+
+    /// Returns the speculative world if there is one, and otherwise the committed one.
+    pub(super) fn latest_world<'a>(&'a self, committed: &'a World) -> &'a World {
+        self.speculative_world.as_ref().unwrap_or(committed)
+    }
+
+    /// Returns the number of queued changes, or the maximum if they have reached the memory limit.
+    pub(super) fn queued(&self) -> usize {
+        if self.queue.is_memory_full() { APPEND_QUEUE_MAX } else { self.queue.len() }
+    }
+
+    /// Returns the last uncommitted entry that was appended before a session time.
+    pub(super) fn last_in_flight_before(&self, time: Micros) -> Option<LogIndex> {
+        self.in_flight.last_before(time)
+    }
+
+    /// Timestamps a change and appends it, or queues it until Raft accepts it.
+    pub(super) fn append(&mut self, change: Change, world: &World, io: &mut RoomIo<'_>) {
+        if !self.queue.is_empty() {
+            self.queue.push_back(change);
+        } else if let Err(change) = self.try_append(change, world, io) {
+            self.queue.push_back(change);
         }
     }
 
-    /// Appends as many queued changes as the log accepts.
-    pub(crate) fn flush_append_queue(&mut self, now: Micros) {
-        while let Some(change) = self.append_queue.pop_front() {
-            if let Err(entry) = self.try_append(now, change) {
-                return self.append_queue.push_front(entry.change);
+    /// Appends as many queued changes as Raft accepts.
+    pub(super) fn flush_queue(&mut self, world: &World, io: &mut RoomIo<'_>) {
+        while let Some(change) = self.queue.pop_front() {
+            if let Err(change) = self.try_append(change, world, io) {
+                return self.queue.push_front(change);
             }
         }
     }
 
-    /// The number of changes that wait for the log.
-    pub(crate) fn queued(&self) -> usize {
-        if self.append_queue.is_memory_full() {
-            APPEND_QUEUE_MAX
-        } else {
-            self.append_queue.len()
+    fn try_append(&mut self, change: Change, world: &World, io: &mut RoomIo<'_>) -> Result<(), Change> {
+        let entry = LogEntry { hlc: io.cluster.stamp(io.now), change };
+        let data = replica::encode(&entry).map_err(|_| ProposeError::Size);
+        let index = match data.and_then(|data| io.cluster.propose(data)) {
+            Ok(index) => index,
+            Err(error) => {
+                if error == ProposeError::Size {
+                    tracing::error!("cannot append a log entry: {error}");
+                }
+                return Err(entry.change);
+            }
+        };
+        // An in-memory log commits at once, so its world is never behind.
+        if self.is_speculative && !io.cluster.is_in_memory() {
+            if self.speculative_world.is_none() && self.in_flight.is_empty() {
+                self.speculative_world = Some(world.clone());
+            }
+            if let Some(world) = &mut self.speculative_world {
+                // An entry that fails here is rejected in the same way when it is committed.
+                let _ = world.apply(index, &entry, &mut Vec::new());
+            }
         }
-    }
-
-    /// What was appended and is not committed may be lost, or counts no more.
-    pub(crate) fn forget_appended(&mut self) {
-        self.in_flight.clear();
-        self.append_queue.clear();
-        self.rules.forget_log();
-    }
-
-    fn try_append(&mut self, now: Micros, change: Change) -> Result<(), LogEntry> {
-        let hlc = self.stamp(now);
-        let entry = LogEntry { hlc, change };
-        let foreseen = self.foresees().then(|| entry.clone());
-        let log_index = self.log.append(entry)?;
-        if let Some(entry) = foreseen {
-            self.foresee(log_index, &entry);
-        }
-        self.in_flight.appended(log_index, hlc);
+        self.in_flight.appended(index, entry.hlc);
         Ok(())
+    }
+
+    /// Discards all uncommitted changes after a change of leader. Their servers repeat them.
+    pub(super) fn forget_uncommitted(&mut self) {
+        self.in_flight.clear();
+        self.queue.clear();
+        self.speculative_world = None;
+    }
+
+    /// Decodes a committed entry. Returns `None` for a damaged entry, which all servers skip.
+    ///
+    /// # Errors
+    /// Returns [`ReplicaError::OtherVersion`] for an entry that newer servers can decode.
+    pub(super) fn decode(&mut self, log_index: LogIndex, data: &[u8]) -> Result<Option<Commit>, ReplicaError> {
+        match replica::decode(data) {
+            Ok(entry) => {
+                self.applied = log_index;
+                Ok(Some(Commit { log_index, entry }))
+            }
+            Err(ReplicaError::Broken(error)) => {
+                tracing::error!("cannot decode log entry {log_index}: {error}");
+                Ok(None)
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Records that the entry with this timestamp was applied.
+    pub(super) fn on_applied(&mut self, hlc: HlcTimestamp, session_time: Micros) {
+        self.in_flight.committed(hlc, |appended_at| self.commit_latency.record(session_time.since(appended_at)));
+    }
+
+    /// Continues after a restored snapshot.
+    pub(super) const fn restart_at(&mut self, log_index: LogIndex) {
+        self.applied = log_index;
+    }
+
+    /// Starts a snapshot for log compaction, unless one is being encoded.
+    pub(super) fn start_snapshot(&mut self, world: &World, io: &mut RoomIo<'_>) {
+        if io.cluster.is_in_memory() {
+            // No server will ever read it.
+            io.cluster.store_snapshot(self.applied, Vec::new());
+        } else if self.snapshot.is_none() {
+            let writer = LogSnapshotWriter::new(world.clone(), io.cluster.stamp(io.now));
+            self.snapshot = Some((writer, self.applied));
+        }
+    }
+
+    /// Encodes the next part of the snapshot, and stores the snapshot after the last part.
+    pub(super) fn continue_snapshot(&mut self, cluster: &mut Cluster) {
+        let Some((writer, index)) = &mut self.snapshot else {
+            return;
+        };
+        match writer.encode_next() {
+            Ok(None) => return,
+            Ok(Some(parts)) => cluster.store_snapshot(*index, parts),
+            Err(error) => tracing::error!("cannot encode a snapshot of the world: {error}"),
+        }
+        self.snapshot = None;
+    }
+
+    pub(super) fn deadline(&self, last_event_at: Micros) -> Option<Micros> {
+        self.snapshot.as_ref().map(|_| last_event_at + LOG_SNAPSHOT_PART_INTERVAL)
+    }
+
+    pub(super) const fn count_commit(&mut self) {
+        self.commits += 1;
+    }
+
+    pub(super) const fn count_duplicate(&mut self) {
+        self.duplicates += 1;
+    }
+
+    pub(super) fn add_stats(&self, stats: &mut ServerStats) {
+        stats.replication = self.commit_latency.summary();
+        stats.counters.commits += self.commits;
+        stats.counters.duplicates += self.duplicates;
     }
 }

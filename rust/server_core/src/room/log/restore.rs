@@ -12,40 +12,7 @@ use synced_protocol::{
 };
 use synced_world::{ReplicaMismatch, SnapshotError, SnapshotReader, World};
 
-use crate::{log_snapshot::ReplicaParts, server::Server};
-
-impl Server {
-    /// Replaces the whole state. If that ever fails, the server stops: its world would diverge from the others'.
-    pub(crate) fn restore(&mut self, parts: &[Bytes]) {
-        match SnapshotContent::read(parts) {
-            Ok((world, content)) => {
-                self.clock.adopt(content.hlc);
-                self.log.restart_at(world.log_index());
-                self.replace_world(world);
-            }
-            Err(error) => {
-                tracing::error!("the world cannot be restored: {error}");
-                self.stop();
-            }
-        }
-    }
-
-    /// Players of this server have to look for another one, or to come back, since it does not know what they missed.
-    fn replace_world(&mut self, world: World) {
-        self.dismiss_all(self.last_event_at);
-        self.world = world;
-        self.resume_buffer.restart_at(self.world.log_index());
-        self.sessions.reset(&self.world);
-        self.drop_stale_live_values();
-    }
-
-    /// Drops the live values and input of nodes that are not in the world.
-    pub(crate) fn drop_stale_live_values(&mut self) {
-        let exists = |node| self.world.node(node).is_some();
-        self.live_values.retain(exists);
-        self.trackers.retain(exists);
-    }
-}
+use super::snapshot::ReplicaParts;
 
 /// Moves a snapshot to a later log index. Clients with an earlier cursor are then sent the whole world. No parts are the
 /// snapshot of a new log.
@@ -53,14 +20,7 @@ impl Server {
 /// # Errors
 /// If the parts are no valid snapshot.
 pub fn rebase_snapshot(parts: &[Bytes], to: LogIndex) -> Result<Vec<Bytes>, RestoreError> {
-    encode_snapshot(read_snapshot(parts)?, to)
-}
-
-/// The snapshot of a world at this log index, or at its own if that is later.
-///
-/// # Errors
-/// If a part is too large.
-pub fn encode_snapshot(mut world: World, to: LogIndex) -> Result<Vec<Bytes>, RestoreError> {
+    let mut world = read_snapshot(parts)?;
     world.skip_to(to);
     // The timestamp of a part is never read.
     let hlc = HlcTimestamp::default();
@@ -77,7 +37,17 @@ pub fn read_snapshot(parts: &[Bytes]) -> Result<World, RestoreError> {
     if parts.is_empty() {
         return Ok(World::new());
     }
-    SnapshotContent::read(parts).map(|(world, _)| world)
+    decode_snapshot(parts).map(|(world, _)| world)
+}
+
+/// Returns the world in a snapshot, and the timestamp at which the snapshot was taken.
+pub(crate) fn decode_snapshot(parts: &[Bytes]) -> Result<(World, HlcTimestamp), RestoreError> {
+    let mut content = SnapshotContent::default();
+    for part in parts {
+        content.take(replica::decode(part)?)?;
+    }
+    let world = content.world.filter(|_| content.is_whole);
+    Ok((world.ok_or(RestoreError::Incomplete)?, content.hlc))
 }
 
 /// What a server has stored of a session: a world, and all that has changed since, in order.
@@ -123,15 +93,6 @@ struct SnapshotContent {
 }
 
 impl SnapshotContent {
-    fn read(parts: &[Bytes]) -> Result<(World, Self), RestoreError> {
-        let mut content = Self::default();
-        for part in parts {
-            content.take(replica::decode(part)?)?;
-        }
-        let world = content.world.take().filter(|_| content.is_whole);
-        Ok((world.ok_or(RestoreError::Incomplete)?, content))
-    }
-
     fn take(&mut self, part: ReplicaPart) -> Result<(), RestoreError> {
         match part {
             ReplicaPart::World(part) => {

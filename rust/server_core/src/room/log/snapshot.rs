@@ -2,7 +2,7 @@
 //!
 //! Live values are not in it: servers send them to each other.
 
-use std::vec;
+use std::{mem, vec};
 
 use bytes::Bytes;
 use synced_protocol::{
@@ -10,17 +10,10 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::NodeId,
     replica::{self, PlayerRecord, ReplicaPart},
-    time::Micros,
 };
 use synced_world::{SnapshotWriter, World};
 
-use crate::{
-    config::{
-        CREATORS_PART_NODES, LEDGER_PART_PLAYERS, LOG_SNAPSHOT_PART_BYTES,
-        LOG_SNAPSHOT_PART_INTERVAL,
-    },
-    server::Server,
-};
+use crate::config::{CREATORS_PART_NODES, LEDGER_PART_PLAYERS, LOG_SNAPSHOT_PART_BYTES};
 
 /// Makes the parts of a snapshot one after the other.
 #[derive(Debug)]
@@ -39,55 +32,18 @@ pub(crate) struct LogSnapshotWriter {
     encoded: Vec<Bytes>,
 }
 
-impl Server {
-    /// Starts a snapshot of the state after the last event, unless there is one that has to be finished first.
-    pub(crate) fn start_log_snapshot(&mut self, now: Micros) {
-        if self.log_snapshot.is_some() {
-            return;
-        }
-        self.log.begin_snapshot();
-        let hlc = self.stamp(now);
-        let parts = ReplicaParts::new(self.world.clone(), hlc);
-        self.log_snapshot = Some(LogSnapshotWriter {
-            parts,
-            encoded: Vec::new(),
-        });
-    }
-
-    /// When the next part is due.
-    pub(crate) fn next_log_snapshot_part_at(&self) -> Option<Micros> {
-        let is_encoding = self.log_snapshot.is_some();
-        is_encoding.then(|| self.last_event_at + LOG_SNAPSHOT_PART_INTERVAL)
-    }
-
-    /// Encodes the next part; after the last one, the log gets them all.
-    pub(crate) fn continue_log_snapshot(&mut self) {
-        let Some(writer) = &mut self.log_snapshot else {
-            return;
-        };
-        match writer.encode_next() {
-            Ok(true) => {}
-            Ok(false) => {
-                if let Some(writer) = self.log_snapshot.take() {
-                    self.log.snapshot(&writer.encoded);
-                }
-            }
-            Err(error) => {
-                tracing::error!("a part of the world cannot be kept: {error}");
-                self.log_snapshot = None;
-            }
-        }
-    }
-}
-
 impl LogSnapshotWriter {
-    /// Returns whether there was another part.
-    fn encode_next(&mut self) -> Result<bool, DecodeError> {
+    pub(crate) fn new(world: World, hlc: HlcTimestamp) -> Self {
+        Self { parts: ReplicaParts::new(world, hlc), encoded: Vec::new() }
+    }
+
+    /// Encodes one part. Returns all parts once the snapshot is complete.
+    pub(crate) fn encode_next(&mut self) -> Result<Option<Vec<Bytes>>, DecodeError> {
         let Some(part) = self.parts.next() else {
-            return Ok(false);
+            return Ok(Some(mem::take(&mut self.encoded)));
         };
         self.encoded.push(replica::encode(&part)?);
-        Ok(true)
+        Ok(None)
     }
 }
 

@@ -1,407 +1,431 @@
-//! The handshake: hello, refusal or welcome, and resuming after a lost connection.
+//! The players of a room as one server sees them: joining, resuming and leaving.
 
-use bytes::Bytes;
+mod recent_redirects;
+mod resume_tokens;
+mod sessions;
+
+use std::collections::VecDeque;
+
 use synced_protocol::{
-    control::{self, FirstFrame, PROTOCOL_VERSION},
-    id::{ClientSeq, LogIndex, PlayerId},
+    id::{ClientSeq, LogIndex, PlayerId, ServerId},
     limits::{MAX_GAME_BYTES, MAX_NAME_BYTES},
     link::{CloseCode, ConnectionId},
-    message::{ClientMessage, Hello, Leader, Refusal, Resume, ServerMessage, Welcome},
-    mutation::Rejection,
+    message::{Game, Hello, JoinKeyHash, Leader, Refusal, Resume, ServerMessage, Welcome},
     replica::LeaderRequest,
     time::Micros,
 };
+use synced_world::{Player, World};
 
-use synced_world::Player;
-
+use self::{
+    recent_redirects::RecentRedirects,
+    resume_tokens::hash_join_key,
+    sessions::{JoinRequest, Sessions},
+};
+use super::{io::RoomIo, leader_link::LeaderLink};
 use crate::{
-    admission::Grant,
-    config::SKIPPED_REJECTIONS_MAX,
-    connection::ConnectionState,
-    resume_buffer::ResumeMessage,
-    server::Server,
-    sessions::{JoinRequest, Session},
-    tokens,
+    config::{CATCH_UP_MAX, RETRY_WHEN_BEHIND},
+    gateway::{
+        Gateway,
+        admission::{Grant, TokenVerdict},
+        event::ConnectionState,
+    },
+    secret::Secret,
+    stats::ServerStats,
 };
 
 /// The cursor of a client that has no world.
 const NO_WORLD: LogIndex = LogIndex(u64::MAX);
+/// The number of players that are remembered after they leave, so that operators can name them.
+const RECENT_PLAYERS_MAX: usize = 2_048;
 
-/// A player of the session who says hello again, and the last entry that the client has.
+/// A change of a player that other parts of the room must follow.
+#[derive(Debug)]
+pub(super) enum PlayerEvent {
+    /// The leader must be sent this request.
+    Request(LeaderRequest),
+    /// The player is connected to this server, and needs the commits after `cursor`.
+    Attached { connection: ConnectionId, player: PlayerId, token_used: u32, cursor: LogIndex },
+    /// The player has lost its connection, and may resume.
+    Detached(PlayerId),
+    /// The player leaves permanently.
+    Leaving(PlayerId),
+}
+
+/// A known player that has sent another hello, and the last log entry that its client has.
 #[derive(Debug, Clone, Copy)]
-struct ReturningPlayer {
+struct Returning {
     player: PlayerId,
     cursor: LogIndex,
 }
 
-impl Server {
-    pub(crate) fn on_first_frame(
-        &mut self,
-        now: Micros,
-        id: ConnectionId,
-        frame: &[u8],
-    ) -> Result<(), CloseCode> {
-        let first = control::decode_first(frame).map_err(|_| CloseCode::Malformed)?;
-        match first {
-            FirstFrame::SameVersion(ClientMessage::Hello(hello)) => self.on_hello(now, id, hello),
-            FirstFrame::SameVersion(ClientMessage::Watch) => {
-                self.watch(now, id);
-                Ok(())
-            }
-            FirstFrame::SameVersion(_) => Err(CloseCode::Malformed),
-            FirstFrame::OtherVersion(client) => {
-                let server = PROTOCOL_VERSION;
-                self.refuse(now, id, Refusal::ProtocolVersion { server, client })
-            }
+/// A client that comes from another server and waits until this server's log reaches its cursor.
+#[derive(Debug)]
+struct WaitingClient {
+    connection: ConnectionId,
+    returning: Returning,
+    until: Micros,
+}
+
+#[derive(Debug)]
+pub(super) struct Players {
+    sessions: Sessions,
+    /// Ordered by deadline.
+    waiting: VecDeque<WaitingClient>,
+    redirects: RecentRedirects,
+    /// The players who joined last, whether or not they have left.
+    recent: VecDeque<(PlayerId, Player)>,
+    joined: u64,
+    resumed: u64,
+    left: u64,
+}
+
+// The handshake.
+impl Players {
+    pub(super) fn new(secret: Secret) -> Self {
+        Self {
+            sessions: Sessions::new(secret),
+            waiting: VecDeque::new(),
+            redirects: RecentRedirects::default(),
+            recent: VecDeque::new(),
+            joined: 0,
+            resumed: 0,
+            left: 0,
         }
     }
 
-    pub(crate) fn on_hello(
-        &mut self,
-        now: Micros,
-        id: ConnectionId,
-        hello: Hello,
-    ) -> Result<(), CloseCode> {
-        if let Some(refusal) = self.find_refusal(&hello) {
-            return self.refuse(now, id, refusal);
+    /// Refuses, redirects, resumes or joins a client.
+    pub(super) fn on_hello(&mut self, id: ConnectionId, hello: Hello, world: &World, link: &LeaderLink, io: &mut RoomIo<'_>) -> Option<PlayerEvent> {
+        if let Err(refusal) = check_game(&hello, &io.config.game) {
+            io.gateway.refuse(io.now, id, refusal, "");
+            return None;
         }
-        if !self.serves(now) {
-            self.redirect(now, id);
-            return Ok(());
+        if !link.serves(io.now, io.gateway, io.cluster) {
+            link.redirect(id, io);
+            return None;
         }
-        let returning = self.find_returning_player(&hello)?;
-        let player = returning.map(|returning| returning.player);
-        let Some(grant) = self.admit(now, id, &hello, player)? else {
-            return Ok(());
-        };
-        if let Some(refusal) = self.find_ban(now, id, &grant, player) {
-            return self.refuse(now, id, refusal);
+        let returning = self.find_returning(&hello, world);
+        let returning = returning.map_err(|code| io.gateway.close(id, code)).ok()?;
+        let known = returning.and_then(|returning| world.player(returning.player));
+        let grant = self.admit(id, &hello, known, world, io)?;
+        if let Some(server) = self.better_server(hash_join_key(hello.key), returning, io) {
+            let update = Leader { go_to: Some(server), ..link.leader_update(io) };
+            io.gateway.redirect(id, update);
+            return None;
         }
-        let mark = tokens::mark(hello.key);
-        if !self.sessions.is_joining(mark) && !self.sent_elsewhere.has(now, mark) {
-            let needs_world = returning.is_some_and(|it| it.cursor == NO_WORLD);
-            let server = if needs_world && !self.is_leader {
-                // Others may have been told of more than this server has, but not of more than the leader has.
-                self.log.leader().leader
-            } else {
-                self.log.emptier_server(now, self.served())
-            };
-            if let Some(server) = server {
-                self.sent_elsewhere.add(now, mark);
-                self.send_elsewhere(now, id, server);
-                return Ok(());
-            }
-        }
-        match returning {
-            Some(ReturningPlayer { player, cursor }) => self.resume(now, id, player, cursor),
-            None => match self.find_later_player(&hello) {
-                Some(ReturningPlayer { player, cursor }) => {
-                    self.wait_for_log(now, id, player, cursor);
-                    Ok(())
-                }
-                None => self.join(now, id, hello, grant),
-            },
+        match returning.or_else(|| self.find_not_yet_applied(&hello, world, io)) {
+            Some(returning) => self.resume(id, returning, world, io),
+            None => self.join(id, hello, grant, io),
         }
     }
 
-    /// A player of whom this server has not heard yet, since the client has seen more of the log.
-    fn find_later_player(&self, hello: &Hello) -> Option<ReturningPlayer> {
-        let Resume { token, cursor } = hello.resume?;
-        let player = self.sessions.read_token(token)?.player;
-        let is_ahead = self.is_client_ahead(cursor);
-        is_ahead.then_some(ReturningPlayer { player, cursor })
-    }
-
-    /// Welcomes a player whose join was committed, unless the connection is lost.
-    pub(crate) fn welcome_joined(&mut self, now: Micros, player: PlayerId, request: &JoinRequest) {
-        if let Some(id) = request.connection {
-            self.log_subject(id, player, &request.subject);
-            self.sessions.attach(player, id);
-            // The client may have asked several servers.
-            self.attached(now, player);
-            self.welcome(now, id, player, NO_WORLD);
-        } else if request.is_leaving {
-            self.sessions.leave(player);
-            self.ask_leader(now, LeaderRequest::Leave { player });
-        } else {
-            self.ask_leader(
-                now,
-                LeaderRequest::Detached {
-                    player,
-                    ago: Micros::ZERO,
-                },
-            );
-        }
-    }
-
-    /// Starts over for a client that took a leader update for the answer to its hello and has sent another one. Its backlog is
-    /// rebuilt.
-    pub(crate) fn on_repeated_hello(
-        &mut self,
-        now: Micros,
-        id: ConnectionId,
-        player: PlayerId,
-        hello: Hello,
-    ) -> Result<(), CloseCode> {
-        if let Some(connection) = self.connections.get_mut(&id) {
-            connection.backlog.clear();
-        }
-        self.release(now, id, ConnectionState::Joined(player));
-        self.on_hello(now, id, hello)
-    }
-
-    /// The player that a hello belongs to, unless it is a new player. A client that was not welcomed yet has no token, and is recognized by
-    /// its join key.
+    /// Identifies a known player by its resume token or, before its first welcome, by its join key.
     ///
     /// # Errors
-    /// For a token or key that is worthless, since the player is known to have a newer token.
-    fn find_returning_player(
-        &mut self,
-        hello: &Hello,
-    ) -> Result<Option<ReturningPlayer>, CloseCode> {
-        let resume = hello.resume;
-        let token = resume.and_then(|resume| self.sessions.find_by_token(resume.token));
-        let cursor = resume.map_or(NO_WORLD, |resume| resume.cursor);
-        let (player, number, cursor) = match token {
-            Some(token) => (token.player, token.number, cursor),
-            None => match self.sessions.find_by_mark(tokens::mark(hello.key)) {
-                Some(player) => (player, 0, NO_WORLD),
-                None => return Ok(None),
-            },
+    /// Returns [`CloseCode::Superseded`] if the player is known to have a newer token.
+    fn find_returning(&mut self, hello: &Hello, world: &World) -> Result<Option<Returning>, CloseCode> {
+        let by_token = hello.resume.and_then(|Resume { token, cursor }| {
+            let token = self.sessions.find_by_token(token)?;
+            Some((token.player, token.number, cursor))
+        });
+        let by_key = || Some((self.sessions.find_by_key(hash_join_key(hello.key))?, 0, NO_WORLD));
+        let Some((player, number, cursor)) = by_token.or_else(by_key) else {
+            return Ok(None);
         };
-        let token_used = self.sessions.get(player).map_or(0, Session::token_used);
-        let known = self.world.player(player);
-        // Only who was welcomed can propose.
-        let has_token = known.is_some_and(|known| known.last_seq() > ClientSeq::default());
-        if number < token_used.max(has_token.into()) {
+        // A player who has proposed something was welcomed, and so has the first token.
+        let has_token = world.player(player).is_some_and(|known| known.last_seq() > ClientSeq::default());
+        if number < self.sessions.token_used(player).max(has_token.into()) {
             return Err(CloseCode::Superseded);
         }
         self.sessions.use_token(player, number);
-        Ok(Some(ReturningPlayer { player, cursor }))
+        Ok(Some(Returning { player, cursor }))
     }
 
-    /// Tells the leader that the player is connected to this server, and which resume token it has.
-    fn attached(&mut self, now: Micros, player: PlayerId) {
-        let token_used = self.sessions.get(player).map_or(0, Session::token_used);
-        self.ask_leader(now, LeaderRequest::Attached { player, token_used });
+    /// Identifies a player whose join another server has applied before this one.
+    fn find_not_yet_applied(&self, hello: &Hello, world: &World, io: &RoomIo<'_>) -> Option<Returning> {
+        let Resume { token, cursor } = hello.resume?;
+        let player = self.sessions.read_token(token)?.player;
+        is_ahead(cursor, world, io).then_some(Returning { player, cursor })
     }
 
-    /// Everybody needs the same version of the same game. See also [`Self::admit`] and [`Self::join`].
-    fn find_refusal(&self, hello: &Hello) -> Option<Refusal> {
-        let Hello {
-            game, player_name, ..
-        } = hello;
-        let game_bytes = game.name.len().max(game.version.len());
-        if player_name.len() > MAX_NAME_BYTES || game_bytes > MAX_GAME_BYTES {
-            return Some(Refusal::NameTooLong);
-        }
-        (*game != self.config.game).then(|| Refusal::Game {
-            server: self.config.game.clone(),
-            client: game.clone(),
-        })
-    }
-
-    pub(crate) fn refuse(
-        &mut self,
-        now: Micros,
-        id: ConnectionId,
-        refusal: Refusal,
-    ) -> Result<(), CloseCode> {
-        self.refuse_because(now, id, refusal, "")
-    }
-
-    /// The log tells the detail, too.
-    pub(crate) fn refuse_because(
-        &mut self,
-        now: Micros,
-        id: ConnectionId,
-        refusal: Refusal,
-        detail: &str,
-    ) -> Result<(), CloseCode> {
-        if let Some(connection) = self.connections.get(&id)
-            && let remote = connection.remote
-            && let Some(suppressed) = self.refusal_log.may_log(now, remote.ip(), &refusal)
-        {
-            tracing::info!(connection = id.0, %remote, suppressed, detail, "refused: {refusal}");
-        }
-        self.send_message(now, id, &ServerMessage::Refused(refusal));
-        Err(CloseCode::Refused)
-    }
-
-    /// Asks the leader to add the player, unless the session is full.
-    fn join(
-        &mut self,
-        now: Micros,
-        id: ConnectionId,
-        hello: Hello,
-        grant: Grant,
-    ) -> Result<(), CloseCode> {
-        let players_max = self.config.players_max;
-        let mark = tokens::mark(hello.key);
-        match self.sessions.cancel_join(mark) {
-            Some(before) => {
-                if let Some(before) = before.connection.filter(|before| *before != id) {
-                    self.disconnect(now, before, CloseCode::Superseded);
+    /// Checks the signed token and the bans. A known player needs no token until its resume deadline.
+    /// Returns `None` if the client was refused, or if its hello will be repeated.
+    fn admit(&self, id: ConnectionId, hello: &Hello, known: Option<&Player>, world: &World, io: &mut RoomIo<'_>) -> Option<Grant> {
+        let session_time = io.cluster.session_time(io.now);
+        let admission = known.and_then(Player::admission);
+        let expiry = if admission.is_some_and(|admission| session_time > admission.resumes_until) {
+            Some("the time for resuming the session has passed")
+        } else {
+            // The account may have joined again, and this stale client must not replace that player.
+            self.has_left(hello, world).then_some("the player has left")
+        };
+        let grant = if known.is_some() && expiry.is_none() {
+            Grant::default()
+        } else {
+            match io.gateway.admission_mut().verify(&hello.token.0, expiry) {
+                TokenVerdict::Valid(grant) => *grant,
+                TokenVerdict::Refused { fault, detail } => {
+                    io.gateway.refuse(io.now, id, Refusal::Token(fault), &detail);
+                    return None;
+                }
+                TokenVerdict::Undecided => {
+                    io.gateway.retry_hello(io.now, id, hello.clone());
+                    return None;
                 }
             }
-            None if self.sessions.count() >= players_max as usize => {
-                return self.refuse(now, id, Refusal::Full { players_max });
-            }
-            None => {}
-        }
-        let token = hello.resume.map(|resume| resume.token);
-        let client = self.connections.get(&id);
-        let network = client.map(|client| client.network);
-        let request = JoinRequest {
-            name: grant.name.unwrap_or(hello.player_name),
-            hosts: token.is_some() && token == self.config.host_token,
-            subject: grant.subject,
-            roles: grant.roles,
-            admission: grant.admission,
-            network: network.unwrap_or_default(),
-            connection: Some(id),
-            is_leaving: false,
         };
-        let ask = request.for_leader(mark);
-        self.set_state(id, ConnectionState::AwaitingJoin(mark));
-        self.sessions.begin_join(mark, request);
-        self.ask_leader(now, ask);
-        Ok(())
-    }
-
-    pub(crate) fn resume(
-        &mut self,
-        now: Micros,
-        id: ConnectionId,
-        player: PlayerId,
-        cursor: LogIndex,
-    ) -> Result<(), CloseCode> {
-        if self.is_client_ahead(cursor) {
-            self.wait_for_log(now, id, player, cursor);
-            return Ok(());
-        }
-        if !self.sessions.may_resume(now, player) {
-            return Err(CloseCode::Flooding);
-        }
-        if let Some(before) = self.sessions.attach(player, id) {
-            self.disconnect(now, before, CloseCode::Superseded);
-        }
-        tracing::info!(connection = id.0, player = player.0, "comes back");
-        let decided = self.world.player(player).map(Player::last_seq);
-        if let Some(session) = self.sessions.get_mut(player) {
-            session.undecided.restart(decided.unwrap_or_default());
-        }
-        self.attached(now, player);
-        self.welcome(now, id, player, cursor);
-        Ok(())
-    }
-
-    /// Sends the welcome and all that was missed; from then on the client receives every commit. A client that needs the whole
-    /// world waits for a snapshot first.
-    fn welcome(&mut self, now: Micros, id: ConnectionId, player: PlayerId, cursor: LogIndex) {
-        let Some(missed) = self.missed_frames(player, cursor) else {
-            self.set_state(id, ConnectionState::Joining(player));
-            self.join_snapshots.add(id);
-            return;
-        };
-        if self.send_welcome(now, id, player, true) {
-            self.metrics.counters.players_resumed += 1;
-            self.send_missed_frames(now, id, missed);
-        }
-    }
-
-    /// Queues what a client has missed.
-    fn send_missed_frames(&mut self, now: Micros, id: ConnectionId, missed: Vec<Bytes>) {
-        let Some(connection) = self.connections.get_mut(&id) else {
-            return;
-        };
-        let queued = missed
-            .into_iter()
-            .try_for_each(|frame| connection.backlog.push_missed(frame));
-        match queued {
-            Ok(()) => self.send_backlog(now, id),
-            Err(_) => self.disconnect(now, id, CloseCode::TooSlow),
-        }
-    }
-
-    /// Returns false if the player is no longer in the world; the connection is closed then.
-    pub(crate) fn send_welcome(
-        &mut self,
-        now: Micros,
-        id: ConnectionId,
-        player: PlayerId,
-        resumed: bool,
-    ) -> bool {
-        let Some(welcome) = self.welcome_message(now, player, resumed) else {
-            self.disconnect(now, id, CloseCode::Done);
-            return false;
-        };
-        self.set_state(id, ConnectionState::Joined(player));
-        self.send_message(now, id, &ServerMessage::Welcome(welcome));
-        true
-    }
-
-    /// The frames after the cursor, or `None` if a snapshot is needed.
-    fn missed_frames(&self, player: PlayerId, cursor: LogIndex) -> Option<Vec<Bytes>> {
-        if cursor > self.world.log_index() {
+        let account = grant.admission.or(admission).map(|admission| admission.account);
+        let (_, network) = io.gateway.address(id)?;
+        if let Some(ban) = io.gateway.bans().find(session_time, account, network) {
+            let refusal = ban.refusal(session_time);
+            io.gateway.refuse(io.now, id, refusal, "");
             return None;
         }
-        let missed = self.resume_buffer.after(cursor, player)?;
-        let newest = self.world.player(player)?.last_seq();
-        let oldest = ClientSeq(newest.0.saturating_sub(SKIPPED_REJECTIONS_MAX));
-        let mut frames = Vec::new();
-        for message in missed {
-            match message {
-                ResumeMessage::Frame(frame) => frames.push(frame.clone()),
-                ResumeMessage::SkippedProposals { first, last } => {
-                    frames.extend(self.skipped_rejections(oldest.max(*first), *last));
-                }
+        Some(grant)
+    }
+
+    fn has_left(&self, hello: &Hello, world: &World) -> bool {
+        let token = hello.resume.and_then(|resume| self.sessions.read_token(resume.token));
+        token.is_some_and(|token| token.player <= world.last_player() && world.player(token.player).is_none())
+    }
+
+    /// Returns another server that should serve a client. A client is redirected only once.
+    fn better_server(&mut self, key_hash: JoinKeyHash, returning: Option<Returning>, io: &mut RoomIo<'_>) -> Option<ServerId> {
+        if self.sessions.is_joining(key_hash) || self.redirects.contains(io.now, key_hash) {
+            return None;
+        }
+        let needs_world = returning.is_some_and(|returning| returning.cursor == NO_WORLD);
+        let server = if needs_world && !io.cluster.is_leader() {
+            // Only the leader is certain to have every commit that any player has seen.
+            io.cluster.membership().leader()
+        } else {
+            io.cluster.reserve_less_loaded(io.now, io.gateway.player_count())
+        };
+        server.inspect(|_| self.redirects.add(io.now, key_hash))
+    }
+
+    /// Asks the leader to add a player, unless the room is full.
+    fn join(&mut self, id: ConnectionId, hello: Hello, grant: Grant, io: &mut RoomIo<'_>) -> Option<PlayerEvent> {
+        let (key_hash, players_max) = (hash_join_key(hello.key), io.config.players_max);
+        if let Some(previous) = self.sessions.cancel_join(key_hash) {
+            if let Some(previous) = previous.connection.filter(|previous| *previous != id) {
+                io.gateway.close(previous, CloseCode::Superseded);
+            }
+        } else if self.sessions.count() >= players_max as usize {
+            io.gateway.refuse(io.now, id, Refusal::Full { players_max }, "");
+            return None;
+        }
+        let token = hello.resume.map(|resume| resume.token);
+        let request = LeaderRequest::Join {
+            name: grant.name.unwrap_or(hello.player_name),
+            hosts: token.is_some() && token == io.config.host_token,
+            roles: grant.roles,
+            admission: grant.admission,
+            key_hash,
+            network: io.gateway.address(id)?.1,
+        };
+        io.gateway.set_state(id, ConnectionState::AwaitingJoin(key_hash));
+        let join = JoinRequest { request: request.clone(), subject: grant.subject, connection: Some(id), is_leaving: false };
+        self.sessions.begin_join(key_hash, join);
+        Some(PlayerEvent::Request(request))
+    }
+
+    /// Refuses a client for whom the leader has no seat.
+    pub(super) fn refuse_join(&mut self, key_hash: JoinKeyHash, for_network: bool, io: &mut RoomIo<'_>) {
+        if let Some(id) = self.sessions.cancel_join(key_hash).and_then(|join| join.connection) {
+            let players_max = io.config.players_max;
+            let refusal = if for_network { Refusal::NetworkFull } else { Refusal::Full { players_max } };
+            io.gateway.refuse(io.now, id, refusal, "");
+        }
+    }
+
+    fn resume(&mut self, connection: ConnectionId, returning: Returning, world: &World, io: &mut RoomIo<'_>) -> Option<PlayerEvent> {
+        let Returning { player, cursor } = returning;
+        if is_ahead(cursor, world, io) {
+            io.gateway.set_state(connection, ConnectionState::Joining(player));
+            self.waiting.push_back(WaitingClient { connection, returning, until: io.now + CATCH_UP_MAX });
+            return None;
+        }
+        if !self.sessions.may_resume(io.now, player) {
+            io.gateway.close(connection, CloseCode::Flooding);
+            return None;
+        }
+        if let Some(previous) = self.sessions.attach(player, connection) {
+            io.gateway.close(previous, CloseCode::Superseded);
+        }
+        tracing::info!(connection = connection.0, player = player.0, "player reconnected");
+        let token_used = self.sessions.token_used(player);
+        Some(PlayerEvent::Attached { connection, player, token_used, cursor })
+    }
+
+    /// Resumes the next waiting client whose cursor the log has reached.
+    pub(super) fn resume_next_waiting(&mut self, world: &World, io: &mut RoomIo<'_>) -> Option<PlayerEvent> {
+        loop {
+            let index = self.waiting.iter().position(|client| client.returning.cursor <= world.log_index())?;
+            let WaitingClient { connection, returning, .. } = self.waiting.remove(index)?;
+            if !matches!(io.gateway.state(connection), Some(ConnectionState::Joining(_))) {
+                continue;
+            }
+            if world.player(returning.player).is_none() {
+                // The player has left meanwhile, and may join again.
+                ask_to_retry(connection, io);
+            } else if let Some(event) = self.resume(connection, returning, world, io) {
+                return Some(event);
             }
         }
-        Some(frames)
     }
 
-    /// Rebuilds the rejections that a server sent without an entry in the log. Their real reason is not kept.
-    fn skipped_rejections(&self, first: ClientSeq, last: ClientSeq) -> impl Iterator<Item = Bytes> {
-        let log_index = self.world.log_index();
-        let rejected = move |seq| ServerMessage::Rejected {
-            seq: ClientSeq(seq),
-            log_index,
-            reason: Rejection::TooMany,
+    pub(super) fn deadline(&self) -> Option<Micros> {
+        self.waiting.front().map(|client| client.until)
+    }
+
+    /// Redirects the clients that have waited too long for the log.
+    pub(super) fn expire_waiting(&mut self, io: &mut RoomIo<'_>) {
+        while let Some(client) = self.waiting.pop_front_if(|client| client.until <= io.now) {
+            if let Some(ConnectionState::Joining(_)) = io.gateway.state(client.connection) {
+                ask_to_retry(client.connection, io);
+            }
+        }
+    }
+
+    /// Sends the welcome, after which the client receives every commit. Closes the connection and
+    /// returns `false` if the player is no longer in the world.
+    pub(super) fn welcome(&mut self, id: ConnectionId, player: PlayerId, resumed: bool, world: &World, io: &mut RoomIo<'_>) -> bool {
+        let Some((token, known)) = self.sessions.next_token(player).zip(world.player(player)) else {
+            io.gateway.close(id, CloseCode::Done);
+            return false;
         };
-        (first.0..=last.0).filter_map(move |seq| control::encode(&rejected(seq)).ok())
-    }
-
-    /// Whether a client has seen commits that this server of a cluster does not have. A client without a world has seen none,
-    /// and a server alone has them all: there the cursor is wrong.
-    fn is_client_ahead(&self, cursor: LogIndex) -> bool {
-        self.log.is_of_cluster() && cursor != NO_WORLD && cursor > self.world.log_index()
-    }
-
-    fn welcome_message(&mut self, now: Micros, player: PlayerId, resumed: bool) -> Option<Welcome> {
-        let token = self.sessions.next_token(player)?;
-        let known = self.world.player(player)?;
-        Some(Welcome {
+        let welcome = Welcome {
             player,
             incarnation: self.sessions.incarnation(player),
             token,
-            session_time: self.session_time(now),
-            log_index: self.world.log_index(),
+            session_time: io.cluster.session_time(io.now),
+            log_index: world.log_index(),
             resumed,
             last_seq: known.last_seq(),
             last_spawn_counter: known.last_spawn_counter(),
-            global_data_update_interval: self.config.global_data_update_interval,
-            leader: Leader {
-                serves: true,
-                ..self.log.leader()
-            },
-        })
+            global_data_update_interval: io.config.global_data_update_interval,
+            leader: Leader { serves: true, ..io.cluster.leader_update() },
+        };
+        self.resumed += u64::from(resumed);
+        io.gateway.set_state(id, ConnectionState::Joined(player));
+        io.gateway.send_message(id, &ServerMessage::Welcome(welcome));
+        true
+    }
+}
+
+// Connected players, and the commits that concern players.
+impl Players {
+    pub(super) fn connection_of(&self, player: PlayerId) -> Option<ConnectionId> {
+        self.sessions.connection_of(player)
     }
 
-    pub(crate) fn set_state(&mut self, id: ConnectionId, state: ConnectionState) {
-        if let Some(connection) = self.connections.get_mut(&id) {
-            connection.state = state;
-            connection.has_watched |= state == ConnectionState::Watching;
-        }
+    /// Records that a player has proposed something, and so has received its last resume token.
+    /// Returns the token's number if the leader does not know it yet.
+    pub(super) fn confirm_token(&mut self, player: PlayerId) -> Option<u32> {
+        self.sessions.confirm_token(player)
     }
+
+    /// Handles a client that leaves permanently.
+    pub(super) fn leave(&mut self, id: ConnectionId, state: ConnectionState) -> Option<PlayerEvent> {
+        let player = self.abandon_join(id, state, true)?;
+        self.sessions.leave(player).then_some(PlayerEvent::Leaving(player))
+    }
+
+    /// Handles a connection that was closed or released in `state`.
+    pub(super) fn release(&mut self, now: Micros, id: ConnectionId, state: ConnectionState) -> Option<PlayerEvent> {
+        let player = self.abandon_join(id, state, false)?;
+        self.sessions.detach(now, player, id).then_some(PlayerEvent::Detached(player))
+    }
+
+    /// Separates a connection from its uncommitted join. Returns its player if it has one.
+    fn abandon_join(&mut self, id: ConnectionId, state: ConnectionState, is_leaving: bool) -> Option<PlayerId> {
+        match state {
+            ConnectionState::Joining(player) | ConnectionState::Joined(player) => return Some(player),
+            ConnectionState::AwaitingJoin(key_hash) => self.sessions.abandon_join(key_hash, id, is_leaving),
+            ConnectionState::AwaitingHello | ConnectionState::Watching => {}
+        }
+        None
+    }
+
+    /// Returns the requests that a new leader needs to know this server's players.
+    pub(super) fn pending_requests(&self, now: Micros) -> Vec<LeaderRequest> {
+        self.sessions.pending_requests(now)
+    }
+
+    /// Handles a committed join. Returns an event if the client asked this server.
+    pub(super) fn on_joined(&mut self, player: PlayerId, key_hash: JoinKeyHash, world: &World, gateway: &Gateway) -> Option<PlayerEvent> {
+        self.joined += 1;
+        if self.recent.len() == RECENT_PLAYERS_MAX {
+            self.recent.pop_front();
+        }
+        self.recent.extend(world.player(player).map(|known| (player, known.clone())));
+        let join = self.sessions.on_joined(player, key_hash)?;
+        let Some(connection) = join.connection else {
+            return Some(PlayerEvent::Request(if join.is_leaving {
+                self.sessions.leave(player);
+                LeaderRequest::Leave { player }
+            } else {
+                LeaderRequest::Detached { player, ago: Micros::ZERO }
+            }));
+        };
+        if let Some((remote, _)) = gateway.address(connection) {
+            let account = (!join.subject.is_empty()).then_some(join.subject.as_str());
+            tracing::info!(connection = connection.0, player = player.0, %remote, account, "player connected to this server");
+        }
+        self.sessions.attach(player, connection);
+        let token_used = self.sessions.token_used(player);
+        Some(PlayerEvent::Attached { connection, player, token_used, cursor: NO_WORLD })
+    }
+
+    /// Handles a committed departure. Returns the player's connection if it still has one.
+    pub(super) fn on_left(&mut self, player: PlayerId) -> Option<ConnectionId> {
+        self.left += 1;
+        self.sessions.close(player)
+    }
+
+    pub(super) fn on_token_used(&mut self, player: PlayerId, number: u32) {
+        self.sessions.use_token(player, number);
+    }
+
+    /// Rebuilds the sessions from a restored world.
+    pub(super) fn reset(&mut self, world: &World) {
+        self.sessions.reset(world);
+    }
+
+    /// Returns the present players, and the recent ones who have left.
+    pub(super) fn recent<'a>(&'a self, world: &'a World) -> impl Iterator<Item = (PlayerId, &'a Player)> {
+        let former = self.recent.iter().filter(|(id, _)| world.player(*id).is_none());
+        world.players().chain(former.map(|(id, player)| (*id, player)))
+    }
+
+    pub(super) const fn add_stats(&self, stats: &mut ServerStats) {
+        stats.counters.players_joined += self.joined;
+        stats.counters.players_resumed += self.resumed;
+        stats.counters.players_left += self.left;
+    }
+}
+
+/// All players need the same version of the same game.
+fn check_game(hello: &Hello, game: &Game) -> Result<(), Refusal> {
+    let game_bytes = hello.game.name.len().max(hello.game.version.len());
+    if hello.player_name.len() > MAX_NAME_BYTES || game_bytes > MAX_GAME_BYTES {
+        return Err(Refusal::NameTooLong);
+    }
+    if hello.game != *game {
+        return Err(Refusal::Game { server: game.clone(), client: hello.game.clone() });
+    }
+    Ok(())
+}
+
+/// Whether a client has seen commits that this server lacks. A standalone server has all commits,
+/// so there such a cursor is invalid and leads to a snapshot.
+fn is_ahead(cursor: LogIndex, world: &World, io: &RoomIo<'_>) -> bool {
+    io.cluster.membership().is_clustered() && cursor != NO_WORLD && cursor > world.log_index()
+}
+
+/// Asks a client that is ahead of this server to try another server, or this one later.
+fn ask_to_retry(id: ConnectionId, io: &mut RoomIo<'_>) {
+    let update = Leader { leader: None, ..io.cluster.leader_update() };
+    io.gateway.redirect(id, update);
+    io.gateway.schedule_leader_update(io.now + RETRY_WHEN_BEHIND, id);
 }

@@ -4,21 +4,21 @@ use std::collections::VecDeque;
 
 use synced_protocol::{message::JoinKeyHash, time::Micros};
 
-use crate::config::{SENT_ELSEWHERE_MAX, SENT_ELSEWHERE_TIME};
+use crate::config::{RECENT_REDIRECTS_MAX, RECENT_REDIRECTS_TIME};
 
 #[derive(Debug, Default)]
-pub(crate) struct SentElsewhere(VecDeque<(Micros, JoinKeyHash)>);
+pub(crate) struct RecentRedirects(VecDeque<(Micros, JoinKeyHash)>);
 
-impl SentElsewhere {
+impl RecentRedirects {
     pub(crate) fn add(&mut self, now: Micros, client: JoinKeyHash) {
-        if self.0.len() == SENT_ELSEWHERE_MAX {
+        if self.0.len() == RECENT_REDIRECTS_MAX {
             self.0.pop_front();
         }
         self.0.push_back((now, client));
     }
 
-    pub(crate) fn has(&mut self, now: Micros, client: JoinKeyHash) -> bool {
-        let is_old = |(at, _): &mut (Micros, _)| now.since(*at) > SENT_ELSEWHERE_TIME;
+    pub(crate) fn contains(&mut self, now: Micros, client: JoinKeyHash) -> bool {
+        let is_old = |(at, _): &mut (Micros, _)| now.since(*at) > RECENT_REDIRECTS_TIME;
         while self.0.pop_front_if(is_old).is_some() {}
         self.0.iter().any(|(_, known)| *known == client)
     }
@@ -30,12 +30,12 @@ mod tests {
 
     #[test]
     fn a_client_is_remembered_for_a_while_unless_many_follow() {
-        let mut sent = SentElsewhere::default();
+        let mut sent = RecentRedirects::default();
         let client = |number: usize| JoinKeyHash((number as u128).to_le_bytes());
         let now = Micros::from_secs(5);
-        (0..=SENT_ELSEWHERE_MAX).for_each(|number| sent.add(now, client(number)));
-        assert!(!sent.has(now, client(0)) && sent.has(now, client(1)));
-        assert!(sent.has(now + SENT_ELSEWHERE_TIME, client(1)));
-        assert!(!sent.has(now + SENT_ELSEWHERE_TIME + Micros(1), client(1)));
+        (0..=RECENT_REDIRECTS_MAX).for_each(|number| sent.add(now, client(number)));
+        assert!(!sent.contains(now, client(0)) && sent.contains(now, client(1)));
+        assert!(sent.contains(now + RECENT_REDIRECTS_TIME, client(1)));
+        assert!(!sent.contains(now + RECENT_REDIRECTS_TIME + Micros(1), client(1)));
     }
 }

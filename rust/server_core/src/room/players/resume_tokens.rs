@@ -1,21 +1,17 @@
 //! Resume tokens, which change with each use, and the hashes of join keys.
 
-use std::{fmt, net::IpAddr};
-
-use chacha20::{
-    ChaCha20Rng,
-    rand_core::{Rng as _, SeedableRng as _},
-};
 use synced_protocol::{
     id::PlayerId,
-    message::{JoinKey, JoinKeyHash, NetworkHash, ResumeToken},
-    network::Network,
+    message::{JoinKey, JoinKeyHash, ResumeToken},
 };
+
+use crate::secret::Secret;
 
 /// Derives the players' resume tokens from a secret, the same on every server that knows it: the player's id, the token's number, and 16
 /// bytes of ChaCha20's keystream with both as nonce.
+#[derive(Debug)]
 pub(crate) struct TokenGenerator {
-    secret: [u8; 32],
+    secret: Secret,
 }
 
 /// Whose resume token one is, and which of the player's.
@@ -27,7 +23,7 @@ pub(crate) struct TokenNumber {
 }
 
 impl TokenGenerator {
-    pub(crate) const fn new(secret: [u8; 32]) -> Self {
+    pub(crate) const fn new(secret: Secret) -> Self {
         Self { secret }
     }
 
@@ -63,55 +59,18 @@ impl TokenGenerator {
         u64::from_le_bytes([b0, b1, b2, b3, b4, b5, b6, b7])
     }
 
-    /// Identifies a network on every server that knows the secret, and to nobody else.
-    pub(crate) fn network_hash(&self, client: IpAddr) -> NetworkHash {
-        let Some(network) = Network::of(client) else {
-            return NetworkHash::UNKNOWN;
-        };
-        let site = self.hash_prefix(network.site()).max(1);
-        let within_site = match network.address() {
-            IpAddr::V4(_) => 0,
-            IpAddr::V6(_) => self.hash_prefix(network),
-        };
-        NetworkHash(u64::from(within_site) << 32 | u64::from(site))
-    }
-
-    fn hash_prefix(&self, network: Network) -> u32 {
-        let nonce = match network.address() {
-            IpAddr::V4(address) => address.to_bits().into(),
-            IpAddr::V6(address) => (address.to_bits() >> 64) as u64,
-        };
-        // Of another key than the tokens.
-        let [b0, b1, b2, b3, ..] = keystream(self.secret.map(|byte| !byte), nonce);
-        u32::from_le_bytes([b0, b1, b2, b3])
-    }
-
     fn keystream(&self, TokenNumber { player, number }: TokenNumber) -> [u8; 16] {
-        keystream(self.secret, u64::from(number) << 32 | u64::from(player.0))
+        self.secret.keystream(u64::from(number) << 32 | u64::from(player.0))
     }
 }
 
 /// A hash of a join key, since the log must not contain the key itself: 16 bytes of the ChaCha20 keystream with the repeated
 /// join key as key.
-pub(crate) fn mark(JoinKey(key): JoinKey) -> JoinKeyHash {
+pub(crate) fn hash_join_key(JoinKey(key): JoinKey) -> JoinKeyHash {
     let mut secret = [0; 32];
     secret[..16].copy_from_slice(&key);
     secret[16..].copy_from_slice(&key);
-    JoinKeyHash(keystream(secret, 0))
-}
-
-fn keystream(secret: [u8; 32], nonce: u64) -> [u8; 16] {
-    let mut keystream = ChaCha20Rng::from_seed(secret);
-    keystream.set_stream(nonce);
-    let mut bytes = [0; 16];
-    keystream.fill_bytes(&mut bytes);
-    bytes
-}
-
-impl fmt::Debug for TokenGenerator {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("TokenGenerator(secret)")
-    }
+    JoinKeyHash(Secret::new(secret).keystream(0))
 }
 
 #[cfg(test)]
@@ -122,7 +81,7 @@ mod tests {
 
     #[test]
     fn a_token_is_read_by_who_knows_the_secret() {
-        let [ours, others] = [1, 2].map(|byte| TokenGenerator::new([byte; 32]));
+        let [ours, others] = [1, 2].map(|byte| TokenGenerator::new(Secret::new([byte; 32])));
         for (player, number) in [(1, 1), (1, 2), (2, 1), (u32::MAX, u32::MAX)] {
             let player = PlayerId(player);
             let of = TokenNumber { player, number };
@@ -139,7 +98,7 @@ mod tests {
     #[test]
     fn an_incarnation_differs_by_player_and_by_secret() {
         let incarnation =
-            |secret, player| TokenGenerator::new([secret; 32]).incarnation(PlayerId(player));
+            |secret, player| TokenGenerator::new(Secret::new([secret; 32])).incarnation(PlayerId(player));
         let distinct = [(1, 1), (1, 2), (2, 1)].map(|(secret, player)| incarnation(secret, player));
         assert_eq!(BTreeSet::from(distinct).len(), 3);
         assert_eq!(incarnation(1, 1), distinct[0]);
@@ -148,9 +107,9 @@ mod tests {
     #[test]
     fn a_mark_identifies_a_key_without_revealing_it() {
         let keys = (0..=255).map(|byte| JoinKey([byte; 16]));
-        let marks: BTreeSet<_> = keys.clone().map(mark).collect();
-        assert_eq!(marks.len(), 256);
-        assert!(keys.clone().all(|key| mark(key) == mark(key)));
-        assert!(keys.clone().all(|key| !marks.contains(&JoinKeyHash(key.0))));
+        let hashes: BTreeSet<_> = keys.clone().map(hash_join_key).collect();
+        assert_eq!(hashes.len(), 256);
+        assert!(keys.clone().all(|key| hash_join_key(key) == hash_join_key(key)));
+        assert!(keys.clone().all(|key| !hashes.contains(&JoinKeyHash(key.0))));
     }
 }

@@ -1,58 +1,45 @@
-//! The players' sessions, which outlive their connections. Every server knows all of them.
+//! The players' sessions, which outlive their connections. Every server has all of them.
 
-use std::{collections::BTreeMap, net::IpAddr};
+use std::collections::BTreeMap;
 
 use synced_protocol::{
-    id::{ClientSeq, PlayerId},
+    id::PlayerId,
     link::ConnectionId,
-    message::{Admission, JoinKeyHash, NetworkHash, ResumeToken},
+    message::{JoinKeyHash, ResumeToken},
     replica::LeaderRequest,
-    short_text::Role,
     time::Micros,
 };
 use synced_world::World;
 
-use crate::{
-    config::RESUMES,
-    log_throttle::LogThrottle,
-    rate_limit::TokenBucket,
-    tokens::{TokenGenerator, TokenNumber},
-    undecided::UndecidedProposals,
-};
+use super::resume_tokens::{TokenGenerator, TokenNumber};
+use crate::{config::RESUMES, rate_limit::TokenBucket, secret::Secret};
 
-/// One player's session, over all of its connections.
+/// One player's session, across all of its connections.
 #[derive(Debug)]
-pub(crate) struct Session {
-    mark: JoinKeyHash,
+struct PlayerSession {
+    key_hash: JoinKeyHash,
     /// The number of the newest resume token that the player is known to have.
     token_used: u32,
-    /// That of the last one that was sent, over the present connection.
+    /// The number of the last resume token that was sent.
     token_sent: u32,
     /// The connection to this server, if there is one.
-    pub(crate) connection: Option<ConnectionId>,
-    /// When the last one was lost, until there is another.
-    pub(crate) lost_at: Option<Micros>,
-    pub(crate) undecided: UndecidedProposals,
-    /// Whether the player has left, though the log does not say so yet.
+    connection: Option<ConnectionId>,
+    /// When the last connection was lost, if the player has not reconnected.
+    lost_at: Option<Micros>,
+    /// Whether the player has left, but the departure is not committed yet.
     is_leaving: bool,
     resumes: TokenBucket,
-    /// For messages about this player.
-    log_throttle: LogThrottle,
 }
 
-/// A player who joins through this server, until the log says so.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// A join through this server that is not committed yet.
+#[derive(Debug)]
 pub(crate) struct JoinRequest {
-    pub(crate) name: String,
-    pub(crate) hosts: bool,
-    /// The account that the signed token names, for the log.
+    pub(crate) request: LeaderRequest,
+    /// The account in the signed token, for the server's log.
     pub(crate) subject: String,
-    pub(crate) roles: Vec<Role>,
-    pub(crate) admission: Option<Admission>,
-    pub(crate) network: NetworkHash,
-    /// `None` if it was lost meanwhile.
+    /// `None` if the connection was lost meanwhile.
     pub(crate) connection: Option<ConnectionId>,
-    /// Whether the player has left already.
+    /// Whether the player has already left.
     pub(crate) is_leaving: bool,
 }
 
@@ -60,17 +47,17 @@ pub(crate) struct JoinRequest {
 #[derive(Debug)]
 pub(crate) struct Sessions {
     token_generator: TokenGenerator,
-    by_player: BTreeMap<PlayerId, Session>,
-    by_mark: BTreeMap<JoinKeyHash, PlayerId>,
+    by_player: BTreeMap<PlayerId, PlayerSession>,
+    by_key: BTreeMap<JoinKeyHash, PlayerId>,
     joining: BTreeMap<JoinKeyHash, JoinRequest>,
 }
 
 impl Sessions {
-    pub(crate) fn new(secret: [u8; 32]) -> Self {
+    pub(crate) fn new(secret: Secret) -> Self {
         Self {
             token_generator: TokenGenerator::new(secret),
             by_player: BTreeMap::new(),
-            by_mark: BTreeMap::new(),
+            by_key: BTreeMap::new(),
             joining: BTreeMap::new(),
         }
     }
@@ -80,28 +67,23 @@ impl Sessions {
         self.by_player.len() + self.joining.len()
     }
 
-    /// Identifies the network of a client.
-    pub(crate) fn network_hash(&self, client: IpAddr) -> NetworkHash {
-        self.token_generator.network_hash(client)
-    }
-
-    pub(crate) fn is_joining(&self, mark: JoinKeyHash) -> bool {
-        self.joining.contains_key(&mark)
+    pub(crate) fn is_joining(&self, key_hash: JoinKeyHash) -> bool {
+        self.joining.contains_key(&key_hash)
     }
 
     /// Records a request to join.
-    pub(crate) fn begin_join(&mut self, mark: JoinKeyHash, request: JoinRequest) {
-        self.joining.insert(mark, request);
+    pub(crate) fn begin_join(&mut self, key_hash: JoinKeyHash, request: JoinRequest) {
+        self.joining.insert(key_hash, request);
     }
 
     /// The connection of a player who joins is lost, or the player has left.
     pub(crate) fn abandon_join(
         &mut self,
-        mark: JoinKeyHash,
+        key_hash: JoinKeyHash,
         connection: ConnectionId,
         is_leaving: bool,
     ) {
-        let request = self.joining.get_mut(&mark);
+        let request = self.joining.get_mut(&key_hash);
         if let Some(request) = request.filter(|it| it.connection == Some(connection)) {
             request.connection = None;
             request.is_leaving = is_leaving;
@@ -109,26 +91,22 @@ impl Sessions {
     }
 
     /// The leader has refused a request to join, or the client repeats it.
-    pub(crate) fn cancel_join(&mut self, mark: JoinKeyHash) -> Option<JoinRequest> {
-        self.joining.remove(&mark)
-    }
-
-    pub(crate) fn joining(&self) -> impl Iterator<Item = (JoinKeyHash, &JoinRequest)> {
-        self.joining.iter().map(|(mark, request)| (*mark, request))
+    pub(crate) fn cancel_join(&mut self, key_hash: JoinKeyHash) -> Option<JoinRequest> {
+        self.joining.remove(&key_hash)
     }
 
     /// A player's join was committed. Returns the request if it came from this server.
-    pub(crate) fn joined(&mut self, player: PlayerId, mark: JoinKeyHash) -> Option<JoinRequest> {
+    pub(crate) fn on_joined(&mut self, player: PlayerId, key_hash: JoinKeyHash) -> Option<JoinRequest> {
         if !self.by_player.contains_key(&player) {
-            self.add(player, mark);
+            self.add(player, key_hash);
         }
-        self.joining.remove(&mark)
+        self.joining.remove(&key_hash)
     }
 
     /// Makes the sessions match the world, without connections.
     pub(crate) fn reset(&mut self, world: &World) {
         self.by_player.clear();
-        self.by_mark.clear();
+        self.by_key.clear();
         for (player, known) in world.players() {
             self.add(player, known.key_hash());
             self.use_token(player, known.token_used());
@@ -136,34 +114,47 @@ impl Sessions {
         }
     }
 
-    pub(crate) fn get(&self, player: PlayerId) -> Option<&Session> {
-        self.by_player.get(&player)
+    pub(crate) fn connection_of(&self, player: PlayerId) -> Option<ConnectionId> {
+        self.by_player.get(&player)?.connection
     }
 
-    pub(crate) fn get_mut(&mut self, player: PlayerId) -> Option<&mut Session> {
-        self.by_player.get_mut(&player)
+    pub(crate) fn token_used(&self, player: PlayerId) -> u32 {
+        self.by_player.get(&player).map_or(0, |session| session.token_used)
     }
 
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (PlayerId, &Session)> {
-        let sessions = self.by_player.iter();
-        sessions.map(|(player, session)| (*player, session))
+    /// Marks the last token as received, and returns its number if that is new. The first token needs
+    /// no log entry, because any decided proposal proves that the player has it.
+    pub(crate) fn confirm_token(&mut self, player: PlayerId) -> Option<u32> {
+        let session = self.by_player.get_mut(&player)?;
+        (session.token_sent > session.token_used.max(1)).then(|| {
+            session.token_used = session.token_sent;
+            session.token_used
+        })
     }
 
-    pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = (PlayerId, &mut Session)> {
-        let sessions = self.by_player.iter_mut();
-        sessions.map(|(player, session)| (*player, session))
-    }
-
-    /// Whether to log a message about a player now.
-    pub(crate) fn may_log(&mut self, player: PlayerId, now: Micros) -> bool {
-        let session = self.by_player.get_mut(&player);
-        session.is_some_and(|session| session.log_throttle.allows(now))
+    /// Returns the uncommitted joins, and the state of each player who is or was connected here.
+    pub(crate) fn pending_requests(&self, now: Micros) -> Vec<LeaderRequest> {
+        let mut requests: Vec<_> = self.joining.values().map(|join| join.request.clone()).collect();
+        for (&player, session) in &self.by_player {
+            if session.connection.is_some() {
+                let token_used = session.token_used;
+                requests.push(LeaderRequest::Attached { player, token_used });
+            } else if let Some(lost_at) = session.lost_at {
+                // The leader ignores this if the player is connected to another server.
+                let ago = now.since(lost_at);
+                requests.push(LeaderRequest::Detached { player, ago });
+            }
+            if session.is_leaving {
+                requests.push(LeaderRequest::Leave { player });
+            }
+        }
+        requests
     }
 
     /// Whose token it is, if that player is in the session.
     pub(crate) fn find_by_token(&self, token: ResumeToken) -> Option<TokenNumber> {
         let token = self.read_token(token)?;
-        self.who_stays(Some(&token.player)).map(|_| token)
+        self.unless_leaving(Some(&token.player)).map(|_| token)
     }
 
     /// Whose token it is or was; `None` if it is none of this session.
@@ -195,11 +186,11 @@ impl Sessions {
         }
     }
 
-    pub(crate) fn find_by_mark(&self, mark: JoinKeyHash) -> Option<PlayerId> {
-        self.who_stays(self.by_mark.get(&mark))
+    pub(crate) fn find_by_key(&self, key_hash: JoinKeyHash) -> Option<PlayerId> {
+        self.unless_leaving(self.by_key.get(&key_hash))
     }
 
-    fn who_stays(&self, player: Option<&PlayerId>) -> Option<PlayerId> {
+    fn unless_leaving(&self, player: Option<&PlayerId>) -> Option<PlayerId> {
         let session = self.by_player.get(player?)?;
         player.copied().filter(|_| !session.is_leaving)
     }
@@ -234,12 +225,7 @@ impl Sessions {
         };
         session.connection = None;
         session.lost_at = Some(now);
-        if session.is_leaving {
-            return false;
-        }
-        // The client repeats them on its next connection.
-        session.undecided.restart(ClientSeq::default());
-        true
+        !session.is_leaving
     }
 
     /// The player leaves for good; returns false if it has left before.
@@ -248,18 +234,16 @@ impl Sessions {
         session.is_some_and(|session| !std::mem::replace(&mut session.is_leaving, true))
     }
 
-    fn add(&mut self, player: PlayerId, mark: JoinKeyHash) {
-        self.by_mark.insert(mark, player);
-        let session = Session {
-            mark,
+    fn add(&mut self, player: PlayerId, key_hash: JoinKeyHash) {
+        self.by_key.insert(key_hash, player);
+        let session = PlayerSession {
+            key_hash,
             token_used: 0,
             token_sent: 0,
             connection: None,
             lost_at: None,
-            undecided: UndecidedProposals::default(),
             is_leaving: false,
             resumes: TokenBucket::new(RESUMES, Micros::ZERO),
-            log_throttle: LogThrottle::default(),
         };
         self.by_player.insert(player, session);
     }
@@ -267,71 +251,27 @@ impl Sessions {
     /// Ends a session, and returns its connection.
     pub(crate) fn close(&mut self, player: PlayerId) -> Option<ConnectionId> {
         let session = self.by_player.remove(&player)?;
-        if self.by_mark.get(&session.mark) == Some(&player) {
-            self.by_mark.remove(&session.mark);
+        if self.by_key.get(&session.key_hash) == Some(&player) {
+            self.by_key.remove(&session.key_hash);
         }
         session.connection
-    }
-}
-
-impl JoinRequest {
-    /// As the leader receives it.
-    pub(crate) fn for_leader(&self, key_hash: JoinKeyHash) -> LeaderRequest {
-        LeaderRequest::Join {
-            name: self.name.clone(),
-            hosts: self.hosts,
-            roles: self.roles.clone(),
-            admission: self.admission,
-            key_hash,
-            network: self.network,
-        }
-    }
-}
-
-impl Session {
-    pub(crate) const fn token_used(&self) -> u32 {
-        self.token_used
-    }
-
-    /// The client has proposed something after its welcome, so it has the token in that. Returns the token's number if this is news. The
-    /// first one is not, since a decided proposal tells as much.
-    pub(crate) fn confirm_token(&mut self) -> Option<u32> {
-        let is_news = self.token_sent > self.token_used.max(1);
-        is_news.then(|| {
-            self.token_used = self.token_sent;
-            self.token_used
-        })
-    }
-
-    /// Whether its proposals and its leaving have to reach the leader.
-    pub(crate) const fn is_leaving(&self) -> bool {
-        self.is_leaving
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::LOG_THROTTLE_INTERVAL;
 
     #[test]
-    fn messages_are_throttled_for_each_player_alone() {
-        let mut sessions = Sessions::new([1; 32]);
-        let players = [1, 2].map(PlayerId);
-        for player in players {
-            sessions.joined(player, JoinKeyHash([player.0 as u8; 16]));
-        }
-        let at = Micros::from_secs(5);
-        let may_log =
-            |sessions: &mut Sessions, at| players.map(|player| sessions.may_log(player, at));
-        assert!(sessions.may_log(players[0], at));
-        assert_eq!(may_log(&mut sessions, at), [false, true]);
-        let next = at + LOG_THROTTLE_INTERVAL;
-        assert_eq!(may_log(&mut sessions, next - Micros(1)), [false, false]);
-        assert_eq!(may_log(&mut sessions, next), [true, true]);
-        assert!(
-            !sessions.may_log(PlayerId(9), next),
-            "nobody of that name is here"
-        );
+    fn a_new_leader_learns_how_long_a_player_has_been_disconnected() {
+        let mut sessions = Sessions::new(Secret::new([1; 32]));
+        let (player, [old, new]) = (PlayerId(1), [1, 2].map(ConnectionId));
+        let (lost_at, ago) = (Micros::from_secs(5), Micros::from_secs(2));
+        sessions.on_joined(player, JoinKeyHash([1; 16]));
+        assert_eq!(sessions.pending_requests(lost_at), []);
+        sessions.attach(player, old);
+        assert_eq!(sessions.attach(player, new), Some(old));
+        assert!(!sessions.detach(lost_at, player, old) && sessions.detach(lost_at, player, new));
+        assert_eq!(sessions.pending_requests(lost_at + ago), [LeaderRequest::Detached { player, ago }]);
     }
 }

@@ -1,13 +1,109 @@
-//! Buffers the latest published frames, so that players who reconnect get only what they missed.
+//! Sends commits and rejections to players in log order, and buffers the latest ones, so that a
+//! player who reconnects receives only the missed frames.
 
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use synced_protocol::id::{ClientSeq, LogIndex, PlayerId};
+use synced_protocol::{
+    control,
+    error::DecodeError,
+    id::{ClientSeq, LogIndex, PlayerId},
+    link::ConnectionId,
+    message::{Commit, ServerMessage},
+    mutation::Rejection,
+};
+use synced_world::World;
+
+use crate::{
+    config::{Limits, SKIPPED_REJECTIONS_MAX},
+    gateway::Gateway,
+    stats::ServerStats,
+};
+
+#[derive(Debug)]
+pub(crate) struct Publisher {
+    buffer: ResumeBuffer,
+    rejections: u64,
+}
+
+impl Publisher {
+    pub(crate) const fn new(limits: &Limits) -> Self {
+        Self { buffer: ResumeBuffer::new(limits.resume_frames_max, limits.resume_bytes_max), rejections: 0 }
+    }
+
+    /// Sends a commit to all joined players.
+    ///
+    /// # Errors
+    /// Fails if the commit does not fit into a frame, which the protocol's limits rule out.
+    pub(crate) fn publish(&mut self, commit: Commit, gateway: &mut Gateway) -> Result<(), DecodeError> {
+        let log_index = commit.log_index;
+        let frame = control::encode(&ServerMessage::Commit(commit))?;
+        gateway.broadcast(&frame);
+        self.buffer.push(log_index, Recipient::All, ResumeMessage::Frame(frame));
+        Ok(())
+    }
+
+    /// Sends a rejection to the proposer, if it is connected. Returns the frame.
+    pub(crate) fn reject(&mut self, proposer: Option<ConnectionId>, seq: ClientSeq, log_index: LogIndex, reason: Rejection, gateway: &mut Gateway) -> Option<Bytes> {
+        self.rejections += 1;
+        let frame = rejection_frame(seq, log_index, reason)?;
+        if let Some(id) = proposer {
+            gateway.send(id, frame.clone());
+        }
+        Some(frame)
+    }
+
+    /// Buffers the rejection of a log entry for its proposer.
+    pub(crate) fn keep_rejection(&mut self, log_index: LogIndex, player: PlayerId, frame: Bytes) {
+        self.buffer.push(log_index, Recipient::Player(player), ResumeMessage::Frame(frame));
+    }
+
+    /// Buffers the fact that a player's proposals `first` to `last` were rejected without an entry.
+    pub(crate) fn keep_skipped(&mut self, log_index: LogIndex, player: PlayerId, first: ClientSeq, last: ClientSeq) {
+        self.buffer.push(log_index, Recipient::Player(player), ResumeMessage::SkippedProposals { first, last });
+    }
+
+    /// Returns a player's frames after its cursor, or `None` if the player needs a snapshot.
+    pub(crate) fn missed_frames(&self, player: PlayerId, cursor: LogIndex, world: &World) -> Option<Vec<Bytes>> {
+        let log_index = world.log_index();
+        if cursor > log_index {
+            return None;
+        }
+        let oldest = world.player(player)?.last_seq().0.saturating_sub(SKIPPED_REJECTIONS_MAX);
+        let mut frames = Vec::new();
+        for message in self.buffer.after(cursor, player)? {
+            match message {
+                ResumeMessage::Frame(frame) => frames.push(frame.clone()),
+                // The real reason is known only to the server that rejected them.
+                ResumeMessage::SkippedProposals { first, last } => {
+                    let rejected = |seq| rejection_frame(ClientSeq(seq), log_index, Rejection::TooMany);
+                    frames.extend((oldest.max(first.0)..=last.0).filter_map(rejected));
+                }
+            }
+        }
+        Some(frames)
+    }
+
+    /// Empties the buffer after a restored snapshot.
+    pub(crate) fn restart_at(&mut self, log_index: LogIndex) {
+        self.buffer.restart_at(log_index);
+    }
+
+    pub(crate) const fn add_stats(&self, stats: &mut ServerStats) {
+        stats.counters.rejections += self.rejections;
+    }
+}
+
+/// The frame is copied to drop the encoder's spare capacity, which no queue counts: a client that
+/// does not read can have many of these frames queued.
+fn rejection_frame(seq: ClientSeq, log_index: LogIndex, reason: Rejection) -> Option<Bytes> {
+    let frame = control::encode(&ServerMessage::Rejected { seq, log_index, reason });
+    Some(Bytes::copy_from_slice(&frame.ok()?))
+}
 
 /// Frames in the order of publication, as many as the limits allow.
 #[derive(Debug)]
-pub(crate) struct ResumeBuffer {
+struct ResumeBuffer {
     frames: VecDeque<ResumeEntry>,
     bytes: usize,
     frames_max: usize,
@@ -25,7 +121,7 @@ struct ResumeEntry {
 
 /// Who is sent a frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Recipient {
+enum Recipient {
     /// Every player.
     All,
     /// The player whose proposal was rejected.
@@ -34,7 +130,7 @@ pub(crate) enum Recipient {
 
 /// A frame, or what is known of rejections without the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum ResumeMessage {
+enum ResumeMessage {
     /// An encoded message.
     Frame(Bytes),
     /// Proposals that a server rejected without the log: a gap in the sequence numbers of the log.
@@ -47,7 +143,7 @@ pub(crate) enum ResumeMessage {
 }
 
 impl ResumeBuffer {
-    pub(crate) const fn new(frames_max: usize, bytes_max: usize) -> Self {
+    const fn new(frames_max: usize, bytes_max: usize) -> Self {
         Self {
             frames: VecDeque::new(),
             bytes: 0,
@@ -57,7 +153,7 @@ impl ResumeBuffer {
         }
     }
 
-    pub(crate) fn push(
+    fn push(
         &mut self,
         log_index: LogIndex,
         recipient: Recipient,
@@ -78,7 +174,7 @@ impl ResumeBuffer {
     ///
     /// A gap has the index of the entry before it. So rejections at the cursor itself are sent again: the player may have received
     /// them or not.
-    pub(crate) fn after(
+    fn after(
         &self,
         cursor: LogIndex,
         player: PlayerId,
@@ -100,7 +196,7 @@ impl ResumeBuffer {
     }
 
     /// Removes everything: players with a cursor before `complete_from` need a snapshot.
-    pub(crate) fn restart_at(&mut self, complete_from: LogIndex) {
+    fn restart_at(&mut self, complete_from: LogIndex) {
         self.frames.clear();
         self.bytes = 0;
         self.complete_from = complete_from;

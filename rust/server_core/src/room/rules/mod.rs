@@ -1,110 +1,74 @@
-//! The game's own rules: the leader asks them before the log takes a player's transaction, and lets them act on their own.
+//! The checks that the leader applies before a player's transaction enters the log.
 
-use std::fmt;
+pub(crate) mod game_rules;
+mod mod_fuel;
+pub(crate) mod mod_rules;
+pub mod scene_rules;
 
 use synced_protocol::{
-    id::{ClientSeq, LogIndex, PlayerId},
+    id::PlayerId,
     limits::MAX_MUTATION_MEMORY_BYTES,
-    message::{Change, LogEntry},
     mutation::{Limit, Rejection, Transaction},
     time::Micros,
 };
 use synced_world::World;
 
-use crate::{
-    config::APPEND_QUEUE_MAX,
+use self::{
+    game_rules::RuleSet,
     scene_rules::{SceneRules, SpawnAccess},
-    server::Server,
-    timers::Timer,
 };
+use crate::config::APPEND_QUEUE_MAX;
 
-/// Decides which transactions players may make, and makes some of its own. All of it goes through the log, so that nobody else needs the
-/// rules.
-///
-/// No transaction may be larger than
-/// [`MAX_MUTATION_BYTES`](synced_protocol::limits::MAX_MUTATION_BYTES) or
-/// [`MAX_MUTATION_MEMORY_BYTES`].
-pub trait Rules: fmt::Debug + Send {
-    /// Decides on a player's transaction, and may change values in it. `world` has everything that the log has before it.
-    ///
-    /// # Errors
-    /// Why it is rejected.
-    fn decide(
-        &mut self,
-        now: Micros,
-        world: &World,
-        player: PlayerId,
-        transaction: &mut Transaction,
-    ) -> Result<(), Rejection>;
-
-    /// A player's transaction was committed, and `world` has it, and whatever else the log has already. Returns what the rules do about it,
-    /// if anything.
-    fn react(
-        &mut self,
-        now: Micros,
-        world: &World,
-        player: PlayerId,
-        transaction: &Transaction,
-    ) -> Transaction;
-
-    /// How often [`tick`](Self::tick) is called while there are players, if at all.
-    fn tick_interval(&self) -> Option<Micros>;
-
-    /// Returns what the rules do at a session time, if anything.
-    fn tick(&mut self, world: &World, session_time: Micros) -> Transaction;
-}
-
-/// Rules in the order in which they are asked. Each sees what those before it have changed.
-pub type RuleSet = Vec<Box<dyn Rules>>;
-
-/// The rules of this server, and the world that they see.
+/// The rules of a room, in the order in which they are applied.
 #[derive(Debug, Default)]
-pub(crate) struct ActiveRules {
+pub(super) struct ActiveRules {
     spawn_access: SpawnAccess,
-    /// What the game's scenes say; the other rules see it as corrected.
-    pub(crate) scenes: Option<SceneRules>,
-    rules: RuleSet,
-    /// The world as it will be once everything that is appended to the log is committed, if that takes a while.
-    foreseen: Option<World>,
-    /// When they are called next, if they want to be.
-    tick_at: Micros,
+    scenes: Option<SceneRules>,
+    game_rules: RuleSet,
+    next_tick_at: Option<Micros>,
 }
 
 impl ActiveRules {
-    pub(crate) const fn are_there(&self) -> bool {
-        !self.rules.is_empty()
+    pub(super) const fn scene_rules(&self) -> Option<&SceneRules> {
+        self.scenes.as_ref()
     }
 
-    /// What was appended to the log may be lost.
-    pub(crate) fn forget_log(&mut self) {
-        self.foreseen = None;
+    pub(super) fn set_scene_rules(&mut self, scenes: SceneRules, world: &World) {
+        let outdated = scenes.outdated(world);
+        if let Some(first) = outdated.first() {
+            tracing::warn!(
+                "{} synced nodes of this world, such as {first}, keep rules or properties that differ \
+                 from their scenes; start a new world to apply the new ones",
+                outdated.len()
+            );
+        }
+        self.spawn_access = scenes.spawn_access().clone();
+        self.scenes = Some(scenes);
     }
 
-    /// Decides on a transaction that is to be appended, after `queued` others; `world` has what is committed.
-    pub(crate) fn admit(
-        &mut self,
-        now: Micros,
-        world: &World,
-        queued: usize,
-        player: PlayerId,
-        transaction: &mut Transaction,
-    ) -> Result<(), Rejection> {
-        // What waits for the log is in no world that the rules know.
-        let queue_max = if self.are_there() {
-            1
-        } else {
-            APPEND_QUEUE_MAX
-        };
-        if queued >= queue_max {
+    pub(super) fn set_spawn_access(&mut self, access: SpawnAccess) {
+        self.spawn_access = access;
+    }
+
+    pub(super) fn set_game_rules(&mut self, now: Micros, rules: RuleSet) {
+        self.game_rules = rules;
+        self.schedule_tick(now);
+    }
+
+    /// Decides on a transaction that would be appended after `queued` waiting changes.
+    pub(super) fn admit(&mut self, now: Micros, world: &World, queued: usize, player: PlayerId, transaction: &mut Transaction) -> Result<(), Rejection> {
+        // Queued changes are not in `world`, so the game's rules would decide on outdated state.
+        let queued_max = if self.game_rules.is_empty() { APPEND_QUEUE_MAX } else { 1 };
+        if queued >= queued_max {
             return Err(Rejection::TooMany);
         }
-        let world = self.foreseen.as_ref().unwrap_or(world);
         self.spawn_access.check(world, player, transaction)?;
         if let Some(scenes) = &mut self.scenes {
             scenes.correct(now, world, player, transaction)?;
         }
-        let mut rules = self.rules.iter_mut();
-        rules.try_for_each(|rules| rules.decide(now, world, player, transaction))?;
+        for rules in &mut self.game_rules {
+            rules.decide(now, world, player, transaction)?;
+        }
         // The rules may have replaced values, and every receiver has to decode the entry.
         if transaction.memory_bytes() > MAX_MUTATION_MEMORY_BYTES {
             return Err(Rejection::TooLarge(Limit::MutationBytes));
@@ -112,111 +76,33 @@ impl ActiveRules {
         Ok(())
     }
 
-    /// Lets all rules act; `world` has what is committed.
-    fn act(
-        &mut self,
-        world: &World,
-        mut act: impl FnMut(&mut dyn Rules, &World) -> Transaction,
-    ) -> Vec<Transaction> {
-        let world = self.foreseen.as_ref().unwrap_or(world);
-        let rules = self.rules.iter_mut();
-        let actions = rules.map(|rules| act(&mut **rules, world));
+    /// Returns the reactions of the game's rules to a committed transaction.
+    pub(super) fn react(&mut self, now: Micros, world: &World, player: PlayerId, transaction: &Transaction) -> Vec<Transaction> {
+        let reactions = self.game_rules.iter_mut().map(|rules| rules.react(now, world, player, transaction));
+        reactions.filter(|reaction| !reaction.steps.is_empty()).collect()
+    }
+
+    /// Returns the changes that the game's rules make at a session time.
+    pub(super) fn tick(&mut self, world: &World, session_time: Micros) -> Vec<Transaction> {
+        let actions = self.game_rules.iter_mut().map(|rules| rules.tick(world, session_time));
         actions.filter(|action| !action.steps.is_empty()).collect()
     }
-}
 
-impl Server {
-    /// Has what players spawn follow the rules of the game's scenes, from the next event on.
-    pub fn follow_scenes(&mut self, scenes: SceneRules) {
-        let outdated = scenes.outdated(&self.world);
-        if let Some(first) = outdated.first() {
-            tracing::warn!(
-                "this world has {} synced nodes with other rules or properties than their scenes have now, such as {first}: they keep them. For the \
-                 new ones, begin a new world",
-                outdated.len()
-            );
-        }
-        self.restrict_spawners(scenes.spawn_access().clone());
-        self.rules.scenes = Some(scenes);
+    pub(super) const fn deadline(&self) -> Option<Micros> {
+        self.next_tick_at
     }
 
-    /// Lets only those spawn who may, from the next event on.
-    pub fn restrict_spawners(&mut self, access: SpawnAccess) {
-        self.rules.spawn_access = access;
-    }
-
-    /// Replaces the game's rules, from the next event on.
-    pub fn set_rules(&mut self, rules: RuleSet) {
-        self.rules.rules = rules;
-        self.rules.forget_log();
-        self.schedule_tick(self.last_event_at);
-    }
-
-    /// Whether entries are in the log for a while before they are committed, and there are rules that must know them.
-    pub(crate) fn foresees(&self) -> bool {
-        self.rules.are_there() && !self.log.is_in_memory()
-    }
-
-    /// An entry was appended to the log.
-    pub(crate) fn foresee(&mut self, log_index: LogIndex, entry: &LogEntry) {
-        let foreseen = &mut self.rules.foreseen;
-        if foreseen.is_none() && self.in_flight.is_empty() {
-            *foreseen = Some(self.world.clone());
+    /// Returns whether a tick is due, and then schedules the next one.
+    pub(super) fn take_tick(&mut self, now: Micros) -> bool {
+        let is_due = self.next_tick_at.is_some_and(|at| at <= now);
+        if is_due {
+            self.schedule_tick(now);
         }
-        if let Some(world) = foreseen {
-            // What the log will reject changes nothing here either.
-            let _ = world.apply(log_index, entry, &mut Vec::new());
-        }
-    }
-
-    /// Tells the rules of a change that was applied, unless it is their own.
-    pub(crate) fn tell_rules(&mut self, now: Micros, change: &Change) {
-        if self.is_leader
-            && let Change::Transaction {
-                player,
-                transaction,
-                ..
-            } = change
-            && *player != PlayerId::SERVER
-        {
-            let react = |rules: &mut dyn Rules, world: &World| {
-                rules.react(now, world, *player, transaction)
-            };
-            let reactions = self.rules.act(&self.world, react);
-            self.append_of_rules(now, reactions);
-        }
-    }
-
-    /// Lets the rules act on their own, unless their timer is that of former rules.
-    pub(crate) fn tick_rules(&mut self, now: Micros) {
-        if now < self.rules.tick_at {
-            return;
-        }
-        self.schedule_tick(now);
-        let session_time = self.session_time(now);
-        if self.is_leader && self.world.players().len() > 0 {
-            let tick = |rules: &mut dyn Rules, world: &World| rules.tick(world, session_time);
-            let actions = self.rules.act(&self.world, tick);
-            self.append_of_rules(now, actions);
-        }
+        is_due
     }
 
     fn schedule_tick(&mut self, now: Micros) {
-        let rules = self.rules.rules.iter();
-        if let Some(interval) = rules.filter_map(|rules| rules.tick_interval()).min() {
-            self.rules.tick_at = now + interval;
-            self.timers.set(self.rules.tick_at, Timer::Rules);
-        }
-    }
-
-    fn append_of_rules(&mut self, now: Micros, transactions: Vec<Transaction>) {
-        for transaction in transactions {
-            let change = Change::Transaction {
-                player: PlayerId::SERVER,
-                seq: ClientSeq::default(),
-                transaction,
-            };
-            self.append(now, change);
-        }
+        let intervals = self.game_rules.iter().filter_map(|rules| rules.tick_interval());
+        self.next_tick_at = intervals.min().map(|interval| now + interval);
     }
 }

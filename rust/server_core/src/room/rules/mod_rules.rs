@@ -9,7 +9,7 @@ use synced_protocol::{
 };
 use synced_world::{Player, World};
 
-use crate::{mod_fuel::ModFuel, rules::Rules};
+use super::{game_rules::Rules, mod_fuel::ModFuel};
 
 /// How often a mod may act on its own.
 const TICK_INTERVAL: Micros = Micros::from_millis(100);

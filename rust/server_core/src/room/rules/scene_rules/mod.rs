@@ -15,6 +15,7 @@ use std::{
 use synced_protocol::{
     id::{NodeId, PlayerId, SpawnerId},
     limits::MAX_TRANSACTION_STEPS,
+    log_throttle::LogThrottle,
     mutation::{
         Access, Lane, Limit, Mutation, Origin, ParentRef, Policy, PropertySpec, Rejection, Spawn,
         Transaction,
@@ -28,8 +29,6 @@ pub use self::{
     file::{NodeRules, OpenedScene, PropertyRules, SceneEntry, SceneRulesFile, SpawnerRules},
     spawn_access::SpawnAccess,
 };
-
-use crate::log_throttle::LogThrottle;
 
 /// So many nodes of spawned scenes are compared for one transaction. A scene spawns at most [`MAX_TRANSACTION_STEPS`], and its scripts may
 /// have freed some.

@@ -1,0 +1,66 @@
+//! The events that the gateway passes on to the room.
+
+use bytes::Bytes;
+use synced_protocol::{
+    id::{ClientSeq, PlayerId},
+    link::ConnectionId,
+    live::LiveDatagram,
+    message::{Hello, JoinKeyHash},
+    mutation::Transaction,
+    time::Micros,
+};
+
+/// The progress of a client's handshake.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ConnectionState {
+    /// The client has not sent its first frame.
+    AwaitingHello,
+    /// The client is not a player of this server, and receives only leader updates.
+    Watching,
+    /// The client waits until the join of its player is committed.
+    AwaitingJoin(JoinKeyHash),
+    /// The client waits for a snapshot, or until this server's log reaches the client's cursor.
+    Joining(PlayerId),
+    /// The client was welcomed and receives every commit.
+    Joined(PlayerId),
+}
+
+impl ConnectionState {
+    /// Whether the client is a player of this server, or is becoming one.
+    pub(crate) const fn is_player(self) -> bool {
+        !matches!(self, Self::AwaitingHello | Self::Watching)
+    }
+
+    pub(crate) const fn is_joined(self) -> bool {
+        matches!(self, Self::Joined(_))
+    }
+}
+
+/// A message of a client that has passed the gateway's checks.
+#[derive(Debug)]
+pub(crate) enum ClientEvent {
+    /// The client asks to join or to resume.
+    Hello(ConnectionId, Box<Hello>),
+    /// A watching client is due a leader update.
+    LeaderQuery(ConnectionId),
+    /// The player leaves the session.
+    Leave(ConnectionId),
+    Proposal(Proposal),
+}
+
+/// A proposal of a connected player.
+#[derive(Debug)]
+pub(crate) struct Proposal {
+    pub(crate) connection: ConnectionId,
+    pub(crate) player: PlayerId,
+    pub(crate) seq: ClientSeq,
+    /// The transaction and its frame, or `None` if the proposal exceeds a rate limit.
+    pub(crate) content: Option<(Transaction, Bytes)>,
+}
+
+/// A datagram of a client that has passed the gateway's rate limits.
+#[derive(Debug)]
+pub(crate) enum ClientDatagram<'a> {
+    Ping { sent_at: Micros },
+    Live { player: PlayerId, live: LiveDatagram<'a> },
+}

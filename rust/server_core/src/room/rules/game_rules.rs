@@ -1,0 +1,38 @@
+//! The interface of a game's own server-side rules.
+
+use std::fmt;
+
+use synced_protocol::{
+    id::PlayerId,
+    mutation::{Rejection, Transaction},
+    time::Micros,
+};
+use synced_world::World;
+
+/// Decides which transactions players may make, and can make transactions of its own. Only the
+/// leader runs the rules; all results go through the log.
+///
+/// A transaction must not exceed
+/// [`MAX_MUTATION_BYTES`](synced_protocol::limits::MAX_MUTATION_BYTES) or
+/// [`MAX_MUTATION_MEMORY_BYTES`](synced_protocol::limits::MAX_MUTATION_MEMORY_BYTES).
+pub trait Rules: fmt::Debug + Send {
+    /// Decides on a player's transaction, and may change its values. `world` contains all earlier
+    /// log entries, including uncommitted ones.
+    ///
+    /// # Errors
+    /// Returns the [`Rejection`] that is sent to the player.
+    fn decide(&mut self, now: Micros, world: &World, player: PlayerId, transaction: &mut Transaction) -> Result<(), Rejection>;
+
+    /// Returns the reaction to a committed transaction, or an empty transaction. `world` also
+    /// contains the entries that were appended after it.
+    fn react(&mut self, now: Micros, world: &World, player: PlayerId, transaction: &Transaction) -> Transaction;
+
+    /// Returns the interval at which [`tick`](Self::tick) is called while the room has players.
+    fn tick_interval(&self) -> Option<Micros>;
+
+    /// Returns the changes to make at a session time, or an empty transaction.
+    fn tick(&mut self, world: &World, session_time: Micros) -> Transaction;
+}
+
+/// Rules in the order in which they run. Each sees the values that earlier ones have changed.
+pub type RuleSet = Vec<Box<dyn Rules>>;
