@@ -17,50 +17,56 @@ use crate::rate_limit::RateLimit;
 pub const HANDSHAKE_TIMEOUT: Micros = Micros::from_secs(5);
 /// How long a disconnected player stays in the world, unless configured otherwise.
 pub const RESUME_GRACE: Micros = Micros::from_secs(10);
-/// The most players, unless configured otherwise.
+/// The default maximum number of players.
 pub const PLAYERS_MAX: u32 = 128;
-/// So many players each network address may have; more only if it leaves as many seats to all others.
+/// The number of players that any network may have. A network gets more seats only if it leaves at
+/// least as many to other networks.
 pub const NETWORK_PLAYERS_MIN: usize = 16;
-/// What all players of one network address may change, in bytes: a level that loads, and then what reaches also those with a slow
-/// connection.
+/// The quota for the changes of all players of one network, in bytes. The burst allows loading a
+/// level, and the rate suits receivers with slow connections.
 pub const NETWORK_CHANGES: RateLimit = RateLimit::new(512 << 10, 8 << 20);
-/// A shorter step of a transaction counts as so many bytes of both, since everybody has to do it.
+/// The minimum cost of a transaction step against [`NETWORK_CHANGES`] and [`NETWORK_PACE`], in
+/// bytes. Every player has to apply the step, however short it is.
 pub const STEP_BYTES_MIN: usize = 256;
 /// This many bytes of a transaction's [memory](synced_protocol::memory) count as at least one byte
 /// of [`NETWORK_CHANGES`] and [`NETWORK_PACE`], since every player has to decode and queue it.
 pub const MEMORY_PER_CHANGE_BYTE: usize = 8;
-/// The most bytes of proposals that wait for [`NETWORK_PACE`], over all networks. A network gets at
-/// most half of what the others leave; further proposals are rejected.
+/// The maximum size of all proposals that wait for [`NETWORK_PACE`], in bytes. One network may use
+/// half of the free space; further proposals are rejected.
 pub const PACED_BYTES_MAX: usize = 64 << 20;
-/// The most proposals of one connection that wait for [`NETWORK_PACE`], and the most that wait for
-/// a decision. A client with more is disconnected: the protocol allows far fewer.
+/// The maximum number of paced proposals per connection, and of undecided ones. The protocol allows
+/// far fewer, so a client with more is disconnected.
 pub const WAITING_PROPOSALS_MAX: usize = 16 * MAX_PROPOSALS_IN_FLIGHT;
-/// The most bytes of one player's proposals that wait for a decision. Further ones are rejected.
+/// The maximum size of one player's undecided proposals, in bytes. Further proposals are rejected.
 pub const UNDECIDED_BYTES_MAX: usize =
     MAX_PROPOSALS_IN_FLIGHT * (MAX_MUTATION_BYTES + PROPOSAL_OVERHEAD_BYTES);
-/// How fast the changes of one network address reach the others, in bytes: the first moment of a
-/// level at once, the rest without delaying what they do themselves.
+/// The rate at which the changes of one network are passed on, in bytes. Changes beyond the burst
+/// wait, so that they do not delay those of other players.
 pub const NETWORK_PACE: RateLimit = RateLimit::new(512 << 10, 256 << 10);
-/// What all players of one network address may stream, in bytes: sixteen players with their hands.
+/// The quota for the live data of all players of one network, in bytes. It suffices for 16 players
+/// with tracked hands.
 pub const NETWORK_STREAMS: RateLimit = RateLimit::new(1 << 20, 128 << 10);
-/// A shorter datagram counts as so many bytes of it, since it costs no less.
+/// The minimum cost of a datagram against [`NETWORK_STREAMS`], in bytes. A shorter datagram takes
+/// as much processing.
 pub const NETWORK_STREAMS_DATAGRAM_BYTES_MIN: usize = 200;
-/// For how many network addresses this is counted before those that are idle are forgotten.
+/// The number of tracked networks from which idle ones are evicted.
 pub const NETWORKS_COUNTED_MIN: usize = 64;
 /// The longest time between two refreshes of every live value, unless configured otherwise.
 pub const GLOBAL_DATA_UPDATE_INTERVAL: Micros = Micros::from_secs(1);
 /// How far ahead of session time a player's datagram may claim to have been sent.
 pub const CLOCK_OFFSET_MAX: Micros = Micros::from_millis(500);
-/// How much further than its top speed allows a hand may move between two samples, in metres: for noise and quantization.
-/// Clients do not show a shorter step as a jump either.
+/// The distance that a hand may move between two samples beyond the speed limit, in meters. It
+/// allows for noise and quantization.
 pub const MOVE_SLACK_M: f32 = 0.1;
-/// After this long without samples a hand may be anywhere: no client interpolates over such a gap.
+/// The longest gap between two samples across which speed is checked. No client interpolates over a
+/// longer gap.
 pub const MOVE_JUDGED_MAX: Micros = Micros::from_secs(1);
-/// The most bytes of input batches that are stored for players who join later.
+/// The maximum size of the input batches that are stored for late joiners, in bytes.
 pub const POSES_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// The time window over which lost datagrams are counted.
 pub const LOSS_WINDOW: Micros = Micros::from_secs(4);
-/// A datagram that is missing counts as lost only after this time; before, it may just be reordered.
+/// A datagram that is missing counts as lost only after this time; before, it may just be
+/// reordered.
 pub const REORDERING_MAX: Micros = Micros::from_millis(250);
 /// Packet loss is not computed from fewer datagrams than this.
 pub const LOSS_SAMPLES_MIN: u32 = 32;
@@ -68,64 +74,66 @@ pub const LOSS_SAMPLES_MIN: u32 = 32;
 pub const LOSS_REPORT_AGE_MAX: Micros = Micros::from_secs(3);
 /// A client that exceeds a throttled rate by this factor is disconnected.
 pub const FLOOD_FACTOR: u32 = 4;
-/// How often a client may ask who leads, or send another hello after a redirect. Beyond that it is disconnected.
+/// The rate of leader queries and repeated hellos above which a client is disconnected.
 pub const LEADER_QUERIES: RateLimit = RateLimit::new(20, 200);
-/// How often a player may reconnect, over all of its connections. Beyond that the connection is closed.
+/// The rate of reconnections per player above which the new connection is closed.
 pub const RESUMES: RateLimit = RateLimit::new(2, 10);
-/// After this time a signed token is checked again that could not be decided, since keys were being read.
+/// The delay before a token is verified again while the verifier loads its keys.
 pub const TOKEN_RETRY: Micros = Micros::from_millis(50);
 /// The maximum number of distinct refusals that are logged per minute.
 pub const REFUSALS_LOGGED_MAX: usize = 32;
-/// How long a server remembers that it has sent a client to another one.
+/// How long a server remembers that it redirected a client.
 pub const RECENT_REDIRECTS_TIME: Micros = Micros::from_secs(10);
-/// How many such clients it remembers.
+/// The maximum number of redirected clients that are remembered.
 pub const RECENT_REDIRECTS_MAX: usize = 256;
-/// How long a client that has seen more of the log than this server waits for it to catch up.
+/// How long a client waits for this server's log to reach the client's cursor.
 pub const CATCH_UP_MAX: Micros = Micros::from_millis(50);
-/// After this long such a client may retry.
+/// The delay after which a client that was ahead of this server's log may retry.
 pub const RETRY_WHEN_BEHIND: Micros = Micros::from_millis(100);
-/// A returning player is told which of its last so many proposals another server rejected: as many as a client can send in one
-/// burst before it is disconnected, and some more.
+/// How many of a resuming player's latest proposals are checked for rejections by another server.
+/// The number exceeds the largest burst that a client can send.
 pub const SKIPPED_REJECTIONS_MAX: u64 = 4_096;
-/// The most proposals that wait for the log.
+/// The maximum number of proposals that wait for the log.
 pub const APPEND_QUEUE_MAX: usize = 1_024;
-/// The most [memory](synced_protocol::memory) of the proposals that wait for the log, in bytes.
+/// The maximum [memory](synced_protocol::memory) of the proposals that wait for the log, in bytes.
 pub const APPEND_QUEUE_MEMORY_BYTES_MAX: usize = 64 << 20;
-/// Players per ledger part of a log snapshot.
+/// The number of player records per part of a log snapshot.
 pub const LEDGER_PART_PLAYERS: usize = 768;
-/// The most [memory](synced_protocol::memory) of the live values that are stored for players who
-/// join later, in bytes.
+/// The maximum [memory](synced_protocol::memory) of the live values that are stored for late
+/// joiners, in bytes.
 pub const LIVE_VALUES_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// The target size of a join snapshot's parts, in bytes.
 pub const SNAPSHOT_PART_BYTES: usize = 32 * 1024;
 /// The time between two parts of a join snapshot, so that other events wait for one part at most.
 pub const SNAPSHOT_PART_INTERVAL: Micros = Micros(500);
-/// How many bytes of a client's backlog are sent in one turn, in addition to as many as were queued since the last one.
+/// The bytes of a client's backlog that are sent per turn, in addition to the bytes queued since
+/// the previous turn.
 pub const BACKLOG_TURN_BYTES: usize = SNAPSHOT_PART_BYTES;
-/// What each frame counts in addition to its own bytes: some fifty small ones make a turn.
+/// The fixed cost of each frame in a turn, in bytes. It limits a turn to about 50 small frames.
 pub const BACKLOG_FRAME_OVERHEAD_BYTES: usize = 512;
-/// The time between two turns, whichever clients they belong to.
+/// The time between two turns, across all clients.
 pub const BACKLOG_TURN_INTERVAL: Micros = Micros(100);
 /// The target size of frames with live values and poses, in bytes.
 pub const LIVE_CATCH_UP_FRAME_BYTES: usize = 32 * 1024;
-/// The most values and poses that are scanned at once for changes to send.
+/// The maximum number of values and poses that one call scans for changes.
 pub const LIVE_CATCH_UP_SCAN_MAX: usize = 8_192;
-/// Nodes in a part of a log snapshot that says who has spawned them.
+/// The number of creator records per part of a log snapshot.
 pub const CREATORS_PART_NODES: usize = 1_024;
-/// The target size of a log snapshot's parts, in bytes: one of them is encoded at a time.
+/// The target size of a log snapshot's parts, in bytes. One part is encoded per wake-up.
 pub const LOG_SNAPSHOT_PART_BYTES: usize = 16 * 1024;
-/// The longest time between two of them.
+/// The maximum time between two parts of a log snapshot.
 pub const LOG_SNAPSHOT_PART_INTERVAL: Micros = Micros::from_millis(1);
 /// The target size of log entries with final live values, in bytes.
 pub const FINAL_VALUES_ENTRY_BYTES: usize = 32 * 1024;
 /// The bytes of a proposal's frame in addition to its transaction: tag and sequence number.
 pub const PROPOSAL_OVERHEAD_BYTES: usize = 10;
-/// From this many players on, relayed datagrams are sent in batches.
+/// The number of players from which relayed datagrams are batched.
 pub const RELAY_BATCH_PLAYERS_MIN: usize = 9;
-/// The length of a relay batch per player: at most 25,000 packets a second are sent, as long as a batch fits into one packet
-/// per player.
+/// The duration of a relay batch per player. If a batch fits into one packet per player, this
+/// limits the server to 25,000 packets per second.
 pub const RELAY_BATCH_TIME_PER_PLAYER: Micros = Micros(40);
-/// A batch is sent early when it holds this many bytes: about half of what the transport accepts at once.
+/// A batch is sent early when it holds this many bytes: about half of what the transport accepts at
+/// once.
 pub const RELAY_BATCH_BYTES_MAX: usize = 8 * 1024;
 
 const _: () = assert!(SNAPSHOT_PART_BYTES <= MAX_FRAME_BYTES);
@@ -144,18 +152,20 @@ const _: () = assert!(MAX_MUTATION_BYTES + PROPOSAL_OVERHEAD_BYTES <= MAX_FRAME_
 pub struct ServerConfig {
     /// The game; players of another game are refused.
     pub game: Game,
-    /// The most players, including disconnected ones who may still come back.
+    /// The maximum number of players, including disconnected ones who may still resume.
     pub players_max: u32,
     /// The player who joins with this secret as its resume token hosts the session:
-    /// [`Access::Server`](synced_protocol::mutation::Access::Server) in a policy includes that player.
+    /// [`Access::Server`](synced_protocol::mutation::Access::Server) in a policy includes that
+    /// player.
     pub host_token: Option<ResumeToken>,
-    /// Session time less local time: the Unix time at which the driver's clock was zero.
+    /// The Unix time at which the driver's clock was zero.
     pub epoch_offset: Micros,
     /// How long a client may take from connecting to its first frame.
     pub handshake_timeout: Micros,
     /// How long a disconnected player stays in the world.
     pub resume_grace: Micros,
-    /// Clients resend every live value after this time at the latest; the welcome message tells them.
+    /// The maximum time after which clients resend each live value. It is sent in the welcome
+    /// message.
     pub global_data_update_interval: Micros,
     /// How far ahead of session time a player's datagram may claim to have been sent.
     pub clock_offset_max: Micros,
@@ -181,32 +191,34 @@ impl ServerConfig {
     }
 }
 
-/// Limits of one connection, and of what is stored for all.
+/// The limits of each connection and of the resume buffer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
-    /// Proposals per connection. More are rejected; at [`FLOOD_FACTOR`] times the rate the client is disconnected.
+    /// Proposals per connection. More are rejected; at [`FLOOD_FACTOR`] times the rate the client
+    /// is disconnected.
     pub proposals: RateLimit,
     /// Interest messages per connection. At a higher rate the client is disconnected.
     pub interests: RateLimit,
     /// Bounds of tracked input. Input outside of them is not relayed.
     pub input: InputLimits,
-    /// Datagrams per connection. More are dropped; at [`FLOOD_FACTOR`] times the rate the client is disconnected.
+    /// Datagrams per connection. More are dropped; at [`FLOOD_FACTOR`] times the rate the client is
+    /// disconnected.
     pub datagrams: RateLimit,
     /// Bytes of frames and datagrams per connection. At a higher rate the client is disconnected.
     pub bytes: RateLimit,
     /// Bytes of a snapshot to one client. The rest waits in its backlog.
     pub snapshot_bytes: RateLimit,
-    /// The most bytes in one client's backlog, with an overhead for each frame. Beyond that it is
-    /// disconnected.
+    /// The maximum size of one client's backlog in bytes, including an overhead per frame. A client
+    /// that exceeds it is disconnected.
     pub backlog_bytes_max: usize,
-    /// The most frames in the resume buffer.
+    /// The maximum number of frames in the resume buffer.
     pub resume_frames_max: usize,
-    /// The most bytes in the resume buffer.
+    /// The maximum size of the resume buffer, in bytes.
     pub resume_bytes_max: usize,
 }
 
 impl Limits {
-    /// Generous for play, tight for abuse.
+    /// The default limits, which normal play does not reach.
     pub const DEFAULT: Self = Self {
         proposals: RateLimit::new(1_000, 700),
         interests: RateLimit::new(1_000, 10_000),
@@ -220,25 +232,25 @@ impl Limits {
     };
 }
 
-/// Bounds of a tracked node's input: beyond any hand, within any room.
+/// The limits for the input of a tracked node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct InputLimits {
-    /// The highest speed, in metres a second, both as reported and as computed from one sample to the next; marked jumps are
-    /// exempt.
+    /// The maximum speed in meters per second, both as reported and as computed from consecutive
+    /// samples. Marked jumps are exempt.
     pub speed_mps_max: u32,
-    /// The highest angular speed, in radians a second.
+    /// The maximum angular speed, in radians per second.
     pub angular_speed_radps_max: u32,
-    /// The greatest distance from the origin of the coordinate space, in metres.
+    /// The maximum distance from the origin, in meters.
     pub area_m_max: u32,
-    /// The greatest age of a sample.
+    /// The maximum age of a sample.
     pub age_max: Micros,
-    /// New samples of one node; samples repeated against packet loss do not count.
+    /// The rate of new samples per node. Redundant copies of a sample do not count.
     pub samples: RateLimit,
 }
 
 impl InputLimits {
-    /// Twice a fast pitcher's arm, three turns of a wrist in a fifth of a second, ten kilometres, the idle timeout of a
-    /// connection, and 1 kHz plus a half.
+    /// The default limits, well beyond any real hand. The maximum age equals the idle timeout of a
+    /// connection.
     pub const DEFAULT: Self = Self {
         speed_mps_max: 50,
         angular_speed_radps_max: 100,

@@ -1,4 +1,4 @@
-//! What happens to messages beyond a rate limit.
+//! Rate limits that first drop messages and then disconnect their sender.
 
 pub use synced_protocol::rate_limit::RateLimit;
 pub(crate) use synced_protocol::rate_limit::TokenBucket;
@@ -6,18 +6,18 @@ use synced_protocol::time::Micros;
 
 use crate::config::FLOOD_FACTOR;
 
-/// What to do with one more message.
+/// The result of checking a message against a rate limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RateVerdict {
-    /// It is within the rate.
+    /// The message is within the limit.
     Allowed,
-    /// It exceeds the rate and is dropped.
+    /// The message exceeds the limit and is dropped.
     Throttled,
-    /// It exceeds the rate by far, for some time: the sender is disconnected.
+    /// The sender has far exceeded the limit for some time and is disconnected.
     Flooding,
 }
 
-/// A rate beyond which messages are dropped, and a multiple of it beyond which the sender is disconnected.
+/// A soft limit that drops messages, and a hard limit that disconnects the sender.
 #[derive(Debug, Clone)]
 pub(crate) struct RateLimiter {
     soft: TokenBucket,

@@ -61,7 +61,13 @@ impl Server {
     ///
     /// # Errors
     /// Returns the errors of [`Consensus::new`].
-    pub fn stored(config: ServerConfig, raft: RaftConfig, groups: Vec<StoredGroup>, secret: [u8; 32], now: Micros) -> Result<Self, ConsensusError> {
+    pub fn stored(
+        config: ServerConfig,
+        raft: RaftConfig,
+        groups: Vec<StoredGroup>,
+        secret: [u8; 32],
+        now: Micros,
+    ) -> Result<Self, ConsensusError> {
         let cluster = Cluster::standalone(Consensus::new(raft, now, groups)?, config.epoch_offset);
         Ok(Self::start(config, cluster, secret, now))
     }
@@ -71,7 +77,13 @@ impl Server {
     ///
     /// # Errors
     /// Returns the errors of [`Consensus::new`].
-    pub fn clustered(config: ServerConfig, cluster: ClusterConfig, groups: Vec<StoredGroup>, secret: [u8; 32], now: Micros) -> Result<Self, ConsensusError> {
+    pub fn clustered(
+        config: ServerConfig,
+        cluster: ClusterConfig,
+        groups: Vec<StoredGroup>,
+        secret: [u8; 32],
+        now: Micros,
+    ) -> Result<Self, ConsensusError> {
         let cluster = Cluster::member(cluster, groups, config.epoch_offset, now)?;
         Ok(Self::start(config, cluster, secret, now))
     }
@@ -184,7 +196,12 @@ impl Server {
 
     /// Borrows the room, the admin state and the parts that the room works with.
     const fn split(&mut self, now: Micros) -> (&mut Room, &mut Admin, RoomIo<'_>) {
-        let io = RoomIo { now, config: &self.config, gateway: &mut self.gateway, cluster: &mut self.cluster };
+        let io = RoomIo {
+            now,
+            config: &self.config,
+            gateway: &mut self.gateway,
+            cluster: &mut self.cluster,
+        };
         (&mut self.room, &mut self.admin, io)
     }
 
@@ -227,9 +244,12 @@ impl Server {
     fn on_datagram(&mut self, now: Micros, id: ConnectionId, bytes: &Bytes) {
         let (room, _, mut io) = self.split(now);
         match io.gateway.on_datagram(now, id, bytes) {
-            Some(ClientDatagram::Live { player, live }) => room.on_datagram(id, player, &live, &mut io),
+            Some(ClientDatagram::Live { player, live }) => {
+                room.on_datagram(id, player, &live, &mut io)
+            }
             Some(ClientDatagram::Ping { sent_at }) => {
-                let (session_time, loss) = (io.cluster.session_time(now), io.cluster.highest_loss(now));
+                let (session_time, loss) =
+                    (io.cluster.session_time(now), io.cluster.highest_loss(now));
                 io.gateway.pong(now, id, sent_at, session_time, loss);
             }
             None => {}
@@ -248,7 +268,10 @@ impl Server {
         self.cluster.tick(now);
         while let Some(peer) = self.cluster.send_next_probe(now) {
             if self.world().players().len() > 0 {
-                let (players, loss) = (self.gateway.player_count(), self.gateway.highest_loss(now, None));
+                let (players, loss) = (
+                    self.gateway.player_count(),
+                    self.gateway.highest_loss(now, None),
+                );
                 let serves = self.serves(now);
                 self.cluster.send_load(now, peer, players, loss, serves);
             }
@@ -264,7 +287,9 @@ impl Logic for Server {
             return;
         }
         match event {
-            Event::Connected { connection, remote } => self.gateway.on_connected(now, connection, remote),
+            Event::Connected { connection, remote } => {
+                self.gateway.on_connected(now, connection, remote)
+            }
             Event::Frame { connection, bytes } => {
                 let (room, _, mut io) = self.split(now);
                 if let Some(event) = io.gateway.on_frame(now, connection, bytes) {
@@ -284,7 +309,12 @@ impl Logic for Server {
 
     fn poll_deadline(&self) -> Option<Micros> {
         let room = self.room.deadline(self.cluster.last_event_at());
-        let deadlines = [self.gateway.deadline(), self.cluster.deadline(), room, self.stop_deadline];
+        let deadlines = [
+            self.gateway.deadline(),
+            self.cluster.deadline(),
+            room,
+            self.stop_deadline,
+        ];
         earliest(deadlines).filter(|_| !self.is_finished)
     }
 

@@ -8,37 +8,37 @@ use crate::cluster::stats::ClusterStats;
 /// A server's counters and measurements since its start.
 #[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ServerStats {
-    /// From the sending of a live datagram, in session time as its player knows it, to its arrival here.
+    /// The latency of live datagrams from the client to this server, in session time.
     pub propagation: LatencySummary,
-    /// From the proposal of a log entry by this server, as leader, until a quorum had stored it.
+    /// The latency from appending a log entry to its commit, while this server was the leader.
     #[serde(default)]
     pub replication: LatencySummary,
     /// Event counters.
     pub counters: ServerCounters,
     /// Rejected blocks of live datagrams, by reason.
     pub refused: BlockRejections,
-    /// What was sent.
+    /// The traffic to all players.
     pub sent: SentTraffic,
     /// Connections that this server closed, by reason.
     pub cut_offs: Disconnects,
-    /// Players who are present now.
+    /// The number of players in the world.
     pub players: usize,
-    /// Those of them who are connected to this server.
+    /// The number of players who are connected to this server.
     #[serde(default)]
     pub served: usize,
     /// Nodes in the world now.
     pub nodes: usize,
-    /// Nodes of the scenes that were despawned, and stay away.
+    /// The number of despawned scene nodes.
     #[serde(default)]
     pub despawned: usize,
     /// The last log entry that was applied.
     pub log_index: u64,
-    /// The world's digest there, as 16 hexadecimal digits.
+    /// The world's digest at `log_index`, as 16 hexadecimal digits.
     pub digest: String,
-    /// Why the server's log has failed, as on a full disk. The server serves nobody then.
+    /// The reason why the log has failed, such as a full disk. A failed server serves no players.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
-    /// The state of the cluster, for one of its servers.
+    /// The state of the cluster, or `None` for a standalone server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster: Option<ClusterStats>,
 }
@@ -62,29 +62,29 @@ counters! {
     players_joined,
     /// Players who reconnected and resumed at their cursor.
     players_resumed,
-    /// Players who left for good.
+    /// Players who left permanently.
     players_left,
-    /// Clients that wanted to join or resume and were told to ask elsewhere or again.
+    /// Clients that were redirected or asked to retry.
     redirects,
-    /// Join snapshots made, each for all who waited for one.
+    /// Join snapshots that were encoded. All waiting clients share one.
     snapshots_made,
     /// Join snapshots sent.
     snapshots_sent,
-    /// Log entries that changed something and were published.
+    /// Log entries that changed the world.
     commits,
     /// Rejected proposals.
     rejections,
-    /// Of those, how many exceeded the rate limit.
+    /// Proposals that were rejected by a rate limit.
     proposals_throttled,
-    /// Proposals that were sent twice and counted once.
+    /// Repeated proposals that were ignored.
     duplicates,
     /// Frames of the confirmed lane received.
     frames_received,
-    /// Their bytes.
+    /// The bytes of the received frames.
     frame_bytes_received,
     /// Datagrams received, including pings.
     datagrams_received,
-    /// Their bytes.
+    /// The bytes of the received datagrams.
     datagram_bytes_received,
     /// Datagrams dropped because they exceeded the rate limit.
     datagrams_throttled,
@@ -101,41 +101,41 @@ counters! {
     BlockRejections:
     /// The node does not exist, belongs to another player, or the property is not live.
     authority,
-    /// Moved too fast.
+    /// The speed exceeded the limit.
     speed,
-    /// Turned too fast.
+    /// The angular speed exceeded the limit.
     angular_speed,
-    /// Too far from the origin.
+    /// A position was too far from the origin.
     area,
-    /// Too old.
+    /// A sample was too old.
     age,
-    /// Too many new samples.
+    /// The sample rate exceeded the limit.
     samples,
 }
 
 counters! {
-    /// What was sent to all players together.
+    /// The traffic to all players.
     SentTraffic:
     /// Frames of the confirmed lane.
     frames,
-    /// Their bytes.
+    /// The bytes of the frames.
     frame_bytes,
     /// Datagrams of the live lane, including pongs, counted per receiver.
     datagrams,
-    /// Their bytes.
+    /// The bytes of the datagrams.
     datagram_bytes,
 }
 
 counters! {
     /// Connections that this server closed, by reason.
     Disconnects:
-    /// Refused at the handshake.
+    /// The handshake was refused.
     refused,
-    /// Sent something that cannot be decoded.
+    /// A message could not be decoded.
     malformed,
-    /// Exceeded a rate limit by far.
+    /// The client far exceeded a rate limit.
     flooding,
-    /// Does not read what it is sent.
+    /// The client did not read fast enough.
     too_slow,
     /// No handshake within the timeout.
     handshake_timeout,

@@ -30,12 +30,13 @@ use super::{
 /// The project that the players run.
 const PROJECT: &str = "tests/godot/hands";
 const TRACE_HZ: u32 = 1_000;
-/// The span of the sender's samples that are fitted to find when its hands began to move, and the delay before that. By then each hand has
-/// moved at least one whole round.
+/// The span of the sender's samples that are fitted to find when its hands began to move, and the
+/// delay before that. By then each hand has moved at least one whole round.
 const LOOKED_AT_USEC: u32 = 1_500_000;
 const LOOKED_AFTER: Duration = Duration::from_millis(3_500);
 
-/// Two players who share hands by `SyncedNode`, two who share them by `MultiplayerSynchronizer`, and the networks between.
+/// Two players who share hands by `SyncedNode`, two who share them by `MultiplayerSynchronizer`,
+/// and the networks between.
 #[derive(Debug)]
 pub struct HandsComparison {
     server: SyncedServer,
@@ -55,8 +56,8 @@ struct RelayedPlayer {
 }
 
 impl HandsComparison {
-    /// Starts all players over good networks and moves the hands for at least `seconds`. Files go to a folder of this name; the seed
-    /// decides which packets are lost.
+    /// Starts all players over good networks and moves the hands for at least `seconds`. Files go
+    /// to a folder of this name; the seed decides which packets are lost.
     ///
     /// # Errors
     /// When something does not start, or the hands do not move as they should.
@@ -307,8 +308,9 @@ fn open_built_in(
 /// On a busy machine a sample may be this old when the player is asked for it.
 const SLACK_USEC: f64 = 1_000_000.0;
 
-/// Finds when the sender's hands began to move, from its own samples: between the request for ownership and its confirmation. Times are of
-/// this machine's clock, which is the server's session time, not of the sender's estimate.
+/// Finds when the sender's hands began to move, from its own samples: between the request for
+/// ownership and its confirmation. Times are of this machine's clock, which is the server's session
+/// time, not of the sender's estimate.
 fn synced_truths(
     sender: &mut Player,
     motions: &[Motion; 2],

@@ -51,7 +51,7 @@ fn the_operator_can_transfer_leadership() -> Outcome {
     assert_eq!(output, format!("server {wanted} is the leader\n"));
     // On a busy machine the leader may have changed again by the next request.
     let log = cluster.process(wanted)?.output();
-    assert!(log.contains("this server leads"), "{log}");
+    assert!(log.contains("this server is the leader"), "{log}");
     let output = cluster.run_command(&["cluster", "transfer"])?;
     assert!(
         output.starts_with("server ") && output.ends_with(" is the leader\n"),

@@ -45,7 +45,7 @@ fn the_exported_rules_hold_whatever_the_first_player_declares() -> Outcome {
     assert_vault_follows_the_scene_rules(&mut ann, &mut ben)?;
     session
         .server_mut()
-        .wait_for_log("was declared with other rules")?;
+        .wait_for_log("was declared with rules or a parent")?;
     assert_minting_is_rejected(&mut ann)?;
     assert_only_the_owner_writes_nested_spawns(&mut ann, &mut ben)?;
     ann.quit_expecting(&[MINTING_REFUSED])?;

@@ -1,4 +1,5 @@
-//! Events between two frames, a throw's release and a drum's hit, as another player can find them in the samples.
+//! Events between two frames, a throw's release and a drum's hit, as another player can find them
+//! in the samples.
 
 use std::{
     thread,

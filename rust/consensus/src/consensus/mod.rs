@@ -45,7 +45,6 @@ pub struct Consensus {
     events: VecDeque<(GroupId, RaftEvent)>,
     last_write: WriteId,
     written_bytes: u64,
-    holds_proposals: bool,
     /// Addresses of the initial members and from rosters, used while this server is not a member.
     known_servers: Vec<MemberAddress>,
     requested_connections: Option<Vec<PeerAddress>>,
@@ -88,7 +87,6 @@ impl Consensus {
             events: VecDeque::new(),
             last_write: WriteId(0),
             written_bytes: 0,
-            holds_proposals: false,
             known_servers: Vec::new(),
             requested_connections: None,
             next_hello: now + HELLO_INTERVAL,
@@ -159,7 +157,6 @@ impl Consensus {
             events: &mut self.events,
             last_write: &mut self.last_write,
             written_bytes: &mut self.written_bytes,
-            holds_proposals: self.holds_proposals,
             snapshot_span_bytes: (2 * self.config.log_bytes_kept_max * self.groups.len().max(1))
                 as u64,
         };
@@ -287,20 +284,6 @@ impl Consensus {
         }
     }
 
-    /// Chooses whether proposals wait for [`Self::send_proposals`] until there are 64 KiB of them,
-    /// even if nothing is in flight.
-    pub const fn hold_proposals(&mut self, holds: bool) {
-        self.holds_proposals = holds;
-    }
-
-    /// Sends what was proposed even if an earlier batch is not committed yet.
-    pub fn send_proposals(&mut self, group: GroupId) {
-        let (groups, mut io) = self.split();
-        if let Some(group) = groups.get_mut(&group) {
-            group.propose_queued(&mut io);
-        }
-    }
-
     /// The next action for the driver, if any.
     pub fn poll_output(&mut self) -> Option<RaftOutput> {
         self.peers.poll().or_else(|| {
@@ -404,20 +387,6 @@ impl Consensus {
     #[must_use]
     pub fn members(&self, group: GroupId) -> Option<&Members> {
         self.groups.get(&group).map(Group::members)
-    }
-
-    /// Whether this server leads a group, and was asked for other members than it has.
-    #[must_use]
-    pub fn has_target_members(&self, group: GroupId) -> bool {
-        let group = self.groups.get(&group);
-        group.is_some_and(|group| !group.target_members().is_empty())
-    }
-
-    /// Whether this server leads a group, and knows that a replica has stored an entry.
-    #[must_use]
-    pub fn knows_stored(&self, group: GroupId, replica: ReplicaId, index: LogIndex) -> bool {
-        let group = self.groups.get(&group);
-        group.is_some_and(|group| group.knows_stored(replica, index))
     }
 
     /// The protocol versions that a peer supports, once its hello has arrived.

@@ -21,8 +21,6 @@ pub(crate) struct GroupIo<'a> {
     pub(crate) written_bytes: &'a mut u64,
     /// The maximum growth of `written_bytes` between two snapshots of a group that has new entries.
     pub(crate) snapshot_span_bytes: u64,
-    /// Whether a small batch waits until the driver has it sent.
-    pub(crate) holds_proposals: bool,
 }
 
 /// Queues a write to the store for `group` and returns its id. `fill` sets the contents.

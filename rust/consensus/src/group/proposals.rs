@@ -32,15 +32,15 @@ impl Group {
 
     /// Proposes the queued batch if nothing is in flight or the batch is large.
     pub(crate) fn propose_due(&mut self, io: &mut GroupIo<'_>) {
-        if self.has_batch_due(io) || self.proposals.is_batch_full() {
+        if self.has_batch_due() || self.proposals.is_batch_full() {
             self.propose_queued(io);
         }
     }
 
     /// Whether a batch is queued and no earlier entries are in flight.
-    pub(super) fn has_batch_due(&self, io: &GroupIo<'_>) -> bool {
+    pub(super) fn has_batch_due(&self) -> bool {
         let is_idle = self.proposals.is_idle(self.engine.raft.raft_log.committed);
-        !io.holds_proposals && self.proposals.queued() > 0 && is_idle && self.is_serving()
+        self.proposals.queued() > 0 && is_idle && self.is_serving()
     }
 
     /// Proposes the queued batch.

@@ -41,7 +41,7 @@ impl Group {
         }
         self.announced = committed;
         // The next batch also carries the commit index.
-        if self.has_batch_due(io) {
+        if self.has_batch_due() {
             return;
         }
         for (&replica, progress) in self.engine.raft.prs().iter() {

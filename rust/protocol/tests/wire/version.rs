@@ -6,7 +6,7 @@ use std::{fs, path::Path};
 use synced_protocol::{control::PROTOCOL_VERSION, id::mix};
 
 /// The protocol version, and the digest of all golden bytes in these tests at that version.
-const RECORDED: (u16, u64) = (4, 10_947_068_062_074_064_604);
+const RECORDED: (u16, u64) = (5, 9_226_491_650_971_183_870);
 
 /// Returns the string literals in a test file that contain only golden bytes, with comments
 /// removed.

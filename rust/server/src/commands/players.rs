@@ -70,7 +70,7 @@ pub(super) fn described(selector: &PlayerSelector) -> Value {
 /// # Errors
 /// Fails if there is no such ban, or if a server does not respond.
 pub(crate) fn unban(options: &Unban) -> Result<(), Failure> {
-    let request = json!({"do": "pardon", "who": options.who});
+    let request = json!({"do": "unban", "who": options.who});
     check(&Target::find(&options.target_dir)?.ask_all(&request)?)?;
     output::print(&format!("{} is no longer banned\n", options.who))
 }

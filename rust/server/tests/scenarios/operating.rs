@@ -79,9 +79,9 @@ fn failed_admin_commands_explain_the_reason() {
     assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
     for (arguments, reason) in [
         (&["kick", "Ben"][..], "Ben is not in the session"),
-        (&["kick", "Ann", "--ban", "1h"], "leave out --ban"),
-        (&["kick", "--account", "ann"], "asks for no tokens"),
-        (&["pardon", "Ann"], "is not kept out"),
+        (&["kick", "Ann", "--ban", "1h"], "omit --ban"),
+        (&["kick", "--account", "ann"], "requires no tokens"),
+        (&["pardon", "Ann"], "is not banned"),
     ] {
         let (text, code) = ask(&folder, arguments);
         assert!(text.contains(reason), "{text}");

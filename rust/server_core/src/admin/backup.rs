@@ -22,16 +22,29 @@ struct Backup {
 
 impl Backups {
     /// Returns the parts from number `from` on. Part 0 starts a new backup of the present world.
-    pub(super) fn next_parts(&mut self, from: usize, world: &World, io: &mut RoomIo<'_>) -> Result<Value, String> {
+    pub(super) fn next_parts(
+        &mut self,
+        from: usize,
+        world: &World,
+        io: &mut RoomIo<'_>,
+    ) -> Result<Value, String> {
         if from == 0 {
             let parts = ReplicaParts::new(world.clone(), io.cluster.stamp(io.now));
-            self.0 = Some(Backup { parts, log_index: world.log_index(), parts_sent: 0 });
+            self.0 = Some(Backup {
+                parts,
+                log_index: world.log_index(),
+                parts_sent: 0,
+            });
         }
         let backup = self.0.as_mut().filter(|backup| backup.parts_sent == from);
-        let backup = backup.ok_or("the leader has changed, or another backup was started: start the backup again")?;
+        let backup = backup.ok_or(
+            "the leader has changed, or another backup was started: start the backup again",
+        )?;
         let parts = backup.parts.by_ref().take(PARTS_PER_RESPONSE);
         let parts = parts.map(|part| replica::encode(&part).map(|part| hexadecimal::encode(&part)));
-        let parts = parts.collect::<Result<Vec<_>, _>>().map_err(|error| error.to_string())?;
+        let parts = parts
+            .collect::<Result<Vec<_>, _>>()
+            .map_err(|error| error.to_string())?;
         backup.parts_sent += parts.len();
         let (log_index, is_complete) = (backup.log_index, parts.len() < PARTS_PER_RESPONSE);
         if is_complete {

@@ -30,7 +30,13 @@ pub(super) fn list(world: &World, gateway: &Gateway) -> Value {
 }
 
 /// Removes players and, unless `ban` is zero, bans them for that long. Returns the removed players.
-pub(super) fn kick(target: &Target, ban: Micros, reason: &str, room: &mut Room, io: &mut RoomIo<'_>) -> Result<Value, String> {
+pub(super) fn kick(
+    target: &Target,
+    ban: Micros,
+    reason: &str,
+    room: &mut Room,
+    io: &mut RoomIo<'_>,
+) -> Result<Value, String> {
     let players = find(target, room.world().players(), io.gateway)?;
     let (reason, now) = (Reason::new(reason), io.cluster.session_time(io.now));
     let mut refusal = Refusal::Removed { reason, minutes: 0 };
@@ -41,10 +47,20 @@ pub(super) fn kick(target: &Target, ban: Micros, reason: &str, room: &mut Room, 
             })
         };
         let bans = match target {
-            Target::Account(name) => vec![new_ban(name, Some(io.gateway.admission().account(name)?), NetworkHash::UNKNOWN)?],
-            Target::Address(address) => vec![new_ban(&address.to_string(), None, io.gateway.network_hash(*address))?],
+            Target::Account(name) => vec![new_ban(
+                name,
+                Some(io.gateway.admission().account(name)?),
+                NetworkHash::UNKNOWN,
+            )?],
+            Target::Address(address) => vec![new_ban(
+                &address.to_string(),
+                None,
+                io.gateway.network_hash(*address),
+            )?],
             Target::Player(_) | Target::Name(_) => {
-                let (_, known) = players.first().ok_or_else(|| format!("{target} is not in the session: ban an account or an address instead"))?;
+                let (_, known) = players.first().ok_or_else(|| {
+                    format!("{target} is not in the session: ban an account or an address instead")
+                })?;
                 vec![new_ban(known.name(), account_of(known), known.network())?]
             }
         };
@@ -53,7 +69,8 @@ pub(super) fn kick(target: &Target, ban: Micros, reason: &str, room: &mut Room, 
     } else if players.is_empty() {
         return Err(format!("{target} is not in the session"));
     }
-    let describe = |(id, known): &(PlayerId, &Player)| (*id, json!({"player": id.0, "name": known.name()}));
+    let describe =
+        |(id, known): &(PlayerId, &Player)| (*id, json!({"player": id.0, "name": known.name()}));
     let (ids, removed): (Vec<_>, Vec<_>) = players.iter().map(describe).unzip();
     for player in ids {
         room.kick(player, &refusal, io);
@@ -70,7 +87,11 @@ pub(super) fn unban(who: &str, gateway: &mut Gateway) -> Result<Value, String> {
 }
 
 /// Returns the players that match a target.
-pub(super) fn find<'a>(target: &Target, players: impl Iterator<Item = (PlayerId, &'a Player)>, gateway: &Gateway) -> Result<Vec<(PlayerId, &'a Player)>, String> {
+pub(super) fn find<'a>(
+    target: &Target,
+    players: impl Iterator<Item = (PlayerId, &'a Player)>,
+    gateway: &Gateway,
+) -> Result<Vec<(PlayerId, &'a Player)>, String> {
     let account = match target {
         Target::Account(name) => Some(gateway.admission().account(name)?),
         _ => None,
@@ -87,7 +108,11 @@ pub(super) fn find<'a>(target: &Target, players: impl Iterator<Item = (PlayerId,
     let matches: Vec<_> = matches.collect();
     if matches!(target, Target::Name(_)) && matches.len() > 1 {
         let ids: Vec<_> = matches.iter().map(|(id, _)| id.0.to_string()).collect();
-        return Err(format!("{} players are called {target}: use one of the ids {}", ids.len(), ids.join(", ")));
+        return Err(format!(
+            "{} players are called {target}: use one of the ids {}",
+            ids.len(),
+            ids.join(", ")
+        ));
     }
     Ok(matches)
 }

@@ -18,7 +18,11 @@ use crate::room::{Room, io::RoomIo};
 const NODES_PER_ENTRY: usize = 2_048;
 
 /// Removes the tombstones of scene nodes: all, or those at and below a path.
-pub(super) fn respawn(below: Option<&str>, room: &mut Room, io: &mut RoomIo<'_>) -> Result<Value, String> {
+pub(super) fn respawn(
+    below: Option<&str>,
+    room: &mut Room,
+    io: &mut RoomIo<'_>,
+) -> Result<Value, String> {
     let despawned = match below {
         None => room.world().despawned().collect(),
         Some(path) => despawned_below(path, room),
@@ -29,19 +33,31 @@ pub(super) fn respawn(below: Option<&str>, room: &mut Room, io: &mut RoomIo<'_>)
     let Some(path) = below else {
         return Err("no scene node is despawned".to_owned());
     };
-    let total = format!("{} scene nodes are despawned in total", room.world().count_despawned());
+    let total = format!(
+        "{} scene nodes are despawned in total",
+        room.world().count_despawned()
+    );
     Err(if room.scene_rules().is_some() {
         format!("no despawned node is at or below {path:?}; {total}")
     } else {
-        format!("no despawned node is at {path:?}; {total}. The server needs --scene-rules to find the nodes below a path")
+        format!(
+            "no despawned node is at {path:?}; {total}. The server needs --scene-rules to find the nodes below a path"
+        )
     })
 }
 
 /// Despawns the nodes that certain players have spawned. The players may have left.
-pub(super) fn despawn(target: &Target, room: &mut Room, io: &mut RoomIo<'_>) -> Result<Value, String> {
+pub(super) fn despawn(
+    target: &Target,
+    room: &mut Room,
+    io: &mut RoomIo<'_>,
+) -> Result<Value, String> {
     let players: BTreeSet<_> = match target {
         Target::Player(number) => [PlayerId(*number)].into(),
-        _ => players::find(target, room.recent_players(), io.gateway)?.into_iter().map(|(id, _)| id).collect(),
+        _ => players::find(target, room.recent_players(), io.gateway)?
+            .into_iter()
+            .map(|(id, _)| id)
+            .collect(),
     };
     let mut by_network = BTreeSet::new();
     if let Target::Address(address) = target
@@ -49,11 +65,19 @@ pub(super) fn despawn(target: &Target, room: &mut Room, io: &mut RoomIo<'_>) -> 
         && network != NetworkHash::UNKNOWN
     {
         let creators = room.world().creators(NodeId::ROOT, usize::MAX).into_iter();
-        by_network.extend(creators.filter(|(_, creator)| *creator == network).map(|(node, _)| node));
+        by_network.extend(
+            creators
+                .filter(|(_, creator)| *creator == network)
+                .map(|(node, _)| node),
+        );
     }
     let spawned = room.world().nodes().filter(|node| {
-        let by_player = node.id().spawner().is_some_and(|player| players.contains(&player));
-        matches!(node.origin(), Origin::Scene { .. }) && (by_player || by_network.contains(&node.id()))
+        let by_player = node
+            .id()
+            .spawner()
+            .is_some_and(|player| players.contains(&player));
+        matches!(node.origin(), Origin::Scene { .. })
+            && (by_player || by_network.contains(&node.id()))
     });
     let spawned: Vec<_> = spawned.map(Node::id).collect();
     if spawned.is_empty() {
@@ -63,13 +87,22 @@ pub(super) fn despawn(target: &Target, room: &mut Room, io: &mut RoomIo<'_>) -> 
 }
 
 fn despawned_below(path: &str, room: &Room) -> Vec<NodeId> {
-    let path = path.strip_prefix("/root/").unwrap_or(path).trim_matches('/');
+    let path = path
+        .strip_prefix("/root/")
+        .unwrap_or(path)
+        .trim_matches('/');
     // Without scene rules the server knows only ids, which it can derive from an exact path.
     let exact = [path.to_owned(), format!("{path}/SyncedNode")];
     let exact = exact.map(|path| NodeId::derived(NodeId::ROOT, &path));
-    let declared = room.scene_rules().into_iter().flat_map(|scenes| scenes.nodes_below(path));
+    let declared = room
+        .scene_rules()
+        .into_iter()
+        .flat_map(|scenes| scenes.nodes_below(path));
     let nodes: BTreeSet<_> = exact.into_iter().chain(declared).collect();
-    nodes.into_iter().filter(|node| room.world().is_despawned(*node)).collect()
+    nodes
+        .into_iter()
+        .filter(|node| room.world().is_despawned(*node))
+        .collect()
 }
 
 fn end_nodes(nodes: &[NodeId], room: &mut Room, io: &mut RoomIo<'_>) -> Value {

@@ -10,22 +10,40 @@ use serde::{Deserialize, Serialize};
 pub(super) enum Request {
     Status,
     /// Transfers leadership to a server, or to the most up-to-date voter.
-    Transfer { to: Option<u16> },
+    Transfer {
+        to: Option<u16>,
+    },
     /// Redirects this server's players, and accepts no new ones until it is restarted.
     Drain,
     /// Lists the players who are connected to this server.
     Players,
     /// Removes players, and bans them for `ban_s` seconds. The players are sent the reason.
-    Kick { who: Target, ban_s: u64, reason: String },
-    Unban { who: String },
+    Kick {
+        who: Target,
+        ban_s: u64,
+        reason: String,
+    },
+    Unban {
+        who: String,
+    },
     /// Restores the despawned nodes of the scenes: all, or those at and below a path.
-    Respawn { below: Option<String> },
+    Respawn {
+        below: Option<String>,
+    },
     /// Despawns the nodes that certain players have spawned.
-    Despawn { who: Target },
+    Despawn {
+        who: Target,
+    },
     /// Returns the parts of a backup, starting at part `from`.
-    Backup { from: usize },
-    Add { servers: Vec<NewServer> },
-    Remove { servers: Vec<u16> },
+    Backup {
+        from: usize,
+    },
+    Add {
+        servers: Vec<NewServer>,
+    },
+    Remove {
+        servers: Vec<u16>,
+    },
 }
 
 /// A server to add to the cluster.
@@ -66,7 +84,8 @@ impl fmt::Display for Target {
 pub(super) struct RequestError {
     /// The problem and its remedy.
     pub(super) error: String,
-    /// Present if the request should be repeated: the leader's id, or null while there is no leader.
+    /// Present if the request should be repeated: the leader's id, or null while there is no
+    /// leader.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) leader: Option<Option<u16>>,
     /// The leader's address for other servers and operators.
@@ -77,12 +96,19 @@ pub(super) struct RequestError {
 impl RequestError {
     /// An error after which the operator's command retries.
     pub(super) fn temporary(error: &str) -> Self {
-        Self { leader: Some(None), ..error.to_owned().into() }
+        Self {
+            leader: Some(None),
+            ..error.to_owned().into()
+        }
     }
 }
 
 impl From<String> for RequestError {
     fn from(error: String) -> Self {
-        Self { error, leader: None, leader_address: None }
+        Self {
+            error,
+            leader: None,
+            leader_address: None,
+        }
     }
 }

@@ -15,7 +15,10 @@ pub(crate) fn collect(room: &Room, gateway: &Gateway, cluster: &Cluster) -> Serv
     let is_drained = gateway.is_draining();
     let mut stats = ServerStats {
         failure: cluster.status().and_then(|status| status.failure),
-        cluster: cluster.stats().map(|stats| ClusterStats { is_drained, ..stats }),
+        cluster: cluster.stats().map(|stats| ClusterStats {
+            is_drained,
+            ..stats
+        }),
         ..ServerStats::default()
     };
     gateway.add_stats(&mut stats);
@@ -26,7 +29,9 @@ pub(crate) fn collect(room: &Room, gateway: &Gateway, cluster: &Cluster) -> Serv
 pub(super) fn status(room: &Room, io: &RoomIo<'_>) -> Value {
     let now = io.cluster.session_time(io.now);
     let bans = io.gateway.bans().active(now);
-    let bans = bans.map(|ban| json!({"who": ban.who, "minutes": ban.minutes_left(now), "reason": ban.reason()}));
+    let bans = bans.map(
+        |ban| json!({"who": ban.who, "minutes": ban.minutes_left(now), "reason": ban.reason()}),
+    );
     let durability = match io.cluster.consensus().config().durability {
         Durability::Memory => "quorum-memory",
         Durability::Disk => "quorum-disk",

@@ -1,4 +1,5 @@
-//! The configuration of a server in a cluster, in addition to [`ServerConfig`](crate::ServerConfig).
+//! The configuration of a server in a cluster, in addition to
+//! [`ServerConfig`](crate::ServerConfig).
 
 use synced_consensus::RaftConfig;
 use synced_protocol::{
@@ -8,32 +9,37 @@ use synced_protocol::{
 
 /// The Raft group of the session's log.
 pub const GROUP: GroupId = GroupId(0);
-/// How far another server's session time may be ahead of this server's, unless configured otherwise.
+/// How far another server's session time may be ahead of this server's, unless configured
+/// otherwise.
 pub const MAX_OFFSET: Micros = Micros::from_millis(250);
 /// The time between two clock measurements per peer.
 pub const PROBE_INTERVAL: Micros = Micros::from_millis(100);
-/// The time between the first few of them.
+/// The time between the first few clock measurements.
 pub const EAGER_PROBE_INTERVAL: Micros = Micros::from_millis(5);
-/// How many measurements at most are made at that rate while session time is not certain.
+/// The maximum number of measurements at [`EAGER_PROBE_INTERVAL`] while the clock is not
+/// synchronized.
 pub const EAGER_PROBES_MAX: usize = 100;
 /// How many samples are needed to trust a peer's clock.
 pub const PROBES_MIN: usize = 3;
-/// The greatest age of a sample. Two clocks with a drift of 200 ppm are off by 200 us then.
+/// The maximum age of a sample. Clocks with a drift of 200 ppm diverge by 200 us in this time.
 pub const PROBE_AGE_MAX: Micros = Micros::from_secs(1);
-/// If the local clock advances by more than this between two events, the process was suspended or the clock was set.
+/// If the local clock advances by more than this between two events, the process was suspended or
+/// the clock was set.
 pub const CLOCK_STEP_MAX: Micros = Micros::from_millis(250);
-/// How long a server's session time may differ from that of more than half of its peers before it reports that and steps down.
+/// How long a leader's session time may differ from that of most peers before the leader steps
+/// down.
 pub const DISAGREEMENT_MAX: Micros = Micros::from_secs(2);
-/// How long a server's word about its players counts: it is sent with each clock measurement.
+/// How long a load report is valid. A report is sent with each clock measurement.
 pub const LOAD_AGE_MAX: Micros = Micros::from_millis(200);
-/// A server sends newcomers to another one once it has so many more players than that, and a quarter more besides. A few who play
-/// together stay together.
+/// A server redirects new players once it has 25 % plus this many more players than another server.
+/// The margin keeps a small group on one server.
 pub const PLAYERS_MORE_MAX: usize = 4;
-/// How long a server serves its players without a leader: longer than an election takes.
+/// How long a server serves its players without a leader. An election takes less time.
 pub const LEADERLESS_MAX: Micros = Micros::from_millis(100);
 /// The time between two updates of live values to the other servers.
 pub const LIVE_REPLICATION_INTERVAL: Micros = Micros::from_millis(100);
-/// The most bytes of one such update to one peer; the rest is sent with the next one.
+/// The maximum size of one update of live values to one peer, in bytes. The rest follows in the
+/// next update.
 pub const LIVE_REPLICATION_BYTES_MAX: usize = 256 * 1024;
 /// How long a leader that shuts down waits for another to take over.
 pub const HANDOVER_MAX: Micros = Micros::from_millis(500);
@@ -50,7 +56,7 @@ pub struct ClusterConfig {
     pub cluster: String,
     /// How far another server's session time may be ahead of this server's.
     pub max_offset: Micros,
-    /// Where this server is: it sends no players to servers elsewhere.
+    /// This server's region. Players are redirected only within a region.
     pub region: RegionName,
 }
 

@@ -8,7 +8,7 @@ pub const PEER_ENVELOPE_VERSION: u8 = 1;
 /// The length of the header.
 pub(crate) const ENVELOPE_BYTES: usize = 10;
 
-/// What a message is about.
+/// The type of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum EnvelopeKind {
     /// A Raft message.

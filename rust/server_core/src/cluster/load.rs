@@ -1,16 +1,15 @@
-//! How many players a server has, and how well they receive: `[players u32 LE][loss u16 LE][takes more u8][region 16]`.
+//! The load report of a server: `[players u32 LE][loss u16 LE][accepts players u8][region 16]`.
 
 use synced_protocol::{bytes_io::Reader, error::DecodeError, live::Loss};
 
 use super::config::RegionName;
 
-/// What a server tells the others about its players.
+/// The load that a server reports to its peers.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ServerLoad {
     pub(super) players: u32,
-    /// The highest loss that any of them reported lately.
+    /// The highest packet loss that any player reported recently.
     pub(super) loss: Loss,
-    /// Whether it takes newcomers.
     pub(super) accepts_players: bool,
     pub(super) region: RegionName,
 }

@@ -21,7 +21,13 @@ pub(crate) struct Membership {
 
 impl Membership {
     pub(super) fn new(own_id: ServerId, members: Members) -> Self {
-        Self { own_id, members, term: Term::default(), leader: None, is_leader: false }
+        Self {
+            own_id,
+            members,
+            term: Term::default(),
+            leader: None,
+            is_leader: false,
+        }
     }
 
     /// Applies a Raft event. Returns whether the event concerns the leader or the members.
@@ -37,12 +43,16 @@ impl Membership {
                 (self.term, self.leader, self.is_leader) = (term, leader, false);
                 match leader {
                     Some(leader) => tracing::info!(term = term.0, "{leader} is the leader"),
-                    None if self.is_clustered() => tracing::info!(term = term.0, "the leader is unknown"),
+                    None if self.is_clustered() => {
+                        tracing::info!(term = term.0, "the leader is unknown")
+                    }
                     None => {}
                 }
             }
             RaftEvent::MembersChanged(ref members) => self.members.clone_from(members),
-            RaftEvent::Committed { .. } | RaftEvent::Restored { .. } | RaftEvent::SnapshotWanted => return false,
+            RaftEvent::Committed { .. }
+            | RaftEvent::Restored { .. }
+            | RaftEvent::SnapshotWanted => return false,
         }
         true
     }
@@ -78,7 +88,9 @@ impl Membership {
     }
 
     pub(crate) fn address_of(&self, server: ServerId) -> Option<&MemberAddress> {
-        self.addresses().iter().find(|member| member.peer.server == server)
+        self.addresses()
+            .iter()
+            .find(|member| member.peer.server == server)
     }
 
     /// The number of other members, connected or not.
@@ -95,11 +107,16 @@ impl Membership {
     pub(super) fn leader_update(&self, is_connected: impl Fn(ServerId) -> bool) -> Leader {
         let is_up = |server| server == self.own_id || is_connected(server);
         let mut voters: Vec<_> = self.voters().collect();
-        voters.sort_unstable_by_key(|&server| (Some(server) == self.leader, !is_up(server), server));
+        voters
+            .sort_unstable_by_key(|&server| (Some(server) == self.leader, !is_up(server), server));
         voters.dedup();
         let entry = |server| {
             let address = self.address_of(server)?.players.clone();
-            Some(ServerEntry { server, address, is_up: is_up(server) })
+            Some(ServerEntry {
+                server,
+                address,
+                is_up: is_up(server),
+            })
         };
         Leader {
             from: self.own_id,

@@ -26,8 +26,8 @@ use std::{collections::VecDeque, mem};
 
 use bytes::Bytes;
 use synced_consensus::{
-    ChangeError, Consensus, ConsensusError, GroupStatus, PeerLane, ProposeError, RaftConfig, RaftEvent,
-    RaftOutput, RaftRole, TargetMembers,
+    ChangeError, Consensus, ConsensusError, GroupStatus, PeerLane, ProposeError, RaftConfig,
+    RaftEvent, RaftOutput, RaftRole, TargetMembers,
 };
 use synced_protocol::{
     control,
@@ -43,11 +43,6 @@ use synced_protocol::{
     time::Micros,
 };
 
-pub use self::{
-    config::ClusterConfig,
-    envelope::PEER_ENVELOPE_VERSION,
-    stats::{ClusterStats, PeerCounters, PeerStats},
-};
 use self::{
     clock::{ClusterClock, time_sync::TimeSync},
     config::{GROUP, MAX_OFFSET, RegionName},
@@ -55,6 +50,11 @@ use self::{
     load::ServerLoad,
     membership::{Membership, STANDALONE},
     peers::Peers,
+};
+pub use self::{
+    config::ClusterConfig,
+    envelope::PEER_ENVELOPE_VERSION,
+    stats::{ClusterStats, PeerCounters, PeerStats},
 };
 use crate::timers::earliest;
 
@@ -65,7 +65,11 @@ pub(crate) enum PeerMessage<'a> {
     Reply(LeaderReply),
     LiveValues(LiveSnapshot),
     /// A player's datagram, which the player's server has validated.
-    Relayed { player: PlayerId, hlc: HlcTimestamp, live: LiveDatagram<'a> },
+    Relayed {
+        player: PlayerId,
+        hlc: HlcTimestamp,
+        live: LiveDatagram<'a>,
+    },
 }
 
 /// One server's part in its cluster. A standalone server is a cluster with one voter.
@@ -90,22 +94,41 @@ impl Cluster {
     /// Creates a standalone server's cluster with a new log that is not stored.
     pub(crate) fn in_memory(epoch_offset: Micros) -> Result<Self, ConsensusError> {
         let replica = ReplicaId::new(ServerId(1), 0);
-        let members = Members { voters: vec![replica], ..Members::default() };
+        let members = Members {
+            voters: vec![replica],
+            ..Members::default()
+        };
         let group = StoredGroup::new(GROUP, members);
         let consensus = Consensus::new(RaftConfig::new(replica), Micros::ZERO, vec![group])?;
-        Ok(Self { is_in_memory: true, ..Self::standalone(consensus, epoch_offset) })
+        Ok(Self {
+            is_in_memory: true,
+            ..Self::standalone(consensus, epoch_offset)
+        })
     }
 
     pub(crate) fn standalone(consensus: Consensus, epoch_offset: Micros) -> Self {
-        Self::new(consensus, STANDALONE, ClusterClock::new(MAX_OFFSET, epoch_offset))
+        Self::new(
+            consensus,
+            STANDALONE,
+            ClusterClock::new(MAX_OFFSET, epoch_offset),
+        )
     }
 
-    pub(crate) fn member(config: ClusterConfig, groups: Vec<StoredGroup>, epoch_offset: Micros, now: Micros) -> Result<Self, ConsensusError> {
+    pub(crate) fn member(
+        config: ClusterConfig,
+        groups: Vec<StoredGroup>,
+        epoch_offset: Micros,
+        now: Micros,
+    ) -> Result<Self, ConsensusError> {
         let mut clock = ClusterClock::new(config.max_offset, epoch_offset);
         clock.adopt(latest_stored_stamp(&groups));
         let own_id = config.server();
         let consensus = Consensus::new(config.consensus, now, groups)?;
-        Ok(Self { name: config.cluster, region: config.region, ..Self::new(consensus, own_id, clock) })
+        Ok(Self {
+            name: config.cluster,
+            region: config.region,
+            ..Self::new(consensus, own_id, clock)
+        })
     }
 
     fn new(consensus: Consensus, own_id: ServerId, clock: ClusterClock) -> Self {
@@ -147,7 +170,8 @@ impl Cluster {
 
     /// Whether Raft has made this server the leader, even if the event is still to come.
     pub(crate) fn is_elected(&self) -> bool {
-        self.status().is_some_and(|status| status.role == RaftRole::Leader)
+        self.status()
+            .is_some_and(|status| status.role == RaftRole::Leader)
     }
 
     /// Whether the leader lease is valid, so that no other server can have committed an entry.
@@ -161,7 +185,8 @@ impl Cluster {
     }
 
     pub(crate) fn leader_update(&self) -> Leader {
-        self.membership.leader_update(|server| self.peers.contains(server))
+        self.membership
+            .leader_update(|server| self.peers.contains(server))
     }
 
     /// Returns whether the leader, the members or their availability changed since the last call.
@@ -216,7 +241,8 @@ impl Cluster {
 
     /// Records the local time of an event, to detect a suspended process.
     pub(crate) fn record_time(&mut self, now: Micros) {
-        self.clock.record_time(now, self.membership.peer_count() > 0);
+        self.clock
+            .record_time(now, self.membership.peer_count() > 0);
     }
 
     pub(crate) fn last_event_at(&self) -> Micros {
@@ -232,15 +258,32 @@ impl Cluster {
     pub(crate) fn send_next_probe(&mut self, now: Micros) -> Option<ServerId> {
         let peer = self.clock.take_due_probe(now)?;
         let probe = TimeSync::Request { requested_at: now }.encode();
-        self.send(now, peer, PeerLane::Datagram, EnvelopeKind::TimeSync, &probe);
+        self.send(
+            now,
+            peer,
+            PeerLane::Datagram,
+            EnvelopeKind::TimeSync,
+            &probe,
+        );
         Some(peer)
     }
 
-    fn on_time_sync(&mut self, now: Micros, from: ServerId, body: &[u8]) -> Result<(), DecodeError> {
+    fn on_time_sync(
+        &mut self,
+        now: Micros,
+        from: ServerId,
+        body: &[u8],
+    ) -> Result<(), DecodeError> {
         match TimeSync::decode(body)? {
             TimeSync::Request { requested_at } => {
                 let response = self.clock.respond(now, requested_at).encode();
-                self.send(now, from, PeerLane::Datagram, EnvelopeKind::TimeSync, &response);
+                self.send(
+                    now,
+                    from,
+                    PeerLane::Datagram,
+                    EnvelopeKind::TimeSync,
+                    &response,
+                );
             }
             TimeSync::Response(response) => {
                 if self.clock.add_sample(now, from, &response)? {
@@ -282,12 +325,19 @@ impl Cluster {
         self.consensus.set_idle(GROUP, now, is_idle);
     }
 
-    pub(crate) fn transfer_leadership(&mut self, to: Option<ServerId>) -> Result<ServerId, ChangeError> {
+    pub(crate) fn transfer_leadership(
+        &mut self,
+        to: Option<ServerId>,
+    ) -> Result<ServerId, ChangeError> {
         self.consensus.transfer(GROUP, to)
     }
 
-    pub(crate) fn change_members(&mut self, servers: Vec<MemberAddress>) -> Result<(), ChangeError> {
-        self.consensus.change_members(GROUP, TargetMembers { servers })
+    pub(crate) fn change_members(
+        &mut self,
+        servers: Vec<MemberAddress>,
+    ) -> Result<(), ChangeError> {
+        self.consensus
+            .change_members(GROUP, TargetMembers { servers })
     }
 
     pub(crate) fn on_stored(&mut self, now: Micros, write: WriteId) {
@@ -317,7 +367,9 @@ impl Cluster {
     }
 
     fn acknowledge_in_memory_writes(&mut self, now: Micros) {
-        while self.is_in_memory && let Some(output) = self.consensus.poll_output() {
+        while self.is_in_memory
+            && let Some(output) = self.consensus.poll_output()
+        {
             if let RaftOutput::Store(write) = output {
                 self.consensus.stored(now, write.id);
             }
@@ -351,7 +403,11 @@ impl Cluster {
 
     /// Returns the highest downlink loss that players of other servers reported recently.
     pub(crate) fn highest_loss(&self, now: Micros) -> Loss {
-        self.peers.loads(now).map(|(_, load)| load.loss).max().unwrap_or(Loss::NONE)
+        self.peers
+            .loads(now)
+            .map(|(_, load)| load.loss)
+            .max()
+            .unwrap_or(Loss::NONE)
     }
 
     pub(crate) fn any_peer_accepts_players(&self, now: Micros) -> bool {
@@ -364,7 +420,12 @@ impl Cluster {
     }
 
     /// Handles a message of another server, and returns it if it is for the room.
-    pub(crate) fn receive<'a>(&mut self, now: Micros, from: ServerId, bytes: &'a Bytes) -> Option<PeerMessage<'a>> {
+    pub(crate) fn receive<'a>(
+        &mut self,
+        now: Micros,
+        from: ServerId,
+        bytes: &'a Bytes,
+    ) -> Option<PeerMessage<'a>> {
         self.read(now, from, bytes).unwrap_or_else(|error| {
             self.report_malformed(now, from, error);
             None
@@ -374,11 +435,19 @@ impl Cluster {
     pub(crate) fn report_malformed(&mut self, now: Micros, from: ServerId, error: ReplicaError) {
         self.counters.malformed += 1;
         if self.log_throttle.allows(now) {
-            tracing::warn!(server = from.0, "cannot decode a message of another server: {error}");
+            tracing::warn!(
+                server = from.0,
+                "cannot decode a message of another server: {error}"
+            );
         }
     }
 
-    fn read<'a>(&mut self, now: Micros, from: ServerId, bytes: &'a Bytes) -> Result<Option<PeerMessage<'a>>, ReplicaError> {
+    fn read<'a>(
+        &mut self,
+        now: Micros,
+        from: ServerId,
+        bytes: &'a Bytes,
+    ) -> Result<Option<PeerMessage<'a>>, ReplicaError> {
         if bytes.first() != Some(&PEER_ENVELOPE_VERSION) {
             let datagram = Datagram::decode(bytes).map_err(ReplicaError::Broken)?;
             let Datagram::Down { player, hlc, live } = datagram else {
@@ -393,10 +462,16 @@ impl Cluster {
             // Clocks are compared by these messages, so their timestamps cannot be judged.
             EnvelopeKind::TimeSync => self.on_time_sync(now, from, &body),
             _ if !self.observe(now, from, envelope.hlc) => Ok(()),
-            EnvelopeKind::LiveValues => return Ok(Some(PeerMessage::LiveValues(replica::decode(&body)?))),
-            EnvelopeKind::Request => return Ok(Some(PeerMessage::Request(replica::decode(&body)?))),
+            EnvelopeKind::LiveValues => {
+                return Ok(Some(PeerMessage::LiveValues(replica::decode(&body)?)));
+            }
+            EnvelopeKind::Request => {
+                return Ok(Some(PeerMessage::Request(replica::decode(&body)?)));
+            }
             EnvelopeKind::Reply => return Ok(Some(PeerMessage::Reply(replica::decode(&body)?))),
-            EnvelopeKind::Load => ServerLoad::decode(&body).map(|load| self.peers.set_load(now, from, load)),
+            EnvelopeKind::Load => {
+                ServerLoad::decode(&body).map(|load| self.peers.set_load(now, from, load))
+            }
             EnvelopeKind::Roster => self.consensus.receive_roster(now, &body),
             EnvelopeKind::Consensus => self.consensus.receive(now, from, body),
         };
@@ -410,7 +485,10 @@ impl Cluster {
         };
         self.counters.stamps_refused += 1;
         if self.log_throttle.allows(now) {
-            tracing::warn!(server = from.0, "ignoring messages of another server: {ahead}");
+            tracing::warn!(
+                server = from.0,
+                "ignoring messages of another server: {ahead}"
+            );
         }
         false
     }
@@ -424,33 +502,63 @@ impl Cluster {
     }
 
     /// Sends live values in order with the requests.
-    pub(crate) fn hand_over_live_values(&mut self, now: Micros, to: ServerId, values: &LiveSnapshot) {
+    pub(crate) fn hand_over_live_values(
+        &mut self,
+        now: Micros,
+        to: ServerId,
+        values: &LiveSnapshot,
+    ) {
         self.send_encoded(now, to, PeerLane::Frame, EnvelopeKind::LiveValues, values);
     }
 
     /// Sends live values at a low priority.
-    pub(crate) fn replicate_live_values(&mut self, now: Micros, to: ServerId, values: &LiveSnapshot) {
+    pub(crate) fn replicate_live_values(
+        &mut self,
+        now: Micros,
+        to: ServerId,
+        values: &LiveSnapshot,
+    ) {
         self.counters.standby_frames_sent += 1;
         self.send_encoded(now, to, PeerLane::Bulk, EnvelopeKind::LiveValues, values);
     }
 
-    pub(crate) fn send_load(&mut self, now: Micros, to: ServerId, players: usize, loss: Loss, accepts_players: bool) {
+    pub(crate) fn send_load(
+        &mut self,
+        now: Micros,
+        to: ServerId,
+        players: usize,
+        loss: Loss,
+        accepts_players: bool,
+    ) {
         let players = u32::try_from(players).unwrap_or(u32::MAX);
-        let load = ServerLoad { players, loss, accepts_players, region: self.region };
-        self.send(now, to, PeerLane::Datagram, EnvelopeKind::Load, &load.encode());
+        let load = ServerLoad {
+            players,
+            loss,
+            accepts_players,
+            region: self.region,
+        };
+        self.send(
+            now,
+            to,
+            PeerLane::Datagram,
+            EnvelopeKind::Load,
+            &load.encode(),
+        );
     }
 
     /// Relays a player's datagram to the servers that have players.
     pub(crate) fn relay(&mut self, now: Micros, datagram: &Bytes) {
         for (server, _) in self.peers.loads(now).filter(|(_, load)| load.players > 0) {
             let bytes = datagram.clone();
-            self.outputs.push_back(PeerOutput::Datagram { server, bytes });
+            self.outputs
+                .push_back(PeerOutput::Datagram { server, bytes });
         }
     }
 
     /// Answers an operator's request.
     pub(crate) fn respond(&mut self, request: RequestId, bytes: Bytes) {
-        self.outputs.push_back(PeerOutput::Respond { request, bytes });
+        self.outputs
+            .push_back(PeerOutput::Respond { request, bytes });
     }
 
     pub(crate) fn poll_output(&mut self) -> Option<PeerOutput> {
@@ -458,15 +566,26 @@ impl Cluster {
             return self.outputs.pop_front();
         }
         Some(match self.consensus.poll_output()? {
-            RaftOutput::Send { to, lane, bytes } => {
-                self.wrap(self.last_event_at(), to, lane, EnvelopeKind::Consensus, &bytes)
-            }
+            RaftOutput::Send { to, lane, bytes } => self.wrap(
+                self.last_event_at(),
+                to,
+                lane,
+                EnvelopeKind::Consensus,
+                &bytes,
+            ),
             RaftOutput::Store(write) => PeerOutput::Store(write),
             RaftOutput::Connect { peers } => PeerOutput::Connect { peers },
         })
     }
 
-    fn send_encoded(&mut self, now: Micros, to: ServerId, lane: PeerLane, kind: EnvelopeKind, message: &impl control::Message) {
+    fn send_encoded(
+        &mut self,
+        now: Micros,
+        to: ServerId,
+        lane: PeerLane,
+        kind: EnvelopeKind,
+        message: &impl control::Message,
+    ) {
         match replica::encode(message) {
             Ok(body) => self.send(now, to, lane, kind, &body),
             Err(error) => tracing::error!(?kind, "cannot encode a message for {to}: {error}"),
@@ -478,7 +597,14 @@ impl Cluster {
         self.outputs.push_back(output);
     }
 
-    fn wrap(&mut self, now: Micros, server: ServerId, lane: PeerLane, kind: EnvelopeKind, body: &[u8]) -> PeerOutput {
+    fn wrap(
+        &mut self,
+        now: Micros,
+        server: ServerId,
+        lane: PeerLane,
+        kind: EnvelopeKind,
+        body: &[u8],
+    ) -> PeerOutput {
         let bytes = envelope::encode(kind, self.stamp(now), body);
         match lane {
             PeerLane::Frame => PeerOutput::Frame { server, bytes },
@@ -490,7 +616,9 @@ impl Cluster {
 
 fn latest_stored_stamp(groups: &[StoredGroup]) -> HlcTimestamp {
     let has_stamp = |entry: &&RaftEntry| entry.kind == EntryKind::Normal && !entry.data.is_empty();
-    let last = groups.iter().filter_map(|group| group.entries.iter().rev().find(has_stamp));
+    let last = groups
+        .iter()
+        .filter_map(|group| group.entries.iter().rev().find(has_stamp));
     let entries = last.filter_map(|entry| replica::decode::<LogEntry>(&entry.data).ok());
     entries.map(|entry| entry.hlc).max().unwrap_or_default()
 }

@@ -44,8 +44,15 @@ impl Peers {
 
     /// Returns a server of the region that has clearly fewer than `players` players. The redirected
     /// player is counted there until the next report.
-    pub(super) fn reserve_less_loaded(&mut self, now: Micros, players: usize, region: RegionName) -> Option<ServerId> {
-        let candidates = self.loads(now).filter(|(_, load)| load.accepts_players && load.region == region);
+    pub(super) fn reserve_less_loaded(
+        &mut self,
+        now: Micros,
+        players: usize,
+        region: RegionName,
+    ) -> Option<ServerId> {
+        let candidates = self
+            .loads(now)
+            .filter(|(_, load)| load.accepts_players && load.region == region);
         let (server, load) = candidates.min_by_key(|(_, load)| load.players)?;
         let fewest = load.players as usize;
         if players <= fewest + PLAYERS_MORE_MAX + fewest / 4 {

@@ -12,27 +12,27 @@ pub struct ClusterStats {
     pub cluster: String,
     /// This server's id.
     pub server: u16,
-    /// Its region; empty if it has none.
+    /// The server's region, or an empty string.
     pub region: String,
-    /// Its incarnation: 0 at first, and one more each time that it was recreated.
+    /// The server's incarnation, which starts at 0 and grows each time the server is recreated.
     pub incarnation: u32,
     /// `leader`, `follower`, `candidate`, `learner` or `failed`.
     pub role: String,
-    /// Whether it was drained: it takes no players until it is started again.
+    /// Whether the server is drained, and accepts no players until it is restarted.
     pub is_drained: bool,
-    /// Why it is `failed`.
+    /// The reason for the role `failed`.
     pub failure: Option<String>,
-    /// The latest term that it knows.
+    /// The latest known Raft term.
     pub term: u64,
     /// The leader, if known.
     pub leader: Option<u16>,
-    /// The last entry of its log.
+    /// The index of the last log entry.
     pub last: u64,
-    /// The last entry that it knows to be committed.
+    /// The index of the last entry that is known to be committed.
     pub committed: u64,
-    /// The last entry that it has applied.
+    /// The index of the last applied entry.
     pub applied: u64,
-    /// The last entry in its snapshot.
+    /// The index of the last entry in the snapshot.
     pub snapshot: u64,
     /// The bytes of the entries after the snapshot.
     pub log_bytes: u64,
@@ -42,11 +42,11 @@ pub struct ClusterStats {
     pub learners: Vec<u16>,
     /// Whether a membership change is in progress. Removed servers are needed until it is complete.
     pub changing: bool,
-    /// Elections that it started.
+    /// Elections that this server started.
     pub elections_started: u64,
-    /// Elections that it won.
+    /// Elections that this server won.
     pub elections_won: u64,
-    /// How often it lost leadership without transferring it.
+    /// How often this server lost leadership without transferring it.
     pub leaderships_lost: u64,
     /// Invalid Raft messages received.
     pub messages_refused: u64,
@@ -54,9 +54,9 @@ pub struct ClusterStats {
     pub snapshots_sent: u64,
     /// Snapshots received from other servers.
     pub snapshots_received: u64,
-    /// Whether it is certain of session time.
+    /// Whether the clock is synchronized with session time.
     pub time_is_sure: bool,
-    /// What is wrong with its wall clock, and what to do.
+    /// A message for the operator if the wall clock is wrong.
     pub clock_trouble: Option<String>,
     /// Counters over all peers.
     pub counters: PeerCounters,
@@ -84,35 +84,46 @@ pub struct PeerCounters {
 #[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct PeerStats {
-    /// Its id.
+    /// The peer's id.
     pub server: u16,
-    /// Its address for other servers.
+    /// The peer's address for other servers.
     pub peer: String,
-    /// Its address for players.
+    /// The peer's address for players.
     pub players: String,
-    /// Whether it is connected.
+    /// Whether the peer is connected.
     pub up: bool,
-    /// Its session time less this server's, in microseconds.
+    /// The peer's session time minus this server's, in microseconds.
     pub clock_offset_us: Option<i64>,
-    /// Its wall clock less this server's, in microseconds.
+    /// The peer's wall clock minus this server's, in microseconds.
     pub wall_offset_us: Option<i64>,
     /// The round-trip time, in microseconds.
     pub delay_us: Option<u64>,
-    /// How many entries of the leader's log it is not known to have. Only the leader knows.
+    /// The number of log entries that the peer has not acknowledged. Set only on the leader.
     pub lag_entries: Option<u64>,
-    /// The age of the last heartbeat that it acknowledged, in microseconds. Only the leader knows.
+    /// The age of the last heartbeat that the peer acknowledged, in microseconds. Set only on the
+    /// leader.
     pub silence_us: Option<u64>,
-    /// Whether it is being sent a snapshot. Only the leader knows.
+    /// Whether the peer is receiving a snapshot. Set only on the leader.
     pub in_snapshot: bool,
 }
 
 /// Returns the statistics that Raft knows.
-pub(super) fn from_raft(status: &GroupStatus, own_id: ServerId, is_connected: impl Fn(ServerId) -> bool) -> ClusterStats {
+pub(super) fn from_raft(
+    status: &GroupStatus,
+    own_id: ServerId,
+    is_connected: impl Fn(ServerId) -> bool,
+) -> ClusterStats {
     let (members, counters) = (&status.members, status.counters);
-    let others = members.addresses.iter().filter(|member| member.peer.server != own_id);
+    let others = members
+        .addresses
+        .iter()
+        .filter(|member| member.peer.server != own_id);
     let peers = others.map(|member| {
         let server = member.peer.server;
-        let incarnations = status.peers.iter().filter(|peer| peer.replica.server() == server);
+        let incarnations = status
+            .peers
+            .iter()
+            .filter(|peer| peer.replica.server() == server);
         let latest = incarnations.max_by_key(|peer| peer.replica);
         PeerStats {
             server: server.0,

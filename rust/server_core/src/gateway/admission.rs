@@ -62,12 +62,13 @@ impl Admission {
     /// Returns the hash of an account, or a message for the operator if there are no accounts.
     pub(crate) fn account(&self, subject: &str) -> Result<AccountHash, String> {
         let verifier = self.verifier.as_ref();
-        let verifier = verifier.ok_or("players have no accounts, because this server requires no tokens")?;
+        let verifier =
+            verifier.ok_or("players have no accounts, because this server requires no tokens")?;
         Ok(verifier.account(subject))
     }
 
-    /// Verifies a token. `expiry` is the reason, if any, why the client's earlier session has ended;
-    /// such a client is refused whatever its token is.
+    /// Verifies a token. `expiry` is the reason, if any, why the client's earlier session has
+    /// ended; such a client is refused whatever its token is.
     pub(crate) fn verify(&mut self, token: &str, expiry: Option<&str>) -> TokenVerdict {
         let Some(verifier) = &mut self.verifier else {
             return TokenVerdict::Valid(Box::default());
@@ -78,7 +79,10 @@ impl Admission {
             None if token.len() > MAX_TOKEN_BYTES => (TokenFault::Invalid, "the token is too long"),
             None => return verifier.verify(token),
         };
-        TokenVerdict::Refused { fault, detail: detail.to_owned() }
+        TokenVerdict::Refused {
+            fault,
+            detail: detail.to_owned(),
+        }
     }
 
     pub(super) fn defer(&mut self, id: ConnectionId, hello: Hello) {

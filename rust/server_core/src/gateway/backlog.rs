@@ -12,12 +12,12 @@ use crate::{
 
 /// Frames that wait to be sent to one client.
 ///
-/// Normally a frame is sent at once. A snapshot, what a returning player missed, and all that is published after them are
-/// paced, and clients take turns, so that neither the transport's queue nor the live lane is flooded.
+/// A frame is normally sent at once. Snapshots, missed frames and the frames behind them are paced,
+/// and clients take turns, so that neither the transport's queue nor the live lane is flooded.
 #[derive(Debug)]
 pub(crate) struct Backlog {
     frames: VecDeque<Bytes>,
-    /// Frames to be sent after the snapshot, while parts of that are still to come.
+    /// The frames that were published while the snapshot is incomplete.
     after_snapshot: Option<VecDeque<Bytes>>,
     bytes: usize,
     bytes_max: usize,
@@ -53,8 +53,8 @@ impl Backlog {
         self.frames.is_empty() && self.after_snapshot.is_none()
     }
 
-    /// Queues a published frame. It raises the pace by its own size, so that a client catches up however much is published
-    /// meanwhile.
+    /// Queues a published frame. The frame's size is added to the send budget, so that the client
+    /// catches up at any rate of commits.
     pub(crate) fn push(&mut self, frame: Bytes) -> Result<(), BacklogFull> {
         self.bytes += queued_bytes(&frame);
         self.pace.refund(frame.len());
@@ -66,7 +66,7 @@ impl Backlog {
         self.check_size()
     }
 
-    /// Lets published frames wait until [`Self::end_snapshot`].
+    /// Holds back published frames until [`Self::end_snapshot`].
     pub(crate) fn begin_snapshot(&mut self) {
         self.after_snapshot = Some(VecDeque::new());
     }
@@ -75,8 +75,8 @@ impl Backlog {
         self.after_snapshot.is_some()
     }
 
-    /// Queues what a client has missed, or the next part of its snapshot, ahead of what was published since the snapshot was
-    /// begun.
+    /// Queues a missed frame or a snapshot part, ahead of the frames that were published since the
+    /// snapshot began.
     pub(crate) fn push_missed(&mut self, frame: Bytes) -> Result<(), BacklogFull> {
         self.bytes += queued_bytes(&frame);
         self.frames.push_back(frame);
@@ -89,7 +89,7 @@ impl Backlog {
             .extend(self.after_snapshot.take().into_iter().flatten());
     }
 
-    /// Drops everything, with an unfinished snapshot.
+    /// Drops all frames and any unfinished snapshot.
     pub(crate) fn clear(&mut self) {
         self.frames.clear();
         self.after_snapshot = None;
@@ -121,7 +121,8 @@ impl Backlog {
         })
     }
 
-    /// Schedules the next turn, unless one is scheduled already or nothing waits. `after_others` returns the first free turn.
+    /// Schedules the next turn, unless one is scheduled already or nothing waits. `after_others`
+    /// returns the first free turn.
     pub(crate) fn schedule_turn(
         &mut self,
         now: Micros,
@@ -133,12 +134,12 @@ impl Backlog {
     }
 }
 
-/// How much of a turn a frame uses up.
+/// The cost of a frame in a turn.
 const fn cost(frame: &Bytes) -> usize {
     frame.len() + BACKLOG_FRAME_OVERHEAD_BYTES
 }
 
-/// The memory that a queued frame takes: a short one is mostly its handle and its allocation.
+/// The memory of a queued frame, including its handle and its allocation.
 const fn queued_bytes(frame: &Bytes) -> usize {
     frame.len() + 2 * size_of::<Bytes>()
 }

@@ -22,9 +22,21 @@ pub struct Ban {
 
 impl Ban {
     /// Bans an account or, without one, a network. Returns `None` for the server's own machine.
-    pub(crate) fn new(who: &str, account: Option<AccountHash>, network: NetworkHash, until: Micros, reason: Reason) -> Option<Self> {
+    pub(crate) fn new(
+        who: &str,
+        account: Option<AccountHash>,
+        network: NetworkHash,
+        until: Micros,
+        reason: Reason,
+    ) -> Option<Self> {
         let network = account.is_none().then_some(network);
-        (network != Some(NetworkHash::UNKNOWN)).then(|| Self { who: who.to_owned(), account, network, until, reason })
+        (network != Some(NetworkHash::UNKNOWN)).then(|| Self {
+            who: who.to_owned(),
+            account,
+            network,
+            until,
+            reason,
+        })
     }
 
     pub(crate) const fn reason(&self) -> Reason {
@@ -37,7 +49,10 @@ impl Ban {
     }
 
     pub(crate) fn refusal(&self, now: Micros) -> Refusal {
-        Refusal::Removed { reason: self.reason, minutes: self.minutes_left(now) }
+        Refusal::Removed {
+            reason: self.reason,
+            minutes: self.minutes_left(now),
+        }
     }
 }
 
@@ -53,8 +68,14 @@ impl BanList {
         self.0.iter().filter(move |ban| ban.until > now)
     }
 
-    pub(crate) fn find(&self, now: Micros, account: Option<AccountHash>, network: NetworkHash) -> Option<&Ban> {
-        self.active(now).find(|ban| account.is_some() && ban.account == account || ban.network == Some(network))
+    pub(crate) fn find(
+        &self,
+        now: Micros,
+        account: Option<AccountHash>,
+        network: NetworkHash,
+    ) -> Option<&Ban> {
+        self.active(now)
+            .find(|ban| account.is_some() && ban.account == account || ban.network == Some(network))
     }
 
     pub(crate) fn replace(&mut self, bans: Vec<Ban>) {
@@ -63,7 +84,8 @@ impl BanList {
 
     /// Adds bans in place of those with the same names, and drops the expired ones.
     pub(crate) fn add(&mut self, now: Micros, bans: Vec<Ban>) {
-        self.0.retain(|old| old.until > now && bans.iter().all(|new| new.who != old.who));
+        self.0
+            .retain(|old| old.until > now && bans.iter().all(|new| new.who != old.who));
         self.0.extend(bans);
     }
 

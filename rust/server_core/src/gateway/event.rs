@@ -61,6 +61,11 @@ pub(crate) struct Proposal {
 /// A datagram of a client that has passed the gateway's rate limits.
 #[derive(Debug)]
 pub(crate) enum ClientDatagram<'a> {
-    Ping { sent_at: Micros },
-    Live { player: PlayerId, live: LiveDatagram<'a> },
+    Ping {
+        sent_at: Micros,
+    },
+    Live {
+        player: PlayerId,
+        live: LiveDatagram<'a>,
+    },
 }

@@ -195,12 +195,18 @@ impl Gateway {
         Some((client.remote, client.network))
     }
 
-    pub(crate) fn connections(&self) -> impl ExactSizeIterator<Item = (ConnectionId, ConnectionState)> {
-        self.connections.iter().map(|(id, client)| (*id, client.state))
+    pub(crate) fn connections(
+        &self,
+    ) -> impl ExactSizeIterator<Item = (ConnectionId, ConnectionState)> {
+        self.connections
+            .iter()
+            .map(|(id, client)| (*id, client.state))
     }
 
     pub(crate) fn player_count(&self) -> usize {
-        self.connections().filter(|(_, state)| state.is_player()).count()
+        self.connections()
+            .filter(|(_, state)| state.is_player())
+            .count()
     }
 
     /// Accepts no more players until the process is restarted.
@@ -243,7 +249,8 @@ impl Gateway {
         self.counters.connections += 1;
         let client = Connection::new(now, remote, self.network_hash(remote.ip()), &self.limits);
         self.connections.insert(id, client);
-        self.timers.set(now + self.handshake_timeout, Timer::Handshake(id));
+        self.timers
+            .set(now + self.handshake_timeout, Timer::Handshake(id));
     }
 
     pub(crate) fn on_closed(&mut self, id: ConnectionId, reason: &CloseReason) {
@@ -260,17 +267,22 @@ impl Gateway {
         if self.remove(connection) {
             tracing::info!(connection = connection.0, "connection closed: {code}");
             self.counters.count_disconnect(code);
-            self.outbox.outputs.push_back(Output::Close { connection, code });
+            self.outbox
+                .outputs
+                .push_back(Output::Close { connection, code });
         }
     }
 
     pub(crate) fn close_all(&mut self) {
         let code = CloseCode::ServerStopping;
         let all = mem::take(&mut self.connections).into_keys();
-        self.outbox.outputs.extend(all.map(|connection| Output::Close { connection, code }));
+        self.outbox
+            .outputs
+            .extend(all.map(|connection| Output::Close { connection, code }));
     }
 
-    /// Sends a client the reason for its refusal and closes the connection. `detail` is only logged.
+    /// Sends a client the reason for its refusal and closes the connection. `detail` is only
+    /// logged.
     pub(crate) fn refuse(&mut self, now: Micros, id: ConnectionId, refusal: Refusal, detail: &str) {
         if let Some((remote, _)) = self.address(id)
             && let Some(suppressed) = self.refusal_log.check(now, (remote.ip(), refusal.clone()))
@@ -304,14 +316,24 @@ impl Gateway {
 // Input.
 impl Gateway {
     /// Decodes a frame and applies the rate limits. A violation closes the connection.
-    pub(crate) fn on_frame(&mut self, now: Micros, id: ConnectionId, frame: Bytes) -> Option<ClientEvent> {
+    pub(crate) fn on_frame(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        frame: Bytes,
+    ) -> Option<ClientEvent> {
         self.read_frame(now, id, frame).unwrap_or_else(|code| {
             self.close(id, code);
             None
         })
     }
 
-    fn read_frame(&mut self, now: Micros, id: ConnectionId, frame: Bytes) -> Result<Option<ClientEvent>, CloseCode> {
+    fn read_frame(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        frame: Bytes,
+    ) -> Result<Option<ClientEvent>, CloseCode> {
         use ConnectionState::{AwaitingHello, Joined, Watching};
 
         let Some(client) = self.connections.get_mut(&id) else {
@@ -355,9 +377,16 @@ impl Gateway {
         }
     }
 
-    fn read_first_frame(&mut self, now: Micros, id: ConnectionId, frame: &[u8]) -> Result<Option<ClientEvent>, CloseCode> {
+    fn read_first_frame(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        frame: &[u8],
+    ) -> Result<Option<ClientEvent>, CloseCode> {
         match control::decode_first(frame).map_err(|_| CloseCode::Malformed)? {
-            FirstFrame::SameVersion(ClientMessage::Hello(hello)) => Ok(Some(ClientEvent::Hello(id, Box::new(hello)))),
+            FirstFrame::SameVersion(ClientMessage::Hello(hello)) => {
+                Ok(Some(ClientEvent::Hello(id, Box::new(hello))))
+            }
             FirstFrame::SameVersion(ClientMessage::Watch) => {
                 self.set_state(id, ConnectionState::Watching);
                 Ok(Some(ClientEvent::LeaderQuery(id)))
@@ -373,7 +402,14 @@ impl Gateway {
 
     /// Applies the limits of the connection and of its network. Returns `None` if the proposal has
     /// to wait for the pacer.
-    fn limit_proposal(&mut self, now: Micros, connection: ConnectionId, (player, seq): (PlayerId, ClientSeq), transaction: Transaction, frame: Bytes) -> Result<Option<ClientEvent>, CloseCode> {
+    fn limit_proposal(
+        &mut self,
+        now: Micros,
+        connection: ConnectionId,
+        (player, seq): (PlayerId, ClientSeq),
+        transaction: Transaction,
+        frame: Bytes,
+    ) -> Result<Option<ClientEvent>, CloseCode> {
         let Some(client) = self.connections.get_mut(&connection) else {
             return Ok(None);
         };
@@ -394,7 +430,13 @@ impl Gateway {
             Some((transaction, frame))
         } else {
             let frame = is_allowed.then_some(frame);
-            let waiting = WaitingProposal { connection, player, seq, cost, frame };
+            let waiting = WaitingProposal {
+                connection,
+                player,
+                seq,
+                cost,
+                frame,
+            };
             match self.pacer.enqueue(now, site, waiting) {
                 Paced::Rejected => None,
                 Paced::Waits(due) => {
@@ -404,18 +446,33 @@ impl Gateway {
                 Paced::Flooding => return Err(CloseCode::Flooding),
             }
         };
-        Ok(Some(ClientEvent::Proposal(Proposal { connection, player, seq, content })))
+        Ok(Some(ClientEvent::Proposal(Proposal {
+            connection,
+            player,
+            seq,
+            content,
+        })))
     }
 
     /// Decodes a datagram's header and applies the rate limits. A violation closes the connection.
-    pub(crate) fn on_datagram<'a>(&mut self, now: Micros, id: ConnectionId, bytes: &'a [u8]) -> Option<ClientDatagram<'a>> {
+    pub(crate) fn on_datagram<'a>(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        bytes: &'a [u8],
+    ) -> Option<ClientDatagram<'a>> {
         self.read_datagram(now, id, bytes).unwrap_or_else(|code| {
             self.close(id, code);
             None
         })
     }
 
-    fn read_datagram<'a>(&mut self, now: Micros, id: ConnectionId, bytes: &'a [u8]) -> Result<Option<ClientDatagram<'a>>, CloseCode> {
+    fn read_datagram<'a>(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        bytes: &'a [u8],
+    ) -> Result<Option<ClientDatagram<'a>>, CloseCode> {
         let Some(client) = self.connections.get_mut(&id) else {
             return Ok(None);
         };
@@ -436,14 +493,18 @@ impl Gateway {
                 return Ok(Some(ClientDatagram::Ping { sent_at }));
             }
             Datagram::Up(live) if bytes.len() <= MAX_UP_DATAGRAM_BYTES => live,
-            Datagram::Up(_) | Datagram::Down { .. } | Datagram::Pong(_) => return Err(CloseCode::Malformed),
+            Datagram::Up(_) | Datagram::Down { .. } | Datagram::Pong(_) => {
+                return Err(CloseCode::Malformed);
+            }
         };
         let ConnectionState::Joined(player) = client.state else {
             return Ok(None);
         };
         client.uplink_loss.on_arrival(now, live.sequence);
         let cost = bytes.len().max(NETWORK_STREAMS_DATAGRAM_BYTES_MIN);
-        if let QuotaVerdict::Exceeded { should_log } = self.stream_quotas.take(now, client.network, cost) {
+        if let QuotaVerdict::Exceeded { should_log } =
+            self.stream_quotas.take(now, client.network, cost)
+        {
             self.counters.datagrams_throttled += 1;
             if should_log {
                 let (player, address) = (player.0, client.remote.ip());
@@ -546,15 +607,26 @@ impl Gateway {
     }
 
     pub(crate) fn awaits_snapshot(&self, id: ConnectionId) -> bool {
-        self.connections.get(&id).is_some_and(|client| client.backlog.awaits_snapshot())
+        self.connections
+            .get(&id)
+            .is_some_and(|client| client.backlog.awaits_snapshot())
     }
 
     /// Queues missed frames or snapshot parts, which are sent at a limited rate.
-    pub(crate) fn send_paced(&mut self, now: Micros, id: ConnectionId, frames: impl IntoIterator<Item = Bytes>, is_last: bool) {
+    pub(crate) fn send_paced(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        frames: impl IntoIterator<Item = Bytes>,
+        is_last: bool,
+    ) {
         let Some(Connection { backlog, .. }) = self.connections.get_mut(&id) else {
             return;
         };
-        if frames.into_iter().any(|frame| backlog.push_missed(frame).is_err()) {
+        if frames
+            .into_iter()
+            .any(|frame| backlog.push_missed(frame).is_err())
+        {
             return self.close(id, CloseCode::TooSlow);
         }
         if is_last {
@@ -611,7 +683,9 @@ impl Gateway {
 
     pub(crate) fn update_watchers(&mut self, update: &Leader) {
         self.has_leader_update = false;
-        let watchers = self.connections().filter(|(_, state)| *state == ConnectionState::Watching);
+        let watchers = self
+            .connections()
+            .filter(|(_, state)| *state == ConnectionState::Watching);
         for (id, _) in watchers.collect::<Vec<_>>() {
             self.send_leader_update(id, update.clone());
         }
@@ -621,7 +695,14 @@ impl Gateway {
 // Output on the live lane.
 impl Gateway {
     /// Answers a ping. `remote_loss` is the highest loss that players of other servers reported.
-    pub(crate) fn pong(&mut self, now: Micros, id: ConnectionId, ping_sent_at: Micros, session_time: Micros, remote_loss: Loss) {
+    pub(crate) fn pong(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        ping_sent_at: Micros,
+        session_time: Micros,
+        remote_loss: Loss,
+    ) {
         let Some(client) = self.connections.get(&id) else {
             return;
         };
@@ -632,19 +713,29 @@ impl Gateway {
             up_loss: client.uplink_loss.loss(now),
             peers_loss: self.highest_loss(now, Some(id)).max(remote_loss),
         };
-        self.outbox.datagram(id, Bytes::copy_from_slice(&encode_pong(&pong)));
+        self.outbox
+            .datagram(id, Bytes::copy_from_slice(&encode_pong(&pong)));
     }
 
     /// Returns the highest downlink loss that a player of this server reported recently.
     pub(crate) fn highest_loss(&self, now: Micros, except: Option<ConnectionId>) -> Loss {
-        let others = self.connections.iter().filter(|(id, _)| Some(**id) != except);
+        let others = self
+            .connections
+            .iter()
+            .filter(|(id, _)| Some(**id) != except);
         let reports = others.filter_map(|(_, client)| client.recent_loss(now));
         reports.max().unwrap_or(Loss::NONE)
     }
 
     /// Relays a datagram of `bytes` bytes to all joined clients except its sender, at once or with
     /// the current batch. `filter` removes the nodes that a client has unsubscribed from.
-    pub(crate) fn relay(&mut self, now: Micros, sender: Option<ConnectionId>, bytes: usize, mut filter: impl FnMut(&UnsubscribedNodes) -> Option<Bytes>) {
+    pub(crate) fn relay(
+        &mut self,
+        now: Micros,
+        sender: Option<ConnectionId>,
+        bytes: usize,
+        mut filter: impl FnMut(&UnsubscribedNodes) -> Option<Bytes>,
+    ) {
         let is_immediate = self.relay_batch.is_idle(now);
         for (&id, client) in &mut self.connections {
             if Some(id) == sender || !client.state.is_joined() {
@@ -687,7 +778,10 @@ impl Gateway {
 }
 
 fn charge(bucket: &mut TokenBucket, now: Micros, cost: usize) -> Result<(), CloseCode> {
-    bucket.take(now, cost).then_some(()).ok_or(CloseCode::Flooding)
+    bucket
+        .take(now, cost)
+        .then_some(())
+        .ok_or(CloseCode::Flooding)
 }
 
 impl Connection {
@@ -723,7 +817,9 @@ impl Connection {
     /// A client with unsubscribed nodes sees gaps that are not losses, so its report is ignored.
     fn recent_loss(&self, now: Micros) -> Option<Loss> {
         let (loss, at) = self.loss_report?;
-        let is_valid = self.state.is_joined() && self.unsubscribed.is_empty() && now.since(at) <= LOSS_REPORT_AGE_MAX;
+        let is_valid = self.state.is_joined()
+            && self.unsubscribed.is_empty()
+            && now.since(at) <= LOSS_REPORT_AGE_MAX;
         is_valid.then_some(loss)
     }
 }
@@ -738,7 +834,8 @@ impl Outbox {
     fn datagram(&mut self, connection: ConnectionId, bytes: Bytes) {
         self.sent.datagrams += 1;
         self.sent.datagram_bytes += bytes.len() as u64;
-        self.outputs.push_back(Output::Datagram { connection, bytes });
+        self.outputs
+            .push_back(Output::Datagram { connection, bytes });
     }
 
     /// Reserves the next free turn for sending part of a backlog.
@@ -758,7 +855,10 @@ impl Counters {
             CloseCode::TooSlow => all.too_slow += 1,
             CloseCode::HandshakeTimeout => all.handshake_timeout += 1,
             CloseCode::Superseded => all.superseded += 1,
-            CloseCode::Done | CloseCode::ServerStopping | CloseCode::HostLeft | CloseCode::Other(_) => {}
+            CloseCode::Done
+            | CloseCode::ServerStopping
+            | CloseCode::HostLeft
+            | CloseCode::Other(_) => {}
         }
     }
 }
@@ -774,7 +874,10 @@ mod tests {
     const JOINED: ConnectionState = ConnectionState::Joined(PlayerId(1));
 
     fn with_client(state: ConnectionState) -> Gateway {
-        let game = Game { name: "test".to_owned(), version: "1".to_owned() };
+        let game = Game {
+            name: "test".to_owned(),
+            version: "1".to_owned(),
+        };
         let mut gateway = Gateway::new(&ServerConfig::new(game), Secret::new([1; 32]));
         gateway.on_connected(NOW, ID, ([192, 0, 2, 1], 4000).into());
         gateway.set_state(ID, state);
@@ -785,11 +888,24 @@ mod tests {
     fn a_malformed_frame_closes_and_releases_the_connection_once() {
         let mut gateway = with_client(JOINED);
         for _ in 0..2 {
-            assert!(gateway.on_frame(NOW, ID, Bytes::from_static(&[0xff])).is_none());
+            assert!(
+                gateway
+                    .on_frame(NOW, ID, Bytes::from_static(&[0xff]))
+                    .is_none()
+            );
         }
         let closed = gateway.poll_output();
-        assert!(matches!(closed, Some(Output::Close { code: CloseCode::Malformed, .. })));
-        assert_eq!([gateway.poll_released(), gateway.poll_released()], [Some((ID, JOINED)), None]);
+        assert!(matches!(
+            closed,
+            Some(Output::Close {
+                code: CloseCode::Malformed,
+                ..
+            })
+        ));
+        assert_eq!(
+            [gateway.poll_released(), gateway.poll_released()],
+            [Some((ID, JOINED)), None]
+        );
     }
 
     #[test]
@@ -803,7 +919,10 @@ mod tests {
         ] {
             let mut gateway = with_client(state);
             let event = gateway.on_frame(NOW, ID, frame.clone());
-            assert_eq!((event.is_some(), gateway.state(ID).is_some()), (is_passed_on, stays_open));
+            assert_eq!(
+                (event.is_some(), gateway.state(ID).is_some()),
+                (is_passed_on, stays_open)
+            );
         }
     }
 }

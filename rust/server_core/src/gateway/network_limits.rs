@@ -2,7 +2,9 @@
 
 use std::{collections::BTreeMap, net::IpAddr};
 
-use synced_protocol::{log_throttle::LogThrottle, message::NetworkHash, network::Network, time::Micros};
+use synced_protocol::{
+    log_throttle::LogThrottle, message::NetworkHash, network::Network, time::Micros,
+};
 
 use crate::{
     config::NETWORKS_COUNTED_MIN,
@@ -24,7 +26,11 @@ pub(super) fn network_hash(secret: Secret, address: IpAddr) -> NetworkHash {
         let [b0, b1, b2, b3, ..] = secret.keystream(nonce);
         u64::from(u32::from_le_bytes([b0, b1, b2, b3]))
     };
-    let within_site = if network.address().is_ipv6() { hash(network) } else { 0 };
+    let within_site = if network.address().is_ipv6() {
+        hash(network)
+    } else {
+        0
+    };
     NetworkHash(within_site << 32 | hash(network.site()).max(1))
 }
 
@@ -43,7 +49,8 @@ impl NetworkBuckets {
         }
     }
 
-    /// The bucket of a network. If there are many, those of idle networks are forgotten: they are full, as new ones are.
+    /// Returns the bucket of a network. Full buckets are evicted when there are many, because they
+    /// equal new ones.
     pub(crate) fn of(&mut self, now: Micros, network: NetworkHash) -> &mut TokenBucket {
         let Self { limit, buckets } = self;
         let network = network.site();
@@ -55,25 +62,25 @@ impl NetworkBuckets {
     }
 }
 
-/// What each network may still send.
+/// The remaining quota of each network.
 #[derive(Debug)]
 pub(crate) struct NetworkLimits {
     buckets: NetworkBuckets,
     log_throttle: LogThrottle,
 }
 
-/// What becomes of something that a network sends.
+/// The result of charging a quota.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum QuotaVerdict {
     Taken,
-    /// It is too much, which the log is to tell if `should_log`.
+    /// The quota is used up. `should_log` is set once a minute.
     Exceeded {
         should_log: bool,
     },
 }
 
 impl NetworkLimits {
-    /// So many bytes of each network.
+    /// Gives each network the quota `limit`, in bytes.
     pub(crate) fn new(limit: RateLimit) -> Self {
         Self {
             buckets: NetworkBuckets::new(limit),
@@ -81,7 +88,7 @@ impl NetworkLimits {
         }
     }
 
-    /// Counts so many bytes.
+    /// Charges `bytes` to a network's quota.
     pub(crate) fn take(&mut self, now: Micros, network: NetworkHash, bytes: usize) -> QuotaVerdict {
         if network == NetworkHash::UNKNOWN || self.buckets.of(now, network).take(now, bytes) {
             return QuotaVerdict::Taken;
@@ -99,7 +106,7 @@ mod tests {
     const LIMIT: RateLimit = RateLimit::new(100, 1_000);
 
     #[test]
-    fn a_network_that_sends_too_much_leaves_the_others_alone() {
+    fn a_network_over_its_quota_does_not_affect_others() {
         let mut limits = NetworkLimits::new(LIMIT);
         let [greedy, other] = [1, 2].map(NetworkHash);
         assert_eq!(limits.take(NOW, greedy, 1_000), QuotaVerdict::Taken);

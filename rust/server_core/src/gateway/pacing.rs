@@ -1,5 +1,5 @@
-//! Paces proposals per network address, so that a player who loads a large level, or writes as much
-//! as possible, delays others little.
+//! Paces proposals per network, so that a player who loads a large level or floods the server
+//! causes little delay for others.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -16,7 +16,7 @@ use synced_protocol::{
 use super::{event::Proposal, network_limits::NetworkBuckets};
 use crate::config::{NETWORK_PACE, PACED_BYTES_MAX, WAITING_PROPOSALS_MAX};
 
-/// The memory of a waiting proposal beside its frame.
+/// The memory of a waiting proposal without its frame.
 const ENTRY_BYTES: usize = 2 * size_of::<WaitingProposal>();
 
 /// A proposal of a connected player.
@@ -25,20 +25,21 @@ pub(crate) struct WaitingProposal {
     pub(crate) connection: ConnectionId,
     pub(crate) player: PlayerId,
     pub(crate) seq: ClientSeq,
-    /// The bytes that it takes of its network's pace.
+    /// The cost against [`NETWORK_PACE`], in bytes.
     pub(crate) cost: usize,
-    /// `None` if it exceeds a rate limit: only its rejection has to keep its place in the order.
+    /// `None` if the proposal exceeds a rate limit. It then waits only to keep its rejection in
+    /// order.
     pub(crate) frame: Option<Bytes>,
 }
 
-/// What becomes of a received proposal.
+/// The result of queuing a proposal.
 #[derive(Debug)]
 pub(crate) enum Paced {
     /// The proposal exceeds a limit, and its rejection need not wait for earlier proposals.
     Rejected,
-    /// It waits. The first proposal of its site is due at this time.
+    /// The proposal is queued. The first proposal of its site is due at this time.
     Waits(Micros),
-    /// Its connection has too many waiting proposals.
+    /// The connection has too many waiting proposals.
     Flooding,
 }
 
@@ -48,7 +49,7 @@ pub(crate) struct ProposalPacer {
     buckets: NetworkBuckets,
     /// Only sites with waiting proposals.
     queues: BTreeMap<NetworkHash, SiteQueue>,
-    /// The site and the number of waiting proposals, of each connection that has any.
+    /// The site and the number of waiting proposals of each connection that has any.
     connections: BTreeMap<ConnectionId, (NetworkHash, usize)>,
     bytes: usize,
 }
@@ -77,14 +78,20 @@ impl ProposalPacer {
 
     /// Charges a proposal if no other proposal of its site waits and the rate allows it.
     pub(crate) fn try_pass(&mut self, now: Micros, site: NetworkHash, cost: usize) -> bool {
-        site == NetworkHash::UNKNOWN || !self.queues.contains_key(&site) && self.buckets.of(now, site).take(now, cost)
+        site == NetworkHash::UNKNOWN
+            || !self.queues.contains_key(&site) && self.buckets.of(now, site).take(now, cost)
     }
 
     /// Queues a proposal behind the waiting ones of its site.
-    pub(crate) fn enqueue(&mut self, now: Micros, site: NetworkHash, mut proposal: WaitingProposal) -> Paced {
+    pub(crate) fn enqueue(
+        &mut self,
+        now: Micros,
+        site: NetworkHash,
+        mut proposal: WaitingProposal,
+    ) -> Paced {
         if proposal.frame.is_some() {
             let has_room = self.has_room(site, proposal.bytes());
-            // A copy, since the frame is a slice of a larger receive buffer.
+            // The frame is copied, because it is a slice of a larger receive buffer.
             let frame = proposal.frame.as_deref().filter(|_| has_room);
             proposal.frame = frame.map(Bytes::copy_from_slice);
         }
@@ -149,7 +156,12 @@ impl ProposalPacer {
             Some(Ok(ClientMessage::Propose { transaction, .. })) => Some(transaction),
             _ => None,
         };
-        Some(Proposal { connection: due.connection, player: due.player, seq: due.seq, content: transaction.zip(due.frame) })
+        Some(Proposal {
+            connection: due.connection,
+            player: due.player,
+            seq: due.seq,
+            content: transaction.zip(due.frame),
+        })
     }
 
     pub(crate) fn next_at(&mut self, now: Micros, site: NetworkHash) -> Option<Micros> {
@@ -181,7 +193,8 @@ mod tests {
         let [greedy, other] = [1, 2].map(NetworkHash);
         let mut waits = |site: NetworkHash, seq| {
             let proposal = proposal(site.0, seq);
-            !pace.try_pass(NOW, site, proposal.cost) && matches!(pace.enqueue(NOW, site, proposal), Paced::Waits(_))
+            !pace.try_pass(NOW, site, proposal.cost)
+                && matches!(pace.enqueue(NOW, site, proposal), Paced::Waits(_))
         };
         assert_eq!(
             [1, 2, 3, 4].map(|seq| waits(greedy, seq)),

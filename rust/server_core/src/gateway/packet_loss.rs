@@ -6,17 +6,20 @@ use synced_protocol::{live::Loss, time::Micros};
 
 use crate::config::{LOSS_SAMPLES_MIN, LOSS_WINDOW, REORDERING_MAX};
 
-/// The size of the window of sequence numbers: a power of two, so that it divides their range.
+/// The size of the window of sequence numbers. It is a power of two, so that the window survives a
+/// wraparound.
 const SEQUENCES: usize = 4_096;
 const WORD_BITS: usize = u64::BITS as usize;
 
 /// Measures the loss of the datagrams that one player sends.
 #[derive(Debug)]
 pub(crate) struct UplinkLossMeter {
-    /// One bit per sequence number, at the number modulo [`SEQUENCES`]. Valid for the newest [`SEQUENCES`] numbers.
+    /// One bit per sequence number, at the number modulo [`SEQUENCES`]. Valid for the newest
+    /// [`SEQUENCES`] numbers.
     arrived: Box<[u64; SEQUENCES / WORD_BITS]>,
     newest: u32,
-    /// When which number was the newest, oldest first, at most one per [`REORDERING_MAX`].
+    /// Pairs of a time and the newest sequence number at that time, oldest first, at most one per
+    /// [`REORDERING_MAX`].
     marks: VecDeque<(Micros, u32)>,
 }
 
@@ -45,7 +48,8 @@ impl UplinkLossMeter {
         }
     }
 
-    /// The loss during the last [`LOSS_WINDOW`], without datagrams that may still arrive late. `NONE` if there are too few.
+    /// Returns the loss during the last [`LOSS_WINDOW`], ignoring datagrams that may still arrive.
+    /// Returns `NONE` if there are too few datagrams.
     pub(crate) fn loss(&self, now: Micros) -> Loss {
         let oldest = now - LOSS_WINDOW;
         let from = self.marks.iter().find(|(at, _)| *at >= oldest);
@@ -99,7 +103,7 @@ mod tests {
     use super::*;
 
     const T0: Micros = Micros::from_secs(100);
-    /// 250 a second.
+    /// 250 datagrams per second.
     const INTERVAL: Micros = Micros::from_millis(4);
 
     fn sent_at(index: u32) -> Micros {

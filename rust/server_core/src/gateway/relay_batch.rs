@@ -1,9 +1,9 @@
 //! Batches relayed datagrams, so that with many players they share packets.
 //!
-//! The CPU time of a packet hardly depends on its size, and every datagram goes to everyone: both the number of datagrams and
-//! the number of packets per datagram grow with the players. So the first datagram is sent at once and starts a batch; those
-//! that arrive before its end are sent together, and start the next one. Occasional datagrams are never delayed, and with few
-//! players none are.
+//! The CPU time of a packet hardly depends on its size, and every datagram goes to every player.
+//! The first datagram is therefore sent at once and starts a batch. Datagrams that arrive during
+//! the batch are sent together at its end, which starts the next batch. Occasional datagrams are
+//! never delayed, and batching is off with few players.
 
 use synced_protocol::time::Micros;
 
@@ -12,7 +12,7 @@ use crate::config::{RELAY_BATCH_BYTES_MAX, RELAY_BATCH_PLAYERS_MIN, RELAY_BATCH_
 #[derive(Debug, Default)]
 pub(crate) struct RelayBatch {
     flush_at: Micros,
-    /// Of the datagrams in the batch, each counted once.
+    /// The total size of the datagrams in the batch, each counted once.
     bytes: usize,
 }
 
@@ -35,7 +35,7 @@ impl RelayBatch {
         (self.bytes > 0).then_some(self.flush_at)
     }
 
-    /// Starts the next batch, after everything was sent to `players`.
+    /// Starts the next batch. Its duration grows with the number of `players`.
     pub(crate) const fn restart(&mut self, now: Micros, players: usize) {
         let span = if players < RELAY_BATCH_PLAYERS_MIN {
             0

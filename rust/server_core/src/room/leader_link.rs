@@ -53,7 +53,9 @@ impl LeaderLink {
             return false;
         }
         // A removed server is not notified of later leaders.
-        let next = membership.leader().filter(|&leader| self.ready == Some((membership.term(), leader)) && membership.is_member());
+        let next = membership.leader().filter(|&leader| {
+            self.ready == Some((membership.term(), leader)) && membership.is_member()
+        });
         let before = mem::replace(&mut self.leader, next);
         if next.is_none() && before.is_some() {
             self.grace_until = Some(now + LEADERLESS_MAX);
@@ -77,7 +79,8 @@ impl LeaderLink {
         } else if cluster.is_leader() {
             cluster.leads(now)
         } else {
-            cluster.is_synced() && (self.leader.is_some() || self.grace_until.is_some_and(|until| now < until))
+            cluster.is_synced()
+                && (self.leader.is_some() || self.grace_until.is_some_and(|until| now < until))
         }
     }
 
@@ -97,7 +100,9 @@ impl LeaderLink {
         if io.cluster.take_changed() {
             io.gateway.invalidate_leader();
         }
-        if io.gateway.has_leader_update() && (!io.cluster.is_leader() || io.cluster.holds_lease(io.now)) {
+        if io.gateway.has_leader_update()
+            && (!io.cluster.is_leader() || io.cluster.holds_lease(io.now))
+        {
             let update = self.leader_update(io);
             io.gateway.update_watchers(&update);
         }

@@ -158,7 +158,12 @@ impl Room {
     /// Handles the timeouts that are due. Runs before each event.
     pub(crate) fn run_timers(&mut self, io: &mut RoomIo<'_>) {
         let now = io.now;
-        if self.leader.as_ref().and_then(LeaderState::deadline).is_some_and(|at| at <= now) {
+        if self
+            .leader
+            .as_ref()
+            .and_then(LeaderState::deadline)
+            .is_some_and(|at| at <= now)
+        {
             self.as_leader(io, LeaderState::remove_overdue_players);
         }
         self.players.expire_waiting(io);
@@ -166,7 +171,10 @@ impl Room {
             self.redirect_unless_serving(io);
         }
         if self.rules.take_tick(now) && self.leader.is_some() && self.world.players().len() > 0 {
-            let actions = self.rules.tick(self.log.latest_world(&self.world), io.cluster.session_time(now));
+            let actions = self.rules.tick(
+                self.log.latest_world(&self.world),
+                io.cluster.session_time(now),
+            );
             self.append_as_server(actions, io);
         }
         self.handle_released(io);
@@ -187,7 +195,11 @@ impl Room {
 
     /// Continues the work that waited for the log. Runs after the log was polled.
     pub(crate) fn resume_waiting_work(&mut self, io: &mut RoomIo<'_>) {
-        if self.leader.as_ref().is_some_and(LeaderState::has_deferred_requests) {
+        if self
+            .leader
+            .as_ref()
+            .is_some_and(LeaderState::has_deferred_requests)
+        {
             self.as_leader(io, LeaderState::handle_deferred_requests);
         }
         while let Some(event) = self.players.resume_next_waiting(&self.world, io) {
@@ -210,7 +222,10 @@ impl Room {
         match event {
             ClientEvent::Proposal(proposal) => self.on_proposal(proposal, io),
             ClientEvent::Hello(id, hello) => {
-                if let Some(event) = self.players.on_hello(id, *hello, &self.world, &self.link, io) {
+                if let Some(event) = self
+                    .players
+                    .on_hello(id, *hello, &self.world, &self.link, io)
+                {
                     self.on_player_event(event, io);
                 }
             }
@@ -225,8 +240,18 @@ impl Room {
         }
     }
 
-    pub(crate) fn on_datagram(&mut self, id: ConnectionId, player: PlayerId, live: &LiveDatagram<'_>, io: &mut RoomIo<'_>) {
-        if self.live.on_datagram(id, player, live, &self.world, io).is_err() {
+    pub(crate) fn on_datagram(
+        &mut self,
+        id: ConnectionId,
+        player: PlayerId,
+        live: &LiveDatagram<'_>,
+        io: &mut RoomIo<'_>,
+    ) {
+        if self
+            .live
+            .on_datagram(id, player, live, &self.world, io)
+            .is_err()
+        {
             io.gateway.close(id, CloseCode::Malformed);
         }
     }
@@ -235,9 +260,15 @@ impl Room {
     /// leader removes a player who is not connected.
     pub(crate) fn kick(&mut self, player: PlayerId, refusal: &Refusal, io: &mut RoomIo<'_>) {
         let Some(id) = self.players.connection_of(player) else {
-            return self.as_leader(io, |leader, context| leader.remove_if_disconnected(player, context));
+            return self.as_leader(io, |leader, context| {
+                leader.remove_if_disconnected(player, context)
+            });
         };
-        tracing::info!(connection = id.0, player = player.0, "player kicked by the operator");
+        tracing::info!(
+            connection = id.0,
+            player = player.0,
+            "player kicked by the operator"
+        );
         io.gateway.clear_backlog(id);
         self.leave(id, io);
         io.gateway.refuse(io.now, id, refusal.clone(), "");
@@ -246,7 +277,10 @@ impl Room {
     /// Redirects all players of this server to another one.
     pub(crate) fn redirect_all(&mut self, io: &mut RoomIo<'_>) {
         self.join_snapshots.cancel();
-        let players = io.gateway.connections().filter(|(_, state)| state.is_player());
+        let players = io
+            .gateway
+            .connections()
+            .filter(|(_, state)| state.is_player());
         for (id, _) in players.collect::<Vec<_>>() {
             self.link.redirect_player(id, io);
         }
@@ -260,7 +294,11 @@ impl Room {
     }
 
     fn leave(&mut self, id: ConnectionId, io: &mut RoomIo<'_>) {
-        if let Some(event) = io.gateway.state(id).and_then(|state| self.players.leave(id, state)) {
+        if let Some(event) = io
+            .gateway
+            .state(id)
+            .and_then(|state| self.players.leave(id, state))
+        {
             self.on_player_event(event, io);
         }
     }
@@ -277,7 +315,12 @@ impl Room {
     fn on_player_event(&mut self, event: PlayerEvent, io: &mut RoomIo<'_>) {
         match event {
             PlayerEvent::Request(request) => self.ask_leader(request, io),
-            PlayerEvent::Attached { connection, player, token_used, cursor } => {
+            PlayerEvent::Attached {
+                connection,
+                player,
+                token_used,
+                cursor,
+            } => {
                 let decided = self.world.player(player).map(Player::last_seq);
                 self.proposals.open(player, decided.unwrap_or_default());
                 self.ask_leader(LeaderRequest::Attached { player, token_used }, io);
@@ -297,7 +340,13 @@ impl Room {
     }
 
     /// Sends a client the commits after its cursor, or queues it for the next snapshot.
-    fn catch_up(&mut self, id: ConnectionId, player: PlayerId, cursor: LogIndex, io: &mut RoomIo<'_>) {
+    fn catch_up(
+        &mut self,
+        id: ConnectionId,
+        player: PlayerId,
+        cursor: LogIndex,
+        io: &mut RoomIo<'_>,
+    ) {
         let Some(missed) = self.publisher.missed_frames(player, cursor, &self.world) else {
             io.gateway.set_state(id, ConnectionState::Joining(player));
             return self.join_snapshots.add(id);
@@ -312,10 +361,13 @@ impl Room {
             return;
         };
         receivers.retain(|&id| match io.gateway.state(id) {
-            Some(ConnectionState::Joining(player)) => self.players.welcome(id, player, false, &self.world, io),
+            Some(ConnectionState::Joining(player)) => {
+                self.players.welcome(id, player, false, &self.world, io)
+            }
             _ => false,
         });
-        self.join_snapshots.start(receivers, &self.world, &self.live, io);
+        self.join_snapshots
+            .start(receivers, &self.world, &self.live, io);
     }
 
     fn on_proposal(&mut self, proposal: Proposal, io: &mut RoomIo<'_>) {
@@ -340,9 +392,16 @@ impl Room {
         }
     }
 
-    fn send_rejection(&mut self, player: PlayerId, seq: ClientSeq, reason: Rejection, io: &mut RoomIo<'_>) -> Option<Bytes> {
+    fn send_rejection(
+        &mut self,
+        player: PlayerId,
+        seq: ClientSeq,
+        reason: Rejection,
+        io: &mut RoomIo<'_>,
+    ) -> Option<Bytes> {
         let (connection, log_index) = (self.players.connection_of(player), self.world.log_index());
-        self.publisher.reject(connection, seq, log_index, reason, io.gateway)
+        self.publisher
+            .reject(connection, seq, log_index, reason, io.gateway)
     }
 }
 
@@ -360,25 +419,45 @@ impl Room {
         self.as_leader(io, |leader, context| leader.on_server_lost(server, context));
     }
 
-    pub(crate) fn on_peer_message(&mut self, from: ServerId, message: PeerMessage<'_>, io: &mut RoomIo<'_>) {
+    pub(crate) fn on_peer_message(
+        &mut self,
+        from: ServerId,
+        message: PeerMessage<'_>,
+        io: &mut RoomIo<'_>,
+    ) {
         let result = match message {
             PeerMessage::Request(request) => {
                 return self.as_leader(io, |leader, context| leader.handle(from, request, context));
             }
             PeerMessage::Reply(reply) => return self.on_leader_reply(from, reply, io),
             PeerMessage::LiveValues(values) => self.live.store_replicated(values, io),
-            PeerMessage::Relayed { player, hlc, live } => self.live.on_relayed(player, hlc, &live, &self.world, io),
+            PeerMessage::Relayed { player, hlc, live } => {
+                self.live.on_relayed(player, hlc, &live, &self.world, io)
+            }
         };
         if let Err(error) = result {
-            io.cluster.report_malformed(io.now, from, ReplicaError::Broken(error));
+            io.cluster
+                .report_malformed(io.now, from, ReplicaError::Broken(error));
         }
     }
 
     /// Appends transactions of the game's rules or of the operator. Only the leader may call this.
-    pub(crate) fn append_as_server(&mut self, transactions: impl IntoIterator<Item = Transaction>, io: &mut RoomIo<'_>) {
+    pub(crate) fn append_as_server(
+        &mut self,
+        transactions: impl IntoIterator<Item = Transaction>,
+        io: &mut RoomIo<'_>,
+    ) {
         for transaction in transactions {
             let (player, seq) = (PlayerId::SERVER, ClientSeq::default());
-            self.log.append(Change::Transaction { player, seq, transaction }, &self.world, io);
+            self.log.append(
+                Change::Transaction {
+                    player,
+                    seq,
+                    transaction,
+                },
+                &self.world,
+                io,
+            );
         }
     }
 
@@ -395,7 +474,11 @@ impl Room {
 
     /// Sends a new leader all requests that are not decided yet.
     fn repeat_requests(&mut self, io: &mut RoomIo<'_>) {
-        let proposals = self.proposals.resubmit().into_iter().map(LeaderRequest::Propose);
+        let proposals = self
+            .proposals
+            .resubmit()
+            .into_iter()
+            .map(LeaderRequest::Propose);
         for request in proposals.chain(self.players.pending_requests(io.now)) {
             self.ask_leader(request, io);
         }
@@ -403,7 +486,9 @@ impl Room {
 
     /// Gives the leader a player's latest live values before it learns that the player is gone.
     fn hand_over_live_values(&self, player: PlayerId, io: &mut RoomIo<'_>) {
-        if self.leader.is_none() && let Some(leader) = self.link.leader() {
+        if self.leader.is_none()
+            && let Some(leader) = self.link.leader()
+        {
             for values in self.live.streamed_by(player, &self.world) {
                 io.cluster.hand_over_live_values(io.now, leader, &values);
             }
@@ -411,11 +496,32 @@ impl Room {
     }
 
     /// Runs `action` if this server is the leader, and handles the replies to this server.
-    fn as_leader(&mut self, io: &mut RoomIo<'_>, action: impl FnOnce(&mut LeaderState, &mut LeaderContext<'_, '_>)) {
-        let Self { leader: Some(leader), world, rules, log, live, .. } = self else {
+    fn as_leader(
+        &mut self,
+        io: &mut RoomIo<'_>,
+        action: impl FnOnce(&mut LeaderState, &mut LeaderContext<'_, '_>),
+    ) {
+        let Self {
+            leader: Some(leader),
+            world,
+            rules,
+            log,
+            live,
+            ..
+        } = self
+        else {
             return;
         };
-        action(leader, &mut LeaderContext { world, rules, log, live, io });
+        action(
+            leader,
+            &mut LeaderContext {
+                world,
+                rules,
+                log,
+                live,
+                io,
+            },
+        );
         while let Some(reply) = self.leader.as_mut().and_then(LeaderState::poll_local_reply) {
             self.on_leader_reply(io.cluster.membership().own_id(), reply, io);
         }
@@ -427,10 +533,17 @@ impl Room {
                 self.link.on_ready(from, term);
                 self.update_link(io);
             }
-            LeaderReply::Full { key_hash, for_network } => self.players.refuse_join(key_hash, for_network, io),
+            LeaderReply::Full {
+                key_hash,
+                for_network,
+            } => self.players.refuse_join(key_hash, for_network, io),
             // The refusal of a former leader is void: the proposal was resubmitted to the next one.
             LeaderReply::Refused { .. } if io.cluster.membership().leader() != Some(from) => {}
-            LeaderReply::Refused { player, seq, reason } => {
+            LeaderReply::Refused {
+                player,
+                seq,
+                reason,
+            } => {
                 self.proposals.on_refused(player, seq, reason);
                 self.send_early_rejections(player, io);
             }
@@ -452,7 +565,8 @@ impl Room {
         if self.leader.is_some() {
             let term = io.cluster.membership().term();
             for &server in servers {
-                io.cluster.send_reply(io.now, server, LeaderReply::Ready { term });
+                io.cluster
+                    .send_reply(io.now, server, LeaderReply::Ready { term });
             }
         }
     }
@@ -473,13 +587,18 @@ impl Room {
                 Ok(Some(commit)) => self.on_committed(commit, io),
                 Ok(None) => {}
                 Err(error) => {
-                    tracing::error!("log entry {index} needs a newer version of this program: {error}; update the server");
+                    tracing::error!(
+                        "log entry {index} needs a newer version of this program: {error}; update the server"
+                    );
                     self.has_failed = true;
                 }
             },
             RaftEvent::Leading { .. } => {
                 self.log.forget_uncommitted();
-                self.leader = Some(LeaderState::new(&self.world, io.now + io.config.resume_grace));
+                self.leader = Some(LeaderState::new(
+                    &self.world,
+                    io.now + io.config.resume_grace,
+                ));
                 self.repeat_requests(io);
                 self.live.retain_existing(&self.world);
                 self.on_members_changed(io);
@@ -535,7 +654,11 @@ impl Room {
             self.reject_skipped(player, seq, io);
         }
         self.effects.clear();
-        match (self.world.apply(commit.log_index, &commit.entry, &mut self.effects), proposal) {
+        match (
+            self.world
+                .apply(commit.log_index, &commit.entry, &mut self.effects),
+            proposal,
+        ) {
             (Ok(ApplyOutcome::Applied), _) => self.on_applied(commit, io),
             (Ok(ApplyOutcome::Duplicate), _) => self.log.count_duplicate(),
             (Err(reason), Some((PlayerId::SERVER, _))) => {
@@ -543,7 +666,8 @@ impl Room {
             }
             (Err(reason), Some((player, seq))) => {
                 if let Some(frame) = self.send_rejection(player, seq, reason, io) {
-                    self.publisher.keep_rejection(self.world.log_index(), player, frame);
+                    self.publisher
+                        .keep_rejection(self.world.log_index(), player, frame);
                 }
             }
             (Err(reason), None) => tracing::error!("cannot apply a log entry: {reason}"),
@@ -554,16 +678,27 @@ impl Room {
         self.log.on_applied(hlc, io.cluster.session_time(io.now));
     }
 
-    /// Rejects a player's proposals before `seq` that are not in the log. A limit has rejected them,
-    /// possibly on another server.
+    /// Rejects a player's proposals before `seq` that are not in the log. A limit has rejected
+    /// them, possibly on another server.
     fn reject_skipped(&mut self, player: PlayerId, seq: ClientSeq, io: &mut RoomIo<'_>) {
-        let Some(first) = self.world.player(player).map(|known| known.last_seq().next()) else {
+        let Some(first) = self
+            .world
+            .player(player)
+            .map(|known| known.last_seq().next())
+        else {
             return;
         };
         if first < seq {
-            self.publisher.keep_skipped(self.world.log_index(), player, first, ClientSeq(seq.0 - 1));
+            self.publisher.keep_skipped(
+                self.world.log_index(),
+                player,
+                first,
+                ClientSeq(seq.0 - 1),
+            );
         }
-        while first <= seq && let Some((skipped, reason)) = self.proposals.pop_skipped(player, seq) {
+        while first <= seq
+            && let Some((skipped, reason)) = self.proposals.pop_skipped(player, seq)
+        {
             self.send_rejection(player, skipped, reason, io);
         }
     }
@@ -573,13 +708,27 @@ impl Room {
         self.log.count_commit();
         let mut joined = None;
         match &mut commit.entry.change {
-            Change::Transaction { player, transaction, .. } => {
+            Change::Transaction {
+                player,
+                transaction,
+                ..
+            } => {
                 if self.leader.is_some() && *player != PlayerId::SERVER {
-                    let reactions = self.rules.react(io.now, self.log.latest_world(&self.world), *player, transaction);
+                    let reactions = self.rules.react(
+                        io.now,
+                        self.log.latest_world(&self.world),
+                        *player,
+                        transaction,
+                    );
                     self.append_as_server(reactions, io);
                 }
             }
-            Change::PlayerJoined { player, key_hash, network, admission } => {
+            Change::PlayerJoined {
+                player,
+                key_hash,
+                network,
+                admission,
+            } => {
                 // Players must not learn each other's networks and accounts.
                 (*network, *admission) = (NetworkHash::UNKNOWN, None);
                 joined = Some((player.player, *key_hash));
@@ -591,15 +740,20 @@ impl Room {
                     self.link.redirect_player(id, io);
                 }
             }
-            Change::TokenUsed { player, number } => return self.players.on_token_used(*player, *number),
+            Change::TokenUsed { player, number } => {
+                return self.players.on_token_used(*player, *number);
+            }
             Change::FinalValues { .. } => {}
         }
-        self.live.on_commit(&commit.entry, &self.effects, &self.world, io.gateway);
+        self.live
+            .on_commit(&commit.entry, &self.effects, &self.world, io.gateway);
         if let Err(error) = self.publisher.publish(commit, io.gateway) {
             tracing::error!("cannot encode a commit: {error}");
             self.has_failed = true;
         } else if let Some((player, key_hash)) = joined
-            && let Some(event) = self.players.on_joined(player, key_hash, &self.world, io.gateway)
+            && let Some(event) = self
+                .players
+                .on_joined(player, key_hash, &self.world, io.gateway)
         {
             self.on_player_event(event, io);
         }

@@ -33,7 +33,8 @@ pub(super) struct Proposals {
 impl Proposals {
     /// Starts over for a new connection, on which the client repeats all proposals after `decided`.
     pub(super) fn open(&mut self, player: PlayerId, decided: ClientSeq) {
-        self.players.insert(player, UndecidedProposals::after(decided));
+        self.players
+            .insert(player, UndecidedProposals::after(decided));
     }
 
     pub(super) fn close(&mut self, player: PlayerId) {
@@ -46,12 +47,19 @@ impl Proposals {
 
     /// Whether a player has far more undecided proposals than the protocol allows.
     pub(super) fn is_flooding(&self, player: PlayerId) -> bool {
-        self.players.get(&player).is_some_and(|undecided| undecided.queue.len() >= WAITING_PROPOSALS_MAX)
+        self.players
+            .get(&player)
+            .is_some_and(|undecided| undecided.queue.len() >= WAITING_PROPOSALS_MAX)
     }
 
     /// Records a proposal. Returns it for the leader, unless it is a duplicate or exceeds a limit.
     pub(super) fn receive(&mut self, proposal: Proposal) -> Option<ForwardedProposal> {
-        let Proposal { player, seq, content, .. } = proposal;
+        let Proposal {
+            player,
+            seq,
+            content,
+            ..
+        } = proposal;
         let undecided = self.players.get_mut(&player)?;
         if !undecided.receive(seq) {
             self.duplicates += 1;
@@ -63,17 +71,26 @@ impl Proposals {
             undecided.reject(seq, Rejection::TooMany);
             return None;
         };
-        if frame.len() > MAX_MUTATION_BYTES + PROPOSAL_OVERHEAD_BYTES || transaction.memory_bytes() > MAX_MUTATION_MEMORY_BYTES {
+        if frame.len() > MAX_MUTATION_BYTES + PROPOSAL_OVERHEAD_BYTES
+            || transaction.memory_bytes() > MAX_MUTATION_MEMORY_BYTES
+        {
             undecided.reject(seq, Rejection::TooLarge(Limit::MutationBytes));
             return None;
         }
         let after = undecided.submit(seq, frame);
-        Some(ForwardedProposal { player, seq, after, transaction })
+        Some(ForwardedProposal {
+            player,
+            seq,
+            after,
+            transaction,
+        })
     }
 
     /// Records that the leader has refused a proposal. A refusal of a decided proposal is ignored.
     pub(super) fn on_refused(&mut self, player: PlayerId, seq: ClientSeq, reason: Rejection) {
-        if let Some(undecided) = self.players.get_mut(&player) && undecided.position(seq).is_ok() {
+        if let Some(undecided) = self.players.get_mut(&player)
+            && undecided.position(seq).is_ok()
+        {
             self.throttled += u64::from(reason == Rejection::TooMany);
             undecided.reject(seq, reason);
         }
@@ -86,7 +103,11 @@ impl Proposals {
 
     /// Handles the commit of proposal `decided`. Returns an earlier proposal that the log has
     /// skipped, if one is left.
-    pub(super) fn pop_skipped(&mut self, player: PlayerId, decided: ClientSeq) -> Option<(ClientSeq, Rejection)> {
+    pub(super) fn pop_skipped(
+        &mut self,
+        player: PlayerId,
+        decided: ClientSeq,
+    ) -> Option<(ClientSeq, Rejection)> {
         self.players.get_mut(&player)?.pop_skipped(decided)
     }
 
@@ -96,7 +117,12 @@ impl Proposals {
         for (&player, undecided) in &mut self.players {
             for (after, frame) in undecided.resubmit() {
                 if let Ok(ClientMessage::Propose { seq, transaction }) = control::decode(frame) {
-                    proposals.push(ForwardedProposal { player, seq, after, transaction });
+                    proposals.push(ForwardedProposal {
+                        player,
+                        seq,
+                        after,
+                        transaction,
+                    });
                 }
             }
         }
@@ -115,9 +141,9 @@ struct UndecidedProposals {
     queue: VecDeque<Undecided>,
     /// The bytes of the frames in the queue.
     bytes: usize,
-    /// The last one received.
+    /// The highest sequence number that was received.
     received: ClientSeq,
-    /// The last one submitted to this leader, over this connection.
+    /// The last proposal that was forwarded to the present leader.
     submitted: ClientSeq,
 }
 
@@ -129,9 +155,9 @@ struct Undecided {
 
 #[derive(Debug)]
 enum UndecidedState {
-    /// Submitted to the leader, in this frame of the client.
+    /// Forwarded to the leader. Holds the client's frame.
     Submitted(Bytes),
-    /// Rejected without the log.
+    /// Rejected without a log entry.
     Rejected(Rejection),
 }
 
@@ -146,7 +172,10 @@ impl UndecidedState {
 
 impl UndecidedProposals {
     fn after(decided: ClientSeq) -> Self {
-        Self { received: decided, ..Self::default() }
+        Self {
+            received: decided,
+            ..Self::default()
+        }
     }
 
     /// Records a proposal; returns false for a duplicate.
@@ -160,7 +189,7 @@ impl UndecidedProposals {
         self.queue.binary_search_by_key(&seq, |entry| entry.seq)
     }
 
-    /// Keeps a received proposal until it is decided; returns the one that was submitted before it.
+    /// Keeps a proposal until it is decided. Returns the previously forwarded one.
     fn submit(&mut self, seq: ClientSeq, frame: Bytes) -> ClientSeq {
         self.bytes += frame.len();
         let state = UndecidedState::Submitted(frame);
@@ -168,7 +197,7 @@ impl UndecidedProposals {
         std::mem::replace(&mut self.submitted, seq)
     }
 
-    /// Rejects a proposal without the log: one that was received just now, or submitted before.
+    /// Rejects a new or forwarded proposal without a log entry.
     fn reject(&mut self, seq: ClientSeq, reason: Rejection) {
         let state = UndecidedState::Rejected(reason);
         match self.position(seq) {
@@ -200,7 +229,7 @@ impl UndecidedProposals {
         }
     }
 
-    /// For another leader or log, all that were submitted, in order.
+    /// Returns each forwarded proposal in order: the number of its predecessor, and its frame.
     fn resubmit(&mut self) -> impl Iterator<Item = (ClientSeq, &Bytes)> {
         self.submitted = ClientSeq::default();
         self.queue.iter().filter_map(|entry| {
@@ -262,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn another_leader_is_not_told_of_proposals_that_it_never_gets() {
+    fn rejected_proposals_are_not_named_as_predecessors() {
         let mut undecided = five();
         undecided.reject(ClientSeq(5), TOO_MANY);
         assert_eq!(resubmitted(&mut undecided), [(0, 1), (1, 2), (2, 4)]);

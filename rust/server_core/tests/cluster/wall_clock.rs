@@ -98,7 +98,7 @@ fn a_server_reports_its_wrong_clock_and_joins_once_it_is_set() {
         assert!(!kept_out.time_is_sure);
         let trouble = kept_out.clock_trouble.unwrap();
         assert!(trouble.contains(expected), "{trouble}");
-        assert!(trouble.contains("where 250 ms are allowed"), "{trouble}");
+        assert!(trouble.contains("at most 250 ms are allowed"), "{trouble}");
         let counters = kept_out.counters;
         assert!(counters.answers_refused + counters.stamps_refused > 0);
         let leader = net.leader().unwrap();
@@ -215,7 +215,7 @@ fn a_running_servers_wrong_clock_is_reported_and_harmless() {
     assert_eq!(net.leader(), Some(leader));
     assert!(off_us(&net, leader).abs() < 10_000);
     let trouble = net.stats(leader).clock_trouble.unwrap();
-    assert!(trouble.contains("after its next start"), "{trouble}");
+    assert!(trouble.contains("after a restart"), "{trouble}");
     net.set_wall(leader, 0);
     net.run(Micros::from_millis(10));
     assert_eq!(net.stats(leader).clock_trouble, None);

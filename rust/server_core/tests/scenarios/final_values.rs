@@ -9,7 +9,7 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
-use synced_server_core::config::RESTED_ENTRY_BYTES;
+use synced_server_core::config::FINAL_VALUES_ENTRY_BYTES;
 
 /// Ann watches a cup that Bob holds and has moved to 7.
 fn with_a_moving_cup() -> (TestSession, [ConnectionId; 2], NodeId) {
@@ -101,7 +101,7 @@ fn any_number_of_live_values_is_committed_on_leaving() {
     }
     let received = rested(&session, ann);
     assert_eq!(received.iter().sum::<usize>(), CUPS as usize);
-    assert!(received.len() > CUPS as usize * 500 / RESTED_ENTRY_BYTES);
+    assert!(received.len() > CUPS as usize * 500 / FINAL_VALUES_ENTRY_BYTES);
     let late = session.join("Late");
     session.advance(Micros::from_millis(10));
     session.assert_same_world(&[ann, late]);

@@ -11,6 +11,7 @@ use synced_protocol::{
     id::NodeId,
     link::ConnectionId,
     mutation::{Mutation, ParentRef},
+    peer::{PeerEvent, PeerLogic as _, PeerOutput, RequestId},
     time::Micros,
 };
 
@@ -19,12 +20,15 @@ const ELSEWHERE: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 7);
 
 /// What the server answers to its operator.
 fn ask(session: &mut TestSession, request: &Value) -> Value {
-    let request = request.to_string();
-    let answer = session
+    let (request, bytes) = (RequestId(1), request.to_string().into());
+    session
         .server
-        .answer_operator(session.now, request.as_bytes());
+        .handle_peer(session.now, PeerEvent::Request { request, bytes });
+    let Some(PeerOutput::Respond { bytes, .. }) = session.server.poll_peer_output() else {
+        panic!("the server did not respond");
+    };
     session.deliver();
-    serde_json::from_slice(&answer).unwrap()
+    serde_json::from_slice(&bytes).unwrap()
 }
 
 fn respawn(session: &mut TestSession, below: Option<&str>) -> Value {
@@ -63,7 +67,7 @@ fn what_a_stranger_despawned_of_a_scene_comes_back_below_a_path_or_everywhere() 
     assert_eq!(session.stats().despawned, 2);
     let refused = respawn(&mut session, Some("Main/Room"));
     let error = refused["error"].as_str().unwrap();
-    assert!(error.contains("2 nodes of the scenes are away"), "{error}");
+    assert!(error.contains("2 scene nodes are despawned"), "{error}");
 
     // The rules of the scenes know that it is below.
     let answer = respawn(&mut session, Some("/root/Main/Bell/"));
@@ -115,7 +119,10 @@ fn what_a_player_has_spawned_is_removed_though_the_player_has_left() {
     );
     session.assert_same_world(&[ann]);
     let nothing = despawn_of(&mut session, json!({"name": "Ben"}));
-    assert_eq!(nothing["error"], "nothing is there that Ben has spawned");
+    assert_eq!(
+        nothing["error"],
+        "the world has no node that Ben has spawned"
+    );
 }
 
 #[test]

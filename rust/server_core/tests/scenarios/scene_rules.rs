@@ -37,7 +37,7 @@ pub(crate) fn session_with(players_can_despawn: bool) -> TestSession {
         json!({
             "path": path,
             "root": root,
-            "policy": {"write": write, "call": "Anyone", "transfer": "WhenFree", "on_owner_left": "Release", "has_own_shard": false, "players_can_despawn": players_can_despawn},
+            "policy": {"write": write, "call": "Anyone", "transfer": "WhenFree", "on_owner_left": "Release", "players_can_despawn": players_can_despawn},
             "properties": [{"path": "state", "lane": "Confirmed", "value": value}],
         })
     };

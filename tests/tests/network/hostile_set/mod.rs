@@ -86,7 +86,7 @@ fn resident_bytes(server: &SyncedServer) -> Outcome<u64> {
         .ok_or_else(|| Failure::new("the server reports no memory usage"))
 }
 
-/// On a busy machine the attackers may be too slow to stream more than their share.
+/// On a busy machine the attackers may be too slow to exceeds its quota of live data.
 fn check_log(file: &Path, streams_too_much: bool) -> Outcome {
     let log = fs::read_to_string(file).map_err(Failure::of(file.display()))?;
     let is_forged = |line: &&str| line.starts_with(FORGED_LINE);
@@ -96,15 +96,15 @@ fn check_log(file: &Path, streams_too_much: bool) -> Outcome {
         "the log contains a terminal escape sequence"
     );
     for (limit, lines_max) in [
-        ("change more than their share", 5),
-        ("stream more than their share", 5),
-        ("joins", LOG_LINES_MAX),
+        ("exceeds its quota of changes", 5),
+        ("exceeds its quota of live data", 5),
+        ("player joined", LOG_LINES_MAX),
         ("connection closed", LOG_LINES_MAX),
         ("connection lost", LOG_LINES_MAX),
     ] {
         let lines = log.lines().filter(|line| line.contains(limit)).count();
         println!("{lines} lines: {limit}");
-        let is_reached = streams_too_much || !limit.starts_with("stream");
+        let is_reached = streams_too_much || !limit.ends_with("live data");
         assert!(
             (is_reached.into()..=lines_max).contains(&lines),
             "{lines} lines: {limit}"

@@ -91,7 +91,7 @@ fn kill(cluster: &mut SyncedCluster) -> Outcome<LeaderKill> {
     let next = cluster.leader()?;
     let replaced = clock::now();
     let log = cluster.process(next)?.output();
-    let served_after = log_time::since(&log, "this server leads", wall);
+    let served_after = log_time::since(&log, "this server is the leader", wall);
     cluster.run(leader)?;
     cluster.until("the killed one follows", |status| {
         let answer = SyncedCluster::answer(status, leader);

@@ -27,20 +27,20 @@ fn time_of_day(stamp: &str) -> Option<Micros> {
 mod tests {
     use super::*;
 
-    const LOG: &str = "2026-11-20T23:59:59.999000Z  INFO a: this server leads term=1\n\
-        2026-11-21T00:00:00.25Z  INFO a: this server leads term=2\n\
+    const LOG: &str = "2026-11-20T23:59:59.999000Z  INFO a: this server is the leader term=1\n\
+        2026-11-21T00:00:00.25Z  INFO a: this server is the leader term=2\n\
         2026-11-21T00:00:07.0Z  INFO a: something else\n";
 
     #[test]
     fn the_last_line_with_the_text_counts_over_midnight_too() {
         let midnight = Micros(20_000 * DAY);
         assert_eq!(
-            since(LOG, "this server leads", midnight),
+            since(LOG, "this server is the leader", midnight),
             Some(Micros(250_000))
         );
         let before = Micros(midnight.0 - 1_000_000);
         assert_eq!(
-            since(LOG, "this server leads", before),
+            since(LOG, "this server is the leader", before),
             Some(Micros(1_250_000))
         );
         assert_eq!(since(LOG, "another", midnight), None);

@@ -50,12 +50,11 @@ pub(super) fn test(file: &Path, world_dir: &Path) -> Result<(), Failure> {
         )),
         error => Failure::storage(error),
     })?;
-    if kept.groups.is_empty() {
+    let Some(group) = kept.groups.into_iter().next() else {
         return Err(damaged(world_dir, "the folder has no log"));
-    }
-    let committed: Vec<_> = kept.groups.into_iter().map(committed).collect();
+    };
     let StoredSession { mut world, commits } =
-        StoredSession::read(&committed).map_err(|error| damaged(world_dir, error))?;
+        StoredSession::read(&committed(group)).map_err(|error| damaged(world_dir, error))?;
     let mut tally = Tally::default();
     for Commit { log_index, entry } in commits {
         if let Change::Transaction {

@@ -91,7 +91,8 @@ impl ClusterClock {
     }
 
     pub(super) fn observe(&mut self, now: Micros, remote: HlcTimestamp) -> Result<(), ClockAhead> {
-        self.hlc.observe(remote, self.session_time(now) + self.uncertainty)
+        self.hlc
+            .observe(remote, self.session_time(now) + self.uncertainty)
     }
 
     /// Records the local time. A server with peers wakes up at every tick, so a long gap means that
@@ -105,7 +106,9 @@ impl ClusterClock {
             self.uncertainty = self.uncertainty + step;
             self.offset_us -= step.0.cast_signed();
             self.is_synced = false;
-            self.peers.values_mut().for_each(|peer| *peer = PeerClock::new(now));
+            self.peers
+                .values_mut()
+                .for_each(|peer| *peer = PeerClock::new(now));
         }
     }
 
@@ -127,7 +130,10 @@ impl ClusterClock {
 
     /// Returns a peer that is due a probe, and schedules its next one.
     pub(super) fn take_due_probe(&mut self, now: Micros) -> Option<ServerId> {
-        let (server, peer) = self.peers.iter_mut().find(|(_, peer)| peer.next_probe_at() <= now)?;
+        let (server, peer) = self
+            .peers
+            .iter_mut()
+            .find(|(_, peer)| peer.next_probe_at() <= now)?;
         peer.on_probe_sent(now, self.is_synced);
         Some(*server)
     }
@@ -142,12 +148,21 @@ impl ClusterClock {
     }
 
     /// Records a response to a probe. Returns `false` if its sender is not connected.
-    pub(super) fn add_sample(&mut self, now: Micros, from: ServerId, response: &TimeResponse) -> Result<bool, DecodeError> {
+    pub(super) fn add_sample(
+        &mut self,
+        now: Micros,
+        from: ServerId,
+        response: &TimeResponse,
+    ) -> Result<bool, DecodeError> {
         if response.requested_at > now {
-            return Err(DecodeError::OutOfRange { what: "request time" });
+            return Err(DecodeError::OutOfRange {
+                what: "request time",
+            });
         }
         let peer = self.peers.get_mut(&from);
-        Ok(peer.map(|peer| peer.push(ClockSample::new(now, response))).is_some())
+        Ok(peer
+            .map(|peer| peer.push(ClockSample::new(now, response)))
+            .is_some())
     }
 
     /// Adopts session time from the peers, unless this server is a synchronized leader. Returns
@@ -159,7 +174,9 @@ impl ClusterClock {
         } else if !self.is_synced {
             must_step_down = !self.sync_as_leader(now, membership);
         }
-        let others = self.best_samples().filter(|(_, best)| best.is_synced && !self.is_near(best.offset_us));
+        let others = self
+            .best_samples()
+            .filter(|(_, best)| best.is_synced && !self.is_near(best.offset_us));
         let most_disagree = 2 * others.count() > membership.peer_count();
         if self.disagreement.update(now, most_disagree) {
             if membership.is_leader() {
@@ -182,7 +199,8 @@ impl ClusterClock {
         for peer in &mut stats.peers {
             if let Some(best) = self.best_sample(ServerId(peer.server)) {
                 peer.clock_offset_us = Some(best.offset_us.saturating_sub(self.offset_us));
-                peer.wall_offset_us = Some(best.wall_offset_us.saturating_sub(self.wall.offset_us()));
+                peer.wall_offset_us =
+                    Some(best.wall_offset_us.saturating_sub(self.wall.offset_us()));
                 peer.delay_us = Some(best.delay.0);
             }
         }
@@ -193,11 +211,13 @@ impl ClusterClock {
     }
 
     fn best_samples(&self) -> impl Iterator<Item = (ServerId, ClockSample)> {
-        self.peers.iter().filter_map(|(server, peer)| Some((*server, peer.best()?)))
+        self.peers
+            .iter()
+            .filter_map(|(server, peer)| Some((*server, peer.best()?)))
     }
 
-    /// A server whose wall clock is far from session time ignores all Raft messages, and so does not
-    /// know the leader. Such a server follows the median of its peers.
+    /// A server whose wall clock is far from session time ignores all Raft messages, and so does
+    /// not know the leader. Such a server follows the median of its peers.
     fn follow_leader(&mut self, now: Micros, leader: Option<ServerId>) {
         let offset_us = match leader.and_then(|leader| self.best_sample(leader)) {
             Some(best) => best.is_synced.then_some(best.offset_us),
@@ -214,15 +234,23 @@ impl ClusterClock {
         if self.log_throttle.allows(now) {
             let leader = leader.map_or(0, |leader| leader.0);
             let ahead_us = offset_us.saturating_sub(self.offset_us);
-            tracing::warn!(leader, ahead_us, "rejected the implausible session time of another server");
+            tracing::warn!(
+                leader,
+                ahead_us,
+                "rejected the implausible session time of another server"
+            );
         }
     }
 
     /// Adopts the median session time of the synchronized voters, or starts session time if none is
     /// synchronized. Returns `false` if this server's clock is too wrong to accept their time.
     fn sync_as_leader(&mut self, now: Micros, membership: &Membership) -> bool {
-        let others = membership.voters().filter(|server| *server != membership.own_id());
-        let samples: Vec<_> = others.filter_map(|server| self.best_sample(server)).collect();
+        let others = membership
+            .voters()
+            .filter(|server| *server != membership.own_id());
+        let samples: Vec<_> = others
+            .filter_map(|server| self.best_sample(server))
+            .collect();
         if 2 * (samples.len() + 1) <= membership.voters().count() {
             return true;
         }
@@ -257,8 +285,12 @@ impl ClusterClock {
     }
 
     fn median_offset(&self, samples: impl Iterator<Item = ClockSample>) -> Option<i64> {
-        let offsets = samples.filter(|sample| sample.is_synced).map(|sample| sample.offset_us);
-        let mut plausible: Vec<_> = offsets.filter(|offset| self.is_plausible(*offset)).collect();
+        let offsets = samples
+            .filter(|sample| sample.is_synced)
+            .map(|sample| sample.offset_us);
+        let mut plausible: Vec<_> = offsets
+            .filter(|offset| self.is_plausible(*offset))
+            .collect();
         plausible.sort_unstable();
         plausible.get(plausible.len() / 2).copied()
     }
@@ -270,8 +302,9 @@ impl ClusterClock {
         (-behind_max..=ahead_max).contains(&offset_us.saturating_sub(self.offset_us))
     }
 
-    /// Whether an offset can be session time. Session time may have drifted from all wall clocks, so
-    /// an unsynchronized server also accepts that of a peer whose wall clock agrees with its own.
+    /// Whether an offset can be session time. Session time may have drifted from all wall clocks,
+    /// so an unsynchronized server also accepts that of a peer whose wall clock agrees with its
+    /// own.
     fn is_plausible(&self, offset_us: i64) -> bool {
         let confirms = |(_, sample): (_, ClockSample)| {
             sample.is_synced
@@ -290,16 +323,26 @@ impl ClusterClock {
     /// Logs an error if the wall clock stays far from that of most peers. An unsynchronized server
     /// counts only the peers that respond.
     fn check_wall_clock(&mut self, now: Micros, peer_count: usize) {
-        let peers = if self.is_synced { peer_count } else { self.best_samples().count() };
-        let far = self.best_samples().filter(|(_, best)| !self.wall.is_close(best.wall_offset_us));
+        let peers = if self.is_synced {
+            peer_count
+        } else {
+            self.best_samples().count()
+        };
+        let far = self
+            .best_samples()
+            .filter(|(_, best)| !self.wall.is_close(best.wall_offset_us));
         let is_wrong = 2 * far.count() > peers;
-        if self.wall.should_log(now, is_wrong) && let Some(error) = self.wall_clock_error() {
+        if self.wall.should_log(now, is_wrong)
+            && let Some(error) = self.wall_clock_error()
+        {
             tracing::error!("{error}");
         }
     }
 
     fn wall_clock_error(&self) -> Option<String> {
-        let peers = self.best_samples().map(|(server, best)| (server, best.wall_offset_us));
+        let peers = self
+            .best_samples()
+            .map(|(server, best)| (server, best.wall_offset_us));
         self.wall.error(self.last_event_at(), peers, self.is_synced)
     }
 }

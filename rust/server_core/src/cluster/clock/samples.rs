@@ -5,7 +5,10 @@ use std::collections::VecDeque;
 use synced_protocol::time::Micros;
 
 use super::time_sync::TimeResponse;
-use crate::cluster::config::{DISAGREEMENT_MAX, EAGER_PROBE_INTERVAL, EAGER_PROBES_MAX, PROBE_AGE_MAX, PROBE_INTERVAL, PROBES_MIN};
+use crate::cluster::config::{
+    DISAGREEMENT_MAX, EAGER_PROBE_INTERVAL, EAGER_PROBES_MAX, PROBE_AGE_MAX, PROBE_INTERVAL,
+    PROBES_MIN,
+};
 
 /// One measurement of the offset to another server's clocks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -14,18 +17,23 @@ pub(super) struct ClockSample {
     pub(super) at: Micros,
     /// The round-trip time.
     pub(super) delay: Micros,
-    /// The other's session time less local time, in microseconds, if both directions took equally long.
+    /// The peer's session time minus local time, in microseconds, assuming symmetric delays.
     pub(super) offset_us: i64,
-    /// The other's wall clock less local time, likewise.
+    /// The peer's wall clock minus local time, in microseconds, assuming symmetric delays.
     pub(super) wall_offset_us: i64,
-    /// Whether the other was certain of session time.
+    /// Whether the peer's clock was synchronized.
     pub(super) is_synced: bool,
 }
 
 impl ClockSample {
     /// The sample from a response that arrived at `now`.
     pub(super) const fn new(now: Micros, response: &TimeResponse) -> Self {
-        let TimeResponse { requested_at, session_time, wall, is_synced } = *response;
+        let TimeResponse {
+            requested_at,
+            session_time,
+            wall,
+            is_synced,
+        } = *response;
         let delay = now.since(requested_at);
         let between = Micros(requested_at.0 + delay.0 / 2);
         Self {
@@ -49,7 +57,10 @@ pub(super) struct PeerClock {
 impl PeerClock {
     /// Starts without samples. The first probe is due at once.
     pub(super) fn new(now: Micros) -> Self {
-        Self { next_probe_at: now, ..Self::default() }
+        Self {
+            next_probe_at: now,
+            ..Self::default()
+        }
     }
 
     pub(super) const fn next_probe_at(&self) -> Micros {
@@ -58,14 +69,23 @@ impl PeerClock {
 
     /// Schedules the next probe. The first ones follow quickly, so that a server can serve soon.
     pub(super) fn on_probe_sent(&mut self, now: Micros, is_synced: bool) {
-        let eager_max = if is_synced { 2 * PROBES_MIN } else { EAGER_PROBES_MAX };
+        let eager_max = if is_synced {
+            2 * PROBES_MIN
+        } else {
+            EAGER_PROBES_MAX
+        };
         let is_eager = self.probes_sent < eager_max;
         self.probes_sent = self.probes_sent.saturating_add(1);
-        self.next_probe_at = now + if is_eager { EAGER_PROBE_INTERVAL } else { PROBE_INTERVAL };
+        self.next_probe_at = now
+            + if is_eager {
+                EAGER_PROBE_INTERVAL
+            } else {
+                PROBE_INTERVAL
+            };
     }
 
-    /// Adds a sample. A peer that has become synced, or is no longer, may have another session time: its older samples are
-    /// dropped.
+    /// Adds a sample. A peer's session time can jump when it gains or loses synchronization, so its
+    /// older samples are then dropped.
     pub(super) fn push(&mut self, sample: ClockSample) {
         let before = self.samples.back();
         if before.is_some_and(|before| before.is_synced != sample.is_synced) {
@@ -101,7 +121,8 @@ impl Disagreement {
 
     /// Whether the disagreement has lasted for [`DISAGREEMENT_MAX`].
     pub(super) fn has_lasted(&self, now: Micros) -> bool {
-        self.0.is_some_and(|since| now.since(since) >= DISAGREEMENT_MAX)
+        self.0
+            .is_some_and(|since| now.since(since) >= DISAGREEMENT_MAX)
     }
 }
 
@@ -169,7 +190,6 @@ mod tests {
         }
     }
 
-
     #[test]
     fn only_a_lasting_disagreement_counts() {
         let mut clock = Disagreement::default();
@@ -180,5 +200,4 @@ mod tests {
         assert!(!clock.update(start + DISAGREEMENT_MAX, false));
         assert!(!clock.update(start + DISAGREEMENT_MAX, true));
     }
-
 }

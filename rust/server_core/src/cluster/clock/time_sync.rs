@@ -1,5 +1,5 @@
-//! Clock synchronization messages: `[0][requested at u64]`, or `[1][requested at u64][session time u64][wall clock u64][synced
-//! u8]`.
+//! Clock synchronization messages: `[0][requested at u64]`, or
+//! `[1][requested at u64][session time u64][wall clock u64][synced u8]`.
 
 use synced_protocol::{error::DecodeError, time::Micros};
 
@@ -118,7 +118,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_bytes_decode_to_what_encodes_to_them_or_are_an_error(bytes in prop::collection::vec(any::<u8>(), 0..32)) {
+        fn decoding_is_canonical_or_fails(bytes in prop::collection::vec(any::<u8>(), 0..32)) {
             if let Ok(message) = TimeSync::decode(&bytes) {
                 prop_assert_eq!(message.encode(), bytes);
             }

@@ -16,7 +16,12 @@ pub(super) struct WallClock {
 
 impl WallClock {
     pub(super) fn new(offset_us: i64, max_offset: Micros) -> Self {
-        Self { offset_us, max_offset, disagreement: Disagreement::default(), log_throttle: LogThrottle::default() }
+        Self {
+            offset_us,
+            max_offset,
+            disagreement: Disagreement::default(),
+            log_throttle: LogThrottle::default(),
+        }
     }
 
     pub(super) const fn offset_us(&self) -> i64 {
@@ -39,13 +44,22 @@ impl WallClock {
 
     /// Returns a message for the operator if the clock has been wrong for too long. `peers` are the
     /// offsets of the other servers' wall clocks.
-    pub(super) fn error(&self, now: Micros, peers: impl Iterator<Item = (ServerId, i64)>, is_synced: bool) -> Option<String> {
+    pub(super) fn error(
+        &self,
+        now: Micros,
+        peers: impl Iterator<Item = (ServerId, i64)>,
+        is_synced: bool,
+    ) -> Option<String> {
         if !self.disagreement.has_lasted(now) {
             return None;
         }
         let far = peers.filter(|(_, offset_us)| !self.is_close(*offset_us));
         let differences = far.map(|(server, offset_us)| {
-            let direction = if offset_us > self.offset_us { "behind" } else { "ahead of" };
+            let direction = if offset_us > self.offset_us {
+                "behind"
+            } else {
+                "ahead of"
+            };
             let ms = offset_us.abs_diff(self.offset_us) / 1_000;
             format!("{ms} ms {direction} that of {server}")
         });
@@ -56,6 +70,8 @@ impl WallClock {
             "and the server will join the cluster"
         };
         let allowed_ms = self.max_offset.0 / 1_000;
-        Some(format!("this server's clock is {differences}; at most {allowed_ms} ms are allowed. Correct the clock, {consequence}"))
+        Some(format!(
+            "this server's clock is {differences}; at most {allowed_ms} ms are allowed. Correct the clock, {consequence}"
+        ))
     }
 }

@@ -75,13 +75,22 @@ impl LeaderState {
     }
 
     /// Handles a request, which may be a repetition.
-    pub(super) fn handle(&mut self, from: ServerId, request: LeaderRequest, context: &mut LeaderContext<'_, '_>) {
+    pub(super) fn handle(
+        &mut self,
+        from: ServerId,
+        request: LeaderRequest,
+        context: &mut LeaderContext<'_, '_>,
+    ) {
         match request {
             // The rules must know the player, so the request waits for the commit of the join.
-            LeaderRequest::Propose(ForwardedProposal { player, .. }) | LeaderRequest::Leave { player }
+            LeaderRequest::Propose(ForwardedProposal { player, .. })
+            | LeaderRequest::Leave { player }
                 if player > context.world.last_player() =>
             {
-                self.deferred.entry(player).or_default().push((from, request));
+                self.deferred
+                    .entry(player)
+                    .or_default()
+                    .push((from, request));
             }
             request => self.decide(from, request, context),
         }
@@ -94,7 +103,9 @@ impl LeaderState {
     /// Handles the deferred requests of players who have joined, or who have too many to wait.
     pub(super) fn handle_deferred_requests(&mut self, context: &mut LeaderContext<'_, '_>) {
         let joined = context.world.last_player();
-        let due = self.deferred.extract_if(.., |player, requests| *player <= joined || requests.len() >= APPEND_QUEUE_MAX);
+        let due = self.deferred.extract_if(.., |player, requests| {
+            *player <= joined || requests.len() >= APPEND_QUEUE_MAX
+        });
         for (from, request) in due.flat_map(|(_, requests)| requests).collect::<Vec<_>>() {
             self.decide(from, request, context);
         }
@@ -115,16 +126,32 @@ impl LeaderState {
         }
     }
 
-    pub(super) fn remove_if_disconnected(&mut self, player: PlayerId, context: &mut LeaderContext<'_, '_>) {
+    pub(super) fn remove_if_disconnected(
+        &mut self,
+        player: PlayerId,
+        context: &mut LeaderContext<'_, '_>,
+    ) {
         if !self.registry.is_connected(player) {
             self.remove(player, context);
         }
     }
 
-    fn decide(&mut self, from: ServerId, request: LeaderRequest, context: &mut LeaderContext<'_, '_>) {
+    fn decide(
+        &mut self,
+        from: ServerId,
+        request: LeaderRequest,
+        context: &mut LeaderContext<'_, '_>,
+    ) {
         match request {
             LeaderRequest::Propose(proposal) => self.propose(from, proposal, context),
-            LeaderRequest::Join { name, hosts, roles, admission, key_hash, network } => {
+            LeaderRequest::Join {
+                name,
+                hosts,
+                roles,
+                admission,
+                key_hash,
+                network,
+            } => {
                 if let Some(player) = self.registry.find(key_hash) {
                     return self.attach(player, from, context.io);
                 }
@@ -137,15 +164,38 @@ impl LeaderState {
                 let added = has_seat.then(|| self.registry.add(key_hash, admission, network, from));
                 let Some(player) = added.flatten() else {
                     let for_network = seats_left.is_some();
-                    return self.reply(from, LeaderReply::Full { key_hash, for_network }, context.io);
+                    return self.reply(
+                        from,
+                        LeaderReply::Full {
+                            key_hash,
+                            for_network,
+                        },
+                        context.io,
+                    );
                 };
                 tracing::info!(player = player.0, ?name, hosts, "player joined");
                 self.sequences.insert(player, ProposalSequence::default());
-                let player = PlayerEntry { player, name, hosts, roles };
-                append(Change::PlayerJoined { player, key_hash, network, admission }, context);
+                let player = PlayerEntry {
+                    player,
+                    name,
+                    hosts,
+                    roles,
+                };
+                append(
+                    Change::PlayerJoined {
+                        player,
+                        key_hash,
+                        network,
+                        admission,
+                    },
+                    context,
+                );
             }
             LeaderRequest::Leave { player } => self.remove(player, context),
-            LeaderRequest::Attached { player, token_used: number } => {
+            LeaderRequest::Attached {
+                player,
+                token_used: number,
+            } => {
                 self.attach(player, from, context.io);
                 if self.registry.use_token(player, number) {
                     append(Change::TokenUsed { player, number }, context);
@@ -155,8 +205,18 @@ impl LeaderState {
         }
     }
 
-    fn propose(&mut self, from: ServerId, proposal: ForwardedProposal, context: &mut LeaderContext<'_, '_>) {
-        let ForwardedProposal { player, seq, after, mut transaction } = proposal;
+    fn propose(
+        &mut self,
+        from: ServerId,
+        proposal: ForwardedProposal,
+        context: &mut LeaderContext<'_, '_>,
+    ) {
+        let ForwardedProposal {
+            player,
+            seq,
+            after,
+            mut transaction,
+        } = proposal;
         let Some(sequence) = self.sequences.get_mut(&player) else {
             return context.log.count_duplicate();
         };
@@ -165,19 +225,43 @@ impl LeaderState {
             Receipt::Duplicate => return context.log.count_duplicate(),
             Receipt::Gap => return,
         }
-        let (world, queued) = (context.log.latest_world(context.world), context.log.queued());
-        match context.rules.admit(context.io.now, world, queued, player, &mut transaction) {
+        let (world, queued) = (
+            context.log.latest_world(context.world),
+            context.log.queued(),
+        );
+        match context
+            .rules
+            .admit(context.io.now, world, queued, player, &mut transaction)
+        {
             Ok(()) => {
                 sequence.appended = seq;
-                append(Change::Transaction { player, seq, transaction }, context);
+                append(
+                    Change::Transaction {
+                        player,
+                        seq,
+                        transaction,
+                    },
+                    context,
+                );
             }
-            Err(reason) => self.reply(from, LeaderReply::Refused { player, seq, reason }, context.io),
+            Err(reason) => self.reply(
+                from,
+                LeaderReply::Refused {
+                    player,
+                    seq,
+                    reason,
+                },
+                context.io,
+            ),
         }
     }
 
     /// Whether another player of a network leaves enough of the remaining seats to other networks.
     fn is_fair(&self, network: NetworkHash, seats_left: usize) -> bool {
-        let (in_network, in_site) = (self.registry.count_in_network(network), self.registry.count_in_site(network));
+        let (in_network, in_site) = (
+            self.registry.count_in_network(network),
+            self.registry.count_in_site(network),
+        );
         network == NetworkHash::UNKNOWN
             || is_fair_share(in_network + 1, seats_left, NETWORK_PLAYERS_MIN)
                 && is_fair_site_share(in_site + 1, seats_left, NETWORK_PLAYERS_MIN)
@@ -215,7 +299,10 @@ impl LeaderState {
         tracing::info!(player = player.0, "player left");
         self.sequences.remove(&player);
         let (world, log) = (context.world, &*context.log);
-        let last_entry_before = |stamp| log.last_in_flight_before(stamp).unwrap_or(world.log_index());
+        let last_entry_before = |stamp| {
+            log.last_in_flight_before(stamp)
+                .unwrap_or(world.log_index())
+        };
         for values in context.live.final_values(player, world, last_entry_before) {
             append(Change::FinalValues { player, values }, context);
         }
@@ -286,7 +373,11 @@ mod tests {
         assert_eq!(receive(2, 1, true), Receipt::New);
         assert_eq!(receive(4, 2, true), Receipt::New, "a limit rejected 3");
         assert_eq!(receive(5, 4, false), Receipt::New);
-        assert_eq!(receive(5, 4, true), Receipt::New, "a refused proposal is decided again");
+        assert_eq!(
+            receive(5, 4, true),
+            Receipt::New,
+            "a refused proposal is decided again"
+        );
         assert_eq!(receive(6, 5, false), Receipt::New);
         assert_eq!(receive(7, 6, true), Receipt::New);
         assert_eq!(receive(6, 0, true), Receipt::Duplicate);

@@ -1,4 +1,4 @@
-//! The leader's record of the players: to which server each is connected, or until when it may return.
+//! The leader's record of each player's server, or of the end of its grace period.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use synced_protocol::{
 };
 use synced_world::World;
 
-/// All players in the session, with those whose join is not committed yet, and without those who have left.
+/// The players as of the last appended log entry, committed or not.
 #[derive(Debug, Default)]
 pub(crate) struct PlayerRegistry {
     players: BTreeMap<PlayerId, RegisteredPlayer>,
@@ -24,16 +24,17 @@ struct RegisteredPlayer {
     key_hash: JoinKeyHash,
     account: Option<AccountHash>,
     network: NetworkHash,
-    /// The number of the newest resume token that it is known to have.
+    /// The number of the newest resume token that the player is known to have.
     token_used: u32,
-    /// Where it is connected.
+    /// The server that the player is connected to.
     server: Option<ServerId>,
-    /// When it leaves for good, unless it reconnects before.
+    /// When the player is removed unless it reconnects.
     leaves_at: Option<Micros>,
 }
 
 impl PlayerRegistry {
-    /// For a server that begins to lead: every player must be reported as connected before `leaves_at`.
+    /// Creates a new leader's registry. Each player must be reported as connected before
+    /// `leaves_at`.
     pub(crate) fn from_world(world: &World, leaves_at: Micros) -> Self {
         let registered = world.players().map(|(id, player)| {
             let registered = RegisteredPlayer {
@@ -66,7 +67,7 @@ impl PlayerRegistry {
         self.by_key.get(&key_hash).copied()
     }
 
-    /// The player of an account, and where it is connected.
+    /// Returns the player of an account, and its server.
     pub(crate) fn find_account(
         &self,
         account: AccountHash,
@@ -75,13 +76,11 @@ impl PlayerRegistry {
         Some((player, self.players.get(&player)?.server))
     }
 
-    /// How many players have this network address.
     pub(crate) fn count_in_network(&self, network: NetworkHash) -> usize {
         let there = self.players.values().filter(|it| it.network == network);
         there.count()
     }
 
-    /// How many players are at the same site as this network address.
     pub(crate) fn count_in_site(&self, network: NetworkHash) -> usize {
         let sites = self.players.values().map(|it| it.network.site());
         sites.filter(|site| *site == network.site()).count()
@@ -91,7 +90,8 @@ impl PlayerRegistry {
     pub(crate) fn add(
         &mut self,
         key_hash: JoinKeyHash,
-        admission: Option<Admission>, network: NetworkHash,
+        admission: Option<Admission>,
+        network: NetworkHash,
         server: ServerId,
     ) -> Option<PlayerId> {
         if self.last_id >= PlayerId::MAX {
@@ -115,7 +115,7 @@ impl PlayerRegistry {
         Some(self.last_id)
     }
 
-    /// The player has connected to a server; returns the other one that it was connected to.
+    /// Records a player's server. Returns the previous server if it was another one.
     pub(crate) fn attach(&mut self, player: PlayerId, server: ServerId) -> Option<ServerId> {
         let known = self.players.get_mut(&player)?;
         known.leaves_at = None;
@@ -123,15 +123,17 @@ impl PlayerRegistry {
         before.filter(|before| *before != server)
     }
 
-    /// The player has this resume token; returns whether that is news.
+    /// Records that a player has a resume token. Returns whether the token is newer than the known
+    /// one.
     pub(crate) fn use_token(&mut self, player: PlayerId, number: u32) -> bool {
         let known = self.players.get_mut(&player);
         let known = known.filter(|known| known.token_used < number);
         known.map(|known| known.token_used = number).is_some()
     }
 
-    /// The player's connection to a server is lost; returns false if it has connected to another one since. A new leader does not know yet
-    /// where players were connected, and is told for how long they are gone.
+    /// Starts a player's grace period. Returns `false` if the player has since connected to another
+    /// server. A new leader does not know the players' servers, so there any server's report can
+    /// shorten the period.
     pub(crate) fn detach(&mut self, player: PlayerId, server: ServerId, leaves_at: Micros) -> bool {
         let known = self.players.get_mut(&player);
         let is_current = |it: &&mut RegisteredPlayer| match it.server {
@@ -163,7 +165,7 @@ impl PlayerRegistry {
         leaves_at.is_some_and(|leaves_at| leaves_at <= now)
     }
 
-    /// The player leaves for good; returns false if it has left before.
+    /// Removes a player. Returns `false` if the player is unknown.
     pub(crate) fn remove(&mut self, player: PlayerId) -> bool {
         let Some(known) = self.players.remove(&player) else {
             return false;
@@ -197,11 +199,14 @@ mod tests {
     }
 
     #[test]
-    fn a_player_who_has_moved_is_not_lost_with_the_former_server() {
+    fn losing_a_former_server_does_not_detach_a_player() {
         let (mut registry, ann) = with_ann();
         assert_eq!(registry.attach(ann, THERE), Some(HERE));
         assert!(!registry.detach(ann, HERE, LATER));
-        assert_eq!((registry.players_at(HERE), registry.players_at(THERE)), (vec![], vec![ann]));
+        assert_eq!(
+            (registry.players_at(HERE), registry.players_at(THERE)),
+            (vec![], vec![ann])
+        );
         assert!(registry.detach(ann, THERE, LATER));
         assert!(!registry.is_overdue(ann, LATER - Micros(1)) && registry.is_overdue(ann, LATER));
         assert_eq!(registry.attach(ann, THERE), None);

@@ -1,5 +1,4 @@
-//! Brings a client or a new follower up to date with live values and poses, which are not in the log: first all of them, then
-//! changes only.
+//! Sends live values and poses to a client or a peer: first all of them, then only the changes.
 
 use synced_protocol::{
     id::{NodeId, PropertyId},
@@ -13,13 +12,14 @@ use super::{
 };
 use crate::config::{LIVE_CATCH_UP_FRAME_BYTES, LIVE_CATCH_UP_SCAN_MAX};
 
-/// Node, property, timestamp and lengths of an entry, at their longest.
+/// The maximum size of an entry's node, property, timestamp and lengths.
 const ENTRY_OVERHEAD_BYTES: usize = 32;
 
-/// How far one receiver is. A pass over all values may take several calls; what changes meanwhile is sent in the next pass.
+/// The progress of one receiver. A pass over all values may take several calls. Values that change
+/// meanwhile are sent in the next pass.
 #[derive(Debug)]
 pub(crate) struct LiveCatchUp {
-    /// The next pass sends what changed in this tick or later.
+    /// The next pass sends the values that changed in this tick or later.
     since: ChangeTick,
     /// The tick in which the current pass began.
     started_at_tick: ChangeTick,
@@ -47,7 +47,8 @@ impl CatchUpPosition {
 }
 
 impl LiveCatchUp {
-    /// The next frames, `bytes_max` in all at most. `tick` is the one that begins now.
+    /// Returns the next frames, at most `bytes_max` bytes in total. `tick` is the tick that begins
+    /// now.
     pub(crate) fn next_frames(
         &mut self,
         tick: ChangeTick,
@@ -108,7 +109,7 @@ impl FramePacker {
         }
     }
 
-    /// Returns false, without adding the value, once this call has done enough.
+    /// Returns `false` without adding the value if the size or scan limit is reached.
     fn push_value(&mut self, entry: Option<LiveEntry>) -> bool {
         let Some(entry) = entry else {
             return self.count_scanned();
@@ -117,7 +118,7 @@ impl FramePacker {
         frame.map(|frame| frame.live.push(entry)).is_some()
     }
 
-    /// Returns false, without adding the pose, once this call has done enough.
+    /// Returns `false` without adding the pose if the size or scan limit is reached.
     fn push_pose(&mut self, pose: Option<LivePose>) -> bool {
         let Some(pose) = pose else {
             return self.count_scanned();

@@ -1,7 +1,7 @@
-//! Commits the last live values of a player who leaves.
+//! Collects the last live values of a player who leaves.
 //!
-//! Live values are not in the log, and clients that missed a datagram have other ones. So the leader commits those that it has
-//! before the player is removed.
+//! Live values are not in the log, so clients that missed a datagram disagree on them. The leader
+//! therefore commits its values before it removes the player.
 
 use synced_protocol::{
     id::{LogIndex, PlayerId},
@@ -16,31 +16,48 @@ use synced_world::World;
 use super::values::LiveValues;
 use crate::config::FINAL_VALUES_ENTRY_BYTES;
 
-/// Index, timestamp, tags, player and count in an entry's frame, at their longest.
+/// The maximum size of an entry's index, timestamp, tags, player and count.
 const ENTRY_OVERHEAD_BYTES: usize = 64;
-/// Node, property, index and length of a value, at their longest.
+/// The maximum size of a value's node, property, index and length.
 const VALUE_OVERHEAD_BYTES: usize = 32;
 
-pub(super) fn streamed_by(player: PlayerId, world: &World, values: &LiveValues) -> Vec<LiveSnapshot> {
+pub(super) fn streamed_by(
+    player: PlayerId,
+    world: &World,
+    values: &LiveValues,
+) -> Vec<LiveSnapshot> {
     let nodes = world.nodes().filter(|node| world.may_stream(player, node));
     let entries = nodes.flat_map(|node| values.of_node(node.id()));
     let frames = split_by_size(entries, |entry| &entry.value).into_iter();
-    frames.map(|live| LiveSnapshot { live, poses: Vec::new() }).collect()
+    frames
+        .map(|live| LiveSnapshot {
+            live,
+            poses: Vec::new(),
+        })
+        .collect()
 }
 
 /// Returns the values of the nodes that outlive their owner. Bodies are left out, because another
 /// player continues to simulate them.
-pub(super) fn outliving(player: PlayerId, world: &World, values: &LiveValues, last_entry_before: impl Fn(Micros) -> LogIndex) -> Vec<Vec<FinalValue>> {
+pub(super) fn outliving(
+    player: PlayerId,
+    world: &World,
+    values: &LiveValues,
+    last_entry_before: impl Fn(Micros) -> LogIndex,
+) -> Vec<Vec<FinalValue>> {
     let nodes = world.nodes().filter(|node| {
-        let is_despawned = node.owner() == player && node.policy().on_owner_left == OnOwnerLeft::Despawn;
+        let is_despawned =
+            node.owner() == player && node.policy().on_owner_left == OnOwnerLeft::Despawn;
         world.owns(player, node) && !is_despawned && !node.is_body()
     });
-    let entries = nodes.flat_map(|node| values.of_node(node.id())).map(|entry| FinalValue {
-        node: entry.node,
-        property: entry.property,
-        newer_than: last_entry_before(entry.stamp),
-        value: entry.value,
-    });
+    let entries = nodes
+        .flat_map(|node| values.of_node(node.id()))
+        .map(|entry| FinalValue {
+            node: entry.node,
+            property: entry.property,
+            newer_than: last_entry_before(entry.stamp),
+            value: entry.value,
+        });
     split_by_size(entries, |entry| &entry.value)
 }
 
@@ -77,7 +94,7 @@ mod tests {
 
     use super::*;
 
-    /// A value of `bytes` that takes the most space in a frame.
+    /// A value of `bytes` bytes with the largest possible header.
     fn value(bytes: usize) -> FinalValue {
         FinalValue {
             node: NodeId(u64::MAX),

@@ -68,7 +68,14 @@ impl LiveLane {
     }
 
     /// Relays the valid blocks of a datagram from a player of this server.
-    pub(super) fn on_datagram(&mut self, sender: ConnectionId, player: PlayerId, live: &LiveDatagram<'_>, world: &World, io: &mut RoomIo<'_>) -> Result<(), DecodeError> {
+    pub(super) fn on_datagram(
+        &mut self,
+        sender: ConnectionId,
+        player: PlayerId,
+        live: &LiveDatagram<'_>,
+        world: &World,
+        io: &mut RoomIo<'_>,
+    ) -> Result<(), DecodeError> {
         let session_time = io.cluster.session_time(io.now);
         if live.sent_at.since(session_time) > io.config.clock_offset_max {
             self.datagrams_ahead += 1;
@@ -94,14 +101,24 @@ impl LiveLane {
         }
         if let Some(datagram) = self.writer.finish() {
             io.cluster.relay(io.now, &datagram);
-            io.gateway.relay(io.now, Some(sender), datagram.len(), |unsubscribed| self.writer.filter(&datagram, unsubscribed));
+            io.gateway
+                .relay(io.now, Some(sender), datagram.len(), |unsubscribed| {
+                    self.writer.filter(&datagram, unsubscribed)
+                });
         }
         Ok(())
     }
 
     /// Relays a datagram that another server has validated. Blocks are dropped if this server does
     /// not know their node yet, or knows it as another player's.
-    pub(super) fn on_relayed(&mut self, player: PlayerId, hlc: HlcTimestamp, live: &LiveDatagram<'_>, world: &World, io: &mut RoomIo<'_>) -> Result<(), DecodeError> {
+    pub(super) fn on_relayed(
+        &mut self,
+        player: PlayerId,
+        hlc: HlcTimestamp,
+        live: &LiveDatagram<'_>,
+        world: &World,
+        io: &mut RoomIo<'_>,
+    ) -> Result<(), DecodeError> {
         self.writer.begin(player, hlc, live);
         for block in live.blocks() {
             let block = block?;
@@ -113,22 +130,46 @@ impl LiveLane {
             }
         }
         if let Some(datagram) = self.writer.finish() {
-            io.gateway.relay(io.now, None, datagram.len(), |unsubscribed| self.writer.filter(&datagram, unsubscribed));
+            io.gateway
+                .relay(io.now, None, datagram.len(), |unsubscribed| {
+                    self.writer.filter(&datagram, unsubscribed)
+                });
         }
         Ok(())
     }
 
-    fn validate(&mut self, node: NodeId, block: &Block<'_>, sent_at: Micros, world: &World, io: &RoomIo<'_>) -> Result<Result<(), InputViolation>, DecodeError> {
+    fn validate(
+        &mut self,
+        node: NodeId,
+        block: &Block<'_>,
+        sent_at: Micros,
+        world: &World,
+        io: &RoomIo<'_>,
+    ) -> Result<Result<(), InputViolation>, DecodeError> {
         let (now, limits) = (io.now, &io.config.limits.input);
         match &block.kind {
             BlockKind::Input { batch } => {
                 let session_time = io.cluster.session_time(now);
-                self.trackers.accept(limits, node, InputArrival { now, session_time, sent_at, batch })
+                self.trackers.accept(
+                    limits,
+                    node,
+                    InputArrival {
+                        now,
+                        session_time,
+                        sent_at,
+                        batch,
+                    },
+                )
             }
             BlockKind::Aim { aim, .. } => Ok(check_aim(limits, aim)),
             BlockKind::Joints { packed, .. } => check_joints(limits, packed),
-            BlockKind::Value { value: Value::Body(body), .. } if !body.is_plausible() => Ok(Err(InputViolation::Speed)),
-            BlockKind::Value { property, value, .. } => {
+            BlockKind::Value {
+                value: Value::Body(body),
+                ..
+            } if !body.is_plausible() => Ok(Err(InputViolation::Speed)),
+            BlockKind::Value {
+                property, value, ..
+            } => {
                 let is_valid = world.accepts_live(node, *property, value);
                 Ok(is_valid.then_some(()).ok_or(InputViolation::Area))
             }
@@ -144,12 +185,22 @@ impl LiveLane {
             InputViolation::Samples => self.rejections.samples += 1,
         }
         if self.log_throttle.check(now, player).is_some() {
-            tracing::warn!(player = player.0, node = node.0, "input is not relayed: {violation}");
+            tracing::warn!(
+                player = player.0,
+                node = node.0,
+                "input is not relayed: {violation}"
+            );
         }
     }
 
     /// Drops the live values that a commit has made obsolete.
-    pub(super) fn on_commit(&mut self, entry: &LogEntry, effects: &[Effect], world: &World, gateway: &mut Gateway) {
+    pub(super) fn on_commit(
+        &mut self,
+        entry: &LogEntry,
+        effects: &[Effect],
+        world: &World,
+        gateway: &mut Gateway,
+    ) {
         let stamp = entry.hlc.physical();
         let is_final = matches!(entry.change, Change::FinalValues { .. });
         for effect in effects {
@@ -160,7 +211,9 @@ impl LiveLane {
                     gateway.forget_node(node);
                 }
                 Effect::OwnerChanged { node, .. } => self.trackers.remove(node),
-                Effect::PropertySet { node, property } if is_final => self.values.on_final(node, property, stamp),
+                Effect::PropertySet { node, property } if is_final => {
+                    self.values.on_final(node, property, stamp)
+                }
                 Effect::PropertySet { node, property } => {
                     let written = world.node(node).and_then(|node| node.property(property));
                     if written.is_some_and(|written| written.lane().is_live()) {
@@ -180,7 +233,11 @@ impl LiveLane {
     }
 
     /// Returns the next values and poses for a join snapshot, at most `bytes_max` bytes.
-    pub(super) fn next_for_snapshot(&self, progress: &mut LiveCatchUp, bytes_max: usize) -> Vec<LiveSnapshot> {
+    pub(super) fn next_for_snapshot(
+        &self,
+        progress: &mut LiveCatchUp,
+        bytes_max: usize,
+    ) -> Vec<LiveSnapshot> {
         progress.next_frames(0, bytes_max, &self.values, &self.trackers)
     }
 
@@ -191,7 +248,12 @@ impl LiveLane {
 
     /// Returns the values to commit before a player is removed, split into log entries.
     /// `last_entry_before` returns the last log entry that was appended before a session time.
-    pub(super) fn final_values(&self, player: PlayerId, world: &World, last_entry_before: impl Fn(Micros) -> LogIndex) -> Vec<Vec<FinalValue>> {
+    pub(super) fn final_values(
+        &self,
+        player: PlayerId,
+        world: &World,
+        last_entry_before: impl Fn(Micros) -> LogIndex,
+    ) -> Vec<Vec<FinalValue>> {
         final_values::outliving(player, world, &self.values, last_entry_before)
     }
 
@@ -210,24 +272,43 @@ impl LiveLane {
     /// Sends the other servers the values that have changed, if an update is due.
     pub(super) fn replicate(&mut self, io: &mut RoomIo<'_>) {
         let has_clients = io.gateway.connections().len() > 0;
-        for (server, frame) in self.replication.poll(io.now, has_clients, &mut self.values, &mut self.trackers) {
+        for (server, frame) in
+            self.replication
+                .poll(io.now, has_clients, &mut self.values, &mut self.trackers)
+        {
             io.cluster.replicate_live_values(io.now, server, &frame);
         }
     }
 
     /// Stores values from another server. Their nodes may not be in this server's world yet.
-    pub(super) fn store_replicated(&mut self, snapshot: LiveSnapshot, io: &RoomIo<'_>) -> Result<(), DecodeError> {
+    pub(super) fn store_replicated(
+        &mut self,
+        snapshot: LiveSnapshot,
+        io: &RoomIo<'_>,
+    ) -> Result<(), DecodeError> {
         for entry in snapshot.live {
-            if entry.value.encoded_len() <= MAX_LIVE_VALUE_BYTES && entry.value.memory_bytes() <= MAX_LIVE_VALUE_MEMORY_BYTES {
+            if entry.value.encoded_len() <= MAX_LIVE_VALUE_BYTES
+                && entry.value.memory_bytes() <= MAX_LIVE_VALUE_MEMORY_BYTES
+            {
                 self.values.insert_replicated(entry);
             }
         }
         let mut poses = snapshot.poses.iter();
-        poses.try_for_each(|pose| self.trackers.insert_replicated(&io.config.limits.input, io.now, pose))
+        poses.try_for_each(|pose| {
+            self.trackers
+                .insert_replicated(&io.config.limits.input, io.now, pose)
+        })
     }
 
     pub(super) fn add_stats(&self, stats: &mut ServerStats) {
-        let BlockRejections { authority, speed, angular_speed, area, age, samples } = self.rejections;
+        let BlockRejections {
+            authority,
+            speed,
+            angular_speed,
+            area,
+            age,
+            samples,
+        } = self.rejections;
         stats.propagation = self.propagation.summary();
         stats.refused = self.rejections;
         stats.counters.blocks_refused += authority + speed + angular_speed + area + age + samples;
@@ -240,15 +321,27 @@ impl LiveLane {
 fn authorized_node(player: PlayerId, block: &Block<'_>, world: &World) -> Option<NodeId> {
     let node = world.node(block.node.resolve(player, |ids| world.only_node_in(ids))?)?;
     let may_stream = match block.kind {
-        BlockKind::Input { .. } | BlockKind::Aim { .. } | BlockKind::Joints { .. } => world.may_stream(player, node),
+        BlockKind::Input { .. } | BlockKind::Aim { .. } | BlockKind::Joints { .. } => {
+            world.may_stream(player, node)
+        }
         BlockKind::Value { property, .. } => world.may_stream_value(player, node, property),
     };
     may_stream.then(|| node.id())
 }
 
 fn live_entry(node: NodeId, kind: BlockKind<'_>) -> Option<LiveEntry> {
-    let BlockKind::Value { property, stamp, value } = kind else {
+    let BlockKind::Value {
+        property,
+        stamp,
+        value,
+    } = kind
+    else {
         return None;
     };
-    Some(LiveEntry { node, property, stamp, value })
+    Some(LiveEntry {
+        node,
+        property,
+        stamp,
+        value,
+    })
 }

@@ -17,12 +17,13 @@ use crate::gateway::subscriptions::UnsubscribedNodes;
 /// Datagrams share buffers of this size; a buffer is freed when the last of its datagrams is sent.
 const CHUNK_BYTES: usize = 64 * 1024;
 
-/// Builds one datagram after the other.
+/// Builds relayed datagrams in a shared buffer.
 #[derive(Debug, Default)]
 pub(crate) struct RelayWriter {
     buffer: BytesMut,
     header_bytes: usize,
-    /// The node and byte range of each block. Timestamps, which apply to the blocks behind them, have no node.
+    /// The node and byte range of each block. Timestamps, which apply to the blocks behind them,
+    /// have no node.
     blocks: Vec<(Option<NodeId>, Range<usize>)>,
     /// The timestamp that was written last.
     stamp_block: Range<usize>,
@@ -60,7 +61,8 @@ impl RelayWriter {
         (!self.blocks.is_empty()).then(|| self.buffer.split().freeze())
     }
 
-    /// The last datagram without a player's unsubscribed nodes; not copied if there are none in it.
+    /// Returns the last datagram without a client's unsubscribed nodes. The datagram is copied only
+    /// if it contains such a node.
     pub(crate) fn filter(
         &mut self,
         datagram: &Bytes,

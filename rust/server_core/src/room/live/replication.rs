@@ -35,7 +35,13 @@ impl LiveReplication {
     }
 
     /// Returns the frames to send, if an update is due.
-    pub(super) fn poll(&mut self, now: Micros, has_clients: bool, values: &mut LiveValues, trackers: &mut Trackers) -> Vec<(ServerId, LiveSnapshot)> {
+    pub(super) fn poll(
+        &mut self,
+        now: Micros,
+        has_clients: bool,
+        values: &mut LiveValues,
+        trackers: &mut Trackers,
+    ) -> Vec<(ServerId, LiveSnapshot)> {
         let mut outgoing = Vec::new();
         if self.next_update_at.is_some_and(|at| at > now) {
             return outgoing;
@@ -48,7 +54,9 @@ impl LiveReplication {
         let tick = values.advance_tick();
         trackers.advance_tick();
         for (&server, peer) in &mut self.peers {
-            let frames = peer.catch_up.next_frames(tick, LIVE_REPLICATION_BYTES_MAX, values, trackers);
+            let frames =
+                peer.catch_up
+                    .next_frames(tick, LIVE_REPLICATION_BYTES_MAX, values, trackers);
             peer.has_all = frames.is_empty() && peer.catch_up.is_complete();
             outgoing.extend(frames.into_iter().map(|frame| (server, frame)));
         }

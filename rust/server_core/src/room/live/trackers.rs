@@ -1,4 +1,5 @@
-//! The latest input batch of each tracked node: for players who join later, and to check the next one against.
+//! The latest input batch of each tracked node. Late joiners receive it, and the next batch is
+//! validated against it.
 
 use std::collections::BTreeMap;
 
@@ -34,7 +35,8 @@ struct Tracker {
     tick: ChangeTick,
 }
 
-/// A received batch with the local time, the session time, and the time at which the player sent it.
+/// A received batch with the local time, the session time, and the time at which the player sent
+/// it.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct InputArrival<'a> {
     pub(crate) now: Micros,
@@ -118,7 +120,7 @@ impl Trackers {
         self.tick += 1;
     }
 
-    /// All nodes from `from` on, each with its batch if that changed in this tick or later.
+    /// Returns all nodes from `from` on, each with its batch if it changed in `tick` or later.
     pub(crate) fn changed_since(
         &self,
         tick: ChangeTick,

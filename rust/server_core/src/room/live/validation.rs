@@ -11,18 +11,18 @@ use synced_protocol::{
 
 use crate::config::{InputLimits, MOVE_JUDGED_MAX, MOVE_SLACK_M};
 
-/// Which bound a block violates.
+/// The limit that a block violates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum InputViolation {
-    /// It moves too fast, as reported or from one sample to the next.
+    /// The reported speed, or the distance between two samples, is too large.
     Speed,
-    /// It turns too fast, as reported.
+    /// The reported angular speed is too large.
     AngularSpeed,
-    /// It is too far from the origin.
+    /// A position is too far from the origin.
     Area,
-    /// It is too old.
+    /// A sample is too old.
     Age,
-    /// It has too many new samples.
+    /// The rate of new samples is too high.
     Samples,
 }
 
@@ -38,7 +38,7 @@ impl fmt::Display for InputViolation {
     }
 }
 
-/// Time and position of a sample, to check the next one against.
+/// The time and position of a sample, against which the next sample is checked.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct SamplePoint {
     pub(crate) at: Micros,
@@ -46,7 +46,6 @@ pub(crate) struct SamplePoint {
 }
 
 impl SamplePoint {
-    /// Of a sample.
     pub(crate) const fn of(frame: &InputFrame) -> Self {
         Self {
             at: frame.sampled_at,
@@ -55,7 +54,7 @@ impl SamplePoint {
     }
 }
 
-/// What a valid batch contains.
+/// The summary of a valid batch.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct CheckedBatch {
     /// How many samples are newer than the newest known one.
@@ -64,8 +63,8 @@ pub(crate) struct CheckedBatch {
     pub(crate) newest: SamplePoint,
 }
 
-/// Decodes and checks a batch. `previous` is the newest sample that was relayed before, `oldest` the earliest time that is
-/// accepted.
+/// Decodes and checks a batch. `previous` is the newest sample that was relayed before, `oldest`
+/// the earliest time that is accepted.
 pub(crate) fn check_batch(
     limits: &InputLimits,
     batch: &[u8],
@@ -134,7 +133,7 @@ impl BatchCheck<'_> {
         }
     }
 
-    /// Whether the distance to the last sample is too long for its time, without being marked as a jump.
+    /// Whether a sample that is not marked as a jump is too far from the previous one.
     fn is_too_far(&self, frame: &InputFrame, point: SamplePoint) -> bool {
         let last = self.last.or(self.previous);
         let Some(last) = last.filter(|last| !frame.is_jump && last.at <= point.at) else {

@@ -1,4 +1,5 @@
-//! The latest live value of each property, for players who join later and for when its owner leaves.
+//! The latest live value of each property. Late joiners receive it, and it is committed when the
+//! owner leaves.
 
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
@@ -13,7 +14,8 @@ use crate::config::LIVE_VALUES_BYTES_MAX;
 
 pub(crate) type PropertyKey = (NodeId, PropertyId);
 
-/// Counts the updates to followers, so that each sends only what changed since the last one.
+/// Numbers the updates to peers, so that each update sends only the values that changed since the
+/// previous one.
 pub(crate) type ChangeTick = u64;
 
 #[derive(Debug, Default)]
@@ -31,20 +33,19 @@ struct LatestValue {
     value: Option<Value>,
     /// The memory of the value, in bytes.
     bytes: usize,
-    /// When it changed.
+    /// The tick of the last change.
     tick: ChangeTick,
 }
 
 impl LiveValues {
-    /// Stores a value of a player unless a newer one is known or the limit is reached; then the
-    /// next refresh brings it.
+    /// Stores a local player's value, unless a newer one is known or the memory limit is reached.
     pub(crate) fn insert(&mut self, entry: LiveEntry) {
         self.store(entry, self.tick);
     }
 
-    /// Stores a value that another server has sent, which sends it to all others too.
+    /// Stores a value from another server. That server also sends the value to all other peers.
     pub(crate) fn insert_replicated(&mut self, entry: LiveEntry) {
-        /// Before every pass but the first.
+        /// Only a receiver's first pass includes this tick.
         const LONG_AGO: ChangeTick = 0;
         self.store(entry, LONG_AGO);
     }
@@ -70,15 +71,15 @@ impl LiveValues {
         self.slots.insert(key, slot);
     }
 
-    /// The committed value of `stamp` replaces older live values, even those that arrive later. A live value that was sent
-    /// while the commit was in flight stays.
+    /// Records a confirmed write at `stamp`. It replaces older live values, even if they arrive
+    /// later. A live value that was sent while the commit was in flight is kept.
     pub(crate) fn on_confirmed(&mut self, node: NodeId, property: PropertyId, stamp: Micros) {
         if self.latest_stamp(node, property) <= stamp {
             self.clear(node, property, stamp);
         }
     }
 
-    /// The latest live value itself was committed, at `stamp`.
+    /// Records that the latest live value was committed at `stamp`.
     pub(crate) fn on_final(&mut self, node: NodeId, property: PropertyId, stamp: Micros) {
         let latest_stamp = self.latest_stamp(node, property);
         self.clear(node, property, stamp.max(latest_stamp));
@@ -104,7 +105,8 @@ impl LiveValues {
         self.tick
     }
 
-    /// All properties from a key on, each with its value if that changed in this tick or later.
+    /// Returns all properties from the key `from` on, each with its value if it changed in `tick`
+    /// or later.
     pub(crate) fn changed_since(
         &self,
         tick: ChangeTick,

@@ -22,7 +22,7 @@ impl ChangeQueue {
         self.changes.is_empty()
     }
 
-    /// Whether the queued transactions take as much memory as they may.
+    /// Whether the queued transactions have reached the memory limit.
     pub(crate) const fn is_memory_full(&self) -> bool {
         self.memory_bytes >= APPEND_QUEUE_MEMORY_BYTES_MAX
     }
@@ -48,7 +48,8 @@ impl ChangeQueue {
     }
 }
 
-/// Other changes are small, or move values out of a store that has its own limit.
+/// Only transactions count. Other changes are small, or hold live values, which have their own
+/// limit.
 fn memory_bytes(change: &Change) -> usize {
     match change {
         Change::Transaction { transaction, .. } => transaction.memory_bytes(),

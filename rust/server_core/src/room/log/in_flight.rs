@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use synced_protocol::{hlc::HlcTimestamp, id::LogIndex, time::Micros};
 
-/// The places that they will have, and their timestamps, both ascending.
+/// The indexes and timestamps of the entries, both ascending.
 #[derive(Debug, Default)]
 pub(crate) struct InFlight(VecDeque<(LogIndex, HlcTimestamp)>);
 
@@ -13,7 +13,8 @@ impl InFlight {
         self.0.push_back((log_index, hlc));
     }
 
-    /// Removes all entries up to this one; calls `record` with the time of each.
+    /// Removes all entries up to `hlc`, and calls `record` with the time at which each was
+    /// appended.
     pub(crate) fn committed(&mut self, hlc: HlcTimestamp, mut record: impl FnMut(Micros)) {
         while let Some((_, appended)) = self.0.pop_front_if(|entry| entry.1 <= hlc) {
             record(appended.physical());
@@ -24,7 +25,6 @@ impl InFlight {
         self.0.is_empty()
     }
 
-    /// After a change of leader any of them may be lost.
     pub(crate) fn clear(&mut self) {
         self.0.clear();
     }

@@ -55,7 +55,11 @@ impl RoomLog {
 
     /// Returns the number of queued changes, or the maximum if they have reached the memory limit.
     pub(super) fn queued(&self) -> usize {
-        if self.queue.is_memory_full() { APPEND_QUEUE_MAX } else { self.queue.len() }
+        if self.queue.is_memory_full() {
+            APPEND_QUEUE_MAX
+        } else {
+            self.queue.len()
+        }
     }
 
     /// Returns the last uncommitted entry that was appended before a session time.
@@ -81,8 +85,16 @@ impl RoomLog {
         }
     }
 
-    fn try_append(&mut self, change: Change, world: &World, io: &mut RoomIo<'_>) -> Result<(), Change> {
-        let entry = LogEntry { hlc: io.cluster.stamp(io.now), change };
+    fn try_append(
+        &mut self,
+        change: Change,
+        world: &World,
+        io: &mut RoomIo<'_>,
+    ) -> Result<(), Change> {
+        let entry = LogEntry {
+            hlc: io.cluster.stamp(io.now),
+            change,
+        };
         let data = replica::encode(&entry).map_err(|_| ProposeError::Size);
         let index = match data.and_then(|data| io.cluster.propose(data)) {
             Ok(index) => index,
@@ -118,7 +130,11 @@ impl RoomLog {
     ///
     /// # Errors
     /// Returns [`ReplicaError::OtherVersion`] for an entry that newer servers can decode.
-    pub(super) fn decode(&mut self, log_index: LogIndex, data: &[u8]) -> Result<Option<Commit>, ReplicaError> {
+    pub(super) fn decode(
+        &mut self,
+        log_index: LogIndex,
+        data: &[u8],
+    ) -> Result<Option<Commit>, ReplicaError> {
         match replica::decode(data) {
             Ok(entry) => {
                 self.applied = log_index;
@@ -134,7 +150,9 @@ impl RoomLog {
 
     /// Records that the entry with this timestamp was applied.
     pub(super) fn on_applied(&mut self, hlc: HlcTimestamp, session_time: Micros) {
-        self.in_flight.committed(hlc, |appended_at| self.commit_latency.record(session_time.since(appended_at)));
+        self.in_flight.committed(hlc, |appended_at| {
+            self.commit_latency.record(session_time.since(appended_at))
+        });
     }
 
     /// Continues after a restored snapshot.
@@ -167,7 +185,9 @@ impl RoomLog {
     }
 
     pub(super) fn deadline(&self, last_event_at: Micros) -> Option<Micros> {
-        self.snapshot.as_ref().map(|_| last_event_at + LOG_SNAPSHOT_PART_INTERVAL)
+        self.snapshot
+            .as_ref()
+            .map(|_| last_event_at + LOG_SNAPSHOT_PART_INTERVAL)
     }
 
     pub(super) const fn count_commit(&mut self) {

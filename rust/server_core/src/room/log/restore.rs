@@ -14,11 +14,11 @@ use synced_world::{ReplicaMismatch, SnapshotError, SnapshotReader, World};
 
 use super::snapshot::ReplicaParts;
 
-/// Moves a snapshot to a later log index. Clients with an earlier cursor are then sent the whole world. No parts are the
-/// snapshot of a new log.
+/// Moves a snapshot to a later log index, so that clients with an earlier cursor receive the whole
+/// world. Empty `parts` stand for an empty world.
 ///
 /// # Errors
-/// If the parts are no valid snapshot.
+/// Returns a [`RestoreError`] if the parts are not a valid snapshot.
 pub fn rebase_snapshot(parts: &[Bytes], to: LogIndex) -> Result<Vec<Bytes>, RestoreError> {
     let mut world = read_snapshot(parts)?;
     world.skip_to(to);
@@ -29,10 +29,10 @@ pub fn rebase_snapshot(parts: &[Bytes], to: LogIndex) -> Result<Vec<Bytes>, Rest
     encoded.map_err(|error| RestoreError::Part(ReplicaError::Broken(error)))
 }
 
-/// The world of a log's snapshot. No parts are the snapshot of a new log: an empty world.
+/// Decodes the world in a log snapshot. Empty `parts` stand for an empty world.
 ///
 /// # Errors
-/// If the parts are no valid snapshot.
+/// Returns a [`RestoreError`] if the parts are not a valid snapshot.
 pub fn read_snapshot(parts: &[Bytes]) -> Result<World, RestoreError> {
     if parts.is_empty() {
         return Ok(World::new());
@@ -50,12 +50,12 @@ pub(crate) fn decode_snapshot(parts: &[Bytes]) -> Result<(World, HlcTimestamp), 
     Ok((world.ok_or(RestoreError::Incomplete)?, content.hlc))
 }
 
-/// What a server has stored of a session: a world, and all that has changed since, in order.
+/// The content of a stored log: a snapshot, and the later commits in order.
 #[derive(Debug)]
 pub struct StoredSession {
     /// The latest snapshot.
     pub world: World,
-    /// The changes after it.
+    /// The commits after the snapshot.
     pub commits: Vec<Commit>,
 }
 
@@ -87,7 +87,7 @@ impl StoredSession {
 struct SnapshotContent {
     reader: SnapshotReader,
     world: Option<World>,
-    /// When it was made.
+    /// When the snapshot was taken.
     hlc: HlcTimestamp,
     is_whole: bool,
 }
@@ -125,7 +125,8 @@ impl SnapshotContent {
     }
 }
 
-/// Why a snapshot is invalid. It was checked in transit and on disk, so this is a bug.
+/// The reason why a snapshot is invalid. Checksums protect it in transit and on disk, so this
+/// indicates a bug.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum RestoreError {
@@ -133,7 +134,7 @@ pub enum RestoreError {
     Part(ReplicaError),
     /// The world is invalid.
     World(SnapshotError),
-    /// The players' ledger is invalid.
+    /// The player records do not match the world.
     Ledger(ReplicaMismatch),
     /// Parts are missing.
     Incomplete,

@@ -1,6 +1,6 @@
-//! Takes a snapshot of the replicated state, with which the log is compacted, one part at a time.
+//! Encodes the snapshots that compact the log, one part at a time.
 //!
-//! Live values are not in it: servers send them to each other.
+//! A snapshot has no live values, because servers replicate those separately.
 
 use std::{mem, vec};
 
@@ -15,13 +15,13 @@ use synced_world::{SnapshotWriter, World};
 
 use crate::config::{CREATORS_PART_NODES, LEDGER_PART_PLAYERS, LOG_SNAPSHOT_PART_BYTES};
 
-/// Makes the parts of a snapshot one after the other.
+/// An iterator over the parts of a snapshot.
 #[derive(Debug)]
 pub(crate) struct ReplicaParts {
     world: SnapshotWriter,
-    /// The last node in the parts that say who has spawned which.
+    /// The last node whose creator was written.
     last_created: NodeId,
-    /// The parts after those.
+    /// The remaining parts after the creators.
     ledger_and_end: Option<vec::IntoIter<ReplicaPart>>,
 }
 
@@ -34,7 +34,10 @@ pub(crate) struct LogSnapshotWriter {
 
 impl LogSnapshotWriter {
     pub(crate) fn new(world: World, hlc: HlcTimestamp) -> Self {
-        Self { parts: ReplicaParts::new(world, hlc), encoded: Vec::new() }
+        Self {
+            parts: ReplicaParts::new(world, hlc),
+            encoded: Vec::new(),
+        }
     }
 
     /// Encodes one part. Returns all parts once the snapshot is complete.
@@ -76,7 +79,7 @@ impl Iterator for ReplicaParts {
     }
 }
 
-/// The parts after those of the world.
+/// Returns the player records and the final part.
 fn ledger_and_end(world: &World) -> vec::IntoIter<ReplicaPart> {
     let ledger: Vec<PlayerRecord> = world.player_records().collect();
     let ledgers = ledger.chunks(LEDGER_PART_PLAYERS).map(|players| {

@@ -44,7 +44,12 @@ pub(super) enum PlayerEvent {
     /// The leader must be sent this request.
     Request(LeaderRequest),
     /// The player is connected to this server, and needs the commits after `cursor`.
-    Attached { connection: ConnectionId, player: PlayerId, token_used: u32, cursor: LogIndex },
+    Attached {
+        connection: ConnectionId,
+        player: PlayerId,
+        token_used: u32,
+        cursor: LogIndex,
+    },
     /// The player has lost its connection, and may resume.
     Detached(PlayerId),
     /// The player leaves permanently.
@@ -94,7 +99,14 @@ impl Players {
     }
 
     /// Refuses, redirects, resumes or joins a client.
-    pub(super) fn on_hello(&mut self, id: ConnectionId, hello: Hello, world: &World, link: &LeaderLink, io: &mut RoomIo<'_>) -> Option<PlayerEvent> {
+    pub(super) fn on_hello(
+        &mut self,
+        id: ConnectionId,
+        hello: Hello,
+        world: &World,
+        link: &LeaderLink,
+        io: &mut RoomIo<'_>,
+    ) -> Option<PlayerEvent> {
         if let Err(refusal) = check_game(&hello, &io.config.game) {
             io.gateway.refuse(io.now, id, refusal, "");
             return None;
@@ -108,7 +120,10 @@ impl Players {
         let known = returning.and_then(|returning| world.player(returning.player));
         let grant = self.admit(id, &hello, known, world, io)?;
         if let Some(server) = self.better_server(hash_join_key(hello.key), returning, io) {
-            let update = Leader { go_to: Some(server), ..link.leader_update(io) };
+            let update = Leader {
+                go_to: Some(server),
+                ..link.leader_update(io)
+            };
             io.gateway.redirect(id, update);
             return None;
         }
@@ -122,17 +137,29 @@ impl Players {
     ///
     /// # Errors
     /// Returns [`CloseCode::Superseded`] if the player is known to have a newer token.
-    fn find_returning(&mut self, hello: &Hello, world: &World) -> Result<Option<Returning>, CloseCode> {
+    fn find_returning(
+        &mut self,
+        hello: &Hello,
+        world: &World,
+    ) -> Result<Option<Returning>, CloseCode> {
         let by_token = hello.resume.and_then(|Resume { token, cursor }| {
             let token = self.sessions.find_by_token(token)?;
             Some((token.player, token.number, cursor))
         });
-        let by_key = || Some((self.sessions.find_by_key(hash_join_key(hello.key))?, 0, NO_WORLD));
+        let by_key = || {
+            Some((
+                self.sessions.find_by_key(hash_join_key(hello.key))?,
+                0,
+                NO_WORLD,
+            ))
+        };
         let Some((player, number, cursor)) = by_token.or_else(by_key) else {
             return Ok(None);
         };
         // A player who has proposed something was welcomed, and so has the first token.
-        let has_token = world.player(player).is_some_and(|known| known.last_seq() > ClientSeq::default());
+        let has_token = world
+            .player(player)
+            .is_some_and(|known| known.last_seq() > ClientSeq::default());
         if number < self.sessions.token_used(player).max(has_token.into()) {
             return Err(CloseCode::Superseded);
         }
@@ -141,21 +168,34 @@ impl Players {
     }
 
     /// Identifies a player whose join another server has applied before this one.
-    fn find_not_yet_applied(&self, hello: &Hello, world: &World, io: &RoomIo<'_>) -> Option<Returning> {
+    fn find_not_yet_applied(
+        &self,
+        hello: &Hello,
+        world: &World,
+        io: &RoomIo<'_>,
+    ) -> Option<Returning> {
         let Resume { token, cursor } = hello.resume?;
         let player = self.sessions.read_token(token)?.player;
         is_ahead(cursor, world, io).then_some(Returning { player, cursor })
     }
 
-    /// Checks the signed token and the bans. A known player needs no token until its resume deadline.
-    /// Returns `None` if the client was refused, or if its hello will be repeated.
-    fn admit(&self, id: ConnectionId, hello: &Hello, known: Option<&Player>, world: &World, io: &mut RoomIo<'_>) -> Option<Grant> {
+    /// Checks the signed token and the bans. A known player needs no token until its resume
+    /// deadline. Returns `None` if the client was refused, or if its hello will be repeated.
+    fn admit(
+        &self,
+        id: ConnectionId,
+        hello: &Hello,
+        known: Option<&Player>,
+        world: &World,
+        io: &mut RoomIo<'_>,
+    ) -> Option<Grant> {
         let session_time = io.cluster.session_time(io.now);
         let admission = known.and_then(Player::admission);
         let expiry = if admission.is_some_and(|admission| session_time > admission.resumes_until) {
             Some("the time for resuming the session has passed")
         } else {
-            // The account may have joined again, and this stale client must not replace that player.
+            // The account may have joined again, and this stale client must not replace that
+            // player.
             self.has_left(hello, world).then_some("the player has left")
         };
         let grant = if known.is_some() && expiry.is_none() {
@@ -164,7 +204,8 @@ impl Players {
             match io.gateway.admission_mut().verify(&hello.token.0, expiry) {
                 TokenVerdict::Valid(grant) => *grant,
                 TokenVerdict::Refused { fault, detail } => {
-                    io.gateway.refuse(io.now, id, Refusal::Token(fault), &detail);
+                    io.gateway
+                        .refuse(io.now, id, Refusal::Token(fault), &detail);
                     return None;
                 }
                 TokenVerdict::Undecided => {
@@ -173,7 +214,10 @@ impl Players {
                 }
             }
         };
-        let account = grant.admission.or(admission).map(|admission| admission.account);
+        let account = grant
+            .admission
+            .or(admission)
+            .map(|admission| admission.account);
         let (_, network) = io.gateway.address(id)?;
         if let Some(ban) = io.gateway.bans().find(session_time, account, network) {
             let refusal = ban.refusal(session_time);
@@ -184,12 +228,21 @@ impl Players {
     }
 
     fn has_left(&self, hello: &Hello, world: &World) -> bool {
-        let token = hello.resume.and_then(|resume| self.sessions.read_token(resume.token));
-        token.is_some_and(|token| token.player <= world.last_player() && world.player(token.player).is_none())
+        let token = hello
+            .resume
+            .and_then(|resume| self.sessions.read_token(resume.token));
+        token.is_some_and(|token| {
+            token.player <= world.last_player() && world.player(token.player).is_none()
+        })
     }
 
     /// Returns another server that should serve a client. A client is redirected only once.
-    fn better_server(&mut self, key_hash: JoinKeyHash, returning: Option<Returning>, io: &mut RoomIo<'_>) -> Option<ServerId> {
+    fn better_server(
+        &mut self,
+        key_hash: JoinKeyHash,
+        returning: Option<Returning>,
+        io: &mut RoomIo<'_>,
+    ) -> Option<ServerId> {
         if self.sessions.is_joining(key_hash) || self.redirects.contains(io.now, key_hash) {
             return None;
         }
@@ -198,20 +251,28 @@ impl Players {
             // Only the leader is certain to have every commit that any player has seen.
             io.cluster.membership().leader()
         } else {
-            io.cluster.reserve_less_loaded(io.now, io.gateway.player_count())
+            io.cluster
+                .reserve_less_loaded(io.now, io.gateway.player_count())
         };
         server.inspect(|_| self.redirects.add(io.now, key_hash))
     }
 
     /// Asks the leader to add a player, unless the room is full.
-    fn join(&mut self, id: ConnectionId, hello: Hello, grant: Grant, io: &mut RoomIo<'_>) -> Option<PlayerEvent> {
+    fn join(
+        &mut self,
+        id: ConnectionId,
+        hello: Hello,
+        grant: Grant,
+        io: &mut RoomIo<'_>,
+    ) -> Option<PlayerEvent> {
         let (key_hash, players_max) = (hash_join_key(hello.key), io.config.players_max);
         if let Some(previous) = self.sessions.cancel_join(key_hash) {
             if let Some(previous) = previous.connection.filter(|previous| *previous != id) {
                 io.gateway.close(previous, CloseCode::Superseded);
             }
         } else if self.sessions.count() >= players_max as usize {
-            io.gateway.refuse(io.now, id, Refusal::Full { players_max }, "");
+            io.gateway
+                .refuse(io.now, id, Refusal::Full { players_max }, "");
             return None;
         }
         let token = hello.resume.map(|resume| resume.token);
@@ -223,26 +284,56 @@ impl Players {
             key_hash,
             network: io.gateway.address(id)?.1,
         };
-        io.gateway.set_state(id, ConnectionState::AwaitingJoin(key_hash));
-        let join = JoinRequest { request: request.clone(), subject: grant.subject, connection: Some(id), is_leaving: false };
+        io.gateway
+            .set_state(id, ConnectionState::AwaitingJoin(key_hash));
+        let join = JoinRequest {
+            request: request.clone(),
+            subject: grant.subject,
+            connection: Some(id),
+            is_leaving: false,
+        };
         self.sessions.begin_join(key_hash, join);
         Some(PlayerEvent::Request(request))
     }
 
     /// Refuses a client for whom the leader has no seat.
-    pub(super) fn refuse_join(&mut self, key_hash: JoinKeyHash, for_network: bool, io: &mut RoomIo<'_>) {
-        if let Some(id) = self.sessions.cancel_join(key_hash).and_then(|join| join.connection) {
+    pub(super) fn refuse_join(
+        &mut self,
+        key_hash: JoinKeyHash,
+        for_network: bool,
+        io: &mut RoomIo<'_>,
+    ) {
+        if let Some(id) = self
+            .sessions
+            .cancel_join(key_hash)
+            .and_then(|join| join.connection)
+        {
             let players_max = io.config.players_max;
-            let refusal = if for_network { Refusal::NetworkFull } else { Refusal::Full { players_max } };
+            let refusal = if for_network {
+                Refusal::NetworkFull
+            } else {
+                Refusal::Full { players_max }
+            };
             io.gateway.refuse(io.now, id, refusal, "");
         }
     }
 
-    fn resume(&mut self, connection: ConnectionId, returning: Returning, world: &World, io: &mut RoomIo<'_>) -> Option<PlayerEvent> {
+    fn resume(
+        &mut self,
+        connection: ConnectionId,
+        returning: Returning,
+        world: &World,
+        io: &mut RoomIo<'_>,
+    ) -> Option<PlayerEvent> {
         let Returning { player, cursor } = returning;
         if is_ahead(cursor, world, io) {
-            io.gateway.set_state(connection, ConnectionState::Joining(player));
-            self.waiting.push_back(WaitingClient { connection, returning, until: io.now + CATCH_UP_MAX });
+            io.gateway
+                .set_state(connection, ConnectionState::Joining(player));
+            self.waiting.push_back(WaitingClient {
+                connection,
+                returning,
+                until: io.now + CATCH_UP_MAX,
+            });
             return None;
         }
         if !self.sessions.may_resume(io.now, player) {
@@ -252,17 +343,40 @@ impl Players {
         if let Some(previous) = self.sessions.attach(player, connection) {
             io.gateway.close(previous, CloseCode::Superseded);
         }
-        tracing::info!(connection = connection.0, player = player.0, "player reconnected");
+        tracing::info!(
+            connection = connection.0,
+            player = player.0,
+            "player reconnected"
+        );
         let token_used = self.sessions.token_used(player);
-        Some(PlayerEvent::Attached { connection, player, token_used, cursor })
+        Some(PlayerEvent::Attached {
+            connection,
+            player,
+            token_used,
+            cursor,
+        })
     }
 
     /// Resumes the next waiting client whose cursor the log has reached.
-    pub(super) fn resume_next_waiting(&mut self, world: &World, io: &mut RoomIo<'_>) -> Option<PlayerEvent> {
+    pub(super) fn resume_next_waiting(
+        &mut self,
+        world: &World,
+        io: &mut RoomIo<'_>,
+    ) -> Option<PlayerEvent> {
         loop {
-            let index = self.waiting.iter().position(|client| client.returning.cursor <= world.log_index())?;
-            let WaitingClient { connection, returning, .. } = self.waiting.remove(index)?;
-            if !matches!(io.gateway.state(connection), Some(ConnectionState::Joining(_))) {
+            let index = self
+                .waiting
+                .iter()
+                .position(|client| client.returning.cursor <= world.log_index())?;
+            let WaitingClient {
+                connection,
+                returning,
+                ..
+            } = self.waiting.remove(index)?;
+            if !matches!(
+                io.gateway.state(connection),
+                Some(ConnectionState::Joining(_))
+            ) {
                 continue;
             }
             if world.player(returning.player).is_none() {
@@ -289,8 +403,16 @@ impl Players {
 
     /// Sends the welcome, after which the client receives every commit. Closes the connection and
     /// returns `false` if the player is no longer in the world.
-    pub(super) fn welcome(&mut self, id: ConnectionId, player: PlayerId, resumed: bool, world: &World, io: &mut RoomIo<'_>) -> bool {
-        let Some((token, known)) = self.sessions.next_token(player).zip(world.player(player)) else {
+    pub(super) fn welcome(
+        &mut self,
+        id: ConnectionId,
+        player: PlayerId,
+        resumed: bool,
+        world: &World,
+        io: &mut RoomIo<'_>,
+    ) -> bool {
+        let Some((token, known)) = self.sessions.next_token(player).zip(world.player(player))
+        else {
             io.gateway.close(id, CloseCode::Done);
             return false;
         };
@@ -304,11 +426,15 @@ impl Players {
             last_seq: known.last_seq(),
             last_spawn_counter: known.last_spawn_counter(),
             global_data_update_interval: io.config.global_data_update_interval,
-            leader: Leader { serves: true, ..io.cluster.leader_update() },
+            leader: Leader {
+                serves: true,
+                ..io.cluster.leader_update()
+            },
         };
         self.resumed += u64::from(resumed);
         io.gateway.set_state(id, ConnectionState::Joined(player));
-        io.gateway.send_message(id, &ServerMessage::Welcome(welcome));
+        io.gateway
+            .send_message(id, &ServerMessage::Welcome(welcome));
         true
     }
 }
@@ -326,22 +452,44 @@ impl Players {
     }
 
     /// Handles a client that leaves permanently.
-    pub(super) fn leave(&mut self, id: ConnectionId, state: ConnectionState) -> Option<PlayerEvent> {
+    pub(super) fn leave(
+        &mut self,
+        id: ConnectionId,
+        state: ConnectionState,
+    ) -> Option<PlayerEvent> {
         let player = self.abandon_join(id, state, true)?;
-        self.sessions.leave(player).then_some(PlayerEvent::Leaving(player))
+        self.sessions
+            .leave(player)
+            .then_some(PlayerEvent::Leaving(player))
     }
 
     /// Handles a connection that was closed or released in `state`.
-    pub(super) fn release(&mut self, now: Micros, id: ConnectionId, state: ConnectionState) -> Option<PlayerEvent> {
+    pub(super) fn release(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        state: ConnectionState,
+    ) -> Option<PlayerEvent> {
         let player = self.abandon_join(id, state, false)?;
-        self.sessions.detach(now, player, id).then_some(PlayerEvent::Detached(player))
+        self.sessions
+            .detach(now, player, id)
+            .then_some(PlayerEvent::Detached(player))
     }
 
     /// Separates a connection from its uncommitted join. Returns its player if it has one.
-    fn abandon_join(&mut self, id: ConnectionId, state: ConnectionState, is_leaving: bool) -> Option<PlayerId> {
+    fn abandon_join(
+        &mut self,
+        id: ConnectionId,
+        state: ConnectionState,
+        is_leaving: bool,
+    ) -> Option<PlayerId> {
         match state {
-            ConnectionState::Joining(player) | ConnectionState::Joined(player) => return Some(player),
-            ConnectionState::AwaitingJoin(key_hash) => self.sessions.abandon_join(key_hash, id, is_leaving),
+            ConnectionState::Joining(player) | ConnectionState::Joined(player) => {
+                return Some(player);
+            }
+            ConnectionState::AwaitingJoin(key_hash) => {
+                self.sessions.abandon_join(key_hash, id, is_leaving)
+            }
             ConnectionState::AwaitingHello | ConnectionState::Watching => {}
         }
         None
@@ -353,19 +501,29 @@ impl Players {
     }
 
     /// Handles a committed join. Returns an event if the client asked this server.
-    pub(super) fn on_joined(&mut self, player: PlayerId, key_hash: JoinKeyHash, world: &World, gateway: &Gateway) -> Option<PlayerEvent> {
+    pub(super) fn on_joined(
+        &mut self,
+        player: PlayerId,
+        key_hash: JoinKeyHash,
+        world: &World,
+        gateway: &Gateway,
+    ) -> Option<PlayerEvent> {
         self.joined += 1;
         if self.recent.len() == RECENT_PLAYERS_MAX {
             self.recent.pop_front();
         }
-        self.recent.extend(world.player(player).map(|known| (player, known.clone())));
+        self.recent
+            .extend(world.player(player).map(|known| (player, known.clone())));
         let join = self.sessions.on_joined(player, key_hash)?;
         let Some(connection) = join.connection else {
             return Some(PlayerEvent::Request(if join.is_leaving {
                 self.sessions.leave(player);
                 LeaderRequest::Leave { player }
             } else {
-                LeaderRequest::Detached { player, ago: Micros::ZERO }
+                LeaderRequest::Detached {
+                    player,
+                    ago: Micros::ZERO,
+                }
             }));
         };
         if let Some((remote, _)) = gateway.address(connection) {
@@ -374,7 +532,12 @@ impl Players {
         }
         self.sessions.attach(player, connection);
         let token_used = self.sessions.token_used(player);
-        Some(PlayerEvent::Attached { connection, player, token_used, cursor: NO_WORLD })
+        Some(PlayerEvent::Attached {
+            connection,
+            player,
+            token_used,
+            cursor: NO_WORLD,
+        })
     }
 
     /// Handles a committed departure. Returns the player's connection if it still has one.
@@ -393,9 +556,17 @@ impl Players {
     }
 
     /// Returns the present players, and the recent ones who have left.
-    pub(super) fn recent<'a>(&'a self, world: &'a World) -> impl Iterator<Item = (PlayerId, &'a Player)> {
-        let former = self.recent.iter().filter(|(id, _)| world.player(*id).is_none());
-        world.players().chain(former.map(|(id, player)| (*id, player)))
+    pub(super) fn recent<'a>(
+        &'a self,
+        world: &'a World,
+    ) -> impl Iterator<Item = (PlayerId, &'a Player)> {
+        let former = self
+            .recent
+            .iter()
+            .filter(|(id, _)| world.player(*id).is_none());
+        world
+            .players()
+            .chain(former.map(|(id, player)| (*id, player)))
     }
 
     pub(super) const fn add_stats(&self, stats: &mut ServerStats) {
@@ -412,7 +583,10 @@ fn check_game(hello: &Hello, game: &Game) -> Result<(), Refusal> {
         return Err(Refusal::NameTooLong);
     }
     if hello.game != *game {
-        return Err(Refusal::Game { server: game.clone(), client: hello.game.clone() });
+        return Err(Refusal::Game {
+            server: game.clone(),
+            client: hello.game.clone(),
+        });
     }
     Ok(())
 }
@@ -425,7 +599,11 @@ fn is_ahead(cursor: LogIndex, world: &World, io: &RoomIo<'_>) -> bool {
 
 /// Asks a client that is ahead of this server to try another server, or this one later.
 fn ask_to_retry(id: ConnectionId, io: &mut RoomIo<'_>) {
-    let update = Leader { leader: None, ..io.cluster.leader_update() };
+    let update = Leader {
+        leader: None,
+        ..io.cluster.leader_update()
+    };
     io.gateway.redirect(id, update);
-    io.gateway.schedule_leader_update(io.now + RETRY_WHEN_BEHIND, id);
+    io.gateway
+        .schedule_leader_update(io.now + RETRY_WHEN_BEHIND, id);
 }

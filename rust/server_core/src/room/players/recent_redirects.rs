@@ -1,4 +1,5 @@
-//! Remembers which clients were sent to a server with fewer players. Who comes back could not reach that one, and may stay.
+//! Remembers recently redirected clients. A client that returns could not reach the other server,
+//! and may stay.
 
 use std::collections::VecDeque;
 
@@ -29,7 +30,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_client_is_remembered_for_a_while_unless_many_follow() {
+    fn redirects_expire_by_age_and_by_count() {
         let mut sent = RecentRedirects::default();
         let client = |number: usize| JoinKeyHash((number as u128).to_le_bytes());
         let now = Micros::from_secs(5);

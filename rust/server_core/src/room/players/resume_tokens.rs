@@ -7,18 +7,18 @@ use synced_protocol::{
 
 use crate::secret::Secret;
 
-/// Derives the players' resume tokens from a secret, the same on every server that knows it: the player's id, the token's number, and 16
-/// bytes of ChaCha20's keystream with both as nonce.
+/// Derives resume tokens from the cluster's secret. A token is the player's id, the token's number,
+/// and 16 bytes of the ChaCha20 keystream with both as the nonce.
 #[derive(Debug)]
 pub(crate) struct TokenGenerator {
     secret: Secret,
 }
 
-/// Whose resume token one is, and which of the player's.
+/// Identifies a resume token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct TokenNumber {
     pub(crate) player: PlayerId,
-    /// From 1.
+    /// Starts at 1.
     pub(crate) number: u32,
 }
 
@@ -43,7 +43,7 @@ impl TokenGenerator {
             number: u32::from_le_bytes([n0, n1, n2, n3]),
         };
         let expected = self.keystream(of);
-        // All bytes are compared, so that the time does not tell how many were right.
+        // The comparison takes constant time, so that timing reveals no correct prefix.
         let difference = secret
             .iter()
             .zip(expected)
@@ -51,7 +51,7 @@ impl TokenGenerator {
         (difference == 0).then_some(of)
     }
 
-    /// Differs from that of another player with the same id, whose server had another secret.
+    /// Returns a number that distinguishes a player from one with the same id under another secret.
     pub(crate) fn incarnation(&self, player: PlayerId) -> u64 {
         // No token has the number 0.
         let keystream = self.keystream(TokenNumber { player, number: 0 });
@@ -60,12 +60,13 @@ impl TokenGenerator {
     }
 
     fn keystream(&self, TokenNumber { player, number }: TokenNumber) -> [u8; 16] {
-        self.secret.keystream(u64::from(number) << 32 | u64::from(player.0))
+        self.secret
+            .keystream(u64::from(number) << 32 | u64::from(player.0))
     }
 }
 
-/// A hash of a join key, since the log must not contain the key itself: 16 bytes of the ChaCha20 keystream with the repeated
-/// join key as key.
+/// Hashes a join key, because the log must not contain the key itself. The hash is the ChaCha20
+/// keystream with the join key, repeated twice, as its key.
 pub(crate) fn hash_join_key(JoinKey(key): JoinKey) -> JoinKeyHash {
     let mut secret = [0; 32];
     secret[..16].copy_from_slice(&key);
@@ -80,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_is_read_by_who_knows_the_secret() {
+    fn only_the_same_secret_can_read_a_token() {
         let [ours, others] = [1, 2].map(|byte| TokenGenerator::new(Secret::new([byte; 32])));
         for (player, number) in [(1, 1), (1, 2), (2, 1), (u32::MAX, u32::MAX)] {
             let player = PlayerId(player);
@@ -97,19 +98,26 @@ mod tests {
 
     #[test]
     fn an_incarnation_differs_by_player_and_by_secret() {
-        let incarnation =
-            |secret, player| TokenGenerator::new(Secret::new([secret; 32])).incarnation(PlayerId(player));
+        let incarnation = |secret, player| {
+            TokenGenerator::new(Secret::new([secret; 32])).incarnation(PlayerId(player))
+        };
         let distinct = [(1, 1), (1, 2), (2, 1)].map(|(secret, player)| incarnation(secret, player));
         assert_eq!(BTreeSet::from(distinct).len(), 3);
         assert_eq!(incarnation(1, 1), distinct[0]);
     }
 
     #[test]
-    fn a_mark_identifies_a_key_without_revealing_it() {
+    fn a_hash_identifies_a_join_key_without_revealing_it() {
         let keys = (0..=255).map(|byte| JoinKey([byte; 16]));
         let hashes: BTreeSet<_> = keys.clone().map(hash_join_key).collect();
         assert_eq!(hashes.len(), 256);
-        assert!(keys.clone().all(|key| hash_join_key(key) == hash_join_key(key)));
-        assert!(keys.clone().all(|key| !hashes.contains(&JoinKeyHash(key.0))));
+        assert!(
+            keys.clone()
+                .all(|key| hash_join_key(key) == hash_join_key(key))
+        );
+        assert!(
+            keys.clone()
+                .all(|key| !hashes.contains(&JoinKeyHash(key.0)))
+        );
     }
 }

@@ -62,7 +62,7 @@ impl Sessions {
         }
     }
 
-    /// The players in the world, and those who join through this server.
+    /// The number of players in the world, plus the uncommitted joins through this server.
     pub(crate) fn count(&self) -> usize {
         self.by_player.len() + self.joining.len()
     }
@@ -76,7 +76,7 @@ impl Sessions {
         self.joining.insert(key_hash, request);
     }
 
-    /// The connection of a player who joins is lost, or the player has left.
+    /// Records that a joining player has lost its connection or has left.
     pub(crate) fn abandon_join(
         &mut self,
         key_hash: JoinKeyHash,
@@ -90,13 +90,17 @@ impl Sessions {
         }
     }
 
-    /// The leader has refused a request to join, or the client repeats it.
+    /// Removes a join that the leader has refused or that the client repeats.
     pub(crate) fn cancel_join(&mut self, key_hash: JoinKeyHash) -> Option<JoinRequest> {
         self.joining.remove(&key_hash)
     }
 
     /// A player's join was committed. Returns the request if it came from this server.
-    pub(crate) fn on_joined(&mut self, player: PlayerId, key_hash: JoinKeyHash) -> Option<JoinRequest> {
+    pub(crate) fn on_joined(
+        &mut self,
+        player: PlayerId,
+        key_hash: JoinKeyHash,
+    ) -> Option<JoinRequest> {
         if !self.by_player.contains_key(&player) {
             self.add(player, key_hash);
         }
@@ -119,11 +123,13 @@ impl Sessions {
     }
 
     pub(crate) fn token_used(&self, player: PlayerId) -> u32 {
-        self.by_player.get(&player).map_or(0, |session| session.token_used)
+        self.by_player
+            .get(&player)
+            .map_or(0, |session| session.token_used)
     }
 
-    /// Marks the last token as received, and returns its number if that is new. The first token needs
-    /// no log entry, because any decided proposal proves that the player has it.
+    /// Marks the last token as received, and returns its number if that is new. The first token
+    /// needs no log entry, because any decided proposal proves that the player has it.
     pub(crate) fn confirm_token(&mut self, player: PlayerId) -> Option<u32> {
         let session = self.by_player.get_mut(&player)?;
         (session.token_sent > session.token_used.max(1)).then(|| {
@@ -134,7 +140,11 @@ impl Sessions {
 
     /// Returns the uncommitted joins, and the state of each player who is or was connected here.
     pub(crate) fn pending_requests(&self, now: Micros) -> Vec<LeaderRequest> {
-        let mut requests: Vec<_> = self.joining.values().map(|join| join.request.clone()).collect();
+        let mut requests: Vec<_> = self
+            .joining
+            .values()
+            .map(|join| join.request.clone())
+            .collect();
         for (&player, session) in &self.by_player {
             if session.connection.is_some() {
                 let token_used = session.token_used;
@@ -151,18 +161,18 @@ impl Sessions {
         requests
     }
 
-    /// Whose token it is, if that player is in the session.
+    /// Decodes a token if it belongs to a player in the session.
     pub(crate) fn find_by_token(&self, token: ResumeToken) -> Option<TokenNumber> {
         let token = self.read_token(token)?;
         self.unless_leaving(Some(&token.player)).map(|_| token)
     }
 
-    /// Whose token it is or was; `None` if it is none of this session.
+    /// Decodes a token, even of a former player. Returns `None` if the token is not authentic.
     pub(crate) fn read_token(&self, token: ResumeToken) -> Option<TokenNumber> {
         self.token_generator.read(token)
     }
 
-    /// The next token for a player. Those before the one that the player is known to have are worthless.
+    /// Returns the next token for a player. Tokens older than the last one used are invalid.
     pub(crate) fn next_token(&mut self, player: PlayerId) -> Option<ResumeToken> {
         let session = self.by_player.get_mut(&player)?;
         let number = session.token_used.saturating_add(1);
@@ -170,18 +180,18 @@ impl Sessions {
         Some(self.token_generator.token(TokenNumber { player, number }))
     }
 
-    /// Constant for the player's stay.
+    /// Constant from a player's join until its departure.
     pub(crate) fn incarnation(&self, player: PlayerId) -> u64 {
         self.token_generator.incarnation(player)
     }
 
-    /// A player has this token.
+    /// Records that a player has received a token.
     pub(crate) fn use_token(&mut self, player: PlayerId, number: u32) {
         if let Some(session) = self.by_player.get_mut(&player)
             && session.token_used < number
         {
             session.token_used = number;
-            // The player has connected again, perhaps elsewhere.
+            // The player has reconnected, possibly to another server.
             session.lost_at = None;
         }
     }
@@ -195,7 +205,7 @@ impl Sessions {
         player.copied().filter(|_| !session.is_leaving)
     }
 
-    /// Whether a player may resume now, or did so too often.
+    /// Charges a reconnection. Returns `false` if the player reconnects too often.
     pub(crate) fn may_resume(&mut self, now: Micros, player: PlayerId) -> bool {
         let session = self.by_player.get_mut(&player);
         session.is_some_and(|session| session.resumes.take(now, 1))
@@ -212,7 +222,7 @@ impl Sessions {
         session.connection.replace(connection)
     }
 
-    /// Removes a player's connection; returns false if the player has a newer one.
+    /// Removes a player's connection. Returns `false` if the player has a newer one or is leaving.
     pub(crate) fn detach(
         &mut self,
         now: Micros,
@@ -228,7 +238,7 @@ impl Sessions {
         !session.is_leaving
     }
 
-    /// The player leaves for good; returns false if it has left before.
+    /// Marks a player as leaving. Returns `false` if it was marked before.
     pub(crate) fn leave(&mut self, player: PlayerId) -> bool {
         let session = self.by_player.get_mut(&player);
         session.is_some_and(|session| !std::mem::replace(&mut session.is_leaving, true))
@@ -272,6 +282,9 @@ mod tests {
         sessions.attach(player, old);
         assert_eq!(sessions.attach(player, new), Some(old));
         assert!(!sessions.detach(lost_at, player, old) && sessions.detach(lost_at, player, new));
-        assert_eq!(sessions.pending_requests(lost_at + ago), [LeaderRequest::Detached { player, ago }]);
+        assert_eq!(
+            sessions.pending_requests(lost_at + ago),
+            [LeaderRequest::Detached { player, ago }]
+        );
     }
 }

@@ -60,16 +60,28 @@ impl JoinSnapshots {
     }
 
     /// Starts a snapshot for clients that were just welcomed.
-    pub(crate) fn start(&mut self, receivers: Vec<ConnectionId>, world: &World, live: &LiveLane, io: &mut RoomIo<'_>) {
+    pub(crate) fn start(
+        &mut self,
+        receivers: Vec<ConnectionId>,
+        world: &World,
+        live: &LiveLane,
+        io: &mut RoomIo<'_>,
+    ) {
         if receivers.is_empty() {
             return;
         }
         self.made += 1;
         self.sent += receivers.len() as u64;
-        receivers.iter().for_each(|id| io.gateway.begin_snapshot(*id));
+        receivers
+            .iter()
+            .for_each(|id| io.gateway.begin_snapshot(*id));
         self.current = Some(JoinSnapshot {
             receivers,
-            world: SnapshotWriter::new(world.clone(), io.cluster.stamp(io.now), SNAPSHOT_PART_BYTES),
+            world: SnapshotWriter::new(
+                world.clone(),
+                io.cluster.stamp(io.now),
+                SNAPSHOT_PART_BYTES,
+            ),
             live: LiveCatchUp::default(),
             next_part_at: io.now,
         });
@@ -78,7 +90,11 @@ impl JoinSnapshots {
 
     /// Encodes and sends the next part, if it is due.
     pub(crate) fn send_next_part(&mut self, live: &LiveLane, io: &mut RoomIo<'_>) {
-        let Some(snapshot) = self.current.as_mut().filter(|snapshot| snapshot.next_part_at <= io.now) else {
+        let Some(snapshot) = self
+            .current
+            .as_mut()
+            .filter(|snapshot| snapshot.next_part_at <= io.now)
+        else {
             return;
         };
         snapshot.next_part_at = io.now + SNAPSHOT_PART_INTERVAL;

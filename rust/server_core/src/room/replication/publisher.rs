@@ -28,23 +28,38 @@ pub(crate) struct Publisher {
 
 impl Publisher {
     pub(crate) const fn new(limits: &Limits) -> Self {
-        Self { buffer: ResumeBuffer::new(limits.resume_frames_max, limits.resume_bytes_max), rejections: 0 }
+        Self {
+            buffer: ResumeBuffer::new(limits.resume_frames_max, limits.resume_bytes_max),
+            rejections: 0,
+        }
     }
 
     /// Sends a commit to all joined players.
     ///
     /// # Errors
     /// Fails if the commit does not fit into a frame, which the protocol's limits rule out.
-    pub(crate) fn publish(&mut self, commit: Commit, gateway: &mut Gateway) -> Result<(), DecodeError> {
+    pub(crate) fn publish(
+        &mut self,
+        commit: Commit,
+        gateway: &mut Gateway,
+    ) -> Result<(), DecodeError> {
         let log_index = commit.log_index;
         let frame = control::encode(&ServerMessage::Commit(commit))?;
         gateway.broadcast(&frame);
-        self.buffer.push(log_index, Recipient::All, ResumeMessage::Frame(frame));
+        self.buffer
+            .push(log_index, Recipient::All, ResumeMessage::Frame(frame));
         Ok(())
     }
 
     /// Sends a rejection to the proposer, if it is connected. Returns the frame.
-    pub(crate) fn reject(&mut self, proposer: Option<ConnectionId>, seq: ClientSeq, log_index: LogIndex, reason: Rejection, gateway: &mut Gateway) -> Option<Bytes> {
+    pub(crate) fn reject(
+        &mut self,
+        proposer: Option<ConnectionId>,
+        seq: ClientSeq,
+        log_index: LogIndex,
+        reason: Rejection,
+        gateway: &mut Gateway,
+    ) -> Option<Bytes> {
         self.rejections += 1;
         let frame = rejection_frame(seq, log_index, reason)?;
         if let Some(id) = proposer {
@@ -55,28 +70,52 @@ impl Publisher {
 
     /// Buffers the rejection of a log entry for its proposer.
     pub(crate) fn keep_rejection(&mut self, log_index: LogIndex, player: PlayerId, frame: Bytes) {
-        self.buffer.push(log_index, Recipient::Player(player), ResumeMessage::Frame(frame));
+        self.buffer.push(
+            log_index,
+            Recipient::Player(player),
+            ResumeMessage::Frame(frame),
+        );
     }
 
     /// Buffers the fact that a player's proposals `first` to `last` were rejected without an entry.
-    pub(crate) fn keep_skipped(&mut self, log_index: LogIndex, player: PlayerId, first: ClientSeq, last: ClientSeq) {
-        self.buffer.push(log_index, Recipient::Player(player), ResumeMessage::SkippedProposals { first, last });
+    pub(crate) fn keep_skipped(
+        &mut self,
+        log_index: LogIndex,
+        player: PlayerId,
+        first: ClientSeq,
+        last: ClientSeq,
+    ) {
+        self.buffer.push(
+            log_index,
+            Recipient::Player(player),
+            ResumeMessage::SkippedProposals { first, last },
+        );
     }
 
     /// Returns a player's frames after its cursor, or `None` if the player needs a snapshot.
-    pub(crate) fn missed_frames(&self, player: PlayerId, cursor: LogIndex, world: &World) -> Option<Vec<Bytes>> {
+    pub(crate) fn missed_frames(
+        &self,
+        player: PlayerId,
+        cursor: LogIndex,
+        world: &World,
+    ) -> Option<Vec<Bytes>> {
         let log_index = world.log_index();
         if cursor > log_index {
             return None;
         }
-        let oldest = world.player(player)?.last_seq().0.saturating_sub(SKIPPED_REJECTIONS_MAX);
+        let oldest = world
+            .player(player)?
+            .last_seq()
+            .0
+            .saturating_sub(SKIPPED_REJECTIONS_MAX);
         let mut frames = Vec::new();
         for message in self.buffer.after(cursor, player)? {
             match message {
                 ResumeMessage::Frame(frame) => frames.push(frame.clone()),
                 // The real reason is known only to the server that rejected them.
                 ResumeMessage::SkippedProposals { first, last } => {
-                    let rejected = |seq| rejection_frame(ClientSeq(seq), log_index, Rejection::TooMany);
+                    let rejected =
+                        |seq| rejection_frame(ClientSeq(seq), log_index, Rejection::TooMany);
                     frames.extend((oldest.max(first.0)..=last.0).filter_map(rejected));
                 }
             }
@@ -97,18 +136,22 @@ impl Publisher {
 /// The frame is copied to drop the encoder's spare capacity, which no queue counts: a client that
 /// does not read can have many of these frames queued.
 fn rejection_frame(seq: ClientSeq, log_index: LogIndex, reason: Rejection) -> Option<Bytes> {
-    let frame = control::encode(&ServerMessage::Rejected { seq, log_index, reason });
+    let frame = control::encode(&ServerMessage::Rejected {
+        seq,
+        log_index,
+        reason,
+    });
     Some(Bytes::copy_from_slice(&frame.ok()?))
 }
 
-/// Frames in the order of publication, as many as the limits allow.
+/// The most recent frames, in the order of publication.
 #[derive(Debug)]
 struct ResumeBuffer {
     frames: VecDeque<ResumeEntry>,
     bytes: usize,
     frames_max: usize,
     bytes_max: usize,
-    /// The buffer has everything after this index.
+    /// The buffer has all frames after this index.
     complete_from: LogIndex,
 }
 
@@ -119,7 +162,7 @@ struct ResumeEntry {
     message: ResumeMessage,
 }
 
-/// Who is sent a frame.
+/// The receivers of a frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Recipient {
     /// Every player.
@@ -128,18 +171,13 @@ enum Recipient {
     Player(PlayerId),
 }
 
-/// A frame, or what is known of rejections without the log.
+/// A buffered frame, or a range of rejected proposals.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum ResumeMessage {
     /// An encoded message.
     Frame(Bytes),
     /// Proposals that a server rejected without the log: a gap in the sequence numbers of the log.
-    SkippedProposals {
-        /// The first of them.
-        first: ClientSeq,
-        /// The last.
-        last: ClientSeq,
-    },
+    SkippedProposals { first: ClientSeq, last: ClientSeq },
 }
 
 impl ResumeBuffer {
@@ -153,12 +191,7 @@ impl ResumeBuffer {
         }
     }
 
-    fn push(
-        &mut self,
-        log_index: LogIndex,
-        recipient: Recipient,
-        message: ResumeMessage,
-    ) {
+    fn push(&mut self, log_index: LogIndex, recipient: Recipient, message: ResumeMessage) {
         self.bytes += message.bytes();
         self.frames.push_back(ResumeEntry {
             log_index,
@@ -170,10 +203,10 @@ impl ResumeBuffer {
         }
     }
 
-    /// What `player` has missed after `cursor`, or `None` if that is no longer buffered.
+    /// Returns the messages for `player` after `cursor`, or `None` if some are no longer buffered.
     ///
-    /// A gap has the index of the entry before it. So rejections at the cursor itself are sent again: the player may have received
-    /// them or not.
+    /// Skipped proposals have the index of the preceding entry. Rejections at the cursor itself are
+    /// therefore sent again, because the player may have missed them.
     fn after(
         &self,
         cursor: LogIndex,
@@ -195,7 +228,7 @@ impl ResumeBuffer {
         Some(missed.map(|frame| &frame.message))
     }
 
-    /// Removes everything: players with a cursor before `complete_from` need a snapshot.
+    /// Empties the buffer. Players with a cursor before `complete_from` then need a snapshot.
     fn restart_at(&mut self, complete_from: LogIndex) {
         self.frames.clear();
         self.bytes = 0;
@@ -205,7 +238,8 @@ impl ResumeBuffer {
     fn drop_oldest(&mut self) {
         if let Some(frame) = self.frames.pop_front() {
             self.bytes -= frame.message.bytes();
-            // A player at a rejection's index may have missed it, one at a commit's index has applied it.
+            // A cursor at a commit's index includes that commit, but a cursor at a rejection's
+            // index may not include the rejection.
             self.complete_from = match frame.recipient {
                 Recipient::Player(_) => frame.log_index.next(),
                 Recipient::All => frame.log_index,

@@ -21,11 +21,23 @@ pub trait Rules: fmt::Debug + Send {
     ///
     /// # Errors
     /// Returns the [`Rejection`] that is sent to the player.
-    fn decide(&mut self, now: Micros, world: &World, player: PlayerId, transaction: &mut Transaction) -> Result<(), Rejection>;
+    fn decide(
+        &mut self,
+        now: Micros,
+        world: &World,
+        player: PlayerId,
+        transaction: &mut Transaction,
+    ) -> Result<(), Rejection>;
 
     /// Returns the reaction to a committed transaction, or an empty transaction. `world` also
     /// contains the entries that were appended after it.
-    fn react(&mut self, now: Micros, world: &World, player: PlayerId, transaction: &Transaction) -> Transaction;
+    fn react(
+        &mut self,
+        now: Micros,
+        world: &World,
+        player: PlayerId,
+        transaction: &Transaction,
+    ) -> Transaction;
 
     /// Returns the interval at which [`tick`](Self::tick) is called while the room has players.
     fn tick_interval(&self) -> Option<Micros>;

@@ -56,9 +56,20 @@ impl ActiveRules {
     }
 
     /// Decides on a transaction that would be appended after `queued` waiting changes.
-    pub(super) fn admit(&mut self, now: Micros, world: &World, queued: usize, player: PlayerId, transaction: &mut Transaction) -> Result<(), Rejection> {
+    pub(super) fn admit(
+        &mut self,
+        now: Micros,
+        world: &World,
+        queued: usize,
+        player: PlayerId,
+        transaction: &mut Transaction,
+    ) -> Result<(), Rejection> {
         // Queued changes are not in `world`, so the game's rules would decide on outdated state.
-        let queued_max = if self.game_rules.is_empty() { APPEND_QUEUE_MAX } else { 1 };
+        let queued_max = if self.game_rules.is_empty() {
+            APPEND_QUEUE_MAX
+        } else {
+            1
+        };
         if queued >= queued_max {
             return Err(Rejection::TooMany);
         }
@@ -77,14 +88,28 @@ impl ActiveRules {
     }
 
     /// Returns the reactions of the game's rules to a committed transaction.
-    pub(super) fn react(&mut self, now: Micros, world: &World, player: PlayerId, transaction: &Transaction) -> Vec<Transaction> {
-        let reactions = self.game_rules.iter_mut().map(|rules| rules.react(now, world, player, transaction));
-        reactions.filter(|reaction| !reaction.steps.is_empty()).collect()
+    pub(super) fn react(
+        &mut self,
+        now: Micros,
+        world: &World,
+        player: PlayerId,
+        transaction: &Transaction,
+    ) -> Vec<Transaction> {
+        let reactions = self
+            .game_rules
+            .iter_mut()
+            .map(|rules| rules.react(now, world, player, transaction));
+        reactions
+            .filter(|reaction| !reaction.steps.is_empty())
+            .collect()
     }
 
     /// Returns the changes that the game's rules make at a session time.
     pub(super) fn tick(&mut self, world: &World, session_time: Micros) -> Vec<Transaction> {
-        let actions = self.game_rules.iter_mut().map(|rules| rules.tick(world, session_time));
+        let actions = self
+            .game_rules
+            .iter_mut()
+            .map(|rules| rules.tick(world, session_time));
         actions.filter(|action| !action.steps.is_empty()).collect()
     }
 
@@ -102,7 +127,10 @@ impl ActiveRules {
     }
 
     fn schedule_tick(&mut self, now: Micros) {
-        let intervals = self.game_rules.iter().filter_map(|rules| rules.tick_interval());
+        let intervals = self
+            .game_rules
+            .iter()
+            .filter_map(|rules| rules.tick_interval());
         self.next_tick_at = intervals.min().map(|interval| now + interval);
     }
 }

@@ -9,19 +9,19 @@ use crate::config::NETWORKS_COUNTED_MIN;
 
 /// Instructions are counted in thousands.
 const UNIT: u64 = 1_000;
-/// The most costly call of a mod.
+/// The maximum cost of one call of a mod.
 const CALL: u32 = (FUEL / UNIT) as u32;
-/// One player: a few hundredths of a core, and ten of the most costly calls at once.
+/// The limit per player: a few percent of a core, with a burst of ten maximal calls.
 const PLAYER: RateLimit = RateLimit::new(20_000, 10 * CALL);
-/// All players of one [site](NetworkHash::site).
+/// The limit for all players of one [site](NetworkHash::site).
 const SITE: RateLimit = RateLimit::new(40_000, 10 * CALL);
-/// The part of [`SITE`] that does not depend on what other sites use.
+/// The part of [`SITE`] that is independent of the use by other sites.
 const GUARANTEED: RateLimit = RateLimit::new(1_000, 3 * CALL);
-/// What all sites together use beyond their guaranteed parts.
+/// The limit for all sites together, beyond their guaranteed parts.
 const SHARED: RateLimit = RateLimit::new(80_000, 20 * CALL);
 
-/// The fuel that has been used recently. Players on the server's own machine have only their own
-/// limit.
+/// The recently used fuel. Players on the server's own machine are subject only to the limit per
+/// player.
 #[derive(Debug, Default)]
 pub(crate) struct ModFuel {
     players: BTreeMap<PlayerId, Account>,
@@ -44,7 +44,7 @@ struct Account {
 }
 
 impl Account {
-    /// Whether there is room for a decision and for the mod's reaction to it.
+    /// Whether enough fuel is left for a decision and for the mod's reaction.
     fn allows(self, now: Micros, limit: RateLimit) -> bool {
         self.empty_at.since(now) <= leak_time(u64::from(limit.burst - 2 * CALL), limit)
     }
@@ -105,8 +105,8 @@ mod tests {
     const START: Micros = Micros::from_secs(100);
     const SECONDS: u64 = 20;
 
-    /// The instructions per second that players get who ask for the most costly call every 10 ms,
-    /// while a player of another site is never refused a cheap one.
+    /// Returns the instructions per second for players who request a maximal call every 10 ms. Also
+    /// asserts that cheap calls from another site are never refused.
     fn instructions_per_second(players: u32, network_of: impl Fn(u32) -> u64) -> u64 {
         let (mut fuel, mut total) = (ModFuel::default(), 0);
         let (honest, elsewhere) = (PlayerId(u32::MAX), NetworkHash(9_999));
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn reactions_beyond_the_limit_are_paid_for_and_idle_accounts_are_forgotten() {
+    fn overdrawn_fuel_is_repaid_and_idle_accounts_are_evicted() {
         let (mut fuel, site) = (ModFuel::default(), NetworkHash(1));
         (0..200).for_each(|_| fuel.charge(START, PlayerId(1), site, FUEL));
         let after = |seconds| START + Micros::from_secs(seconds);

@@ -1,4 +1,4 @@
-//! A mod as rules of the game.
+//! Runs a mod as the game's rules.
 
 use synced_mods::{Fault, Mod, Used, Verdict};
 use synced_protocol::{
@@ -11,24 +11,24 @@ use synced_world::{Player, World};
 
 use super::{game_rules::Rules, mod_fuel::ModFuel};
 
-/// How often a mod may act on its own.
+/// The interval between two calls of a mod's `tick`.
 const TICK_INTERVAL: Micros = Micros::from_millis(100);
 
-/// A mod, and what each player has left of its time.
+/// A mod, with a fuel limit for each player.
 ///
-/// What it prints, and how it fails, is logged with the target `mod`.
+/// The mod's output and faults are logged with the target `mod`.
 #[derive(Debug)]
 pub struct ModRules {
-    /// As the log calls it.
+    /// The mod's name in the server's log.
     name: String,
     game_mod: Mod,
     fuel: ModFuel,
-    /// How the last `tick` failed, if it did.
+    /// The fault of the last `tick`, if it failed.
     tick_fault: Option<Fault>,
 }
 
 impl ModRules {
-    /// Rules with a name for the log, as that of the mod's file.
+    /// Wraps a mod. `name` appears in the server's log, and is usually the mod's file name.
     #[must_use]
     pub fn new(name: String, game_mod: Mod) -> Self {
         Self {
@@ -39,7 +39,7 @@ impl ModRules {
         }
     }
 
-    /// Logs what the mod has printed about a player's change, or about nobody's.
+    /// Logs the output of one call of the mod.
     fn log(&self, used: &Used, player: PlayerId) {
         for line in used.printed.lines() {
             tracing::info!(target: "mod", player = player.0, "{}: {line}", self.name);
@@ -90,7 +90,7 @@ impl Rules for ModRules {
             .charge(now, player, network, reaction.used.instructions);
         self.log(&reaction.used, player);
         reaction.changes.unwrap_or_else(|fault| {
-            tracing::warn!(target: "mod", player = player.0, "on_event of {} failed, so it changes nothing: {fault}", self.name);
+            tracing::warn!(target: "mod", player = player.0, "on_event of {} failed, so its changes are discarded: {fault}", self.name);
             Transaction::default()
         })
     }
@@ -105,9 +105,9 @@ impl Rules for ModRules {
         };
         self.log(&action.used, PlayerId::SERVER);
         let fault = action.changes.as_ref().err().copied();
-        // Once, and not ten times a second.
+        // A repeated fault is logged only once.
         if let Some(fault) = fault.filter(|_| fault != self.tick_fault) {
-            tracing::warn!(target: "mod", "tick of {} failed, and changes nothing as long as it does: {fault}", self.name);
+            tracing::warn!(target: "mod", "tick of {} failed, so its changes are discarded: {fault}", self.name);
         }
         self.tick_fault = fault;
         action.changes.unwrap_or_default()

@@ -1,4 +1,4 @@
-//! The file with the rules of a game's scenes: the addon writes it, and a server reads it.
+//! The scene rules file, which the addon exports and a server reads.
 
 use std::collections::BTreeMap;
 
@@ -9,49 +9,50 @@ use synced_protocol::{
     value::Value,
 };
 
-/// What the scenes of a game say about their synced nodes.
+/// The settings of the synced nodes in a game's scenes.
 #[derive(Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SceneRulesFile {
-    /// The [`PROTOCOL_VERSION`] of the addon that wrote the file: it says how values are encoded.
+    /// The [`PROTOCOL_VERSION`] of the exporting addon, which determines the encoding of values.
     pub protocol: u16,
-    /// Where which scene can be opened. Where two have a node of the same path, the first counts.
+    /// The scenes that the game opens, with their paths. If two have a node at the same path, the
+    /// first one applies.
     pub opened: Vec<OpenedScene>,
     /// The scenes that have synced nodes or spawners, by file.
     pub scenes: BTreeMap<String, SceneEntry>,
 }
 
-/// A scene that is opened, and not spawned.
+/// A scene that the game opens itself, without a spawner.
 #[derive(Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OpenedScene {
-    /// The path of its root below the root of the tree.
+    /// The path of the scene's root, relative to `/root`.
     pub path: String,
-    /// Its file.
+    /// The scene's file.
     pub scene: String,
 }
 
-/// What one scene has.
+/// The synced content of one scene.
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SceneEntry {
-    /// Its `SyncedNode`s, in the order in which they are spawned.
+    /// The scene's `SyncedNode`s, in spawn order.
     pub nodes: Vec<NodeRules>,
-    /// Its `SyncedSpawner`s.
+    /// The scene's `SyncedSpawner`s.
     pub spawners: Vec<SpawnerRules>,
 }
 
-/// The rules of a `SyncedNode`. Its paths are from the scene's root.
+/// The rules of a `SyncedNode`. Paths are relative to the scene's root.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NodeRules {
-    /// Its own path.
+    /// The path of the `SyncedNode`.
     pub path: String,
-    /// The path of the node that it syncs; empty for the scene's root.
+    /// The path of the replicated node; empty for the scene's root.
     pub root: String,
-    /// Who may do what.
+    /// The node's permissions.
     pub policy: Policy,
-    /// What is synced, by [`PropertyId`](synced_protocol::id::PropertyId).
+    /// The replicated properties, indexed by [`PropertyId`](synced_protocol::id::PropertyId).
     pub properties: Vec<PropertyRules>,
 }
 
@@ -59,11 +60,11 @@ pub struct NodeRules {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PropertyRules {
-    /// Its path from the node that is synced.
+    /// The property's path, relative to the replicated node.
     pub path: String,
-    /// How it is replicated.
+    /// The lane on which the property is replicated.
     pub lane: Lane,
-    /// Its value in the scene, unless that has none that can be sent.
+    /// The value in the scene, or `None` if its type cannot be replicated.
     #[serde(with = "encoded_value")]
     pub value: Option<Value>,
 }
@@ -72,36 +73,36 @@ pub struct PropertyRules {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SpawnerRules {
-    /// Its path from the scene's root.
+    /// The spawner's path, relative to the scene's root.
     pub path: String,
-    /// Who may spawn with it.
+    /// The players who may use the spawner.
     pub access: Access,
-    /// The files of the scenes in its list.
+    /// The files of the spawnable scenes.
     pub scenes: Vec<String>,
 }
 
 impl SceneRulesFile {
-    /// Reads the file's text.
+    /// Parses the JSON text of the file.
     ///
     /// # Errors
-    /// What is wrong with it.
+    /// Returns a message for the operator if the text is invalid or has another protocol version.
     pub fn parse(text: &str) -> Result<Self, String> {
         #[derive(Deserialize)]
         struct Version {
             protocol: u16,
         }
         let Version { protocol } = serde_json::from_str(text)
-            .map_err(|error| format!("it has no scene rules: {error}"))?;
+            .map_err(|error| format!("not a scene rules file: {error}"))?;
         if protocol != PROTOCOL_VERSION {
             return Err(format!(
-                "the addon that wrote it has protocol {protocol}, and this server {PROTOCOL_VERSION}: export the scene rules again"
+                "the file has protocol version {protocol}, but this server has {PROTOCOL_VERSION}: export the scene rules again"
             ));
         }
         serde_json::from_str(text).map_err(|error| error.to_string())
     }
 }
 
-/// A value as the hexadecimal digits of its encoding.
+/// Serializes a value as its wire encoding in hexadecimal.
 mod encoded_value {
     use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error};
     use synced_protocol::{hexadecimal, value::Value};
@@ -138,7 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_scene_has_is_read_as_it_was_written() {
+    fn a_scene_survives_a_round_trip_through_the_file() {
         let property = |path: &str, value| PropertyRules {
             path: path.to_owned(),
             lane: Lane::Confirmed,

@@ -1,5 +1,5 @@
-//! Has what players spawn follow the rules that the game's scenes have, before the log takes it. Without them, whoever declares a node of a
-//! scene first decides who may change it.
+//! Validates spawns against the exported scene rules before they enter the log. Without these
+//! rules, the first player to declare a scene node sets its permissions.
 
 mod file;
 mod spawn_access;
@@ -30,15 +30,16 @@ pub use self::{
     spawn_access::SpawnAccess,
 };
 
-/// So many nodes of spawned scenes are compared for one transaction. A scene spawns at most [`MAX_TRANSACTION_STEPS`], and its scripts may
-/// have freed some.
+/// The maximum number of scene nodes that are compared for one transaction. A scene spawns at most
+/// [`MAX_TRANSACTION_STEPS`] nodes, and its scripts may have freed some.
 const COMPARISONS_MAX: usize = 2 * MAX_TRANSACTION_STEPS;
 
-/// The rules of a game's scenes, by the ids that their nodes have in a session.
+/// The rules of a game's scenes, indexed by node id.
 #[derive(Debug, Default)]
 pub struct SceneRules {
     declared: HashMap<NodeId, DeclaredNode>,
-    /// The scenes in each spawner's list. Those of spawned scenes are here once for all instances.
+    /// The spawnable scenes of each spawner. A spawner inside a spawned scene has one entry for all
+    /// instances.
     spawners: HashMap<NodeId, Vec<SpawnableScene>>,
     spawn_access: SpawnAccess,
     corrected: LogThrottle,
@@ -46,25 +47,25 @@ pub struct SceneRules {
     unknown: LogThrottle,
 }
 
-/// `None` for one that is not in the file.
+/// `None` for a scene that is not in the file.
 type SpawnableScene = Option<Arc<[NodeRules]>>;
 
 /// A node of a scene that players open.
 #[derive(Debug)]
 struct DeclaredNode {
     rules: NodeRules,
-    /// The path of the node that is synced, below the tree's root.
+    /// The path of the replicated node, relative to `/root`.
     root: String,
 }
 
-/// The rest of a scene whose root was spawned.
+/// The remaining nodes of a scene whose root was just spawned.
 struct SpawnedParts<'a> {
     scene: NodeId,
     rules: Option<slice::Iter<'a, NodeRules>>,
 }
 
 impl SceneRules {
-    /// The rules of an exported file.
+    /// Indexes the rules of an exported file.
     #[must_use]
     pub fn new(mut file: SceneRulesFile) -> Self {
         let spawnable: HashMap<_, Arc<[NodeRules]>> = file
@@ -104,15 +105,15 @@ impl SceneRules {
         rules: &SpawnerRules,
         spawnable: &HashMap<String, Arc<[NodeRules]>>,
     ) {
-        if let Entry::Vacant(place) = self.spawners.entry(id) {
+        if let Entry::Vacant(entry) = self.spawners.entry(id) {
             let scenes = rules.scenes.iter();
             let scenes = scenes.map(|scene| spawnable.get(scene).cloned());
-            place.insert(scenes.collect());
+            entry.insert(scenes.collect());
             self.spawn_access.set(id, rules.access);
         }
     }
 
-    /// The nodes of opened scenes at and below a path below the tree's root.
+    /// Returns the nodes of opened scenes at and below a path, which is relative to `/root`.
     pub(crate) fn nodes_below(&self, path: &str) -> impl Iterator<Item = NodeId> {
         let declared = self.declared.iter().filter(move |(_, node)| {
             let rest = node.root.strip_prefix(path);
@@ -121,7 +122,7 @@ impl SceneRules {
         declared.map(|(id, _)| *id)
     }
 
-    /// The nodes that are in a world with other rules than these, or with other properties.
+    /// Returns the paths of the nodes whose rules or properties in the world differ from the file.
     pub(crate) fn outdated(&self, world: &World) -> Vec<&str> {
         let declared = self.declared.iter().filter(|(id, declared)| {
             let is_same = |node: &Node| {
@@ -138,12 +139,11 @@ impl SceneRules {
         roots
     }
 
-    /// Who may spawn with which spawner.
     pub(crate) const fn spawn_access(&self) -> &SpawnAccess {
         &self.spawn_access
     }
 
-    /// How many nodes of opened scenes there are.
+    /// Returns the number of synced nodes in opened scenes.
     #[must_use]
     pub fn len(&self) -> usize {
         self.declared.len()
@@ -155,10 +155,11 @@ impl SceneRules {
         self.declared.is_empty()
     }
 
-    /// Corrects what a player's transaction spawns otherwise than the scenes have it. `world` knows the player.
+    /// Corrects the spawns in a player's transaction to match the scenes. The player must be in
+    /// `world`.
     ///
     /// # Errors
-    /// Why it is rejected: no client that has opened the same scenes sends it.
+    /// Returns a [`Rejection`] for a transaction that no client with the same scenes would send.
     pub(crate) fn correct(
         &mut self,
         now: Micros,
@@ -174,7 +175,7 @@ impl SceneRules {
                 continue;
             };
             match spawn.origin {
-                // So that a small transaction never becomes a large one.
+                // Corrections add values, so many of them could make a small transaction large.
                 Origin::Authored if count > 1 => return Err(Rejection::TooLarge(Limit::Steps)),
                 Origin::Authored => {
                     return self.correct_declared(now, world, player, spawn);
@@ -208,7 +209,7 @@ impl SceneRules {
         let Some(known) = self.declared.get(&spawn.node) else {
             let policy = default_policy(spawn);
             if mem::replace(&mut spawn.policy, policy) != policy && self.unknown.allows(now) {
-                tracing::warn!(player = player.0, name = ?spawn.name, "a synced node is in no exported scene, so it has the default rules");
+                tracing::warn!(player = player.0, name = ?spawn.name, "a synced node is not in any exported scene and gets the default rules");
             }
             return Ok(());
         };
@@ -219,7 +220,7 @@ impl SceneRules {
             }
             return Err(reason);
         }
-        self.place(spawn, &known.root);
+        self.correct_parent(spawn, &known.root);
         if !world.may_come_to_write(player, spawn.policy) {
             let properties = spawn.properties.iter_mut().zip(&known.rules.properties);
             for (property, rules) in properties {
@@ -232,15 +233,16 @@ impl SceneRules {
         if !is_same && self.corrected.allows(now) {
             tracing::warn!(
                 player = player.0,
-                "{} was declared with other rules, or elsewhere, than its scene has it: the scene counts",
+                "{} was declared with rules or a parent that differ from its scene; using the scene's",
                 known.root
             );
         }
         Ok(())
     }
 
-    /// Puts a node where its scene has it. Below which of the synced nodes above it a player has named it does not matter.
-    fn place(&self, spawn: &mut Spawn, root: &str) {
+    /// Gives a node the parent and name that it has in its scene. Any synced ancestor is accepted
+    /// as the anchor.
+    fn correct_parent(&self, spawn: &mut Spawn, root: &str) {
         let (parent, name) = root.rsplit_once('/').unwrap_or(("", root));
         let anchor = match spawn.parent.anchor {
             NodeId::ROOT => Some(""),
@@ -286,7 +288,8 @@ fn correct_part(
 /// Gives a node the policy that its scene has.
 ///
 /// # Errors
-/// When other properties are synced than the scene has. What a scene was spawned with beside them comes behind.
+/// Returns [`Rejection::AgainstRules`] if the property list differs from the scene's. The root of a
+/// spawned scene may have further properties at the end.
 fn follow(spawn: &mut Spawn, rules: &NodeRules) -> Result<(), Rejection> {
     let is_listed = |(property, rules): (&PropertySpec, &PropertyRules)| {
         property.path == rules.path && property.lane == rules.lane
@@ -303,14 +306,14 @@ fn follow(spawn: &mut Spawn, rules: &NodeRules) -> Result<(), Rejection> {
             .zip(&rules.properties)
             .all(is_listed)
     {
-        let reason = "its scene syncs other properties: is it another version of the game?";
+        let reason = "the property list differs from the scene: check the game version";
         return Err(Rejection::AgainstRules(Reason::new(reason)));
     }
     spawn.policy = rules.policy;
     Ok(())
 }
 
-/// The addon itself adds a node to each snap zone of XR Tools while the game runs, and anyone may put something in.
+/// The addon adds a node to each XR Tools snap zone at run time, and any player may write it.
 fn default_policy(spawn: &Spawn) -> Policy {
     let default = Policy::default();
     let is_snapped = |spec: &PropertySpec| spec.path == "snapped" && spec.lane == Lane::Confirmed;
@@ -324,7 +327,7 @@ fn default_policy(spawn: &Spawn) -> Policy {
     default
 }
 
-/// A path below another.
+/// Joins two node paths, either of which may be empty.
 fn join(above: &str, path: &str) -> String {
     match (above, path) {
         ("", only) | (only, "") => only.to_owned(),

@@ -1,4 +1,4 @@
-//! Who may spawn with which spawner.
+//! Restricts which players may use a spawner.
 
 use std::{
     collections::HashMap,
@@ -12,12 +12,13 @@ use synced_protocol::{
 };
 use synced_world::World;
 
-/// The spawners with which not everybody may spawn. A game that hosts says so while its server runs: copies share what they know.
+/// The spawners with restricted access. Clones share their state, so that a hosting game can add
+/// spawners while its server runs.
 #[derive(Debug, Default, Clone)]
 pub struct SpawnAccess(Arc<RwLock<HashMap<NodeId, Access>>>);
 
 impl SpawnAccess {
-    /// Leaves it to these to spawn with a spawner, whose [id](synced_protocol::id::SpawnerId::spawner) this is.
+    /// Sets the access to the spawner with this [id](synced_protocol::id::SpawnerId::spawner).
     pub fn set(&self, spawner: NodeId, access: Access) {
         let mut restricted = self.0.write().unwrap_or_else(PoisonError::into_inner);
         if access == Access::Anyone {
@@ -27,7 +28,7 @@ impl SpawnAccess {
         }
     }
 
-    /// Whether a player who does not host may spawn with it.
+    /// Returns whether a player who is not the host, and who has `roles`, may use the spawner.
     #[must_use]
     pub fn allows(&self, spawner: NodeId, roles: &[Role]) -> bool {
         match self.of(spawner) {
@@ -37,7 +38,7 @@ impl SpawnAccess {
         }
     }
 
-    /// Checks all that a player's transaction spawns. `world` knows the player.
+    /// Checks every spawn in a player's transaction. The player must be in `world`.
     pub(crate) fn check(
         &self,
         world: &World,

@@ -1,4 +1,4 @@
-//! Tests of the rules that a world was made with.
+//! Tests for detecting nodes with outdated rules.
 
 use synced_protocol::{
     hlc::HlcTimestamp,
@@ -10,7 +10,7 @@ use super::*;
 
 fn rules(write: &str) -> SceneRules {
     let policy = format!(
-        "{{\"write\": \"{write}\", \"call\": \"Anyone\", \"transfer\": \"Always\", \"on_owner_left\": \"Release\", \"has_own_shard\": false, \"players_can_despawn\": false}}"
+        "{{\"write\": \"{write}\", \"call\": \"Anyone\", \"transfer\": \"Always\", \"on_owner_left\": \"Release\", \"players_can_despawn\": false}}"
     );
     let node = format!(
         "{{\"path\": \"SyncedNode\", \"root\": \"\", \"policy\": {policy}, \"properties\": []}}"
