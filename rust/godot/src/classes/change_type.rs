@@ -2,7 +2,7 @@
 
 use godot::{classes::Resource, prelude::*};
 
-use crate::engine::property::PropertyPath;
+use crate::engine::property_path::PropertyPath;
 
 /// `SceneReplicationConfig.REPLICATION_MODE_NEVER`. The bindings do not have this class.
 const NEVER: i64 = 0;

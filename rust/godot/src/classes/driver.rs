@@ -8,7 +8,7 @@ use godot::{
     prelude::*,
 };
 
-use super::session::SyncedSession;
+use super::{context, session::SyncedSession};
 use crate::session::frame::{EarlyFrame, LateFrame};
 
 /// Runs passes of each frame, with what they keep from frame to frame.
@@ -33,17 +33,24 @@ impl Default for Passes {
 #[godot_api]
 impl INode for SyncedDriver {
     fn process(&mut self, _delta: f64) {
+        let session = context::session();
         match &mut self.passes {
-            Passes::Early(frame) => frame.run(&SyncedSession::singleton()),
-            Passes::Late(frame) => frame.run(),
+            Passes::Early(frame) => {
+                let budget = SyncedSession::singleton().bind().apply_budget();
+                frame.run(&session, budget);
+            }
+            Passes::Late(frame) => frame.run(&session, &context::features()),
         }
     }
 
     fn physics_process(&mut self, delta: f64) {
+        let session = context::session();
         let is_paused = self.base().get_tree().is_paused();
         match &mut self.passes {
-            Passes::Early(frame) => frame.run_physics(if is_paused { 0.0 } else { delta }),
-            Passes::Late(frame) => frame.run_physics(),
+            Passes::Early(frame) => {
+                frame.run_physics(&session, if is_paused { 0.0 } else { delta })
+            }
+            Passes::Late(frame) => frame.run_physics(&session),
         }
     }
 }
@@ -52,7 +59,7 @@ impl SyncedDriver {
     /// Runs before the scripts that await `process_frame`, which precede all `_process` calls.
     fn before_scripts(&mut self) {
         if let Passes::Early(frame) = &mut self.passes {
-            frame.after_physics();
+            frame.after_physics(&context::session());
         }
     }
 
@@ -69,7 +76,7 @@ impl SyncedDriver {
 
 /// Makes the passes run from the next frame on. Does nothing if they do already.
 pub(super) fn add_to_tree(session: &mut Gd<SyncedSession>) {
-    if session.bind().drivers.iter().any(Gd::is_instance_valid) {
+    if session.bind().has_drivers() {
         return;
     }
     let tree = Engine::singleton().get_main_loop();
@@ -91,5 +98,7 @@ pub(super) fn add_to_tree(session: &mut Gd<SyncedSession>) {
             vslice![driver.clone(), false, InternalMode::FRONT],
         );
     }
-    session.bind_mut().drivers = drivers.map(Gd::upcast::<Node>).into();
+    session
+        .bind_mut()
+        .set_drivers(drivers.map(Gd::upcast::<Node>).into());
 }

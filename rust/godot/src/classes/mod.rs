@@ -4,15 +4,17 @@
 
 mod access;
 mod change_type;
+mod context;
 mod driver;
-pub(crate) mod enums;
-pub(crate) mod grab;
+mod enums;
+mod grab;
+mod handles;
 pub(crate) mod node;
-pub(crate) mod optional;
+mod optional;
 mod samples;
 pub(crate) mod session;
-pub(crate) mod snap_zone;
-pub(crate) mod spawner;
+mod snap_zone;
+mod spawner;
 mod trajectory;
 mod transaction;
-pub(crate) mod xr_tools;
+mod xr_tools;

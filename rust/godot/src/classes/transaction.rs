@@ -6,10 +6,10 @@ use synced_protocol::{
     mutation::{Guard, Mutation, Receivers},
 };
 
-use super::{node::SyncedNode, optional::OptionalArray, session::with_state};
+use super::{context, handles, node::SyncedNode, optional::OptionalArray};
 use crate::{
-    engine::{property::PropertyPath, variant},
-    scene::report,
+    engine::{property_path::PropertyPath, variant},
+    scene::{report, tree},
     send::{call, written},
     state::{OptimisticChange, Proposal},
 };
@@ -86,7 +86,7 @@ impl SyncedTransaction {
         let Some(id) = property_id(&node, &property) else {
             return self.fail_property("set_property", &node, &property);
         };
-        match with_state(|state| variant::to_value(&value, &state.directory)) {
+        match context::session().with(|state| variant::to_value(&value, state.directory())) {
             Ok(value) => self.step(&node, |node| Mutation::SetProperties {
                 node,
                 properties: vec![(id, value)],
@@ -110,7 +110,7 @@ impl SyncedTransaction {
         if !new_parent.is_instance_valid() {
             return self.fail(FREED.to_owned());
         }
-        let parent = with_state(|state| state.parent_ref(&new_parent));
+        let parent = context::session().with(|state| tree::parent_ref(state, &new_parent));
         self.step(&node, |node| Mutation::Reparent { node, parent })
     }
 
@@ -131,12 +131,12 @@ impl SyncedTransaction {
         #[opt(default = &OptionalArray::default())] args: OptionalArray,
     ) -> Gd<Self> {
         if node.is_instance_valid()
-            && let Err(refusal) = call::check_marked(&node, &method)
+            && let Err(refusal) = call::check_marked(&handles::node(&node), &method)
         {
             let path = report::path(&node.upcast());
             return self.fail(format!("call_method(\"{method}\") at {path}: {refusal}"));
         }
-        match with_state(|state| variant::to_values(&args, &state.directory)) {
+        match context::session().with(|state| variant::to_values(&args, state.directory())) {
             Ok(arguments) => self.step(&node, |node| Mutation::Call {
                 node,
                 method: method.to_string(),
@@ -164,8 +164,8 @@ impl SyncedTransaction {
             );
             return 0;
         }
-        written::flush(proposal.transaction.first_node());
-        match with_state(|state| state.propose(proposal)) {
+        written::flush(&context::session(), proposal.transaction.first_node());
+        match context::session().with(|state| state.propose(proposal)) {
             Some(seq) => seq.0.cast_signed(),
             None => {
                 godot_error!(
@@ -235,5 +235,5 @@ fn player(id: i64) -> Option<PlayerId> {
 fn property_id(node: &Gd<SyncedNode>, property: &GString) -> Option<PropertyId> {
     let path = PropertyPath::parse(&property.to_string()).canonical();
     let id = node.is_instance_valid().then(|| node.bind().id())??;
-    with_state(|state| state.scene.get(id)?.property_id(&path))
+    context::session().with(|state| state.scene().get(id)?.property_id(&path))
 }

@@ -1,12 +1,16 @@
 //! Wrappers for the engine: Variants, properties, transforms, bodies and raw calls.
 //! They do not access the session.
 
+pub(crate) mod cargo;
 pub(crate) mod directory;
+pub(crate) mod handle;
+pub(crate) mod hierarchy;
 pub(crate) mod math;
 pub(crate) mod physics_interpolation;
 pub(crate) mod pose;
 pub(crate) mod property;
 mod property_meaning;
+pub(crate) mod property_path;
 pub(crate) mod raw;
 pub(crate) mod rigid_body;
 pub(crate) mod rpc;

@@ -5,6 +5,8 @@ use godot::{
     prelude::*,
 };
 
+use super::property_path::PropertyPath;
+
 /// The properties of `Node3D` and `Node2D` that are relative to the parent. Most have a global
 /// counterpart, whose name begins with `global_`.
 const LOCAL: [&str; 8] = [
@@ -18,13 +20,6 @@ const LOCAL: [&str; 8] = [
     "skew",
 ];
 
-/// The node and the property of a canonical path, without subnames.
-fn split(path: &str) -> (&str, &str) {
-    let mut names = path.split(':');
-    let first = names.next().unwrap_or_default();
-    names.next().map_or((".", first), |second| (first, second))
-}
-
 /// Whether a property's name is that of a local or global transform, or of a part of it.
 pub(crate) fn is_part(name: &str) -> bool {
     LOCAL.contains(&name.strip_prefix("global_").unwrap_or(name))
@@ -33,20 +28,20 @@ pub(crate) fn is_part(name: &str) -> bool {
 /// Whether a canonical path leads to the root's transform relative to its parent, or to a part of
 /// it.
 pub(crate) fn is_local_of_root(path: &str) -> bool {
-    let (node, property) = split(path);
-    node == "." && LOCAL.contains(&property)
+    let path = PropertyPath::parse(path);
+    path.node() == "." && LOCAL.contains(&path.name())
 }
 
 /// Whether a canonical path leads to a global transform, or to a part of it. The engine prints an
 /// error if such a property is used outside of the tree.
 pub(crate) fn is_global(path: &str) -> bool {
-    let local = split(path).1.strip_prefix("global_");
+    let local = PropertyPath::parse(path).name().strip_prefix("global_");
     local.is_some_and(|local| LOCAL.contains(&local))
 }
 
 /// Whether a canonical path leads to the local or global transform of any node, or to a part of it.
 pub(crate) fn is_pose(path: &str) -> bool {
-    is_part(split(path).1)
+    is_part(PropertyPath::parse(path).name())
 }
 
 /// The global transform of a node.

@@ -11,48 +11,11 @@ use synced_client::playout::Meaning;
 
 use super::{
     physics_interpolation, property_meaning,
+    property_path::PropertyPath,
     raw::{self, EngineValue, NodeRef},
     value_check::ValueCheck,
     variant,
 };
-
-/// A property's path, as `SceneReplicationConfig` writes it: `property`, `.:property` or `Child/Path:property:subname`.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct PropertyPath<'a> {
-    node: &'a str,
-    property: &'a str,
-}
-
-impl<'a> PropertyPath<'a> {
-    pub(crate) fn parse(path: &'a str) -> Self {
-        let (node, property) = path.split_once(':').unwrap_or((".", path));
-        Self {
-            node: if node.is_empty() { "." } else { node },
-            property,
-        }
-    }
-
-    /// The path in its one canonical form, so that two ways to write it are one property on every machine.
-    pub(crate) fn canonical(&self) -> String {
-        if self.node == "." && !self.property.contains(':') {
-            self.property.to_owned()
-        } else {
-            format!("{}:{}", self.node, self.property)
-        }
-    }
-
-    /// The paths that a common mistake may stand for: `.:rotation:y` for `rotation:y` and
-    /// `rotation.y`, and `Lid:rotation:y` for `Lid/rotation:y`.
-    fn other_spellings(&self) -> impl Iterator<Item = String> + use<> {
-        let Self { node, property } = *self;
-        let (parent, last) = node.rsplit_once('/').unwrap_or((".", node));
-        let node_is_property = (node != ".").then(|| format!("{parent}:{last}:{property}"));
-        let dot_is_colon = property
-            .contains('.')
-            .then(|| format!("{node}:{}", property.replace('.', ":")));
-        node_is_property.into_iter().chain(dot_is_colon)
-    }
-}
 
 /// Why a property's path cannot be resolved.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -107,13 +70,13 @@ impl fmt::Display for PathFault {
 pub(crate) fn set(root: &Gd<Node>, path: &str, value: &Variant) {
     let path = PropertyPath::parse(path);
     let root = Some(root).filter(|root| root.is_instance_valid());
-    let Some(mut node) = root.and_then(|root| root.get_node_or_null(path.node)) else {
+    let Some(mut node) = root.and_then(|root| root.get_node_or_null(path.node())) else {
         return;
     };
-    if path.property.contains(':') {
-        node.set_indexed(path.property, value);
+    if path.property().contains(':') {
+        node.set_indexed(path.property(), value);
     } else {
-        NodeRef::new(&node).set(&path.property.into(), value);
+        NodeRef::new(&node).set(&path.property().into(), value);
     }
 }
 
@@ -215,33 +178,33 @@ impl PropertyTarget {
 
     fn find(root: &Gd<Node>, path: &str) -> Result<Self, PathFault> {
         let path = PropertyPath::parse(path);
-        if path.property.is_empty() {
+        if path.property().is_empty() {
             return Err(PathFault::Empty);
         }
         let root = Some(root).filter(|root| root.is_instance_valid());
         let node = root
-            .and_then(|root| root.get_node_or_null(path.node))
-            .ok_or_else(|| PathFault::NoNode(path.node.to_owned()))?;
-        let first = path.property.split(':').next().unwrap_or_default();
+            .and_then(|root| root.get_node_or_null(path.node()))
+            .ok_or_else(|| PathFault::NoNode(path.node().to_owned()))?;
+        let first = path.name();
         let declared = Declared::of(&node, first).filter(|_| node.is_instance_valid());
         let is_absent = declared.is_none();
         let declared = declared.or_else(|| Declared::by_script_in_editor(&node, first));
         let mut declared = declared.ok_or_else(|| PathFault::NoProperty {
-            node: path.node.to_owned(),
+            node: path.node().to_owned(),
             property: first.to_owned(),
         })?;
         let is_scripted = node.get_script().is_some();
         let mut effects = EFFECTS.iter();
         let is_effect =
-            effects.any(|(class, name)| *name == path.property && node.is_class(*class));
-        let is_transform = path.property == "transform" && raw::is_plain_node_3d(&node);
+            effects.any(|(class, name)| *name == path.property() && node.is_class(*class));
+        let is_transform = path.property() == "transform" && raw::is_plain_node_3d(&node);
         let spatial = is_transform.then(|| node.instance_id());
-        let motion = NodeMotion::of(&node, path.property);
-        let meaning = property_meaning::meaning(&node, path.property);
-        let access = if first == path.property {
+        let motion = NodeMotion::of(&node, path.property());
+        let meaning = property_meaning::meaning(&node, path.property());
+        let access = if first == path.property() {
             PropertyAccess::Plain(NodeRef::new(&node), first.into())
         } else {
-            PropertyAccess::Indexed(node.clone(), path.property.into())
+            PropertyAccess::Indexed(node.clone(), path.property().into())
         };
         let present = access.read().unwrap_or_default();
         let kind = match present.kind() {
@@ -253,7 +216,7 @@ impl PropertyTarget {
         }
         if !variant::is_supported(kind) || declared.is_other_object() {
             return Err(PathFault::Type {
-                property: path.property.to_owned(),
+                property: path.property().to_owned(),
                 kind: declared.name(kind),
             });
         }
@@ -267,7 +230,7 @@ impl PropertyTarget {
             meaning,
             motion,
             effect: is_effect.then(|| node.clone()),
-            check: Some(ValueCheck::new(node, path.property, present.kind())),
+            check: Some(ValueCheck::new(node, path.property(), present.kind())),
         })))
     }
 
@@ -452,24 +415,5 @@ impl Declared {
         } else {
             format!("{kind:?}")
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_way_to_write_a_path_has_one_canonical_form() {
-        for path in ["position", ".:position", ":position"] {
-            assert_eq!(PropertyPath::parse(path).canonical(), "position");
-        }
-        for path in ["Mesh/Lid:position:x", ".:position:y"] {
-            assert_eq!(PropertyPath::parse(path).canonical(), path);
-        }
-        assert_eq!(
-            PropertyPath::parse(":position:y").canonical(),
-            ".:position:y"
-        );
     }
 }

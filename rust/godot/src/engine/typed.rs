@@ -8,6 +8,8 @@ use godot::{
     prelude::*,
 };
 
+use super::variant;
+
 /// Whether the items of `value` can be assigned to `container` without an error of the engine. True
 /// unless both are arrays or both are dictionaries.
 pub(crate) fn accepts(container: &Variant, value: &Variant) -> bool {
@@ -31,8 +33,7 @@ pub(crate) fn accepts(container: &Variant, value: &Variant) -> bool {
 /// Converts the arrays and dictionaries among the arguments to the types of a method's parameters.
 /// An argument with unsuitable items stays untyped, so that the call fails.
 pub(crate) fn convert_arguments(node: &Gd<Node>, method: &StringName, arguments: &mut [Variant]) {
-    let is_container =
-        |it: &Variant| [VariantType::ARRAY, VariantType::DICTIONARY].contains(&it.get_type());
+    let is_container = |it: &Variant| variant::is_container(it.get_type());
     if !arguments.iter().any(is_container) {
         return;
     }

@@ -14,7 +14,7 @@ use godot::{
     prelude::*,
 };
 
-use super::{raw::EngineValue, typed};
+use super::{raw::EngineValue, typed, variant};
 
 /// The most errors that are printed, so that a peer cannot fill the log.
 const ERRORS_MAX: usize = 64;
@@ -52,7 +52,7 @@ impl ValueCheck {
     pub(crate) fn passes(&self, value: &EngineValue) -> bool {
         let kind = value.kind();
         let is_finite = is_finite(value, kind);
-        let is_container = [VariantType::ARRAY, VariantType::DICTIONARY].contains(&kind);
+        let is_container = variant::is_container(kind);
         if kind == self.usual && is_finite && !is_container {
             return true;
         }

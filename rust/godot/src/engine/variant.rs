@@ -230,7 +230,7 @@ pub(crate) fn detached<'a>(
     current: impl FnOnce() -> EngineValue,
 ) -> Cow<'a, EngineValue> {
     match variant.kind() {
-        VariantType::ARRAY | VariantType::DICTIONARY => {
+        kind if is_container(kind) => {
             let current = current();
             let is_typed = current.get_type() == variant.get_type()
                 && current.call("is_typed", &[]).booleanize();
@@ -260,6 +260,11 @@ pub(crate) fn nearly_equal(one: &EngineValue, other: &EngineValue) -> bool {
             .call("is_equal_approx", &[Variant::clone(other)])
             .booleanize(),
     }
+}
+
+/// Whether the type is `Array` or `Dictionary`.
+pub(crate) const fn is_container(kind: VariantType) -> bool {
+    matches!(kind, VariantType::ARRAY | VariantType::DICTIONARY)
 }
 
 const fn is_packed(kind: VariantType) -> bool {

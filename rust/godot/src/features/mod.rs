@@ -4,3 +4,14 @@ pub(crate) mod grab;
 pub(crate) mod physics;
 pub(crate) mod tracking;
 pub(crate) mod xr_tools;
+
+use self::{grab::Grabs, xr_tools::XrTools};
+use crate::{state::Shared, tracker::DeviceEvents};
+
+/// The state of the features that outlasts a frame. Clones share the state.
+#[derive(Debug, Default, Clone)]
+pub(crate) struct Features {
+    pub grabs: Shared<Grabs>,
+    pub xr_tools: Shared<XrTools>,
+    pub device_events: Shared<DeviceEvents>,
+}

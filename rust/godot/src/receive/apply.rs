@@ -5,15 +5,13 @@ use synced_client::event::{EndReason, SessionEvent};
 use synced_protocol::{id::NodeId, time::Micros};
 use synced_transport::clock;
 
-use super::{answers, lifecycle, nodes, reparent_limit::ReparentLimit, script_free};
+use super::{answers, lifecycle, nodes, reparent_limit::ReparentLimit, rpc_call, script_free};
 use crate::{
-    classes::session::{SyncedSession, with_state},
     scene::{
         carried,
-        confirm::{ConfirmedProperty, ReadBack},
+        confirm::{self, ConfirmedProperty, ReadBack},
     },
-    send::call,
-    state::{PropertyKey, SessionState},
+    state::{PropertyKey, SessionHandle, SessionState},
 };
 
 /// The clock is read once for so many cheap events.
@@ -26,29 +24,22 @@ const FREE_COST: Micros = Micros(5);
 ///
 /// A commit is applied in one frame, unless it is a player's departure: that may remove or release
 /// thousands of nodes, which do not depend on each other.
-pub(crate) fn run(
-    session: &Gd<SyncedSession>,
-    budget: Micros,
-    reparents: &mut ReparentLimit,
-) -> u64 {
+pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut ReparentLimit) -> u64 {
     let mut pass = ApplyPass::new(clock::now(), budget);
-    // As `with_state` does it, without looking up the singleton each time.
-    let mut this = session.clone();
-    loop {
-        let Some(event) = pass.next(&mut this.bind_mut().state) else {
-            break;
-        };
+    while let Some(event) = session.with(|state| pass.next(state)) {
         match event {
-            ScriptedEvent::Confirmed(confirmed) => pass.read_back = nodes::show(&confirmed),
+            ScriptedEvent::Confirmed(confirmed) => {
+                pass.read_back = nodes::show(session, &confirmed)
+            }
             ScriptedEvent::Other(SessionEvent::Despawned { node }) => {
-                let freed = nodes::despawn_in_commit(node);
+                let freed = nodes::despawn_in_commit(session, node);
                 pass.charge_freeing(freed);
             }
             ScriptedEvent::Other(SessionEvent::Reparented { node, parent }) => {
                 if reparents.allows(node) {
-                    nodes::reparent(node, *parent);
+                    nodes::reparent(session, node, *parent);
                 } else {
-                    nodes::reparent_later(node, *parent);
+                    nodes::reparent_later(session, node, *parent);
                 }
             }
             ScriptedEvent::Other(event) => apply(session, event),
@@ -57,8 +48,8 @@ pub(crate) fn run(
     if pass.now <= pass.deadline {
         reparents.caught_up();
     }
-    with_state(|state| state.simulators.applied(clock::now()));
-    if let Some(reason) = with_state(|state| state.connection.silent_end()) {
+    session.with(|state| state.simulators_mut().applied(clock::now()));
+    if let Some(reason) = session.with(|state| state.connection().silent_end()) {
         lifecycle::ended(session, &reason);
     }
     pass.applied
@@ -103,13 +94,13 @@ impl ApplyPass {
     /// Applies events up to the next one that may run a script, and returns that. `None` ends the pass.
     fn next(&mut self, state: &mut SessionState) -> Option<ScriptedEvent> {
         if let Some(read_back) = self.read_back.take() {
-            state.read_back(read_back);
+            confirm::read_back(state, read_back);
         }
         loop {
             if self.is_over(state) {
                 return None;
             }
-            let event = state.connection.channel()?.next_event()?;
+            let event = state.connection_mut().channel()?.next_event()?;
             self.count(&event);
             self.within_commit &= !may_pause_after(&event, state);
             match script_free::apply(state, event, self.now) {
@@ -121,7 +112,7 @@ impl ApplyPass {
                     version,
                 }) => {
                     let at = PropertyKey { node, property };
-                    let confirmed = state.confirm(at, value, version, &self.signal);
+                    let confirmed = confirm::confirm(state, at, value, version, &self.signal);
                     return Some(ScriptedEvent::Confirmed(confirmed));
                 }
                 Some(event) => {
@@ -156,7 +147,7 @@ impl ApplyPass {
         }
         let is_over = self.now > self.deadline;
         if is_over {
-            state.frame_stats.budget_exceeded();
+            state.frame_stats_mut().budget_exceeded();
         }
         is_over
     }
@@ -170,44 +161,50 @@ impl ApplyPass {
 /// Whether the rest of the event's commit may wait for the next frame.
 fn may_pause_after(event: &SessionEvent, state: &mut SessionState) -> bool {
     use SessionEvent::{Despawned, Detached, OwnerChanged};
-    let channel = state.connection.channel();
+    let channel = state.connection_mut().channel();
     matches!(
         event,
         Despawned { .. } | Detached { .. } | OwnerChanged { .. }
     ) && channel.is_some_and(|channel| channel.is_within_departure())
 }
 
-fn apply(session: &Gd<SyncedSession>, event: SessionEvent) {
+fn apply(session: &SessionHandle, event: SessionEvent) {
     match event {
-        SessionEvent::Welcomed(player) => with_state(|state| state.connection.welcomed(player)),
+        SessionEvent::Welcomed(player) => {
+            session.with(|state| state.connection_mut().welcomed(player))
+        }
         SessionEvent::Joined(joined) => lifecycle::joined(session, &joined),
         SessionEvent::ServerChanged { server, .. } => lifecycle::server_changed(session, server),
         SessionEvent::Reconnecting { attempt, reason } => {
             lifecycle::reconnecting(session, attempt, &reason);
         }
         SessionEvent::Ended(EndReason::Left)
-            if with_state(|state| state.connection.close_server()) => {}
+            if session.with(|state| state.connection_mut().close_server()) => {}
         SessionEvent::Ended(reason) => lifecycle::ended(session, &reason),
         SessionEvent::PlayerJoined(player) => lifecycle::player_joined(session, player),
         SessionEvent::PlayerLeft(player) => {
-            nodes::despawn_postponed();
+            nodes::despawn_postponed(session);
             lifecycle::player_left(session, player);
         }
-        SessionEvent::Spawned(spawned) => nodes::spawn(*spawned),
-        SessionEvent::SceneEnded { nodes } if nodes == [NodeId::ROOT] => nodes::reset_world(),
-        SessionEvent::SceneEnded { nodes } => nodes::end_scene(&nodes),
-        SessionEvent::Detached { node, parent } => {
-            carried::detach(node, || nodes::reparent(node, *parent));
+        SessionEvent::Spawned(spawned) => nodes::spawn(session, *spawned),
+        SessionEvent::SceneEnded { nodes } if nodes == [NodeId::ROOT] => {
+            nodes::reset_world(session)
         }
-        SessionEvent::OwnerChanged { node, from, to } => nodes::change_owner(node, from, to),
-        SessionEvent::Called(called) => call::run(&called),
+        SessionEvent::SceneEnded { nodes } => nodes::end_scene(session, &nodes),
+        SessionEvent::Detached { node, parent } => {
+            carried::detach(session, node, || nodes::reparent(session, node, *parent));
+        }
+        SessionEvent::OwnerChanged { node, from, to } => {
+            nodes::change_owner(session, node, from, to)
+        }
+        SessionEvent::Called(called) => rpc_call::run(session, &called),
         SessionEvent::CommitEnd(end) => answers::confirmed(session, &end),
         SessionEvent::PredictedValue {
             seq,
             node,
             property,
             value,
-        } => answers::predicted(seq, PropertyKey { node, property }, &value),
+        } => answers::predicted(session, seq, PropertyKey { node, property }, &value),
         SessionEvent::Rejected { seq, reason } => answers::rejected(session, seq, reason),
         SessionEvent::CommitsSkipped => lifecycle::changes_skipped(session),
         SessionEvent::OutcomeUnknown { seq } => answers::unknown(session, seq),

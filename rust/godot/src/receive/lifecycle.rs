@@ -9,130 +9,115 @@ use synced_protocol::{
 };
 
 use crate::{
-    classes::session::{SyncedSession, with_state},
-    scene::{
-        binding::{self, BindingTime},
-        instantiate,
-    },
+    engine::hierarchy,
+    scene::binding::{self, BindingTime},
+    state::SessionHandle,
 };
 
-pub(super) fn joined(session: &Gd<SyncedSession>, joined: &Joined) {
-    with_state(|state| {
-        state.connection.joined(joined);
-        state.replicated.set_log_index(joined.log_index);
-        let unbound = state
-            .scene
-            .iter()
-            .filter(|(_, node)| node.binding().is_none());
-        state.waiting.unbound.extend(unbound.map(|(id, _)| id));
-        for node in state.scene.iter_mut() {
-            node.apply_authority(joined.player);
-        }
-    });
-    binding::run(BindingTime::BetweenCommits);
+pub(super) fn joined(session: &SessionHandle, joined: &Joined) {
+    session.with(|state| state.joined(joined));
+    binding::run(session, BindingTime::BetweenCommits);
     if joined.resumed {
-        session.signals().session_resumed().emit();
+        session.emit("session_resumed", &[]);
     } else {
         show_joined(session);
     }
 }
 
 /// Tells the scripts of a scene that this player is in a session, once.
-pub(crate) fn show_joined(session: &Gd<SyncedSession>) {
-    let tree = instantiate::tree_root().and_then(|root| root.get_tree_or_null());
+pub(crate) fn show_joined(session: &SessionHandle) {
+    let tree = hierarchy::tree_root().and_then(|root| root.get_tree_or_null());
     let scene = tree.and_then(|tree| tree.get_current_scene());
     let scene = scene.map(|scene| scene.instance_id());
-    let joined = with_state(|state| state.connection.joined_in(scene));
+    let joined = session.with(|state| state.connection_mut().joined_in(scene));
     if let Some(player) = joined {
-        session.signals().session_joined().emit(i64::from(player.0));
+        session.emit("session_joined", &[i64::from(player.0).to_variant()]);
     }
 }
 
 /// The first server is part of the join. Only later ones are signalled.
-pub(super) fn server_changed(session: &Gd<SyncedSession>, server: ServerId) {
-    let is_change = with_state(|state| {
-        let before = state.roster.set_server(server);
-        state.connection.is_joined() && before != server
+pub(super) fn server_changed(session: &SessionHandle, server: ServerId) {
+    let is_change = session.with(|state| {
+        let before = state.roster_mut().set_server(server);
+        state.connection().is_joined() && before != server
     });
     if is_change {
-        session.signals().server_changed().emit(i64::from(server.0));
+        session.emit("server_changed", &[i64::from(server.0).to_variant()]);
     }
 }
 
-pub(super) fn changes_skipped(session: &Gd<SyncedSession>) {
-    if session
-        .get_signal_connection_list("changes_skipped")
-        .is_empty()
-    {
+pub(super) fn changes_skipped(session: &SessionHandle) {
+    if !session.has_listeners("changes_skipped") {
         godot_warn!(
             "SyncedSession: more has happened while this player was away than the server keeps. Nodes and properties are up to date, but calls of that time are missed. Connect changes_skipped if the game has to know"
         );
     }
-    session.signals().changes_skipped().emit();
+    session.emit("changes_skipped", &[]);
 }
 
-pub(super) fn reconnecting(session: &Gd<SyncedSession>, attempt: u32, reason: &CloseReason) {
-    with_state(|state| state.connection.set_fault(close_code(reason)));
-    if with_state(|state| state.connection.reconnecting()) {
-        session
-            .signals()
-            .session_lost()
-            .emit(&GString::from(&reason.to_string()));
+pub(super) fn reconnecting(session: &SessionHandle, attempt: u32, reason: &CloseReason) {
+    session.with(|state| state.connection_mut().set_fault(close_code(reason)));
+    if session.with(|state| state.connection_mut().reconnecting()) {
+        session.emit(
+            "session_lost",
+            &[GString::from(&reason.to_string()).to_variant()],
+        );
     } else {
         godot_print!("SyncedSession: try {attempt} failed, trying again: {reason}");
     }
 }
 
-pub(super) fn ended(session: &Gd<SyncedSession>, reason: &EndReason) {
-    let (unanswered, roots) = with_state(|state| (state.proposals.take_all(), state.end_session()));
+pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
+    let (unanswered, roots) =
+        session.with(|state| (state.proposals_mut().take_all(), state.end_session()));
     for mut root in roots {
         if root.is_instance_valid() {
             root.queue_free();
         }
     }
     for seq in unanswered {
-        session.signals().mutation_rejected().emit(
-            seq.0.cast_signed(),
-            "session_ended",
-            "the session ended before it was decided",
+        session.emit(
+            "mutation_rejected",
+            &[
+                seq.0.cast_signed().to_variant(),
+                "session_ended".to_variant(),
+                "the session ended before it was decided".to_variant(),
+            ],
         );
     }
-    with_state(|state| state.connection.set_fault(end_code(reason)));
+    session.with(|state| state.connection_mut().set_fault(end_code(reason)));
     match reason {
-        EndReason::Left => session.signals().session_left().emit(),
+        EndReason::Left => session.emit("session_left", &[]),
         reason => {
             let reason = describe(reason);
-            if session
-                .get_signal_connection_list("session_failed")
-                .is_empty()
-            {
+            if !session.has_listeners("session_failed") {
                 godot_warn!(
                     "SyncedSession: there is no session: {reason}. Connect session_failed to tell the player"
                 );
             }
             let reason = GString::from(&reason);
-            session.signals().session_failed().emit(&reason);
+            session.emit("session_failed", &[reason.to_variant()]);
         }
     }
 }
 
-pub(super) fn player_joined(session: &Gd<SyncedSession>, player: PlayerEntry) {
+pub(super) fn player_joined(session: &SessionHandle, player: PlayerEntry) {
     let (id, name) = (player.player, GString::from(&player.name));
-    if with_state(|state| state.roster.add_player(player)) {
-        session
-            .signals()
-            .player_joined()
-            .emit(i64::from(id.0), &name);
+    if session.with(|state| state.roster_mut().add_player(player)) {
+        session.emit(
+            "player_joined",
+            &[i64::from(id.0).to_variant(), name.to_variant()],
+        );
     }
 }
 
-pub(super) fn player_left(session: &Gd<SyncedSession>, player: PlayerId) {
-    with_state(|state| {
-        state.roster.remove_player(player);
-        state.clock.remove_player(player);
-        state.simulators.remove(player);
+pub(super) fn player_left(session: &SessionHandle, player: PlayerId) {
+    session.with(|state| {
+        state.roster_mut().remove_player(player);
+        state.clock_mut().remove_player(player);
+        state.simulators_mut().remove(player);
     });
-    session.signals().player_left().emit(i64::from(player.0));
+    session.emit("player_left", &[i64::from(player.0).to_variant()]);
 }
 
 /// What `SyncedSession.get_fault()` returns for the end of a session.

@@ -6,4 +6,5 @@ pub(crate) mod lifecycle;
 mod nodes;
 pub(crate) mod playout;
 pub(crate) mod reparent_limit;
+pub(crate) mod rpc_call;
 mod script_free;

@@ -8,9 +8,10 @@ use godot::{
 use synced_protocol::{id::NodeId, input::InputFrame, time::Micros};
 
 use crate::{
-    classes::{node::SyncedNode, session::with_state},
     engine::{math, physics_interpolation, property::PropertyWrite, raw, variant},
-    state::{NodeOwnership, SceneNode, SceneNodes, SessionState, SharedBody},
+    state::{
+        NodeHandle, NodeOwnership, SceneNode, SceneNodes, SessionHandle, SessionState, SharedBody,
+    },
 };
 
 /// The pass, with the lists that it reuses.
@@ -20,13 +21,13 @@ pub(crate) struct PlayoutPass {
     transforms: Vec<(InstanceId, Transform3D)>,
     others: Vec<PropertyWrite>,
     poses: Vec<(Gd<Node3D>, InputFrame)>,
-    jumped: Vec<Gd<SyncedNode>>,
+    jumped: Vec<NodeHandle>,
 }
 
 impl PlayoutPass {
     /// Shows every stream as it was at its owner's playout time.
-    pub(crate) fn run(&mut self) {
-        with_state(|state| self.sample(state));
+    pub(crate) fn run(&mut self, session: &SessionHandle) {
+        session.with(|state| self.sample(state));
         raw::set_transforms(&self.transforms);
         if !self.transforms.is_empty() && physics_interpolation::is_enabled() {
             let nodes = self.transforms.iter();
@@ -43,16 +44,17 @@ impl PlayoutPass {
     }
 
     /// Moves other players' platforms by an even step, so that their cargo rides smoothly.
-    pub(crate) fn run_physics(&mut self) {
+    pub(crate) fn run_physics(&mut self, session: &SessionHandle) {
         // The session's events are applied after the ticks of a frame, so a tick has older data.
         let tick = Engine::singleton().get_physics_frames().saturating_sub(1);
-        with_state(|state| {
-            for stream in state.streams.platforms_mut() {
-                let shown_at = state.clock.shown_in_tick(stream.sender, tick);
+        session.with(|state| {
+            let parts = state.parts();
+            for stream in parts.streams.platforms_mut() {
+                let shown_at = parts.clock.shown_in_tick(stream.sender(), tick);
                 self.others
                     .extend(stream.play(shown_at).map(|value| PropertyWrite {
-                        target: stream.target.clone(),
-                        value: variant::to_engine(&value, &state.directory),
+                        target: stream.target().clone(),
+                        value: variant::to_engine(&value, parts.directory),
                     }));
             }
         });
@@ -60,24 +62,25 @@ impl PlayoutPass {
     }
 
     fn sample(&mut self, state: &mut SessionState) {
-        let me = state.connection.me();
-        state.scene.for_each_tracker(|node| {
+        let parts = state.parts();
+        let me = parts.connection.me();
+        parts.scene.for_each_tracker(|node| {
             if !node.is_held_by(me) {
                 let sender = node.ownership().map(NodeOwnership::sender);
-                let shown_at = state.clock.shown_at(sender.unwrap_or_default());
+                let shown_at = parts.clock.shown_at(sender.unwrap_or_default());
                 self.sample_tracker(node, shown_at);
             }
         });
-        for stream in state.streams.iter_mut().filter(|it| !it.moves_platform) {
-            if stream.is_of_body && is_simulated(&state.scene, stream.at.node) {
+        for stream in parts.streams.iter_mut().filter(|it| !it.moves_platform()) {
+            if stream.is_body() && is_simulated(parts.scene, stream.node()) {
                 stream.left_to_scene();
             }
-            if let Some(value) = stream.play(state.clock.shown_at(stream.sender)) {
-                match stream.spatial.zip(variant::to_transform(&value)) {
+            if let Some(value) = stream.play(parts.clock.shown_at(stream.sender())) {
+                match stream.spatial().zip(variant::to_transform(&value)) {
                     Some(transform) => self.transforms.push(transform),
                     None => self.others.push(PropertyWrite {
-                        target: stream.target.clone(),
-                        value: variant::to_engine(&value, &state.directory),
+                        target: stream.target().clone(),
+                        value: variant::to_engine(&value, parts.directory),
                     }),
                 }
             }
@@ -85,18 +88,18 @@ impl PlayoutPass {
     }
 
     fn sample_tracker(&mut self, node: &mut SceneNode, shown_at: Micros) {
-        let Some(tracker) = &mut node.tracker else {
+        let Some((tracker, handle, root)) = node.tracked() else {
             return;
         };
         let Some(frame) = tracker.remote_at(shown_at) else {
             return;
         };
-        if node.root.is_instance_valid()
-            && let Ok(root) = node.root.clone().try_cast::<Node3D>()
+        if root.is_instance_valid()
+            && let Ok(root) = root.clone().try_cast::<Node3D>()
         {
             self.poses.push((root, frame));
             if tracker.take_jump(shown_at, 0) {
-                self.jumped.push(node.node.clone());
+                self.jumped.push(handle.clone());
             }
         }
     }
@@ -122,10 +125,10 @@ pub(crate) fn move_nodes(poses: &mut Vec<(Gd<Node3D>, InputFrame)>) {
     }
 }
 
-pub(crate) fn emit_jumps(jumped: &mut Vec<Gd<SyncedNode>>) {
+pub(crate) fn emit_jumps(jumped: &mut Vec<NodeHandle>) {
     for node in jumped.drain(..) {
         if node.is_instance_valid() {
-            node.signals().tracker_jumped().emit();
+            node.emit("tracker_jumped", &[]);
         }
     }
 }

@@ -4,7 +4,7 @@ use synced_client::{event::SessionEvent, physics::BodyMotion};
 use synced_protocol::{id::NodeId, time::Micros, value::Value};
 
 use crate::{
-    state::{NodeOwnership, PropertyKey, PropertyState, SceneNode, SessionState, SyncedProperty},
+    state::{NodeOwnership, PropertyKey, SceneNode, SessionState},
     tracker::Tracker,
 };
 
@@ -15,9 +15,9 @@ pub(super) fn apply(
     now: Micros,
 ) -> Option<SessionEvent> {
     match event {
-        SessionEvent::Clock(estimate) => state.clock.set_estimate(estimate),
-        SessionEvent::Servers(servers) => state.roster.set_servers(servers),
-        SessionEvent::Stats(stats) => state.client_stats = Some(stats),
+        SessionEvent::Clock(estimate) => state.clock_mut().set_estimate(estimate),
+        SessionEvent::Servers(servers) => state.roster_mut().set_servers(servers),
+        SessionEvent::Stats(stats) => state.set_client_stats(stats),
         SessionEvent::Input { node, frame } => {
             if let Some(tracker) = tracker(state, node) {
                 tracker.received(frame);
@@ -34,7 +34,7 @@ pub(super) fn apply(
             }
         }
         SessionEvent::PlayoutDelay { player, delay } => {
-            state.clock.set_playout_delay(player, delay);
+            state.clock_mut().set_playout_delay(player, delay);
         }
         SessionEvent::LiveValue {
             node,
@@ -46,16 +46,21 @@ pub(super) fn apply(
             live_value(state, at, stamp, value, now);
         }
         SessionEvent::SimulatorChanged { node, to } => {
-            state.replicated.set_simulator(node, to);
-            state.simulators.heard(to.player, now);
-            let binding = state.scene.get_mut(node).and_then(SceneNode::binding_mut);
+            state.replicated_mut().set_simulator(node, to);
+            state.simulators_mut().record_activity(to.player, now);
+            let binding = state
+                .scene_mut()
+                .get_mut(node)
+                .and_then(SceneNode::binding_mut);
             if let Some(binding) = binding {
-                binding.ownership.set_simulator(to);
+                binding.ownership_mut().set_simulator(to);
             }
         }
         SessionEvent::CommitEnd(end) => {
-            state.replicated.set_log_index(end.log_index);
-            state.frame_stats.commit_applied(now - end.received_at);
+            state.replicated_mut().set_log_index(end.log_index);
+            state
+                .frame_stats_mut()
+                .commit_applied(now - end.received_at);
             return end.own.map(|_| SessionEvent::CommitEnd(end));
         }
         event => return Some(event),
@@ -64,43 +69,40 @@ pub(super) fn apply(
 }
 
 fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: Value, now: Micros) {
-    let Some(value) = state.streams.push(at, stamp, value) else {
+    let parts = state.parts();
+    let Some(value) = parts.streams.push(at, stamp, value) else {
         return;
     };
-    let me = state.connection.me();
-    let Some(node) = state.scene.get_mut(at.node) else {
+    let me = parts.connection.me();
+    let Some(node) = parts.scene.get_mut(at.node) else {
         return;
     };
     let sender = node.ownership().map(NodeOwnership::sender);
     let sender = sender.unwrap_or_default();
     let followed = node.followed_mut(me);
     let property = followed.and_then(|binding| binding.property_mut(at.property));
-    let Some(SyncedProperty {
-        state: PropertyState::Live(live),
-        target,
-        is_of_body,
-        ..
-    }) = property
-    else {
+    let Some(property) = property.filter(|property| property.is_live()) else {
         return;
     };
-    let is_of_body = *is_of_body;
+    let is_body = property.is_body();
     let motion = if let Value::Body(body) = value {
         BodyMotion::Simulated(body)
     } else {
-        live.left_to_others();
-        let property = (&*target, is_of_body);
-        state.streams.begin(at, property, sender, (stamp, value));
+        if let Some(live) = property.live_mut() {
+            live.left_to_others();
+        }
+        let property = (property.target(), is_body);
+        parts.streams.begin(at, property, sender, (stamp, value));
         BodyMotion::Held
     };
-    if let Some(body) = node.body_mut().filter(|_| is_of_body) {
+    if let Some(body) = node.body_mut().filter(|_| is_body) {
         body.received(sender, stamp, motion);
-        state.simulators.heard(sender, now);
+        parts.simulators.record_activity(sender, now);
     }
 }
 
 fn tracker(state: &mut SessionState, node: NodeId) -> Option<&mut Tracker> {
-    let node = state.scene.get_mut(node)?;
+    let node = state.scene_mut().get_mut(node)?;
     let receives_live = node.receives_live();
-    node.tracker.as_mut().filter(|_| receives_live)
+    node.tracker_mut().filter(|_| receives_live)
 }

@@ -5,18 +5,19 @@ use synced_protocol::id::{LogIndex, NodeId, PlayerId};
 use synced_transport::clock;
 
 use super::{
-    confirmed_write::set_confirmed, declaration, host_check, instantiate, report,
-    tree::self_and_ancestors,
+    confirm, confirmed_write::set_confirmed, declaration, host_check, instantiate, report, tree,
 };
 use crate::{
-    classes::session::with_state,
     engine::{
+        hierarchy::{self, self_and_ancestors},
         pose::GlobalPose,
         property::{PropertyTarget, PropertyWrite},
         raw::EngineValue,
         variant,
     },
-    state::{ConnectionState, NodeOwnership, PropertyKey, SessionState, SyncedProperty},
+    state::{
+        ConnectionState, NodeOwnership, PropertyKey, SessionHandle, SessionState, SyncedProperty,
+    },
 };
 
 /// When a binding pass runs.
@@ -40,51 +41,51 @@ enum BindingAction {
 }
 
 /// Binds the nodes that can be bound, and declares to the session those that only the scene has.
-pub(crate) fn run(time: BindingTime) {
-    let unbound = with_state(|state| {
-        if state.connection.is_offline() {
+pub(crate) fn run(session: &SessionHandle, time: BindingTime) {
+    let unbound = session.with(|state| {
+        if state.connection().is_offline() {
             Vec::new()
         } else {
             state.take_unbound()
         }
     });
     for id in unbound {
-        bind_if_possible(id, time);
+        bind_if_possible(session, id, time);
     }
-    show_resolved_references();
+    show_resolved_references(session);
 }
 
 /// Binds one node, if it can be bound now.
-pub(crate) fn bind_if_possible(id: NodeId, time: BindingTime) {
-    match with_state(|state| next_action(state, id, time)) {
-        BindingAction::Bind => bind(id),
-        BindingAction::Declare => declare(id),
-        BindingAction::Wait => with_state(|state| _ = state.waiting.unbound.insert(id)),
-        BindingAction::Free => free_part(id),
-        BindingAction::Forget => with_state(|state| _ = state.waiting.unbound.remove(&id)),
+pub(crate) fn bind_if_possible(session: &SessionHandle, id: NodeId, time: BindingTime) {
+    match session.with(|state| next_action(state, id, time)) {
+        BindingAction::Bind => bind(session, id),
+        BindingAction::Declare => declare(session, id),
+        BindingAction::Wait => session.with(|state| state.waiting_mut().queue_binding(id)),
+        BindingAction::Free => free_part(session, id),
+        BindingAction::Forget => session.with(|state| state.waiting_mut().cancel_binding(id)),
     }
 }
 
 /// Properties may refer to nodes that have entered the scene since.
-fn show_resolved_references() {
-    for at in with_state(|state| state.references.take_resolved()) {
-        if let Some(write) = with_state(|state| state.confirm_again(at)) {
+fn show_resolved_references(session: &SessionHandle) {
+    for at in session.with(|state| state.references_mut().take_resolved()) {
+        if let Some(write) = session.with(|state| confirm::confirm_again(state, at)) {
             write.apply();
         }
     }
 }
 
 fn next_action(state: &SessionState, id: NodeId, time: BindingTime) -> BindingAction {
-    let Some(node) = state.scene.alive(id) else {
+    let Some(node) = state.scene().alive(id) else {
         return BindingAction::Forget;
     };
-    if state.waiting.ending.contains(&id) {
+    if state.waiting().is_ending(id) {
         return BindingAction::Wait;
     }
-    if state.replicated.contains(id) {
+    if state.replicated().contains(id) {
         // Joints and scripts that become ready later take their start from the pose in the file.
-        let is_opening = node.spawned_with.is_none()
-            && self_and_ancestors(&node.root).any(|above| !above.is_node_ready());
+        let is_opening = node.spawned_with().is_none()
+            && self_and_ancestors(node.root()).any(|above| !above.is_node_ready());
         return if is_opening {
             BindingAction::Wait
         } else {
@@ -92,11 +93,11 @@ fn next_action(state: &SessionState, id: NodeId, time: BindingTime) -> BindingAc
         };
     }
     let is_confirmed = |scene: NodeId| {
-        let root = state.replicated.get(scene);
+        let root = state.replicated().get(scene);
         root.is_some_and(|root| root.is_confirmed())
     };
-    match node.spawned_with {
-        _ if state.connection.state() != ConnectionState::Joined => BindingAction::Wait,
+    match node.spawned_with() {
+        _ if state.connection().state() != ConnectionState::Joined => BindingAction::Wait,
         None if state.takes_proposals(id) => BindingAction::Wait,
         None => BindingAction::Declare,
         Some(scene) if time == BindingTime::BetweenCommits && is_confirmed(scene) => {
@@ -106,11 +107,11 @@ fn next_action(state: &SessionState, id: NodeId, time: BindingTime) -> BindingAc
     }
 }
 
-fn free_part(id: NodeId) {
-    let root = with_state(|state| {
-        let scene = state.scene.get(id)?.spawned_with?;
-        let root = state.directory.root(id)?;
-        (state.directory.root(scene).as_ref() != Some(&root)).then_some(root)
+fn free_part(session: &SessionHandle, id: NodeId) {
+    let root = session.with(|state| {
+        let scene = state.scene().get(id)?.spawned_with()?;
+        let root = state.directory().root(id)?;
+        (state.directory().root(scene).as_ref() != Some(&root)).then_some(root)
     });
     if let Some(mut root) = root {
         root.queue_free();
@@ -119,101 +120,105 @@ fn free_part(id: NodeId) {
 
 /// Turns off the properties whose value here cannot be sent. The session has null for them.
 fn turn_off_unsendable(
+    session: &SessionHandle,
     id: NodeId,
     targets: &mut [PropertyTarget],
     values: &[(EngineValue, LogIndex)],
 ) {
     let properties = PropertyKey::all_of(id).zip(targets).zip(values);
     for ((at, target), _) in properties.filter(|(_, (value, _))| value.is_nil()) {
-        if let Some(fault) = instantiate::unsendable(target) {
-            let path = with_state(|state| state.property_path(at).cloned());
+        if let Some(fault) = instantiate::unsendable(session, target) {
+            let path = session.with(|state| confirm::property_path(state, at).cloned());
             let path = path.unwrap_or_default();
-            *target = declaration::turn_off(at, &format!("property \"{path}\": {fault}"));
+            *target = declaration::turn_off(session, at, &format!("property \"{path}\": {fault}"));
         }
     }
 }
 
-fn bind(id: NodeId) {
-    let is_own_proposal = with_state(|state| {
-        state.waiting.unbound.remove(&id);
-        state.waiting.parentless.remove(&id);
-        let node = state.replicated.get(id);
+fn bind(session: &SessionHandle, id: NodeId) {
+    let is_own_proposal = session.with(|state| {
+        state.waiting_mut().stop_waiting(id);
+        let node = state.replicated().get(id);
         node.is_some_and(|node| !node.is_confirmed())
     });
-    if !is_own_proposal && host_check::replaces(id) {
+    if !is_own_proposal && host_check::replaces(session, id) {
         return;
     }
-    declaration::warn_of_other_settings(id);
-    if with_state(|state| state.waiting.moved.remove(&id)) && is_elsewhere(id) {
+    declaration::warn_of_other_settings(session, id);
+    if session.with(|state| state.waiting_mut().take_moved(id)) && is_elsewhere(session, id) {
         let message = "it was moved in the tree without the session, which sets it back. Use reparent_synced() instead of reparent()";
-        report::error_at(id, message);
+        report::error_at(session, id, message);
     }
-    if is_own_proposal || instantiate::follow_parent(id) {
-        with_state(|state| state.waiting.unloaded.remove(&id));
-    } else if waits_for_parent(id) {
+    if is_own_proposal || instantiate::follow_parent(session, id) {
+        session.with(|state| state.waiting_mut().clear_unloaded(id));
+    } else if waits_for_parent(session, id) {
         return;
     }
-    let Some(mut targets) = declaration::resolve(id) else {
+    let Some(mut targets) = declaration::resolve(session, id) else {
         return;
     };
-    let values = match with_state(|state| confirmed_values(state, id)) {
+    let values = match session.with(|state| confirmed_values(state, id)) {
         Ok(values) => values,
         Err(fault) => {
-            report::remote_error(id, &fault);
+            report::remote_error(session, id, &fault);
             return;
         }
     };
-    turn_off_unsendable(id, &mut targets, &values);
+    turn_off_unsendable(session, id, &mut targets, &values);
     let properties = targets.iter().cloned().zip(values.iter().cloned());
-    with_state(|state| attach(state, id, properties));
+    session.with(|state| attach(state, id, properties));
     if is_own_proposal {
         return;
     }
-    let root = with_state(|state| {
-        state.write_order.begin_applying(id);
-        let is_unloaded = state.waiting.unloaded.contains(&id);
-        state.directory.root(id).filter(|_| is_unloaded)
+    let root = session.with(|state| {
+        state.write_order_mut().begin_applying(id);
+        let is_unloaded = state.waiting().is_unloaded(id);
+        state.directory().root(id).filter(|_| is_unloaded)
     });
     // The confirmed transform of an unloaded node is relative to its former carrier.
     let kept = root.and_then(|root| Some((GlobalPose::of(&root)?, root)));
     let properties = targets.into_iter().zip(values);
     for (at, (target, (value, _))) in PropertyKey::all_of(id).zip(properties) {
         if target.get() != value {
-            let read_back = set_confirmed(&PropertyWrite { target, value }, at);
-            with_state(|state| state.read_back(read_back));
+            let read_back = set_confirmed(session, &PropertyWrite { target, value }, at);
+            session.with(|state| confirm::read_back(state, read_back));
         }
     }
-    with_state(|state| state.write_order.end_applying());
+    session.with(|state| state.write_order_mut().end_applying());
     if let Some((pose, root)) = kept
-        && with_state(|state| state.rehomes(id))
+        && session.with(|state| tree::rehomes(state, id))
     {
         pose.apply(&root);
     }
 }
 
 /// Whether the session has the node below another parent than the scene.
-fn is_elsewhere(id: NodeId) -> bool {
-    let Some(tree_root) = instantiate::tree_root() else {
+fn is_elsewhere(session: &SessionHandle, id: NodeId) -> bool {
+    let Some(tree_root) = hierarchy::tree_root() else {
         return false;
     };
-    with_state(|state| {
-        let parent = state.directory.root(id).and_then(|root| root.get_parent());
-        let known = state.replicated.get(id).map(|node| &node.spawn().parent);
-        known.is_some_and(|known| state.resolve_parent(known, &tree_root) != parent)
+    session.with(|state| {
+        let parent = state
+            .directory()
+            .root(id)
+            .and_then(|root| root.get_parent());
+        let known = state.replicated().get(id).map(|node| &node.spawn().parent);
+        known.is_some_and(|known| tree::resolve_parent(state, known, &tree_root) != parent)
     })
 }
 
 /// The session has the node below one that is not in the scene here. Returns whether the node stays
 /// unbound. Otherwise it is synced where it is, so that a path which exists for one player alone
 /// cannot cut the node off for the others.
-fn waits_for_parent(id: NodeId) -> bool {
-    let found = with_state(|state| {
-        state.waiting.parentless.insert(id);
-        let parent = &state.replicated.get(id)?.spawn().parent;
+fn waits_for_parent(session: &SessionHandle, id: NodeId) -> bool {
+    let found = session.with(|state| {
+        state.waiting_mut().await_parent(id);
+        let parent = &state.replicated().get(id)?.spawn().parent;
         // The game has freed the parent, and the session is about to despawn both or to keep both.
-        let is_undecided = state.proposals.has_node(parent.anchor) || state.waiting.has_changes();
+        let is_undecided =
+            state.proposals().has_node(parent.anchor) || state.waiting().has_changes();
         let path = parent.path.escape_debug().to_string();
-        (!is_undecided).then(|| (path, state.waiting.unloaded.contains(&id)))
+        (!is_undecided).then(|| (path, state.waiting().is_unloaded(id)))
     });
     let Some((path, is_unloaded)) = found else {
         return true;
@@ -222,7 +227,7 @@ fn waits_for_parent(id: NodeId) -> bool {
         let message = format!(
             "its parent in the session, \"{path}\", is not in this scene. It stays below its present parent until that node exists"
         );
-        report::remote_error(id, &message);
+        report::remote_error(session, id, &message);
     }
     false
 }
@@ -232,11 +237,12 @@ fn confirmed_values(
     state: &mut SessionState,
     id: NodeId,
 ) -> Result<Vec<(EngineValue, LogIndex)>, String> {
-    let (Some(replicated), Some(node)) = (state.replicated.get(id), state.scene.get(id)) else {
+    let parts = state.parts();
+    let (Some(replicated), Some(node)) = (parts.replicated.get(id), parts.scene.get(id)) else {
         return Ok(Vec::new());
     };
     let specs = &replicated.spawn().properties;
-    let ours = node.config.properties.iter();
+    let ours = node.config().properties.iter();
     // Behind them is what a scene was spawned with beside its synced properties.
     let synced = match replicated.scene() {
         Some(_) => &specs[..specs.len().min(ours.len())],
@@ -253,8 +259,8 @@ fn confirmed_values(
     let mut values = Vec::with_capacity(synced.len());
     let properties = synced.iter().zip(replicated.versions());
     for (at, (spec, version)) in PropertyKey::all_of(id).zip(properties) {
-        state.references.add(at, &spec.value, &state.directory);
-        values.push((variant::to_engine(&spec.value, &state.directory), *version));
+        parts.references.add(at, &spec.value, parts.directory);
+        values.push((variant::to_engine(&spec.value, parts.directory), *version));
     }
     Ok(values)
 }
@@ -264,8 +270,9 @@ fn attach(
     id: NodeId,
     properties: impl Iterator<Item = (PropertyTarget, (EngineValue, LogIndex))>,
 ) {
-    let me = state.connection.me();
-    let Some(replicated) = state.replicated.get(id) else {
+    let parts = state.parts();
+    let me = parts.connection.me();
+    let Some(replicated) = parts.replicated.get(id) else {
         return;
     };
     let ownership = NodeOwnership::new(replicated.owner(), replicated.simulator());
@@ -273,13 +280,13 @@ fn attach(
     let is_at_rest =
         replicated.is_confirmed() && (is_held || replicated.simulator().player == PlayerId::SERVER);
     // While the node was not in the scene, nothing was heard of its simulator, who may not be silent.
-    state
+    parts
         .simulators
-        .heard(replicated.simulator().player, clock::now());
-    let Some(node) = state.scene.get_mut(id) else {
+        .record_activity(replicated.simulator().player, clock::now());
+    let Some(node) = parts.scene.get_mut(id) else {
         return;
     };
-    let lanes = node.config.properties.iter().map(|(_, lane)| *lane);
+    let lanes = node.config().properties.iter().map(|(_, lane)| *lane);
     let properties = properties.zip(lanes);
     let properties = properties.map(|((target, (shown, version)), lane)| {
         SyncedProperty::new(target, lane, shown, version)
@@ -291,38 +298,38 @@ fn attach(
         body.confirmed(false);
     }
     let receives_live = node.receives_live();
-    state.scene.changed(id);
-    if let Some(channel) = state.connection.channel().filter(|_| !receives_live) {
+    parts.scene.changed(id);
+    if let Some(channel) = parts.connection.channel().filter(|_| !receives_live) {
         channel.set_interest(id, false);
     }
 }
 
 /// Adds a node of the scene to the session. If another player does so first, theirs counts.
-fn declare(id: NodeId) {
-    if let Some(spawn) = declaration::propose_declared(id) {
-        with_state(|state| state.replicated.add_proposed(spawn));
-        bind(id);
+fn declare(session: &SessionHandle, id: NodeId) {
+    if let Some(spawn) = declaration::propose_declared(session, id) {
+        session.with(|state| state.replicated_mut().add_proposed(spawn));
+        bind(session, id);
     }
 }
 
 /// Adds what is outside of the current scene to a session whose world this player has just ended, behind that. Scripts can go on calling
 /// its methods.
-pub(crate) fn declare_anew() {
-    let scene = instantiate::tree_root()
+pub(crate) fn declare_anew(session: &SessionHandle) {
+    let scene = hierarchy::tree_root()
         .and_then(|root| root.get_tree_or_null())
         .and_then(|tree| tree.get_current_scene());
     let is_outside = |root: &Gd<Node>| {
         let scene = scene.as_ref();
         scene.is_none_or(|scene| scene != root && !scene.is_ancestor_of(root))
     };
-    let outside = with_state(|state| {
-        let nodes = state.scene.iter();
-        let declared = nodes.filter(|(_, node)| node.spawned_with.is_none());
-        let outside = declared.filter(|(_, node)| is_outside(&node.root));
+    let outside = session.with(|state| {
+        let nodes = state.scene().iter();
+        let declared = nodes.filter(|(_, node)| node.spawned_with().is_none());
+        let outside = declared.filter(|(_, node)| is_outside(node.root()));
         let outside = outside.map(|(id, _)| id).collect();
         state.parents_first(outside)
     });
     for id in outside {
-        declaration::propose_declared(id);
+        declaration::propose_declared(session, id);
     }
 }

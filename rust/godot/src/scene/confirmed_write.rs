@@ -2,20 +2,27 @@
 
 use smallvec::SmallVec;
 
-use super::confirm::ReadBack;
-use crate::{classes::session::with_state, engine::property::PropertyWrite, state::PropertyKey};
+use super::confirm::{self, ReadBack};
+use crate::{
+    engine::property::PropertyWrite,
+    state::{PropertyKey, SessionHandle, SessionState},
+};
 
 /// Sets a confirmed property and reads it again; may run scripts.
 ///
 /// A script's setter may write other properties of the node, as one that fills a weapon when it is chosen. Whoever set the property has run
 /// it already and sent both, so those go back to what they were, and are not proposed.
-pub(crate) fn set_confirmed(write: &PropertyWrite, at: PropertyKey) -> ReadBack {
+pub(crate) fn set_confirmed(
+    session: &SessionHandle,
+    write: &PropertyWrite,
+    at: PropertyKey,
+) -> ReadBack {
     let mut others = SmallVec::<[_; 8]>::new();
     let is_scripted = write.target.is_scripted();
     if is_scripted {
-        with_state(|state| {
-            state.write_order.begin_applying(at.node);
-            others.extend(state.other_confirmed(at));
+        session.with(|state| {
+            state.write_order_mut().begin_applying(at.node);
+            others.extend(confirm::other_confirmed(state, at));
         });
     }
     let others: SmallVec<[_; 8]> = others
@@ -30,12 +37,24 @@ pub(crate) fn set_confirmed(write: &PropertyWrite, at: PropertyKey) -> ReadBack 
         if before.target.get() != before.value {
             before.apply();
             let read_back = ReadBack::new(at, before.target.get());
-            with_state(|state| state.read_back(read_back));
+            session.with(|state| confirm::read_back(state, read_back));
         }
     }
     let read_back = ReadBack::new(at, write.target.get());
     if is_scripted {
-        with_state(|state| state.write_order.end_applying());
+        session.with(|state| state.write_order_mut().end_applying());
     }
     read_back
+}
+
+/// Applies `update` to the state, and sets the property if it returns a write. May run scripts.
+pub(crate) fn show_confirmed(
+    session: &SessionHandle,
+    at: PropertyKey,
+    update: impl FnOnce(&mut SessionState) -> Option<PropertyWrite>,
+) {
+    if let Some(write) = session.with(update) {
+        let read_back = set_confirmed(session, &write, at);
+        session.with(|state| confirm::read_back(state, read_back));
+    }
 }

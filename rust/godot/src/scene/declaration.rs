@@ -6,20 +6,19 @@ use synced_protocol::{
     value::Value,
 };
 
-use super::report;
+use super::{report, tree};
 use crate::{
-    classes::session::with_state,
     engine::{
         property::{PathFault, PropertyTarget},
         variant,
     },
-    state::{OptimisticChange, PropertyKey, Proposal, SessionState},
+    state::{OptimisticChange, PropertyKey, Proposal, SessionHandle, SessionState},
 };
 
 /// Proposes to add a node of the scene to the session.
-pub(crate) fn propose_declared(id: NodeId) -> Option<Spawn> {
-    let properties = read_properties(id)?;
-    with_state(|state| {
+pub(crate) fn propose_declared(session: &SessionHandle, id: NodeId) -> Option<Spawn> {
+    let properties = read_properties(session, id)?;
+    session.with(|state| {
         let spawn = authored_spawn(state, id, properties)?;
         let declared = OptimisticChange::Declare(id);
         let proposal = Proposal::new(Mutation::Spawn(spawn.clone()), declared);
@@ -29,26 +28,32 @@ pub(crate) fn propose_declared(id: NodeId) -> Option<Spawn> {
 
 /// If the host has just reloaded the node's scene, declares the new node directly after the end of
 /// its predecessor, so that a proposal from `_ready()` finds it.
-pub(crate) fn declare_if_reloaded(id: NodeId) {
-    let is_reloaded = with_state(|state| {
-        let node = state.scene.alive(id);
-        node.is_some_and(|node| node.spawned_with.is_none() && node.binding().is_none())
-            && state.waiting.ending.contains(&id)
-            && !state.proposals.has(&OptimisticChange::Declare(id))
+pub(crate) fn declare_if_reloaded(session: &SessionHandle, id: NodeId) {
+    let is_reloaded = session.with(|state| {
+        let node = state.scene().alive(id);
+        node.is_some_and(|node| node.spawned_with().is_none() && node.binding().is_none())
+            && state.waiting().is_ending(id)
+            && !state.proposals().has(&OptimisticChange::Declare(id))
     });
     if is_reloaded {
-        propose_declared(id);
+        propose_declared(session, id);
     }
 }
 
 /// Warns of the first node of the scene whose settings have no effect, since the session has it with others.
-pub(crate) fn warn_of_other_settings(id: NodeId) {
-    let found = with_state(|state| {
-        let own = state.scene.get(id).filter(|it| it.spawned_with.is_none())?;
-        let (own, theirs) = (own.config.policy, state.replicated.get(id)?.spawn().policy);
+pub(crate) fn warn_of_other_settings(session: &SessionHandle, id: NodeId) {
+    let found = session.with(|state| {
+        let own = state
+            .scene()
+            .get(id)
+            .filter(|it| it.spawned_with().is_none())?;
+        let (own, theirs) = (
+            own.config().policy,
+            state.replicated().get(id)?.spawn().policy,
+        );
         let node = state.synced_node(id).filter(|_| own != theirs)?;
         state
-            .reported
+            .reported_mut()
             .other_settings()
             .then_some((node, own, theirs))
     });
@@ -78,17 +83,17 @@ pub(crate) fn warn_of_other_settings(id: NodeId) {
 }
 
 /// The properties of a node that is in the scene but not in the session yet, with their present values: null for what cannot be sent.
-pub(crate) fn read_properties(id: NodeId) -> Option<Vec<PropertySpec>> {
-    let targets = resolve(id)?;
+pub(crate) fn read_properties(session: &SessionHandle, id: NodeId) -> Option<Vec<PropertySpec>> {
+    let targets = resolve(session, id)?;
     let values: Vec<_> = targets.iter().map(PropertyTarget::get).collect();
-    with_state(|state| {
-        let listed = state.scene.get(id)?.config.properties.iter();
+    session.with(|state| {
+        let listed = state.scene().get(id)?.config().properties.iter();
         let specs = listed
             .zip(&values)
             .map(|((path, lane), value)| PropertySpec {
                 path: path.clone(),
                 lane: *lane,
-                value: variant::to_value(value, &state.directory).unwrap_or(Value::Nil),
+                value: variant::to_value(value, state.directory()).unwrap_or(Value::Nil),
             });
         Some(specs.collect())
     })
@@ -100,40 +105,40 @@ pub(crate) fn authored_spawn(
     id: NodeId,
     properties: Vec<PropertySpec>,
 ) -> Option<Spawn> {
-    let node = state.scene.alive(id)?;
-    let parent = node.root.get_parent().map_or(
+    let node = state.scene().alive(id)?;
+    let parent = node.root().get_parent().map_or(
         ParentRef {
             anchor: NodeId::ROOT,
             path: String::new(),
         },
-        |parent| state.parent_ref(&parent),
+        |parent| tree::parent_ref(state, &parent),
     );
     Some(Spawn {
         node: id,
         origin: Origin::Authored,
         parent,
-        name: node.root.get_name().to_string(),
-        policy: node.config.policy,
+        name: node.root().get_name().to_string(),
+        policy: node.config().policy,
         owner: PlayerId::SERVER,
         properties,
     })
 }
 
 /// Resolves a node's properties in the scene. Reports the first that leads nowhere.
-pub(crate) fn resolve(id: NodeId) -> Option<Vec<PropertyTarget>> {
-    let (root, properties) = with_state(|state| {
-        let node = state.scene.alive(id)?;
-        Some((node.root.clone(), node.config.properties.clone()))
+pub(crate) fn resolve(session: &SessionHandle, id: NodeId) -> Option<Vec<PropertyTarget>> {
+    let (root, properties) = session.with(|state| {
+        let node = state.scene().alive(id)?;
+        Some((node.root().clone(), node.config().properties.clone()))
     })?;
     let mut targets = Vec::with_capacity(properties.len());
     for (at, (path, _)) in PropertyKey::all_of(id).zip(&properties) {
         match PropertyTarget::resolve(&root, path) {
             Ok(target) => targets.push(target),
             Err(fault @ PathFault::Type { .. }) => {
-                targets.push(turn_off(at, &fault.to_string()));
+                targets.push(turn_off(session, at, &fault.to_string()));
             }
             Err(fault) => {
-                report::error_at(id, &format!("{fault}. The node is not synced."));
+                report::error_at(session, id, &format!("{fault}. The node is not synced."));
                 return None;
             }
         }
@@ -142,12 +147,12 @@ pub(crate) fn resolve(id: NodeId) -> Option<Vec<PropertyTarget>> {
 }
 
 /// A property that cannot be synced does not keep its node from it. Reports it once.
-pub(crate) fn turn_off(at: PropertyKey, fault: &str) -> PropertyTarget {
-    if with_state(|state| state.reported.refused_property(at)) {
+pub(crate) fn turn_off(session: &SessionHandle, at: PropertyKey, fault: &str) -> PropertyTarget {
+    if session.with(|state| state.reported_mut().refused_property(at)) {
         let message = format!(
             "{fault}. Every player keeps their own value; the node's other properties are synced."
         );
-        report::error_at(at.node, &message);
+        report::error_at(session, at.node, &message);
     }
     PropertyTarget::off()
 }

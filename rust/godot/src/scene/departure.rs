@@ -9,38 +9,11 @@ use std::collections::HashSet;
 use godot::{classes::Node, prelude::*};
 use synced_protocol::id::{NodeId, PlayerId};
 
-use super::{carried::Cargo, pool, report, returning, tree::self_and_ancestors};
+use super::{ending, pool, report, returning};
 use crate::{
-    classes::{node::SyncedNode, session::with_state},
-    state::{OptimisticChange, Proposal, SessionState},
+    engine::{cargo::Cargo, hierarchy::self_and_ancestors},
+    state::{Departure, OptimisticChange, Proposal, SessionHandle, SessionState},
 };
-
-/// A `SyncedNode` that left the tree in this frame.
-#[derive(Debug)]
-pub(crate) struct Departure {
-    id: NodeId,
-    node: InstanceId,
-    root: Option<Gd<Node>>,
-    /// Where it was. If that left the tree, too, a whole level has ended.
-    parent: Option<Gd<Node>>,
-    path: String,
-    /// The path of its root, with a slash at the end.
-    root_path: String,
-    /// Where its root was in the beginning, if every player's own scene has it.
-    home: Option<String>,
-    /// Whether every player's own scene has it, and this player controlled it.
-    is_let_go: bool,
-    may_write: bool,
-    /// Whether it is a node of the scene that only the host may despawn, and this player is a
-    /// guest.
-    is_protected: bool,
-    /// Whether its root is that of a scene that a script has opened, such as a level.
-    is_opened_scene: bool,
-    /// The number of its synced properties.
-    listed: usize,
-    /// Present for a node of the scene that the session has reparented.
-    cargo: Option<Cargo>,
-}
 
 /// Why a node left the tree.
 enum DepartureCause {
@@ -58,20 +31,20 @@ enum DepartureCause {
 /// A `SyncedNode` is leaving the tree. `carried_from` is the parent that its root had before
 /// the session reparented it.
 pub(crate) fn left_tree(
+    session: &SessionHandle,
     id: NodeId,
-    node: &Gd<SyncedNode>,
+    node: &Gd<Node>,
     root: Option<Gd<Node>>,
     carried_from: Option<InstanceId>,
 ) {
     let cargo = carried_from.zip(root.as_ref()).and_then(|(home, root)| {
         let cargo = Cargo::new(root.clone());
         // The session decides whether a spawned scene goes with a despawned carrier.
-        if id.is_derived() || !is_below_despawn(root) {
-            cargo.unload_before_deletion(home, move || {
-                with_state(|state| {
-                    state.waiting.departed.retain(|other| other.id != id);
-                    state.waiting.unloaded.insert(id);
-                });
+        if id.is_derived() || !is_below_despawn(session, root) {
+            let is_offline = session.with(|state| state.connection().is_offline());
+            let session = session.clone();
+            cargo.unload_before_deletion(home, is_offline, move || {
+                session.with(|state| state.waiting_mut().mark_unloaded(id));
             });
         }
         id.is_derived().then_some(cargo)
@@ -85,10 +58,9 @@ pub(crate) fn left_tree(
     let in_tree = |root: &&Gd<Node>| root.is_instance_valid() && root.is_inside_tree();
     let root_path = root.as_ref().filter(in_tree).map(|root| root.get_path());
     let root_path = format!("{}/", root_path.unwrap_or_else(|| node.get_path()));
-    with_state(|state| {
-        let me = state.connection.me();
-        let roles = state.roster.roles(me);
-        let left = state.scene.get(id);
+    session.with(|state| {
+        let me = state.connection().me();
+        let left = state.scene().get(id);
         let left = left.and_then(|left| Some((left, left.ownership()?)));
         let departure = Departure {
             id,
@@ -96,43 +68,43 @@ pub(crate) fn left_tree(
             parent: root.as_ref().and_then(|root| root.get_parent()),
             path,
             root_path,
-            home: left.and_then(|(left, _)| left.home.clone()),
+            home: left.and_then(|(left, _)| left.home().map(str::to_owned)),
             root,
             is_opened_scene,
-            listed: left.map_or(0, |(left, _)| left.config.properties.len()),
+            listed: left.map_or(0, |(left, _)| left.config().properties.len()),
             cargo,
             is_let_go: left
-                .is_some_and(|(left, _)| left.spawned_with.is_none() && left.is_held_by(me)),
+                .is_some_and(|(left, _)| left.spawned_with().is_none() && left.is_held_by(me)),
             may_write: left.is_some_and(|(left, ownership)| {
-                let myself = state.connection.myself(roles);
-                let policy = left.config.policy;
-                let is_collectible = left.spawned_with.is_none()
+                let myself = state.myself();
+                let policy = left.config().policy;
+                let is_collectible = left.spawned_with().is_none()
                     && policy.players_can_despawn
                     && ownership.could_take_and_write(policy);
                 is_collectible || ownership.may_write(policy.write, myself)
             }),
             is_protected: left.is_some_and(|(left, _)| {
-                left.spawned_with.is_none() && !left.config.policy.players_can_despawn
-            }) && !state.connection.is_hosting(),
+                left.spawned_with().is_none() && !left.config().policy.players_can_despawn
+            }) && !state.connection().is_hosting(),
         };
-        state.unregister(id, node);
-        if state.connection.is_joined() && state.replicated.contains(id) {
-            state.waiting.departed.push(departure);
+        state.unregister(id, node.instance_id());
+        if state.connection().is_joined() && state.replicated().contains(id) {
+            state.waiting_mut().add_departure(departure);
         }
     });
 }
 
 /// Whether the root of a synced node at or above `root` is queued for deletion.
-fn is_below_despawn(root: &Gd<Node>) -> bool {
+fn is_below_despawn(session: &SessionHandle, root: &Gd<Node>) -> bool {
     let mut queued = self_and_ancestors(root).filter(|node| node.is_queued_for_deletion());
-    queued.any(|node| with_state(|state| state.directory.id_of(node.instance_id()).is_some()))
+    queued.any(|node| session.with(|state| state.directory().id_of(node.instance_id()).is_some()))
 }
 
 /// Tells the session what became of the nodes that left the tree.
-pub(crate) fn run() {
-    let mut departed = with_state(|state| std::mem::take(&mut state.waiting.departed));
+pub(crate) fn run(session: &SessionHandle) {
+    let mut departed = session.with(|state| state.waiting_mut().take_departures());
     // Each is followed by those that were below it.
-    departed.sort_by(|one, other| one.order().cmp(&other.order()));
+    departed.sort_by(|one, other| order(one).cmp(&order(other)));
     let mut ended = Vec::new();
     // The nodes whose fate a despawn decides: the session despawns or detaches them.
     let mut decided = HashSet::new();
@@ -143,188 +115,200 @@ pub(crate) fn run() {
         let below = departed[index + 1..]
             .iter()
             .take_while(|other| other.root_path.starts_with(&departure.root_path));
-        match departure.cause() {
+        match cause(session, departure) {
             DepartureCause::Freed => {
                 let freed = std::iter::once(departure).chain(below.clone());
                 for (id, home) in freed.filter_map(|it| Some((it.id, it.home.clone()?))) {
-                    returning::remember(id, home);
+                    returning::remember(session, id, home);
                 }
-                decided.extend(departure.despawn(below));
+                decided.extend(despawn(session, departure, below));
             }
-            DepartureCause::Moved => departure.moved(),
+            DepartureCause::Moved => moved(session, departure),
             DepartureCause::Removed if departure.may_write && !departure.id.is_derived() => {
-                decided.extend(departure.despawn(below.clone()));
-                departure.pool(below);
+                decided.extend(despawn(session, departure, below.clone()));
+                keep_pooled(session, departure, below);
             }
             DepartureCause::Removed => {
-                departure.report_removal();
-                departure.let_go();
+                report_removal(departure);
+                let_go(session, departure);
             }
-            DepartureCause::SceneEnded if with_state(|state| state.connection.is_hosting()) => {
+            DepartureCause::SceneEnded if session.with(|state| state.connection().is_hosting()) => {
                 ended.push(departure.id);
             }
-            DepartureCause::SceneEnded if with_state(|state| departure.is_own_spawn(state)) => {
-                departure.despawn(below);
+            DepartureCause::SceneEnded if session.with(|state| is_own_spawn(departure, state)) => {
+                despawn(session, departure, below);
             }
-            DepartureCause::SceneEnded | DepartureCause::Other => departure.let_go(),
+            DepartureCause::SceneEnded | DepartureCause::Other => let_go(session, departure),
         }
     }
-    with_state(|state| _ = state.propose_end(&ended));
+    session.with(|state| _ = ending::propose_end(state, &ended));
 }
 
 /// As [`run`] in the middle of a frame, if each node that left the tree is freed, or is in a
 /// spawned scene that was removed from its parent. A removed scene that comes back is spawned
 /// again.
-pub(crate) fn run_if_final() {
-    let is_due = with_state(|state| {
-        let departed = &state.waiting.departed;
-        let is_removed = |top: Gd<Node>| {
-            let is_top = |it: &Departure| {
-                !it.id.is_derived() && {
-                    let root = it.root.as_ref().map(Gd::instance_id_unchecked);
-                    root == Some(top.instance_id())
-                }
-            };
-            !top.is_inside_tree() && departed.iter().rev().any(is_top)
-        };
-        let is_final = |it: &Departure| {
-            let root = it.root.as_ref().filter(|root| root.is_instance_valid());
-            root.is_none_or(|root| self_and_ancestors(root).last().is_some_and(is_removed))
-        };
-        !departed.is_empty() && departed.iter().rev().all(is_final)
+pub(crate) fn run_if_final(session: &SessionHandle) {
+    let is_due = session.with(|state| {
+        let departed = state.waiting().departures();
+        !departed.is_empty() && departed.iter().rev().all(|it| is_final(it, departed))
     });
     if is_due {
-        run();
+        run(session);
     }
 }
 
-impl Departure {
-    /// The root of a spawned scene comes before the other `SyncedNode`s of the same root.
-    fn order(&self) -> (&str, bool) {
-        (&self.root_path, self.id.is_derived())
-    }
+/// Whether the node is freed, or is in a spawned scene that was removed from its parent.
+fn is_final(departure: &Departure, departed: &[Departure]) -> bool {
+    let Some(root) = departure
+        .root
+        .as_ref()
+        .filter(|root| root.is_instance_valid())
+    else {
+        return true;
+    };
+    let Some(top) = self_and_ancestors(root)
+        .last()
+        .filter(|top| !top.is_inside_tree())
+    else {
+        return false;
+    };
+    let mut spawned = departed.iter().rev().filter(|it| !it.id.is_derived());
+    spawned.any(|it| it.root.as_ref().map(Gd::instance_id_unchecked) == Some(top.instance_id()))
+}
 
-    fn cause(&self) -> DepartureCause {
-        let is_there = |node: &Gd<Node>| node.is_instance_valid() && node.is_inside_tree();
-        let is_back = |state: &mut SessionState| {
-            let known = state.scene.get(self.id);
-            known.is_some_and(|known| known.node.instance_id_unchecked() == self.node)
-        };
-        // Below the root of the tree are whole scenes.
-        let is_level = |parent: &Gd<Node>| !is_there(parent) || parent.get_parent().is_none();
-        if with_state(is_back) {
-            DepartureCause::Moved
-        } else if self.parent.as_ref().is_none_or(is_level) {
-            DepartureCause::SceneEnded
-        } else if self
-            .root
-            .as_ref()
-            .is_none_or(|root| !root.is_instance_valid() || root.is_queued_for_deletion())
-        {
-            DepartureCause::Freed
-        } else if !self.root.as_ref().is_some_and(is_there) {
-            DepartureCause::Removed
-        } else {
-            DepartureCause::Other
-        }
-    }
+/// The root of a spawned scene comes before the other `SyncedNode`s of the same root.
+fn order(departure: &Departure) -> (&str, bool) {
+    (&departure.root_path, departure.id.is_derived())
+}
 
-    /// Whether this player has spawned the node in a session that a player hosts: there it ends with its scene.
-    fn is_own_spawn(&self, state: &SessionState) -> bool {
-        let replicated = state.replicated.get(self.id);
-        let is_own_spawn = replicated
-            .is_some_and(|node| node.scene().is_some() && state.connection.is_mine(node.owner()));
-        is_own_spawn && state.roster.is_hosted()
+fn cause(session: &SessionHandle, departure: &Departure) -> DepartureCause {
+    let is_there = |node: &Gd<Node>| node.is_instance_valid() && node.is_inside_tree();
+    let is_back = |state: &mut SessionState| {
+        let known = state.scene().get(departure.id);
+        known.is_some_and(|known| known.handle().instance_id_unchecked() == departure.node)
+    };
+    // Below the root of the tree are whole scenes.
+    let is_level = |parent: &Gd<Node>| !is_there(parent) || parent.get_parent().is_none();
+    if session.with(is_back) {
+        DepartureCause::Moved
+    } else if departure.parent.as_ref().is_none_or(is_level) {
+        DepartureCause::SceneEnded
+    } else if departure
+        .root
+        .as_ref()
+        .is_none_or(|root| !root.is_instance_valid() || root.is_queued_for_deletion())
+    {
+        DepartureCause::Freed
+    } else if !departure.root.as_ref().is_some_and(is_there) {
+        DepartureCause::Removed
+    } else {
+        DepartureCause::Other
     }
+}
 
-    fn let_go(&self) {
-        if self.is_let_go {
-            with_state(|state| state.propose(Proposal::give(self.id, PlayerId::SERVER)));
-        }
+/// Whether this player has spawned the node in a session that a player hosts: there it ends with its scene.
+fn is_own_spawn(departure: &Departure, state: &SessionState) -> bool {
+    let replicated = state.replicated().get(departure.id);
+    let is_own_spawn = replicated
+        .is_some_and(|node| node.scene().is_some() && state.connection().is_mine(node.owner()));
+    is_own_spawn && state.roster().is_hosted()
+}
+
+fn let_go(session: &SessionHandle, departure: &Departure) {
+    if departure.is_let_go {
+        session.with(|state| state.propose(Proposal::give(departure.id, PlayerId::SERVER)));
     }
+}
 
-    fn moved(&self) {
-        let root = with_state(|state| {
-            state.waiting.moved.insert(self.id);
-            state.directory.root(self.id)
+fn moved(session: &SessionHandle, departure: &Departure) {
+    let root = session.with(|state| {
+        state.waiting_mut().mark_moved(departure.id);
+        state.directory().root(departure.id)
+    });
+    // The former root may have been freed.
+    let former = departure.root.as_ref().map(Gd::instance_id_unchecked);
+    if root.is_some_and(|root| Some(root.instance_id()) != former) {
+        let message = "its root was replaced, but only here: other players keep the old one. To replace a node for everyone, despawn it and spawn another";
+        report::error_in(&departure.path, message);
+    }
+}
+
+fn report_removal(departure: &Departure) {
+    let advice = if departure.is_opened_scene {
+        // Every player opens and closes such scenes for themselves.
+        return;
+    } else if departure.id.is_derived() {
+        "Only spawned scenes can be removed for everyone and added again. Call despawn(), or sync visible and hide it"
+    } else {
+        "Call request_ownership() first, or choose another write_access"
+    };
+    let message = format!("it was removed from the tree, but only here. {advice}");
+    report::error_in(&departure.path, &message);
+}
+
+/// Despawns the node for everyone, if this player may do that. If so, returns the node and its
+/// descendants, both in the session and here: another player may have just moved one out.
+fn despawn<'a>(
+    session: &SessionHandle,
+    departure: &Departure,
+    below: impl Iterator<Item = &'a Departure>,
+) -> Vec<NodeId> {
+    if departure.may_write && !departure.is_protected {
+        let mut proposal = Proposal::despawn(departure.id);
+        let below =
+            below.filter(|other| matches!(cause(session, other), DepartureCause::SceneEnded));
+        let mut decided: Vec<_> = below.map(|other| other.id).collect();
+        let freed = decided.iter().copied().map(OptimisticChange::FreedBelow);
+        proposal.changes.extend(freed);
+        session.with(|state| {
+            state.propose(proposal);
+            decided.extend(state.replicated().subtree(departure.id));
         });
-        // The former root may have been freed.
-        let former = self.root.as_ref().map(Gd::instance_id_unchecked);
-        if root.is_some_and(|root| Some(root.instance_id()) != former) {
-            let message = "its root was replaced, but only here: other players keep the old one. To replace a node for everyone, despawn it and spawn another";
-            report::error_in(&self.path, message);
-        }
+        return decided;
     }
-
-    fn report_removal(&self) {
-        let advice = if self.is_opened_scene {
-            // Every player opens and closes such scenes for themselves.
-            return;
-        } else if self.id.is_derived() {
-            "Only spawned scenes can be removed for everyone and added again. Call despawn(), or sync visible and hide it"
-        } else {
-            "Call request_ownership() first, or choose another write_access"
+    if session.with(|state| state.replicated().contains(departure.id)) {
+        let advice = match (departure.is_protected, departure.may_write) {
+            (true, true) => "It is a node of the scene: enable players_can_despawn",
+            (true, false) => {
+                "It is a node of the scene: enable players_can_despawn, and call request_ownership() first or choose another write_access"
+            }
+            (false, _) => "Call request_ownership() first, or choose another write_access",
         };
-        let message = format!("it was removed from the tree, but only here. {advice}");
-        report::error_in(&self.path, &message);
+        let message =
+            format!("it was freed, but only here, since this player may not despawn it. {advice}");
+        report::error_in(&departure.path, &message);
     }
+    Vec::new()
+}
 
-    /// Keeps a spawned scene for its return, with the player's own scenes below it. The nodes that
-    /// it only carried stay in the game.
-    fn pool<'a>(&'a self, below: impl Iterator<Item = &'a Self>) {
-        for departure in std::iter::once(self).chain(below) {
-            let root = departure
-                .root
-                .clone()
-                .filter(|root| root.is_instance_valid() && !root.is_inside_tree());
-            let Some(mut root) = root else { continue };
-            if let Some((cargo, parent)) = departure.cargo.as_ref().zip(self.parent.as_ref()) {
-                cargo.unload(parent);
-            } else if !departure.id.is_derived() {
-                let id = departure.id;
-                let is_kept = id == self.id
-                    || with_state(|state| {
-                        let node = state.replicated.get(id);
-                        node.is_some_and(|node| node.owner() == state.connection.me())
-                    });
-                if is_kept {
-                    pool::keep(id, &root, departure.listed);
-                } else {
-                    // It is instantiated again if the session detaches it.
-                    root.queue_free();
-                }
+/// Keeps a spawned scene for its return, with the player's own scenes below it. The nodes that
+/// it only carried stay in the game.
+fn keep_pooled<'a>(
+    session: &SessionHandle,
+    top: &'a Departure,
+    below: impl Iterator<Item = &'a Departure>,
+) {
+    for departure in std::iter::once(top).chain(below) {
+        let root = departure
+            .root
+            .clone()
+            .filter(|root| root.is_instance_valid() && !root.is_inside_tree());
+        let Some(mut root) = root else { continue };
+        if let Some((cargo, parent)) = departure.cargo.as_ref().zip(top.parent.as_ref()) {
+            cargo.unload(parent);
+        } else if !departure.id.is_derived() {
+            let id = departure.id;
+            let is_kept = id == top.id
+                || session.with(|state| {
+                    let node = state.replicated().get(id);
+                    node.is_some_and(|node| node.owner() == state.connection().me())
+                });
+            if is_kept {
+                pool::keep(session, id, &root, departure.listed);
+            } else {
+                // It is instantiated again if the session detaches it.
+                root.queue_free();
             }
         }
-    }
-
-    /// Despawns the node for everyone, if this player may do that. If so, returns the node and its
-    /// descendants, both in the session and here: another player may have just moved one out.
-    fn despawn<'a>(&self, below: impl Iterator<Item = &'a Self>) -> Vec<NodeId> {
-        if self.may_write && !self.is_protected {
-            let mut proposal = Proposal::despawn(self.id);
-            let below = below.filter(|other| matches!(other.cause(), DepartureCause::SceneEnded));
-            let mut decided: Vec<_> = below.map(|other| other.id).collect();
-            let freed = decided.iter().copied().map(OptimisticChange::FreedBelow);
-            proposal.changes.extend(freed);
-            with_state(|state| {
-                state.propose(proposal);
-                decided.extend(state.replicated.subtree(self.id));
-            });
-            return decided;
-        }
-        if with_state(|state| state.replicated.contains(self.id)) {
-            let advice = match (self.is_protected, self.may_write) {
-                (true, true) => "It is a node of the scene: enable players_can_despawn",
-                (true, false) => {
-                    "It is a node of the scene: enable players_can_despawn, and call request_ownership() first or choose another write_access"
-                }
-                (false, _) => "Call request_ownership() first, or choose another write_access",
-            };
-            let message = format!(
-                "it was freed, but only here, since this player may not despawn it. {advice}"
-            );
-            report::error_in(&self.path, &message);
-        }
-        Vec::new()
     }
 }

@@ -5,37 +5,42 @@ use synced_protocol::{
     id::{NodeId, PropertyId, mix},
 };
 
+use super::{confirm, tree};
 use crate::{
-    classes::session::with_state,
     engine::{property::PropertyTarget, variant},
+    state::SessionHandle,
 };
 
 /// The sum of the hashes of all nodes of the session: of their id, owner, parent and name, and of their properties' values in the
 /// scene. The order of the nodes does not matter.
-pub(crate) fn of_scene() -> u64 {
+pub(crate) fn of_scene(session: &SessionHandle) -> u64 {
     let nodes: Vec<NodeId> =
-        with_state(|state| state.replicated.iter().map(|(id, _)| id).collect());
-    nodes.into_iter().map(of_node).fold(0, u64::wrapping_add)
+        session.with(|state| state.replicated().iter().map(|(id, _)| id).collect());
+    nodes
+        .into_iter()
+        .map(|id| of_node(session, id))
+        .fold(0, u64::wrapping_add)
 }
 
-fn of_node(id: NodeId) -> u64 {
-    let targets: Vec<(PropertyId, PropertyTarget)> = with_state(|state| state.targets(id));
+fn of_node(session: &SessionHandle, id: NodeId) -> u64 {
+    let targets: Vec<(PropertyId, PropertyTarget)> =
+        session.with(|state| confirm::targets(state, id));
     let values: Vec<_> = targets.iter().map(|(_, target)| target.get()).collect();
-    with_state(|state| {
+    session.with(|state| {
         let mut bytes = id.0.to_le_bytes().to_vec();
-        if let Some(node) = state.replicated.get(id) {
+        if let Some(node) = state.replicated().get(id) {
             bytes.extend_from_slice(&node.owner().0.to_le_bytes());
         }
-        if let Some(root) = state.directory.root(id) {
+        if let Some(root) = state.directory().root(id) {
             put_text(&mut bytes, &root.get_name().to_string());
             if let Some(parent) = root.get_parent() {
-                let parent = state.parent_ref(&parent);
+                let parent = tree::parent_ref(state, &parent);
                 bytes.extend_from_slice(&parent.anchor.0.to_le_bytes());
                 put_text(&mut bytes, &parent.path);
             }
         }
         for value in &values {
-            match variant::to_value(value, &state.directory) {
+            match variant::to_value(value, state.directory()) {
                 Ok(value) => value.encode(&mut bytes),
                 Err(_) => bytes.push(u8::MAX),
             }

@@ -8,29 +8,31 @@ use synced_protocol::{
     mutation::{Access, Mutation, Origin, ParentRef, Policy, Spawn, Transaction, Transfer},
 };
 
-use super::{declaration, instantiate, report};
+use super::{declaration, ending, report, tree};
 use crate::{
-    classes::session::with_state,
-    state::{OptimisticChange, Proposal, SessionState},
+    engine::hierarchy,
+    state::{OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 
 /// Remembers a node of the scene that a guest has declared, for [`replaces`].
 pub(crate) fn note(state: &mut SessionState, spawn: &Spawn) {
     // The host's own replacement of a node follows directly on the node's end.
-    let is_replacement = state.proposals.has(&OptimisticChange::EndScene(spawn.node))
-        || (state.takes_proposals(spawn.node) && !state.replicated.contains(spawn.node));
-    let is_hosted = state.connection.is_hosting() && state.connection.is_joined();
+    let is_replacement = state
+        .proposals()
+        .has(&OptimisticChange::EndScene(spawn.node))
+        || (state.takes_proposals(spawn.node) && !state.replicated().contains(spawn.node));
+    let is_hosted = state.connection().is_hosting() && state.connection().is_joined();
     if is_hosted && spawn.origin == Origin::Authored && !is_replacement {
         let parent = spawn.parent.clone();
-        state.waiting.unchecked.insert(spawn.node, parent);
+        state.waiting_mut().add_unchecked(spawn.node, parent);
     }
 }
 
 /// Whether a guest has declared a node differently just before the host's own declaration arrived.
 pub(crate) fn has_overtaken(state: &SessionState, theirs: &Spawn) -> bool {
-    let ours = state.replicated.get(theirs.node);
+    let ours = state.replicated().get(theirs.node);
     let ours = ours.filter(|ours| !ours.is_confirmed() && theirs.origin == Origin::Authored);
-    state.connection.is_hosting()
+    state.connection().is_hosting()
         && ours.is_some_and(|ours| {
             let ours = ours.spawn();
             (&ours.parent, ours.policy) != (&theirs.parent, theirs.policy)
@@ -41,48 +43,57 @@ pub(crate) fn has_overtaken(state: &SessionState, theirs: &Spawn) -> bool {
 /// If this player hosts and a guest has added the node otherwise than the local scene has it,
 /// declares the node again or ends the spawned scene. Returns whether the node is not to be bound
 /// now.
-pub(crate) fn replaces(id: NodeId) -> bool {
-    let found = with_state(|state| {
-        let is_confirmed = state.replicated.get(id)?.is_confirmed();
-        let node = state.scene.get(id);
-        let node = node.filter(|_| is_confirmed && state.connection.is_hosting())?;
-        Some((node.spawned_with, state.waiting.unchecked.remove(&id)))
+pub(crate) fn replaces(session: &SessionHandle, id: NodeId) -> bool {
+    let found = session.with(|state| {
+        let is_confirmed = state.replicated().get(id)?.is_confirmed();
+        let node = state.scene().get(id);
+        let node = node.filter(|_| is_confirmed && state.connection().is_hosting())?;
+        Some((node.spawned_with(), state.waiting_mut().take_unchecked(id)))
     });
     match found {
-        Some((Some(scene), _)) => ends_spawned(id, scene),
-        Some((None, declared_below)) => declares_again(id, declared_below.as_ref()).is_some(),
+        Some((Some(scene), _)) => ends_spawned(session, id, scene),
+        Some((None, declared_below)) => {
+            declares_again(session, id, declared_below.as_ref()).is_some()
+        }
         None => false,
     }
 }
 
-fn ends_spawned(id: NodeId, scene: NodeId) -> bool {
-    let is_forged = with_state(|state| {
-        let ours = state.scene.get(id).map(|node| node.config.policy);
-        let theirs = state.replicated.get(id).map(|node| node.spawn().policy);
-        let is_forged = scene.spawner() != Some(state.connection.me()) && ours != theirs;
-        if is_forged && !state.waiting.ending.contains(&scene) {
-            state.propose_end(&[scene]);
+fn ends_spawned(session: &SessionHandle, id: NodeId, scene: NodeId) -> bool {
+    let is_forged = session.with(|state| {
+        let ours = state.scene().get(id).map(|node| node.config().policy);
+        let theirs = state.replicated().get(id).map(|node| node.spawn().policy);
+        let is_forged = scene.spawner() != Some(state.connection().me()) && ours != theirs;
+        if is_forged && !state.waiting().is_ending(scene) {
+            ending::propose_end(state, &[scene]);
         }
         is_forged
     });
     if is_forged {
         let message = "its scene is despawned, because a guest has spawned it with other ownership settings than the host's scene has. Check that all players run the same version of the game";
-        report::remote_error(id, message);
+        report::remote_error(session, id, message);
     }
     is_forged
 }
 
 /// `declared_below` is present if a guest has declared the node, and this is its first binding.
-fn declares_again(id: NodeId, declared_below: Option<&ParentRef>) -> Option<()> {
-    let tree_root = instantiate::tree_root()?;
-    let (is_forged, has_fixed_values) = with_state(|state| {
-        let (ours, theirs) = (state.scene.alive(id)?, state.replicated.get(id)?.spawn());
+fn declares_again(
+    session: &SessionHandle,
+    id: NodeId,
+    declared_below: Option<&ParentRef>,
+) -> Option<()> {
+    let tree_root = hierarchy::tree_root()?;
+    let (is_forged, has_fixed_values) = session.with(|state| {
+        let (ours, theirs) = (
+            state.scene().alive(id)?,
+            state.replicated().get(id)?.spawn(),
+        );
         let is_misplaced = declared_below.is_some_and(|parent| {
-            state.resolve_parent(parent, &tree_root) != ours.root.get_parent()
+            tree::resolve_parent(state, parent, &tree_root) != ours.root().get_parent()
         });
-        let listed = ours.config.properties.iter();
+        let listed = ours.config().properties.iter();
         let specs = theirs.properties.iter();
-        let is_alike = ours.config.policy == theirs.policy
+        let is_alike = ours.config().policy == theirs.policy
             && specs
                 .map(|spec| (&spec.path, spec.lane))
                 .eq(listed.map(|(path, lane)| (path, *lane)));
@@ -92,13 +103,13 @@ fn declares_again(id: NodeId, declared_below: Option<&ParentRef>) -> Option<()> 
     if !is_forged && !has_fixed_values {
         return None;
     }
-    let properties = declaration::read_properties(id)?;
-    with_state(|state| {
-        if !is_forged && state.replicated.get(id)?.spawn().properties == properties {
+    let properties = declaration::read_properties(session, id)?;
+    session.with(|state| {
+        if !is_forged && state.replicated().get(id)?.spawn().properties == properties {
             return None;
         }
         let ours = declaration::authored_spawn(state, id, properties)?;
-        state.waiting.ending.insert(id);
+        state.waiting_mut().begin_ending(&[id]);
         let steps = vec![
             Mutation::EndScene { nodes: vec![id] },
             Mutation::Spawn(ours),

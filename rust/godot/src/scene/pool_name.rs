@@ -3,7 +3,7 @@
 use godot::{classes::Node, prelude::*};
 use synced_protocol::id::NodeId;
 
-use crate::classes::session::with_state;
+use crate::state::SessionHandle;
 
 /// Renames a root that is spawned again as `id`, unless other players accept its present name.
 pub(crate) fn adapt(root: &Gd<Node>, id: NodeId) {
@@ -17,16 +17,16 @@ pub(crate) fn adapt(root: &Gd<Node>, id: NodeId) {
 }
 
 /// Gives a new instance below `parent` the name that it had before it was pooled, if `name` is one.
-pub(crate) fn restore(root: &Gd<Node>, name: &str, parent: &Gd<Node>) {
+pub(crate) fn restore(session: &SessionHandle, root: &Gd<Node>, name: &str, parent: &Gd<Node>) {
     let is_valid = root.is_instance_valid() && parent.is_instance_valid();
     if !is_valid || !is_earlier_name(name, &root.get_name().to_string()) {
         return;
     }
     // The despawned instance keeps its name until it is freed.
     if let Some(mut former) = parent.get_node_or_null(name) {
-        let is_in_session = with_state(|state| {
-            let id = state.directory.id_of(former.instance_id());
-            id.is_none_or(|id| state.replicated.contains(id))
+        let is_in_session = session.with(|state| {
+            let id = state.directory().id_of(former.instance_id());
+            id.is_none_or(|id| state.replicated().contains(id))
         });
         if is_in_session {
             return;

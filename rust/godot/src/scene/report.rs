@@ -4,60 +4,79 @@
 
 use std::hash::Hash;
 
-use godot::{classes::Node, obj::Inherits, prelude::*};
+use godot::{classes::Node, meta::ClassId, obj::Inherits, prelude::*};
 use synced_protocol::id::NodeId;
 
-use crate::classes::{node::SyncedNode, session::with_state};
+use super::tree;
+use crate::{
+    engine::handle::Handle,
+    state::{NodeHandle, SessionHandle},
+};
+
+/// A node that an error is about. It may have been freed.
+pub(crate) trait Subject {
+    fn identity(&self) -> (InstanceId, ClassId);
+}
+
+impl<T: Inherits<Node>> Subject for Gd<T> {
+    fn identity(&self) -> (InstanceId, ClassId) {
+        (self.instance_id_unchecked(), T::class_id())
+    }
+}
+
+impl<C: ?Sized> Subject for Handle<C> {
+    fn identity(&self) -> (InstanceId, ClassId) {
+        (self.instance_id_unchecked(), self.class_id())
+    }
+}
 
 /// Reports an error about a node, which a script may have freed meanwhile.
-pub(crate) fn error<T: Inherits<Node>>(node: &Gd<T>, message: &str) {
-    if !node.is_instance_valid() {
-        godot_error!("{} that was freed: {message}", T::class_id());
-        return;
+pub(crate) fn error(node: &impl Subject, message: &str) {
+    let (id, class) = node.identity();
+    match Gd::<Node>::try_from_instance_id(id) {
+        Ok(node) => godot_error!("{} at {}: {message}", node.get_class(), path(&node)),
+        Err(_) => godot_error!("{class} that was freed: {message}"),
     }
-    let node: Gd<Node> = node.clone().upcast();
-    godot_error!("{} at {}: {message}", node.get_class(), path(&node));
 }
 
 /// Warns of something about a synced node that is no fault in a game that expects it.
-pub(crate) fn warning(node: &Gd<SyncedNode>, message: &str) {
+pub(crate) fn warning(node: &NodeHandle, message: &str) {
     if node.is_instance_valid() {
-        let node: Gd<Node> = node.clone().upcast();
-        godot_warn!("SyncedNode at {}: {message}", path(&node));
+        godot_warn!("SyncedNode at {}: {message}", path(node));
     }
 }
 
 /// As [`error`], unless the node has reported the same message before: a script may repeat its
 /// mistake in every frame.
-pub(crate) fn error_once<T: Inherits<Node>>(node: &Gd<T>, message: &str) {
-    let key = (node.instance_id_unchecked(), message);
-    if with_state(|state| state.reported.message(key)) {
+pub(crate) fn error_once(session: &SessionHandle, node: &impl Subject, message: &str) {
+    let key = (node.identity().0, message);
+    if session.with(|state| state.reported_mut().message(key)) {
         error(node, message);
     }
 }
 
 /// Reports an error about a synced node by its id.
-pub(crate) fn error_at(id: NodeId, message: &str) {
-    error_in(&with_state(|state| state.path_of(id)), message);
+pub(crate) fn error_at(session: &SessionHandle, id: NodeId, message: &str) {
+    error_in(&session.with(|state| tree::path_of(state, id)), message);
 }
 
 /// As [`error_at`], for an error that data from the network has caused. Their number is limited, so
 /// that a peer cannot fill the log.
-pub(crate) fn remote_error(id: NodeId, message: &str) {
-    if admits_remote_error((id, message)) {
-        error_at(id, message);
+pub(crate) fn remote_error(session: &SessionHandle, id: NodeId, message: &str) {
+    if admits_remote_error(session, (id, message)) {
+        error_at(session, id, message);
     }
 }
 
 /// As [`remote_error`], about any node.
-pub(crate) fn remote_error_of<T: Inherits<Node>>(node: &Gd<T>, message: &str) {
-    if admits_remote_error((node.instance_id_unchecked(), message)) {
+pub(crate) fn remote_error_of(session: &SessionHandle, node: &impl Subject, message: &str) {
+    if admits_remote_error(session, (node.identity().0, message)) {
         error(node, message);
     }
 }
 
-fn admits_remote_error(key: impl Hash) -> bool {
-    let Some(remaining) = with_state(|state| state.reported.remote_error(key)) else {
+fn admits_remote_error(session: &SessionHandle, key: impl Hash) -> bool {
+    let Some(remaining) = session.with(|state| state.reported_mut().remote_error(key)) else {
         return false;
     };
     if remaining == 0 {
@@ -69,7 +88,7 @@ fn admits_remote_error(key: impl Hash) -> bool {
 }
 
 /// Replaces each node id in the text of a rejection by the node's path.
-pub(crate) fn with_paths(text: &str) -> String {
+pub(crate) fn with_paths(session: &SessionHandle, text: &str) -> String {
     // As `NodeId` displays itself.
     const PREFIX: &str = "node ";
     const DIGITS: usize = 16;
@@ -80,7 +99,9 @@ pub(crate) fn with_paths(text: &str) -> String {
             .split_at_checked(DIGITS)
             .and_then(|(digits, rest)| Some((NodeId(u64::from_str_radix(digits, 16).ok()?), rest)));
         match id {
-            Some((id, rest)) => replaced.extend([&*with_state(|state| state.path_of(id)), rest]),
+            Some((id, rest)) => {
+                replaced.extend([&*session.with(|state| tree::path_of(state, id)), rest])
+            }
             None => replaced.extend([PREFIX, part]),
         }
     }

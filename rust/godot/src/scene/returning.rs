@@ -8,25 +8,17 @@ use godot::{
 };
 use synced_protocol::id::NodeId;
 
-use super::instantiate;
-use crate::{classes::session::with_state, engine::transplant::Transplant, state::SessionState};
-
-/// Where a node of the scene was in the beginning.
-#[derive(Debug)]
-pub(crate) struct HomePlace {
-    /// The path below the tree's root.
-    path: String,
-    /// The scenes whose files may have it: the path of each one's root, and its file. The outermost comes first, since it may have changed what it takes
-    /// from the others.
-    scenes: Vec<(String, String)>,
-}
+use crate::{
+    engine::{hierarchy, transplant::Transplant},
+    state::{HomePlace, SessionHandle, SessionState},
+};
 
 /// Instances of scenes that are not in the tree, by their files: nodes are taken out of them.
 type SceneInstances = BTreeMap<String, Option<Gd<Node>>>;
 
 /// A node of the scene is despawned and about to be freed: it was at the path `home` in the beginning.
-pub(crate) fn remember(id: NodeId, home: String) {
-    let Some(tree_root) = instantiate::tree_root() else {
+pub(crate) fn remember(session: &SessionHandle, id: NodeId, home: String) {
+    let Some(tree_root) = hierarchy::tree_root() else {
         return;
     };
     let ends = home.match_indices('/').map(|(end, _)| end);
@@ -37,13 +29,13 @@ pub(crate) fn remember(id: NodeId, home: String) {
     });
     let scenes = scenes.collect();
     let place = HomePlace { path: home, scenes };
-    with_state(|state| _ = state.waiting.away.insert(id, place));
+    session.with(|state| state.waiting_mut().remember_home(id, place));
 }
 
 /// Brings back the nodes that may come back, once a frame.
-pub(crate) fn run() {
-    let returning = with_state(|state| std::mem::take(&mut state.waiting.returning));
-    let Some(tree_root) = instantiate::tree_root().filter(|_| !returning.is_empty()) else {
+pub(crate) fn run(session: &SessionHandle) {
+    let returning = session.with(|state| state.waiting_mut().take_returning());
+    let Some(tree_root) = hierarchy::tree_root().filter(|_| !returning.is_empty()) else {
         return;
     };
     let mut instances = SceneInstances::new();
@@ -52,11 +44,11 @@ pub(crate) fn run() {
         match tree_root.get_node_or_null(&path) {
             // It was despawned in this frame.
             Some(node) if node.is_queued_for_deletion() => {
-                with_state(|state| _ = state.waiting.returning.insert(path, place));
+                session.with(|state| state.waiting_mut().postpone_return(path, place));
             }
             // It came with one above it, or its scene was opened again.
             Some(_) => {}
-            None => place.fill(&tree_root, &mut instances),
+            None => fill(session, &place, &tree_root, &mut instances),
         }
     }
     for instance in instances.into_values().flatten() {
@@ -64,66 +56,65 @@ pub(crate) fn run() {
     }
 }
 
-impl HomePlace {
-    pub(crate) fn path(&self) -> &str {
-        &self.path
+fn fill(
+    session: &SessionHandle,
+    place: &HomePlace,
+    tree_root: &Gd<Node>,
+    instances: &mut SceneInstances,
+) {
+    let (parent, name) = place.path.rsplit_once('/').unwrap_or(("", &place.path));
+    let parent = if parent.is_empty() {
+        Some(tree_root.clone())
+    } else {
+        tree_root.get_node_or_null(parent)
+    };
+    // If its scene is open no more, it is there when that is opened again.
+    let Some(mut parent) = parent else { return };
+    let mut scenes = place.scenes.iter();
+    let found = scenes.find_map(|(scene, file)| take(place, tree_root, instances, scene, file));
+    let Some((mut node, index)) = found else {
+        godot_warn!(
+            "SyncedSession: {} may come back, but no scene file has it: it does when the game's scripts add it again",
+            place.path
+        );
+        return;
+    };
+    node.set_name(name);
+    let is_opened = parent == *tree_root;
+    if is_opened {
+        session.with(SessionState::scene_reopened);
     }
+    parent.add_child(&node);
+    if is_opened {
+        open(&node);
+    }
+    let is_there = |node: &Gd<Node>| node.get_parent().as_ref() == Some(&parent);
+    if let Some(index) = index.filter(|_| node.is_instance_valid() && is_there(&node)) {
+        let last = parent.get_child_count() - 1;
+        parent.move_child(&node, index.min(last));
+    }
+}
 
-    fn fill(&self, tree_root: &Gd<Node>, instances: &mut SceneInstances) {
-        let (parent, name) = self.path.rsplit_once('/').unwrap_or(("", &self.path));
-        let parent = if parent.is_empty() {
-            Some(tree_root.clone())
-        } else {
-            tree_root.get_node_or_null(parent)
-        };
-        // If its scene is open no more, it is there when that is opened again.
-        let Some(mut parent) = parent else { return };
-        let mut scenes = self.scenes.iter();
-        let found = scenes.find_map(|(scene, file)| self.take(tree_root, instances, scene, file));
-        let Some((mut node, index)) = found else {
-            godot_warn!(
-                "SyncedSession: {} may come back, but no scene file has it: it does when the game's scripts add it again",
-                self.path
-            );
-            return;
-        };
-        node.set_name(name);
-        let is_opened = parent == *tree_root;
-        if is_opened {
-            with_state(SessionState::scene_reopened);
-        }
-        parent.add_child(&node);
-        if is_opened {
-            open(&node);
-        }
-        let is_there = |node: &Gd<Node>| node.get_parent().as_ref() == Some(&parent);
-        if let Some(index) = index.filter(|_| node.is_instance_valid() && is_there(&node)) {
-            let last = parent.get_child_count() - 1;
-            parent.move_child(&node, index.min(last));
-        }
-    }
-
-    /// Takes the node out of an instance of a scene, if that has it. Returns its place among the others, too, unless it is the whole scene.
-    fn take(
-        &self,
-        tree_root: &Gd<Node>,
-        instances: &mut SceneInstances,
-        scene: &str,
-        file: &str,
-    ) -> Option<(Gd<Node>, Option<i32>)> {
-        let instance = instances
-            .entry(file.to_owned())
-            .or_insert_with(|| instantiate_file(file));
-        let Some(within) = self.path[scene.len()..].strip_prefix('/') else {
-            return Some((instance.take()?, None));
-        };
-        let source = instance.as_ref()?;
-        let node = source.get_node_or_null(within)?;
-        let index = node.get_index();
-        let open_scene = tree_root.get_node_or_null(scene)?;
-        Transplant::new(source, &open_scene, &node).take_out();
-        Some((node, Some(index)))
-    }
+/// Takes the node out of an instance of a scene, if that has it. Returns its place among the others, too, unless it is the whole scene.
+fn take(
+    place: &HomePlace,
+    tree_root: &Gd<Node>,
+    instances: &mut SceneInstances,
+    scene: &str,
+    file: &str,
+) -> Option<(Gd<Node>, Option<i32>)> {
+    let instance = instances
+        .entry(file.to_owned())
+        .or_insert_with(|| instantiate_file(file));
+    let Some(within) = place.path[scene.len()..].strip_prefix('/') else {
+        return Some((instance.take()?, None));
+    };
+    let source = instance.as_ref()?;
+    let node = source.get_node_or_null(within)?;
+    let index = node.get_index();
+    let open_scene = tree_root.get_node_or_null(scene)?;
+    Transplant::new(source, &open_scene, &node).take_out();
+    Some((node, Some(index)))
 }
 
 fn instantiate_file(file: &str) -> Option<Gd<Node>> {
@@ -133,7 +124,7 @@ fn instantiate_file(file: &str) -> Option<Gd<Node>> {
 
 /// Makes a whole scene that has come back the current one, if there is none.
 fn open(scene: &Gd<Node>) {
-    let tree = instantiate::tree_root().and_then(|root| root.get_tree_or_null());
+    let tree = hierarchy::tree_root().and_then(|root| root.get_tree_or_null());
     if let Some(mut tree) = tree.filter(|_| scene.is_instance_valid())
         && tree.get_current_scene().is_none()
     {

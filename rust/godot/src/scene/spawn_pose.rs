@@ -9,8 +9,8 @@ use godot::{classes::Node, prelude::*};
 use synced_protocol::mutation::{Lane, PropertySpec};
 
 use crate::{
-    classes::session::with_state,
     engine::{pose, property, variant},
+    state::SessionHandle,
 };
 
 /// Whether a path leads to the root's global transform, or to a part of it. The engine has none
@@ -22,6 +22,7 @@ pub(crate) fn is_converted(root: &Gd<Node>, path: &str) -> bool {
 /// Sets a part of the pose that a script has passed to `spawn()`, before the root is added to
 /// `parent`. Returns the property that gives other players the same pose.
 pub(crate) fn set(
+    session: &SessionHandle,
     root: &Gd<Node>,
     parent: Option<&Gd<Node>>,
     path: &str,
@@ -29,17 +30,17 @@ pub(crate) fn set(
 ) -> Option<PropertySpec> {
     if !is_converted(root, path) {
         property::set(root, path, value);
-        return spec(path, value);
+        return spec(session, path, value);
     }
     pose::set_global(root, parent?, || {
         property::set(root, &without_global(path), value)
     });
-    transform(root)
+    transform(session, root)
 }
 
 /// Replaces the pose among a spawn's properties by the root's present transform.
-pub(crate) fn replace(root: &Gd<Node>, initial: &mut Vec<PropertySpec>) {
-    if let Some(transform) = transform(root) {
+pub(crate) fn replace(session: &SessionHandle, root: &Gd<Node>, initial: &mut Vec<PropertySpec>) {
+    if let Some(transform) = transform(session, root) {
         initial.retain(|spec| !pose::is_local_of_root(&spec.path));
         initial.push(transform);
     }
@@ -53,17 +54,20 @@ fn has_transform(root: &Gd<Node>) -> bool {
     root.is_instance_valid() && (root.is_class("Node3D") || root.is_class("Node2D"))
 }
 
-fn transform(root: &Gd<Node>) -> Option<PropertySpec> {
+fn transform(session: &SessionHandle, root: &Gd<Node>) -> Option<PropertySpec> {
     spec(
+        session,
         "transform",
         &has_transform(root).then(|| root.get("transform"))?,
     )
 }
 
-fn spec(path: &str, value: &Variant) -> Option<PropertySpec> {
+fn spec(session: &SessionHandle, path: &str, value: &Variant) -> Option<PropertySpec> {
     Some(PropertySpec {
         path: path.to_owned(),
         lane: Lane::Confirmed,
-        value: with_state(|state| variant::to_value(value, &state.directory)).ok()?,
+        value: session
+            .with(|state| variant::to_value(value, state.directory()))
+            .ok()?,
     })
 }

@@ -7,17 +7,14 @@ use godot::{
     register::info::PropertyUsageFlags,
 };
 
-use crate::{
-    classes::spawner::SyncedSpawner,
-    engine::{pose, property::PropertyPath},
-};
+use crate::{engine::pose, state::SpawnerHandle};
 
 /// Whether a spawn may set a property of the scene with this root: the root's transform, an
 /// exported variable of its script, or a property that the spawner lists.
 ///
 /// `path` is in canonical form and may come from the network. It has to equal a name of the local
 /// project exactly, since the engine would normalize it.
-pub(crate) fn is_allowed(spawner: &Gd<SyncedSpawner>, root: &Gd<Node>, path: &str) -> bool {
+pub(crate) fn is_allowed(spawner: &SpawnerHandle, root: &Gd<Node>, path: &str) -> bool {
     root.is_instance_valid()
         && (is_transform(root, path) || is_listed(spawner, path) || is_exported(root, path))
 }
@@ -38,9 +35,8 @@ fn is_transform(root: &Gd<Node>, path: &str) -> bool {
     pose::is_part(path) && is_of_class()
 }
 
-fn is_listed(spawner: &Gd<SyncedSpawner>, path: &str) -> bool {
-    let is_wanted = |listed: &GString| PropertyPath::parse(&listed.to_string()).canonical() == path;
-    spawner.is_instance_valid() && spawner.bind().listed_properties().iter().any(is_wanted)
+fn is_listed(spawner: &SpawnerHandle, path: &str) -> bool {
+    spawner.is_instance_valid() && spawner.class().lists_property(path)
 }
 
 fn is_exported(root: &Gd<Node>, path: &str) -> bool {

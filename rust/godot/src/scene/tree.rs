@@ -8,114 +8,95 @@ use synced_protocol::{
 
 use crate::state::SessionState;
 
-/// A node's path below the tree's root: the same on every machine that has opened the same scene.
-pub(crate) fn path_from_root(node: &Node) -> String {
-    let path = node.get_path().to_string();
-    path.strip_prefix("/root/").unwrap_or(&path).to_owned()
-}
-
-/// A node and all above it, from the bottom.
-pub(crate) fn self_and_ancestors(node: &Gd<Node>) -> impl Iterator<Item = Gd<Node>> + use<> {
-    std::iter::successors(Some(node.clone()), |node| node.get_parent())
-}
-
 /// Whether the engine takes a text as the name of a child, and not as a path with another meaning.
 fn is_node_name(name: &str) -> bool {
     let is_special = |c: char| c.is_control() || ['.', ':', '%', '"', '\u{feff}'].contains(&c);
     !name.is_empty() && !name.contains(is_special)
 }
 
-impl SessionState {
-    /// A place in the tree as every machine can find it: a path below the nearest synced node, else below the tree's root.
-    pub(crate) fn parent_ref(&self, parent: &Gd<Node>) -> ParentRef {
-        let mut names = Vec::new();
-        let mut anchor = NodeId::ROOT;
-        let mut current = Some(parent.clone());
-        while let Some(node) = current {
-            if let Some(id) = self.anchor_at(&node) {
-                anchor = id;
-                break;
-            }
-            current = node.get_parent();
-            if current.is_some() {
-                names.push(node.get_name().to_string());
-            }
+/// A place in the tree as every machine can find it: a path below the nearest synced node, else below the tree's root.
+pub(crate) fn parent_ref(state: &SessionState, parent: &Gd<Node>) -> ParentRef {
+    let mut names = Vec::new();
+    let mut anchor = NodeId::ROOT;
+    let mut current = Some(parent.clone());
+    while let Some(node) = current {
+        if let Some(id) = anchor_at(state, &node) {
+            anchor = id;
+            break;
         }
-        names.reverse();
-        ParentRef {
-            anchor,
-            path: names.join("/"),
+        current = node.get_parent();
+        if current.is_some() {
+            names.push(node.get_name().to_string());
         }
     }
-
-    /// The node that a place in the tree stands for here, if it is in the scene.
-    pub(crate) fn resolve_parent(
-        &self,
-        parent: &ParentRef,
-        tree_root: &Gd<Node>,
-    ) -> Option<Gd<Node>> {
-        let anchor = if parent.anchor == NodeId::ROOT {
-            tree_root.clone()
-        } else {
-            self.directory.root(parent.anchor)?
-        };
-        if parent.path.is_empty() {
-            return Some(anchor);
-        }
-        // The path comes from the network, so it is followed one child at a time. It must not enter
-        // a spawned scene, which would have been the anchor: the session's limit on depth and its
-        // rules for despawning count only anchors.
-        parent.path.split('/').try_fold(anchor, |node, name| {
-            let child = is_node_name(name).then(|| node.get_node_or_null(name))??;
-            let id = self.directory.id_of(child.instance_id());
-            id.is_none_or(NodeId::is_derived).then_some(child)
-        })
+    names.reverse();
+    ParentRef {
+        anchor,
+        path: names.join("/"),
     }
+}
 
-    /// Whether this player acts for a node first: as its owner, or else as the host or the player
-    /// who joined first.
-    pub(crate) fn is_first_choice(&self, node: NodeId) -> bool {
-        let owner = self.replicated.get(node).map(|node| node.owner());
-        let owner = owner.filter(|owner| *owner != PlayerId::SERVER);
-        owner.or_else(|| self.roster.simulators().next()) == Some(self.connection.me())
+/// The node that a place in the tree stands for here, if it is in the scene.
+pub(crate) fn resolve_parent(
+    state: &SessionState,
+    parent: &ParentRef,
+    tree_root: &Gd<Node>,
+) -> Option<Gd<Node>> {
+    let anchor = if parent.anchor == NodeId::ROOT {
+        tree_root.clone()
+    } else {
+        state.directory().root(parent.anchor)?
+    };
+    if parent.path.is_empty() {
+        return Some(anchor);
     }
+    // The path comes from the network, so it is followed one child at a time. It must not enter
+    // a spawned scene, which would have been the anchor: the session's limit on depth and its
+    // rules for despawning count only anchors.
+    parent.path.split('/').try_fold(anchor, |node, name| {
+        let child = is_node_name(name).then(|| node.get_node_or_null(name))??;
+        let id = state.directory().id_of(child.instance_id());
+        id.is_none_or(NodeId::is_derived).then_some(child)
+    })
+}
 
-    /// Whether this player proposes the new parent of a bound node whose carrier the game has
-    /// freed.
-    pub(crate) fn rehomes(&self, id: NodeId) -> bool {
-        let me = self.connection.me();
-        let myself = self.connection.myself(self.roster.roles(me));
-        let may_write = self.scene.get(id).is_some_and(|node| {
-            let ownership = node.ownership();
-            ownership.is_some_and(|it| it.may_write(node.config.policy.write, myself))
-        });
-        self.waiting.unloaded.contains(&id) && self.is_first_choice(id) && may_write
-    }
+/// Whether this player acts for a node first: as its owner, or else as the host or the player
+/// who joined first.
+pub(crate) fn is_first_choice(state: &SessionState, node: NodeId) -> bool {
+    let owner = state.replicated().get(node).map(|node| node.owner());
+    let owner = owner.filter(|owner| *owner != PlayerId::SERVER);
+    owner.or_else(|| state.roster().simulators().next()) == Some(state.connection().me())
+}
 
-    /// The nodes of a spawner that are not in the scene here.
-    pub(crate) fn missing_of(&self, spawner: SpawnerId) -> Vec<NodeId> {
-        let spawned = self.replicated.spawned_by(spawner);
-        spawned.filter(|id| !self.scene.contains(*id)).collect()
-    }
+/// Whether this player proposes the new parent of a bound node whose carrier the game has
+/// freed.
+pub(crate) fn rehomes(state: &SessionState, id: NodeId) -> bool {
+    state.waiting().is_unloaded(id) && is_first_choice(state, id) && state.may_write(id)
+}
 
-    /// The path of a synced node for messages: where it is in the scene, else where it was last,
-    /// else where the session has it.
-    pub(crate) fn path_of(&self, id: NodeId) -> String {
-        let node = self.synced_node(id).filter(|node| node.is_inside_tree());
-        node.map(|node| node.get_path().to_string())
-            .or_else(|| self.reported.former_path(id).map(str::to_owned))
-            .or_else(|| self.replicated.path(id))
-            .unwrap_or_else(|| "a node that is no longer in the session".to_owned())
-    }
+/// The nodes of a spawner that are not in the scene here.
+pub(crate) fn missing_of(state: &SessionState, spawner: SpawnerId) -> Vec<NodeId> {
+    let spawned = state.replicated().spawned_by(spawner);
+    spawned.filter(|id| !state.scene().contains(*id)).collect()
+}
 
-    /// A despawned node counts until it is freed, so that the session rejects what is put below it.
-    /// A node of a reloaded scene does not count while the session still has its predecessor.
-    fn anchor_at(&self, node: &Gd<Node>) -> Option<NodeId> {
-        let id = self.directory.id_of(node.instance_id())?;
-        let is_current = self.replicated.contains(id) && !self.waiting.ending.contains(&id);
-        let is_known = !id.is_derived() || is_current;
-        (is_known || node.is_queued_for_deletion()).then_some(id)
-    }
+/// The path of a synced node for messages: where it is in the scene, else where it was last,
+/// else where the session has it.
+pub(crate) fn path_of(state: &SessionState, id: NodeId) -> String {
+    let node = state.synced_node(id).filter(|node| node.is_inside_tree());
+    node.map(|node| node.get_path().to_string())
+        .or_else(|| state.reported().former_path(id).map(str::to_owned))
+        .or_else(|| state.replicated().path(id))
+        .unwrap_or_else(|| "a node that is no longer in the session".to_owned())
+}
+
+/// A despawned node counts until it is freed, so that the session rejects what is put below it.
+/// A node of a reloaded scene does not count while the session still has its predecessor.
+fn anchor_at(state: &SessionState, node: &Gd<Node>) -> Option<NodeId> {
+    let id = state.directory().id_of(node.instance_id())?;
+    let is_current = state.replicated().contains(id) && !state.waiting().is_ending(id);
+    let is_known = !id.is_derived() || is_current;
+    (is_known || node.is_queued_for_deletion()).then_some(id)
 }
 
 #[cfg(test)]

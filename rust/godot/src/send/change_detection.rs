@@ -15,18 +15,17 @@ use synced_transport::clock;
 
 use super::jumps;
 use crate::{
-    classes::session::with_state,
     engine::{
         directory::NodeDirectory,
         property::PropertyWrite,
         raw::EngineValue,
         variant::{self, Unsupported},
     },
-    features::physics,
-    scene::report,
+    scene::{confirm, report},
     state::{
-        FrameTime, LiveChange, LiveProperty, Myself, OptimisticChange, PropertyKey, PropertyState,
-        Proposal, SceneNode, SessionState, SharedBody, SyncedProperty, WatchList, WatchedProperty,
+        FrameTime, LiveChange, LiveProperty, Myself, NodeBinding, OptimisticChange, PropertyKey,
+        PropertyState, Proposal, SceneNode, SessionHandle, SessionState, SharedBody,
+        SyncedProperty, WatchList, WatchedProperty,
     },
 };
 
@@ -113,8 +112,8 @@ struct WriteRights {
 
 impl ChangeDetector {
     /// Proposes confirmed properties that changed, streams live ones, and confirms live ones at rest.
-    pub(crate) fn run(&mut self) {
-        let Some(mut list) = with_state(|state| state.watch_list.take(&mut state.scene)) else {
+    pub(crate) fn run(&mut self, session: &SessionHandle) {
+        let Some(mut list) = session.with(|state| state.take_watch_list()) else {
             return;
         };
         self.values.clear();
@@ -122,22 +121,22 @@ impl ChangeDetector {
         self.values
             .extend(read.map(|watched| watched.target.read()));
         let now = clock::now();
-        with_state(|state| self.compare_all(state, &mut list, now));
+        session.with(|state| self.compare_all(state, &mut list, now));
         for (node, written) in self.found.written.drain(..) {
-            propose_with_jumps(node, written, now);
+            propose_with_jumps(session, node, written, now);
         }
-        with_state(|state| {
-            state.watch_list.put_back(list);
-            state.write_order.end_frame();
+        session.with(|state| {
+            state.restore_watch_list(list);
+            state.write_order_mut().end_frame();
         });
         for write in self.found.reverts.drain(..) {
             write.apply();
         }
         for (node, write) in self.found.exact.drain(..) {
-            physics::show_exactly(node, &write);
+            show_exactly(session, node, &write);
         }
         for index in 0..self.found.refused.len() {
-            report_refused(self.found.refused[index]);
+            report_refused(session, self.found.refused[index]);
         }
         self.found.refused.clear();
     }
@@ -145,10 +144,10 @@ impl ChangeDetector {
     /// Skips the nodes of which nothing was read. These are most nodes of most games: other players', at rest or streamed.
     fn compare_all(&mut self, state: &mut SessionState, list: &mut WatchList, now: Micros) {
         self.turn = (self.turn + 1) % TURNS;
-        let grace = Micros(3 * state.clock.round_trip().0) + DIVERGENCE_GRACE;
-        let roles = state.roster.roles(state.connection.me()).to_vec();
-        let me = state.connection.myself(&roles);
-        let frame = state.clock.frame_time(now);
+        let grace = Micros(3 * state.clock().round_trip().0) + DIVERGENCE_GRACE;
+        let roles = state.roster().roles(state.connection().me()).to_vec();
+        let me = state.connection().myself(&roles);
+        let frame = state.clock().frame_time(now);
         let mut values = self.values.iter();
         let nodes = list
             .all_mut()
@@ -162,16 +161,17 @@ impl ChangeDetector {
                 continue;
             }
             let id = properties[0].at.node;
-            let node = state.scene.get_mut(id);
+            let parts = state.parts();
+            let node = parts.scene.get_mut(id);
             let mut compared = node.and_then(|node| {
                 let rights = WriteRights::of(node, me)?;
                 let binding = node.binding_mut()?;
                 let comparison = Comparison {
-                    directory: &state.directory,
+                    directory: parts.directory,
                     rights,
                     frame,
                     grace,
-                    has_just_lost: std::mem::take(&mut binding.has_just_lost),
+                    has_just_lost: binding.take_lost(),
                 };
                 Some((comparison, binding))
             });
@@ -194,14 +194,14 @@ impl WriteRights {
     fn of(node: &SceneNode, me: Myself<'_>) -> Option<Self> {
         let ownership = node.ownership()?;
         Some(Self {
-            may_write: ownership.may_write(node.config.policy.write, me),
-            needs_role: matches!(node.config.policy.write, Access::Role(_)),
+            may_write: ownership.may_write(node.config().policy.write, me),
+            needs_role: matches!(node.config().policy.write, Access::Role(_)),
             is_held: ownership.is_held_by(me.id),
             is_owner: ownership.is_owned_by(me.id),
             is_simulated: node.body().is_some_and(SharedBody::is_simulated_by_me),
             is_awake: node.is_body_awake(),
             is_frozen: node.is_body_frozen(),
-            rest_time: node.config.rest_time,
+            rest_time: node.config().rest_time,
         })
     }
 }
@@ -228,13 +228,14 @@ impl Comparison<'_> {
             is_frozen,
             ..
         } = self.rights;
+        let is_body = property.is_body();
         // A script may have frozen the body since the last physics tick.
-        let is_held = is_held && !(property.is_of_body && is_simulated && !is_frozen);
+        let is_held = is_held && !(is_body && is_simulated && !is_frozen);
         *is_read = property.is_watched(may_write, is_held);
         *has_turns = !property.is_moved_by_others(is_held);
         let Some(value) = value else { return };
         let is_written = property.is_written(value);
-        let diverged_at = property.diverged_at.take().unwrap_or(self.frame.now);
+        let diverged_at = property.take_diverged_at().unwrap_or(self.frame.now);
         let is_tolerated = !self.has_just_lost && self.frame.now.since(diverged_at) < self.grace;
         let mut revert = |value| {
             let target = target.clone();
@@ -245,20 +246,17 @@ impl Comparison<'_> {
             reason,
             is_excused: self.has_just_lost && !matches!(reason, WriteRefusal::Unsupported(_)),
         };
-        match &mut property.state {
-            PropertyState::Confirmed(slot) if !is_written => {
-                // A setter may take effect late, as the one that stops an animation. The value that
-                // was read back before that must count as a write again.
-                property.read_back.take_if(|_| slot.shown() == value);
-            }
+        match property.state_mut() {
+            PropertyState::Confirmed(_) if !is_written => property.drop_stale_read_back(value),
             PropertyState::Confirmed(slot)
                 if !may_write && target.has_ended(slot.shown(), value) =>
             {
                 // Setting it back would start the effect again.
-                property.read_back = Some(value.clone());
+                property.set_read_back(value.clone());
             }
             PropertyState::Confirmed(_) if !may_write && is_tolerated => {
-                (property.diverged_at, *is_read) = (Some(diverged_at), true);
+                property.set_diverged_at(diverged_at);
+                *is_read = true;
             }
             PropertyState::Confirmed(slot) => match self.check(value) {
                 Ok(ended) if slot.pending().is_none() && target.has_ended(slot.shown(), value) => {
@@ -271,9 +269,7 @@ impl Comparison<'_> {
                 }
             },
             PropertyState::Live(live) if is_held => self.compare_live(live, *at, value, found),
-            PropertyState::Live(live)
-                if property.is_of_body && is_frozen && live.is_moved_to(value) =>
-            {
+            PropertyState::Live(live) if is_body && is_frozen && live.is_moved_to(value) => {
                 let (value, is_moved_again) = live.set_back();
                 revert(value);
                 if is_moved_again {
@@ -291,25 +287,24 @@ impl Comparison<'_> {
                 if let Some(value) = live.guard(value) {
                     let target = target.clone();
                     let write = PropertyWrite { target, value };
-                    if property.is_of_body {
+                    if is_body {
                         found.exact.push((at.node, write));
                     } else {
                         found.reverts.push(write);
                     }
                 }
             }
-            PropertyState::Live(live) => {
-                match live.overwritten(value).filter(|_| !property.is_of_body) {
-                    Some(_) if is_tolerated => {
-                        (property.diverged_at, *is_read) = (Some(diverged_at), true);
-                    }
-                    Some(value) => {
-                        revert(value);
-                        found.refused.push(refused(WriteRefusal::NotOwned));
-                    }
-                    None => {}
+            PropertyState::Live(live) => match live.overwritten(value).filter(|_| !is_body) {
+                Some(_) if is_tolerated => {
+                    property.set_diverged_at(diverged_at);
+                    *is_read = true;
                 }
-            }
+                Some(value) => {
+                    revert(value);
+                    found.refused.push(refused(WriteRefusal::NotOwned));
+                }
+                None => {}
+            },
         }
     }
 
@@ -357,17 +352,18 @@ impl Comparison<'_> {
 impl Findings {
     fn send(&mut self, state: &mut SessionState, node: NodeId) {
         if !self.settled.is_empty() {
-            state.propose_settled(node, std::mem::take(&mut self.settled));
-            if state.is_at_rest(node)
-                && let Some(channel) = state.connection.channel()
+            confirm::propose_settled(state, node, std::mem::take(&mut self.settled));
+            if confirm::is_at_rest(state, node)
+                && let Some(channel) = state.connection_mut().channel()
             {
                 channel.forget_live(node);
             }
         }
         for (property, stamp, value) in self.streamed.drain(..) {
-            let binding = state.scene.get(node).and_then(SceneNode::binding);
-            if let Some((channel, binding)) = state.connection.channel().zip(binding) {
-                channel.set_live_marked(node, property, stamp, binding.mark(), value);
+            let binding = state.scene().get(node).and_then(SceneNode::binding);
+            let mark = binding.map(NodeBinding::mark);
+            if let Some((channel, mark)) = state.connection_mut().channel().zip(mark) {
+                channel.set_live_marked(node, property, stamp, mark, value);
             }
         }
         for (property, value, version) in self.ended.drain(..) {
@@ -385,37 +381,30 @@ impl Findings {
     }
 }
 
-/// Whether this player may write the node's confirmed properties.
-pub(crate) fn may_write(state: &SessionState, node: NodeId) -> bool {
-    let me = state
-        .connection
-        .myself(state.roster.roles(state.connection.me()));
-    let rights = state
-        .scene
-        .get(node)
-        .and_then(|node| WriteRights::of(node, me));
-    rights.is_some_and(|rights| rights.may_write)
-}
-
 /// Proposes a node's written values after the jumps of its ancestors, and together with its own.
 /// Runs getters, which may free any node.
-pub(crate) fn propose_with_jumps(node: NodeId, mut written: Vec<(PropertyId, Value)>, now: Micros) {
-    let above = |id: &NodeId| with_state(|state| jumps::held_ancestor(state, *id));
+pub(crate) fn propose_with_jumps(
+    session: &SessionHandle,
+    node: NodeId,
+    mut written: Vec<(PropertyId, Value)>,
+    now: Micros,
+) {
+    let above = |id: &NodeId| session.with(|state| jumps::held_ancestor(state, *id));
     for ancestor in std::iter::successors(above(&node), above).take(MAX_TREE_DEPTH) {
         let mut jumped = Vec::new();
-        jumps::append(ancestor, &mut jumped, now);
-        with_state(|state| {
+        jumps::append(session, ancestor, &mut jumped, now);
+        session.with(|state| {
             if !jumped.is_empty()
-                && may_write(state, ancestor)
-                && state.write_order.is_first_jump(ancestor)
+                && state.may_write(ancestor)
+                && state.write_order_mut().is_first_jump(ancestor)
             {
                 propose(state, ancestor, jumped, None);
             }
         });
     }
-    jumps::append(node, &mut written, now);
+    jumps::append(session, node, &mut written, now);
     if !written.is_empty() {
-        with_state(|state| propose(state, node, written, None));
+        session.with(|state| propose(state, node, written, None));
     }
 }
 
@@ -446,11 +435,11 @@ fn propose(
         transaction,
         changes,
     }) {
-        state.wrote(node, &properties, seq);
+        confirm::wrote(state, node, &properties, seq);
     }
 }
 
-fn report_refused(refused: RefusedWrite) {
+fn report_refused(session: &SessionHandle, refused: RefusedWrite) {
     let RefusedWrite {
         at,
         reason,
@@ -472,25 +461,37 @@ fn report_refused(refused: RefusedWrite) {
         WriteRefusal::Unsupported(fault) => (fault.code(), fault.to_string()),
     };
     if !is_excused {
-        report_once(at, &message);
+        report_once(session, at, &message);
     }
-    if let Some(node) = with_state(|state| state.synced_node(at.node)) {
-        node.signals()
-            .write_rejected()
-            .emit(&GString::from(code), &GString::from(&message));
+    if let Some(node) = session.with(|state| state.synced_node(at.node)) {
+        node.emit(
+            "write_rejected",
+            &[
+                GString::from(code).to_variant(),
+                GString::from(&message).to_variant(),
+            ],
+        );
     }
 }
 
 /// Reports once for each property: the game may write it in every frame.
-fn report_once(at: PropertyKey, reason: &str) {
-    let path = with_state(|state| {
-        let is_first = state.reported.refused_property(at);
-        let node = state.scene.get(at.node).filter(|_| is_first)?;
-        let (path, _) = node.config.properties.get(usize::from(at.property.0))?;
+fn report_once(session: &SessionHandle, at: PropertyKey, reason: &str) {
+    let path = session.with(|state| {
+        let is_first = state.reported_mut().refused_property(at);
+        let node = state.scene().get(at.node).filter(|_| is_first)?;
+        let (path, _) = node.config().properties.get(usize::from(at.property.0))?;
         Some(path.clone())
     });
     if let Some(path) = path {
         let message = format!("property \"{path}\" was changed here but is not synced: {reason}");
-        report::error_at(at.node, &message);
+        report::error_at(session, at.node, &message);
+    }
+}
+
+/// Shows a sleeping body exactly where it was confirmed.
+fn show_exactly(session: &SessionHandle, id: NodeId, write: &PropertyWrite) {
+    let body = session.with(|state| Some(state.scene().alive(id)?.body()?.engine_body()));
+    if let Some(mut body) = body {
+        body.without_physics(|| write.apply());
     }
 }

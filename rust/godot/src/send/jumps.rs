@@ -14,9 +14,9 @@ use synced_protocol::{
 };
 
 use crate::{
-    classes::session::with_state,
     engine::{raw::EngineValue, variant},
-    state::{PropertyKey, PropertyState, SessionState, StepTiming},
+    scene::confirm,
+    state::{PropertyKey, SessionHandle, SessionState, StepTiming, SyncedProperty},
 };
 
 /// A property that has not changed for this long was at rest.
@@ -31,16 +31,21 @@ const JUMP_SPEEDUP_MIN: f32 = 3.0;
 
 /// Appends to a node's `written` confirmed values those live values that have jumped in this frame,
 /// at a local time. Runs getters, which may free any node.
-pub(crate) fn append(node: NodeId, written: &mut Vec<(PropertyId, Value)>, now: Micros) {
-    let targets = with_state(|state| {
-        let held = state.scene.get(node);
-        let held = held.filter(|held| held.is_held_by(state.connection.me()))?;
-        Some(held.targets_where(|property| matches!(property.state, PropertyState::Live(_))))
+pub(crate) fn append(
+    session: &SessionHandle,
+    node: NodeId,
+    written: &mut Vec<(PropertyId, Value)>,
+    now: Micros,
+) {
+    let targets = session.with(|state| {
+        let held = state.scene().get(node);
+        let held = held.filter(|held| held.is_held_by(state.connection().me()))?;
+        Some(held.targets_where(SyncedProperty::is_live))
     });
     for (property, target) in targets.unwrap_or_default() {
         let Some(value) = target.read() else { continue };
         let at = PropertyKey { node, property };
-        let jumped = with_state(|state| jumped(state, at, &value, written, now));
+        let jumped = session.with(|state| jumped(state, at, &value, written, now));
         // A value that the server rejects would take the confirmed writes with it.
         let jumped = jumped.filter(Value::has_sound_numbers);
         written.extend(jumped.map(|value| (property, value)));
@@ -55,15 +60,13 @@ fn jumped(
     written: &[(PropertyId, Value)],
     now: Micros,
 ) -> Option<Value> {
-    let node = state.scene.alive(at.node)?;
+    let node = state.scene().alive(at.node)?;
     let binding = node.binding()?;
-    let property = binding.properties.get(usize::from(at.property.0))?;
-    let PropertyState::Live(live) = &property.state else {
-        return None;
-    };
+    let property = binding.properties().get(usize::from(at.property.0))?;
+    let live = property.live()?;
     let is_teleport = binding.was_teleported_in(Engine::singleton().get_process_frames());
-    let to_value = |value: &EngineValue| variant::to_value(value, &state.directory).ok();
-    let body = node.body().filter(|_| property.is_of_body);
+    let to_value = |value: &EngineValue| variant::to_value(value, state.directory()).ok();
+    let body = node.body().filter(|_| property.is_body());
     if let Some(body) = body.filter(|body| !body.is_held_still()) {
         return (is_teleport || body.was_moved_by_script()).then(|| to_value(value))?;
     }
@@ -79,9 +82,9 @@ fn jumped(
         earlier_speed: earlier_speed.unwrap_or_default(),
     };
     // The difference of two angles is not a distance, so only a change after a rest counts.
-    let is_turning = property.target.meaning() != Meaning::Plain && timing.rest < REST;
+    let is_turning = property.target().meaning() != Meaning::Plain && timing.rest < REST;
     let is_visibility = |&(property, _): &(PropertyId, Value)| {
-        let path = state.property_path(PropertyKey { property, ..at });
+        let path = confirm::property_path(state, PropertyKey { property, ..at });
         path.is_some_and(|path| path.rsplit(':').next() == Some("visible"))
     };
     let is_jump = is_teleport || (!is_turning && step.is_jump(written.iter().any(is_visibility)));
@@ -112,10 +115,10 @@ impl Step<'_> {
 
 /// The nearest ancestor of a node that this player holds.
 pub(crate) fn held_ancestor(state: &SessionState, node: NodeId) -> Option<NodeId> {
-    let anchor = |id: &NodeId| Some(state.replicated.get(*id)?.spawn().parent.anchor);
+    let anchor = |id: &NodeId| Some(state.replicated().get(*id)?.spawn().parent.anchor);
     let mut ancestors = std::iter::successors(anchor(&node), anchor).take(MAX_TREE_DEPTH);
-    let me = state.connection.me();
-    ancestors.find(|id| state.scene.get(*id).is_some_and(|it| it.is_held_by(me)))
+    let me = state.connection().me();
+    ancestors.find(|id| state.scene().get(*id).is_some_and(|it| it.is_held_by(me)))
 }
 
 #[cfg(test)]

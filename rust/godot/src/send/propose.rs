@@ -8,14 +8,16 @@ use synced_protocol::{
 
 use super::{spawn, written};
 use crate::{
-    classes::{node::SyncedNode, session::with_state},
-    engine::{property::PropertyTarget, raw::EngineValue},
+    engine::{
+        hierarchy::{self, self_and_ancestors},
+        property::PropertyTarget,
+        raw::EngineValue,
+    },
     scene::{
         binding::{self, BindingTime},
-        declaration, instantiate, report,
-        tree::self_and_ancestors,
+        confirm, declaration, instantiate, report, tree,
     },
-    state::{OptimisticChange, PropertyKey, Proposal, SessionState},
+    state::{NodeHandle, OptimisticChange, PropertyKey, Proposal, SessionHandle, SessionState},
 };
 
 const NOT_YET_KNOWN: &str =
@@ -24,120 +26,133 @@ const NOT_YET_KNOWN: &str =
 /// Proposes what `build` makes of the node's id. Returns the proposal's sequence number: 0 without a session, where everything is
 /// the game's own, and 0 with an error while the session does not know the node.
 pub(crate) fn propose(
-    node: &Gd<SyncedNode>,
+    session: &SessionHandle,
+    node: &NodeHandle,
     method: &str,
     build: impl FnOnce(NodeId, &mut SessionState) -> Proposal,
 ) -> i64 {
-    let id = node.bind().id();
-    spawn::propose_returned();
-    if !is_known(id) {
+    let id = node.class().id();
+    spawn::propose_returned(session);
+    if !is_known(session, id) {
         // It may have entered the scene in this frame.
-        binding::run(BindingTime::WithinCommit);
+        binding::run(session, BindingTime::WithinCommit);
     }
-    written::flush(id);
+    written::flush(session, id);
     if !node.is_instance_valid() {
         // A getter has freed it.
         return 0;
     }
-    id.into_iter().for_each(declaration::declare_if_reloaded);
-    let sequence = with_state(|state| {
+    if let Some(id) = id {
+        declaration::declare_if_reloaded(session, id);
+    }
+    let sequence = session.with(|state| {
         let id = id.filter(|id| state.takes_proposals(*id))?;
         let proposal = build(id, state);
         state.propose(proposal)
     });
     // A despawned node is only waiting to be freed: a script that does not know yet has done nothing wrong.
-    let is_excused = node.bind().is_despawned();
-    if sequence.is_none() && !is_excused && !is_known(id) {
+    let is_excused = node.class().is_despawned();
+    if sequence.is_none() && !is_excused && !is_known(session, id) {
         report::error(node, &format!("{method}: {NOT_YET_KNOWN}"));
     }
     sequence.map_or(0, |sequence| sequence.0.cast_signed())
 }
 
 /// Requests the ownership of a node, which counts as granted until the answer.
-pub(crate) fn request_ownership(node: &Gd<SyncedNode>) -> i64 {
-    let id = node.bind().id();
-    let sequence = propose(node, "request_ownership", |node, state| {
-        let to = state.connection.me();
+pub(crate) fn request_ownership(session: &SessionHandle, node: &NodeHandle) -> i64 {
+    let id = node.class().id();
+    let sequence = propose(session, node, "request_ownership", |node, state| {
+        let to = state.connection().me();
         Proposal::new(
             Mutation::TransferOwnership { node, to },
             OptimisticChange::Ownership(node),
         )
     });
-    id.into_iter().for_each(apply_authority);
+    if let Some(id) = id {
+        apply_authority(session, id);
+    }
     sequence
 }
 
-pub(crate) fn release_ownership(node: &Gd<SyncedNode>) -> i64 {
-    give_ownership(node, PlayerId::SERVER)
+pub(crate) fn release_ownership(session: &SessionHandle, node: &NodeHandle) -> i64 {
+    give_ownership(session, node, PlayerId::SERVER)
 }
 
 /// Gives a node to another player, its properties confirmed as they are now.
-pub(crate) fn give_ownership(node: &Gd<SyncedNode>, to: PlayerId) -> i64 {
-    let id = node.bind().id();
+pub(crate) fn give_ownership(session: &SessionHandle, node: &NodeHandle, to: PlayerId) -> i64 {
+    let id = node.class().id();
     if let Some(id) = id {
-        written::flush(Some(id));
-        settle(id);
+        written::flush(session, Some(id));
+        settle(session, id);
     }
     if !node.is_instance_valid() {
         // A getter has freed it.
         return 0;
     }
-    propose(node, "give_ownership", |node, _| Proposal::give(node, to))
+    propose(session, node, "give_ownership", |node, _| {
+        Proposal::give(node, to)
+    })
 }
 
 /// Freezes or unfreezes the node's body, by its present ownership.
-pub(crate) fn apply_authority(id: NodeId) {
-    with_state(|state| {
-        let me = state.connection.me();
-        if let Some(node) = state.scene.get_mut(id) {
+pub(crate) fn apply_authority(session: &SessionHandle, id: NodeId) {
+    session.with(|state| {
+        let me = state.connection().me();
+        if let Some(node) = state.scene_mut().get_mut(id) {
             node.apply_authority(me);
         }
     });
 }
 
 /// Reparents a node's root, here at once and for everyone once confirmed.
-pub(crate) fn reparent(node: &Gd<SyncedNode>, new_parent: &Gd<Node>) -> i64 {
-    let id = node.bind().id();
-    written::flush(id);
+pub(crate) fn reparent(session: &SessionHandle, node: &NodeHandle, new_parent: &Gd<Node>) -> i64 {
+    let id = node.class().id();
+    written::flush(session, id);
     if !node.is_instance_valid() {
         // A getter has freed it.
         return 0;
     }
-    let root = node.bind().get_root();
-    let Some(mut root) = root.filter(|_| !node.bind().is_despawned()) else {
+    let root = node.class().get_root();
+    let Some(mut root) = root.filter(|_| !node.class().is_despawned()) else {
         return 0;
     };
-    if let Some(fault) = reparent_fault(node, &root, new_parent) {
+    if let Some(fault) = reparent_fault(session, node, &root, new_parent) {
         report::error(node, &format!("reparent_synced: {fault}"));
         return 0;
     }
     // It would be freed with that parent, though the session may reject this.
     if !self_and_ancestors(new_parent).any(|above| above.is_queued_for_deletion()) {
-        with_state(|state| state.write_order.begin_applying(id.unwrap_or_default()));
-        instantiate::reparent_here(&mut root, new_parent);
-        with_state(|state| state.write_order.end_applying());
+        session.with(|state| {
+            state
+                .write_order_mut()
+                .begin_applying(id.unwrap_or_default())
+        });
+        instantiate::reparent_here(session, &mut root, new_parent);
+        session.with(|state| state.write_order_mut().end_applying());
     }
     let Some(id) = id else { return 0 };
-    let values = read_all(with_state(|state| state.targets(id)));
-    with_state(|state| propose_reparent(state, id, new_parent, values))
+    let values = read_all(session.with(|state| confirm::targets(state, id)));
+    session
+        .with(|state| propose_reparent(state, id, new_parent, values))
         .map_or(0, |seq| seq.0.cast_signed())
 }
 
 /// Whether the session knows the node, or there is none.
-fn is_known(id: Option<NodeId>) -> bool {
-    with_state(|state| {
-        state.connection.is_offline() || id.is_some_and(|id| state.takes_proposals(id))
+fn is_known(session: &SessionHandle, id: Option<NodeId>) -> bool {
+    session.with(|state| {
+        state.connection().is_offline() || id.is_some_and(|id| state.takes_proposals(id))
     })
 }
 
 /// Confirms the live properties of a node that this player holds where they are now.
-fn settle(id: NodeId) {
-    let values = read_all(with_state(|state| state.held_live_targets(id)));
-    with_state(|state| state.propose_settled(id, values));
+fn settle(session: &SessionHandle, id: NodeId) {
+    let values = read_all(session.with(|state| confirm::held_live_targets(state, id)));
+    session.with(|state| confirm::propose_settled(state, id, values));
 }
 
 fn reparent_fault(
-    node: &Gd<SyncedNode>,
+    session: &SessionHandle,
+    node: &NodeHandle,
     root: &Gd<Node>,
     new_parent: &Gd<Node>,
 ) -> Option<&'static str> {
@@ -146,11 +161,11 @@ fn reparent_fault(
         Some("the new parent was freed")
     } else if root == new_parent || root.is_ancestor_of(new_parent) {
         Some("a node cannot hang below itself")
-    } else if node.bind().spawned_with().is_none() && instantiate::is_top_level(root) {
+    } else if node.class().spawned_with().is_none() && hierarchy::is_top_level(root) {
         Some("the current scene and autoloads cannot be reparented")
     } else if !new_parent.is_inside_tree() {
         Some("the new parent is not in the tree")
-    } else if !is_known(node.bind().id()) {
+    } else if !is_known(session, node.class().id()) {
         Some(NOT_YET_KNOWN)
     } else {
         None
@@ -166,11 +181,11 @@ fn propose_reparent(
     values: Vec<(PropertyId, EngineValue)>,
 ) -> Option<ClientSeq> {
     state
-        .scene
+        .scene()
         .alive(id)
         .filter(|_| new_parent.is_instance_valid())?;
-    let parent = state.parent_ref(new_parent);
-    let properties = state.unconfirmed(id, values);
+    let parent = tree::parent_ref(state, new_parent);
+    let properties = confirm::unconfirmed(state, id, values);
     let mut steps = vec![Mutation::Reparent { node: id, parent }];
     let mut changes = vec![OptimisticChange::Reparent(id)];
     changes.extend(properties.iter().map(|(property, _)| {
@@ -188,7 +203,7 @@ fn propose_reparent(
         transaction: Transaction { guards, steps },
         changes,
     })?;
-    state.wrote(id, &properties, seq);
+    confirm::wrote(state, id, &properties, seq);
     Some(seq)
 }
 

@@ -10,20 +10,23 @@ use synced_protocol::{
 
 use super::written;
 use crate::{
-    classes::{session::with_state, spawner::SyncedSpawner},
     engine::{
         pose,
-        property::{self, PathFault, PropertyPath, PropertyTarget},
+        property::{self, PathFault, PropertyTarget},
+        property_path::PropertyPath,
         spawnable_scene::SceneFault,
         variant::{self, Unsupported},
     },
     scene::{
         binding::{self, BindingTime},
         declaration,
-        instantiate::{Blueprint, FUNCTION, SceneInstance, emit_spawned},
-        pool, report, spawn_pose, spawn_properties,
+        instance::{self, Blueprint, FUNCTION},
+        pool, report, spawn_pose, spawn_properties, tree,
     },
-    state::{OptimisticChange, Proposal, SessionState},
+    state::{
+        OptimisticChange, Proposal, SceneInstance, SessionHandle, SessionState, SpawnedInstance,
+        SpawnerHandle,
+    },
 };
 
 /// Why nothing was spawned.
@@ -36,16 +39,6 @@ pub(crate) enum SpawnFault {
     Scene(SceneFault),
     Data(Unsupported),
     Unreadable,
-}
-
-/// What was spawned and is in the tree. A scene may spawn others in its `_ready()`: they are proposed after it, since they may be below it.
-#[derive(Debug)]
-pub(crate) struct SpawnedInstance {
-    spawner: Gd<SyncedSpawner>,
-    origin: Origin,
-    instance: SceneInstance,
-    /// Properties of its root that are set once.
-    initial: Vec<PropertySpec>,
 }
 
 impl fmt::Display for SpawnFault {
@@ -68,74 +61,79 @@ impl fmt::Display for SpawnFault {
 
 /// Instantiates the scene, adds it to the tree and proposes it. The handlers of `spawned` may have freed what is returned.
 pub(crate) fn spawn(
-    spawner: &Gd<SyncedSpawner>,
+    session: &SessionHandle,
+    spawner: &SpawnerHandle,
     path: &str,
     properties: &VarDictionary,
     owned: bool,
 ) -> Result<Gd<Node>, SpawnFault> {
-    let scene = spawner.bind().scene_index(path);
+    let scene = spawner.class().scene_index(path);
     let scene = scene.ok_or(SpawnFault::NotListed)?;
-    let instance = instantiate(spawner, Blueprint::Scene(scene), owned)?;
-    let initial = set_properties(spawner, &instance, properties);
-    add(spawner, instance, scene, initial)
+    let instance = instantiate(session, spawner, Blueprint::Scene(scene), owned)?;
+    let initial = set_properties(session, spawner, &instance, properties);
+    add(session, spawner, instance, scene, initial)
 }
 
 /// As [`spawn`], of what the spawner's function builds.
 pub(crate) fn spawn_custom(
-    spawner: &Gd<SyncedSpawner>,
+    session: &SessionHandle,
+    spawner: &SpawnerHandle,
     data: &Variant,
     owned: bool,
 ) -> Result<Gd<Node>, SpawnFault> {
-    let value = with_state(|state| variant::to_value(data, &state.directory));
+    let value = session.with(|state| variant::to_value(data, state.directory()));
     let value = value.map_err(SpawnFault::Data)?;
-    let instance = instantiate(spawner, Blueprint::Function(&value), owned)?;
+    let instance = instantiate(session, spawner, Blueprint::Function(&value), owned)?;
     let data = PropertySpec {
         path: String::new(),
         lane: Lane::Confirmed,
         value,
     };
-    add(spawner, instance, FUNCTION, vec![data])
+    add(session, spawner, instance, FUNCTION, vec![data])
 }
 
 fn instantiate(
-    spawner: &Gd<SyncedSpawner>,
+    session: &SessionHandle,
+    spawner: &SpawnerHandle,
     blueprint: Blueprint,
     owned: bool,
 ) -> Result<SceneInstance, SpawnFault> {
-    propose_returned();
-    let id = with_state(|state| {
-        let connection = &mut state.connection;
-        let is_joined = connection.is_joined();
-        is_joined.then(|| (connection.next_spawn_id(), connection.me()))
+    propose_returned(session);
+    let id = session.with(|state| {
+        Some((
+            state.connection_mut().next_spawn_id()?,
+            state.connection().me(),
+        ))
     });
     let (id, me) = id.ok_or(SpawnFault::NoSession)?;
     let owner = if owned { me } else { PlayerId::SERVER };
-    SceneInstance::new(spawner, blueprint, id, owner).map_err(SpawnFault::Scene)
+    instance::create(session, spawner, blueprint, id, owner).map_err(SpawnFault::Scene)
 }
 
 /// Adds an instance to the tree and proposes it. `initial` are properties of its root that are set once.
 fn add(
-    spawner: &Gd<SyncedSpawner>,
+    session: &SessionHandle,
+    spawner: &SpawnerHandle,
     mut instance: SceneInstance,
     scene: u16,
     initial: Vec<PropertySpec>,
 ) -> Result<Gd<Node>, SpawnFault> {
     let place = if spawner.is_instance_valid() {
-        let spawner = spawner.bind();
+        let spawner = spawner.class();
         let place = spawner.id().zip(spawner.spawn_parent());
         place.ok_or(SpawnFault::NoParent)
     } else {
         Err(SpawnFault::Scene(SceneFault::Freed))
     };
     if place.is_err() {
-        instance.free();
+        instance::free(&instance);
     }
     let (spawner_id, mut parent) = place?;
     // Scripts may free both when the scene enters the tree.
     let (root, spawner) = (instance.root.clone(), spawner.clone());
-    let outer = with_state(|state| state.waiting.spawned_within.replace(Vec::new()));
-    let added = instance.add_to(&mut parent);
-    let inner = with_state(|state| std::mem::replace(&mut state.waiting.spawned_within, outer));
+    let outer = session.with(|state| state.waiting_mut().replace_nested_spawns(Some(Vec::new())));
+    let added = instance::add_to(&instance, &mut parent);
+    let inner = session.with(|state| state.waiting_mut().replace_nested_spawns(outer));
     added.map_err(SpawnFault::Scene)?;
     let own = instance.nodes.first().map(|(id, _)| *id);
     let parts = &mut instance.nodes;
@@ -149,16 +147,16 @@ fn add(
         instance,
         initial,
     };
-    confirm_in_order(spawned, inner.unwrap_or_default())?;
+    confirm_in_order(session, spawned, inner.unwrap_or_default())?;
     Ok(root)
 }
 
 /// Proposes the pooled scenes that have returned. Must run before a later spawn is proposed, since
 /// the session requires growing ids.
-pub(crate) fn propose_returned() {
-    pool::take_returned(|spawner, instance, scene, initial| {
+pub(crate) fn propose_returned(session: &SessionHandle) {
+    pool::take_returned(session, |spawner, instance, scene, initial| {
         let root = instance.root.clone();
-        if let Err(fault) = propose_added(spawner, instance, scene, initial) {
+        if let Err(fault) = propose_added(session, spawner, instance, scene, initial) {
             report::error(&root, &format!("it is not spawned again: {fault}"));
         }
     });
@@ -166,12 +164,13 @@ pub(crate) fn propose_returned() {
 
 /// Proposes an instance that the game has added to the tree itself.
 fn propose_added(
-    spawner: Gd<SyncedSpawner>,
+    session: &SessionHandle,
+    spawner: SpawnerHandle,
     instance: SceneInstance,
     scene: u16,
     initial: Vec<PropertySpec>,
 ) -> Result<(), SpawnFault> {
-    let id = spawner.is_instance_valid().then(|| spawner.bind().id());
+    let id = spawner.is_instance_valid().then(|| spawner.class().id());
     let origin = Origin::Scene {
         spawner: id.flatten().ok_or(SpawnFault::NoSpawner)?,
         scene,
@@ -182,27 +181,23 @@ fn propose_added(
         instance,
         initial,
     };
-    confirm_in_order(spawned, Vec::new())
+    confirm_in_order(session, spawned, Vec::new())
 }
 
 /// Proposes an instance and the `inner` ones that it has spawned, after any scene that is still
 /// entering the tree.
 fn confirm_in_order(
+    session: &SessionHandle,
     spawned: SpawnedInstance,
     inner: Vec<SpawnedInstance>,
 ) -> Result<(), SpawnFault> {
     let all = std::iter::once(spawned).chain(inner);
-    let due = with_state(|state| match &mut state.waiting.spawned_within {
-        Some(outer) => {
-            outer.extend(all);
-            Vec::new()
-        }
-        None => all.collect(),
-    });
+    let due = session.with(|state| state.waiting_mut().defer_if_nested(all));
     let mut due = due.into_iter();
-    due.next().map_or(Ok(()), |mut first| confirm(&mut first))?;
+    due.next()
+        .map_or(Ok(()), |mut first| confirm(session, &mut first))?;
     for mut spawned in due {
-        if let Err(fault) = confirm(&mut spawned) {
+        if let Err(fault) = confirm(session, &mut spawned) {
             report::error(&spawned.spawner, &format!("spawn: {fault}"));
         }
     }
@@ -210,15 +205,15 @@ fn confirm_in_order(
 }
 
 /// Proposes what is in the tree.
-fn confirm(spawned: &mut SpawnedInstance) -> Result<(), SpawnFault> {
+fn confirm(session: &SessionHandle, spawned: &mut SpawnedInstance) -> Result<(), SpawnFault> {
     let SpawnedInstance {
         spawner,
         origin,
         instance,
         initial,
     } = spawned;
-    written::flush(instance.nodes.first().map(|(id, _)| *id));
-    if propose(instance, *origin, std::mem::take(initial)).is_none() {
+    written::flush(session, instance.nodes.first().map(|(id, _)| *id));
+    if propose(session, instance, *origin, std::mem::take(initial)).is_none() {
         let is_alive = instance.is_alive();
         if instance.root.is_instance_valid() {
             instance.root.queue_free();
@@ -230,9 +225,9 @@ fn confirm(spawned: &mut SpawnedInstance) -> Result<(), SpawnFault> {
         });
     }
     for (id, _) in &instance.nodes {
-        binding::bind_if_possible(*id, BindingTime::WithinCommit);
+        binding::bind_if_possible(session, *id, BindingTime::WithinCommit);
     }
-    emit_spawned(spawner, &instance.root);
+    instance::emit_spawned(session, spawner, &instance.root);
     Ok(())
 }
 
@@ -240,17 +235,18 @@ fn confirm(spawned: &mut SpawnedInstance) -> Result<(), SpawnFault> {
 /// set. Returns the pose, and those that the scene does not sync: they are sent once, with the
 /// spawn.
 fn set_properties(
-    spawner: &Gd<SyncedSpawner>,
+    session: &SessionHandle,
+    spawner: &SpawnerHandle,
     instance: &SceneInstance,
     properties: &VarDictionary,
 ) -> Vec<PropertySpec> {
     let Some((_, synced)) = instance.nodes.first() else {
         return Vec::new();
     };
-    let listed = synced.bind().config().properties;
+    let listed = synced.class().config().properties;
     let parent = spawner
         .is_instance_valid()
-        .then(|| spawner.bind().spawn_parent())
+        .then(|| spawner.class().spawn_parent())
         .flatten();
     let mut initial = Vec::new();
     // A setter may free any node.
@@ -259,6 +255,7 @@ fn set_properties(
         let is_listed = listed.iter().any(|(listed, _)| *listed == path);
         if (is_listed && pose::is_pose(&path)) || spawn_pose::is_converted(&instance.root, &path) {
             initial.extend(spawn_pose::set(
+                session,
                 &instance.root,
                 parent.as_ref(),
                 &path,
@@ -266,21 +263,21 @@ fn set_properties(
             ));
             continue;
         }
+        let target = PropertyTarget::resolve(&instance.root, &path);
         if !is_listed {
-            match initial_property(spawner, &instance.root, &path, &value) {
+            match initial_property(session, spawner, &instance.root, &path, &target, &value) {
                 Ok(spec) => initial.push(spec),
                 Err(_) if !instance.is_alive() => break,
                 Err(fault) => {
-                    report::error_once(spawner, &format!("spawn: {fault}"));
+                    report::error_once(session, spawner, &format!("spawn: {fault}"));
                     continue;
                 }
             }
         }
         // The engine may convert a synced value, which is read back. Any other value is set as the
         // receivers will set it.
-        let is_container =
-            [VariantType::ARRAY, VariantType::DICTIONARY].contains(&value.get_type());
-        match PropertyTarget::resolve(&instance.root, &path) {
+        let is_container = variant::is_container(value.get_type());
+        match target {
             Ok(target) if !is_listed || is_container => target.set(&value.into()),
             _ => property::set(&instance.root, &path, &value),
         }
@@ -289,9 +286,11 @@ fn set_properties(
 }
 
 fn initial_property(
-    spawner: &Gd<SyncedSpawner>,
+    session: &SessionHandle,
+    spawner: &SpawnerHandle,
     root: &Gd<Node>,
     path: &str,
+    target: &Result<PropertyTarget, PathFault>,
     value: &Variant,
 ) -> Result<PropertySpec, String> {
     if let Err(
@@ -299,7 +298,7 @@ fn initial_property(
         | PathFault::NoNode(_)
         | PathFault::NoProperty { .. }
         | PathFault::Misspelled { .. }),
-    ) = PropertyTarget::resolve(root, path)
+    ) = target
     {
         return Err(format!("\"{path}\" is not set: {fault}"));
     }
@@ -308,7 +307,7 @@ fn initial_property(
             "\"{path}\" is not set: a spawn sets only the transform, synced properties and exported variables. Add @export to the variable, or add \"{path}\" to the spawner's spawn_properties"
         ));
     }
-    let value = with_state(|state| variant::to_value(value, &state.directory));
+    let value = session.with(|state| variant::to_value(value, state.directory()));
     Ok(PropertySpec {
         path: path.to_owned(),
         lane: Lane::Confirmed,
@@ -316,29 +315,34 @@ fn initial_property(
     })
 }
 
-fn propose(instance: &SceneInstance, origin: Origin, initial: Vec<PropertySpec>) -> Option<()> {
+fn propose(
+    session: &SessionHandle,
+    instance: &SceneInstance,
+    origin: Origin,
+    initial: Vec<PropertySpec>,
+) -> Option<()> {
     let mut properties = Vec::with_capacity(instance.nodes.len());
     for (id, _) in &instance.nodes {
-        properties.push(declaration::read_properties(*id)?);
+        properties.push(declaration::read_properties(session, *id)?);
     }
     properties.first_mut()?.extend(initial);
-    with_state(|state| {
+    session.with(|state| {
         let top = instance.nodes.first()?.0;
         let mut spawns = Vec::with_capacity(properties.len());
         for ((id, _), properties) in instance.nodes.iter().zip(properties) {
-            let node = state.scene.alive(*id)?;
+            let node = state.scene().alive(*id)?;
             let (origin, parent, name) = if *id == top {
                 (
                     origin,
-                    state.parent_ref(&node.root.get_parent()?),
+                    tree::parent_ref(state, &node.root().get_parent()?),
                     instance.root.get_name().to_string(),
                 )
             } else {
-                let path = path_to_parent(&instance.root, &node.root);
+                let path = path_to_parent(&instance.root, node.root());
                 (
                     Origin::Part,
                     ParentRef { anchor: top, path },
-                    node.root.get_name().to_string(),
+                    node.root().get_name().to_string(),
                 )
             };
             spawns.push(Spawn {
@@ -346,7 +350,7 @@ fn propose(instance: &SceneInstance, origin: Origin, initial: Vec<PropertySpec>)
                 origin,
                 parent,
                 name,
-                policy: node.config.policy,
+                policy: node.config().policy,
                 owner: instance.owner,
                 properties,
             });
@@ -377,7 +381,7 @@ fn propose_all(
         changes: vec![change],
     })?;
     for spawn in spawns {
-        state.replicated.add_proposed(spawn);
+        state.replicated_mut().add_proposed(spawn);
     }
     Some(())
 }

@@ -1,6 +1,5 @@
 //! `SyncedNode.teleport()`: makes the other players jump to a node's new live values.
 
-use godot::prelude::*;
 use synced_protocol::{
     id::{NodeId, PlayerId},
     mutation::Mutation,
@@ -8,31 +7,33 @@ use synced_protocol::{
 };
 
 use crate::{
-    classes::{node::SyncedNode, session::with_state},
     scene::report,
-    state::{NodeError, OptimisticChange, Proposal, SessionState},
+    state::{NodeError, NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 
 /// Marks the present frame's changes of a node as a teleport. Reports an error once if this player
 /// may not move the node.
-pub(crate) fn teleport(node: &Gd<SyncedNode>) {
-    let (id, root) = (node.bind().id(), node.bind().get_root());
+pub(crate) fn teleport(session: &SessionHandle, node: &NodeHandle) {
+    let (id, root) = (node.class().id(), node.class().get_root());
     if let Some(mut root) = root {
         root.reset_physics_interpolation();
     }
     let Some(id) = id else { return };
-    if with_state(|state| {
-        !mark(state, id) && state.reported.node_error(id, NodeError::RefusedTeleport)
+    if session.with(|state| {
+        !mark(state, id)
+            && state
+                .reported_mut()
+                .node_error(id, NodeError::RefusedTeleport)
     }) {
         let message = "teleport: this player does not own the node. Call request_ownership() first";
-        report::error_at(id, message);
+        report::error_at(session, id, message);
     }
 }
 
 /// Returns `false` if this player may not move the node.
 fn mark(state: &mut SessionState, id: NodeId) -> bool {
-    let me = state.connection.me();
-    let Some(node) = state.scene.get_mut(id).filter(|node| node.is_alive()) else {
+    let me = state.connection().me();
+    let Some(node) = state.scene_mut().get_mut(id).filter(|node| node.is_alive()) else {
         return true;
     };
     // Without a session, or before the session has the node, nobody else sees it.
@@ -44,9 +45,9 @@ fn mark(state: &mut SessionState, id: NodeId) -> bool {
         return false;
     }
     node.teleported();
-    state.write_order.teleported(id);
+    state.write_order_mut().teleported(id);
     if is_claimed {
-        let since = state.replicated.log_index();
+        let since = state.replicated().log_index();
         let (nodes, claim) = (vec![id], SimulationClaim::Touch { since });
         let change = OptimisticChange::Simulate(id, claim);
         state.propose(Proposal::new(Mutation::Simulate { nodes, claim }, change));

@@ -11,46 +11,47 @@ use synced_transport::clock;
 
 use super::change_detection;
 use crate::{
-    classes::session::with_state,
     engine::{raw::EngineValue, variant},
     scene::departure,
-    state::{PropertyKey, SessionState, WatchList, WatchedProperty},
+    state::{PropertyKey, SessionHandle, SessionState, WatchList, WatchedProperty},
 };
 
 /// Proposes the despawns of freed and pooled nodes, teleports, and the confirmed properties that
 /// scripts have written since they were last read.
 /// `subject` is the node of the operation that follows. Runs getters, which may
 /// free any node.
-pub(crate) fn flush(subject: Option<NodeId>) {
-    departure::run_if_final();
-    let taken = with_state(|state| {
-        if !state.connection.is_joined() {
+pub(crate) fn flush(session: &SessionHandle, subject: Option<NodeId>) {
+    departure::run_if_final(session);
+    let taken = session.with(|state| {
+        if !state.connection().is_joined() {
             return None;
         }
-        let order = &mut state.write_order;
+        let order = state.write_order_mut();
         subject.into_iter().for_each(|node| order.touched(node));
         let nodes: Option<Vec<_>> = order.limited_to().map(Iterator::collect);
-        Some((state.watch_list.take(&mut state.scene)?, nodes))
+        Some((state.take_watch_list()?, nodes))
     });
     let Some((list, nodes)) = taken else { return };
     let values = read(&list, nodes.as_deref());
-    let written: Vec<_> = with_state(|state| {
-        state.write_order.searched(values.len(), list.all().len());
+    let written: Vec<_> = session.with(|state| {
+        state
+            .write_order_mut()
+            .searched(values.len(), list.all().len());
         let nodes = values.chunk_by(|(one, _), (next, _)| one.node == next.node);
         let mut written: Vec<_> = nodes.filter_map(|values| written(state, values)).collect();
-        for node in state.write_order.take_teleported() {
+        for node in state.write_order_mut().take_teleported() {
             let is_listed = written.iter().any(|(other, _)| *other == node);
-            if !is_listed && change_detection::may_write(state, node) {
+            if !is_listed && state.may_write(node) {
                 written.push((node, Vec::new()));
             }
         }
         written
     });
     for (node, values) in written {
-        change_detection::propose_with_jumps(node, values, clock::now());
+        change_detection::propose_with_jumps(session, node, values, clock::now());
     }
     // Only now, so that a getter which makes a call does not begin another search.
-    with_state(|state| state.watch_list.put_back(list));
+    session.with(|state| state.restore_watch_list(list));
 }
 
 /// Reads the confirmed properties that this player may have written: of `nodes`, or of all nodes.
@@ -73,19 +74,17 @@ fn written(
     state: &mut SessionState,
     values: &[(PropertyKey, EngineValue)],
 ) -> Option<(NodeId, Vec<(PropertyId, Value)>)> {
+    let parts = state.parts();
     let written = values.iter().filter_map(|(at, value)| {
-        let property = state.scene.property_mut(*at)?;
+        let property = parts.scene.property_mut(*at)?;
         let value = property.is_written(value).then_some(value)?;
-        let value = variant::to_value(value, &state.directory);
+        let value = variant::to_value(value, parts.directory);
         Some((at.property, value.ok()?))
     });
     let written: Vec<_> = written.collect();
     let node = values[0].0.node;
-    if !written.is_empty()
-        && !state.write_order.is_applying(node)
-        && change_detection::may_write(state, node)
-    {
-        state.write_order.touched(node);
+    if !written.is_empty() && !state.write_order().is_applying(node) && state.may_write(node) {
+        state.write_order_mut().touched(node);
         return Some((node, written));
     }
     None

@@ -1,16 +1,12 @@
 //! The passes of a frame: before the game's scripts the session's events are applied and shown, after them local changes are sent.
 
-use godot::prelude::*;
 use synced_protocol::time::Micros;
 use synced_transport::clock;
 
 use super::{alloc_count::allocations, retry::RetryPass, server_log};
 use crate::{
-    classes::{
-        node::local_changes::as_shared_code,
-        session::{SyncedSession, with_state},
-    },
     features::{
+        Features,
         grab::GrabPass,
         physics::{BodyList, PhysicsPass},
         tracking::TrackingPass,
@@ -22,7 +18,7 @@ use crate::{
         carried, departure, returning,
     },
     send::{change_detection::ChangeDetector, spawn},
-    state::{FrameCost, SessionState},
+    state::{FrameCost, SessionHandle, SessionState},
 };
 
 /// Every so many frames, what nobody has added anew after its scene had ended for the host is added by those who still have it.
@@ -50,80 +46,81 @@ pub(crate) struct LateFrame {
 
 impl EarlyFrame {
     /// Applies and shows what the session sent.
-    pub(crate) fn run(&mut self, session: &Gd<SyncedSession>) {
+    pub(crate) fn run(&mut self, session: &SessionHandle, budget: Micros) {
         server_log::print_new();
-        if with_state(|state| state.connection.is_offline()) {
-            with_state(SessionState::begin_frame);
+        if session.with(|state| state.connection().is_offline()) {
+            session.with(SessionState::begin_frame);
             return;
         }
         let meter = CostMeter::start();
-        let budget = session.bind().apply_budget();
-        let updates = as_shared_code(|| apply::run(session, budget, &mut self.reparents));
-        carried::run();
-        with_state(SessionState::begin_frame);
-        self.playout.run();
-        with_state(|state| state.frame_stats.early_done(meter.cost(updates)));
-    }
-}
 
-impl EarlyFrame {
+        let updates = session.as_shared_code(|| apply::run(session, budget, &mut self.reparents));
+        carried::run(session);
+        session.with(SessionState::begin_frame);
+        self.playout.run(session);
+        session.with(|state| state.frame_stats_mut().early_done(meter.cost(updates)));
+    }
+
     /// Runs in each physics tick, of which a frame has none, one or several. `delta` is zero while physics is paused.
-    pub(crate) fn run_physics(&mut self, delta: f64) {
+    pub(crate) fn run_physics(&mut self, session: &SessionHandle, delta: f64) {
         let meter = CostMeter::start();
-        self.playout.run_physics();
-        self.physics.run(delta);
-        with_state(|state| state.frame_stats.tick_done(meter.cost(0)));
+        self.playout.run_physics(session);
+        self.physics.run(session, delta);
+        session.with(|state| state.frame_stats_mut().tick_done(meter.cost(0)));
     }
 
     /// Runs after the physics ticks of a frame, before any script of the frame.
-    pub(crate) fn after_physics(&mut self) {
-        self.physics.after_step();
+    pub(crate) fn after_physics(&mut self, session: &SessionHandle) {
+        self.physics.after_step(session);
     }
 }
 
 impl LateFrame {
     /// Runs in each physics tick, after the game's scripts.
-    pub(crate) fn run_physics(&mut self) {
+    pub(crate) fn run_physics(&mut self, session: &SessionHandle) {
         let meter = CostMeter::start();
-        with_state(|state| {
+        session.with(|state| {
             self.bodies.detect_pushes(state, clock::now());
-            state.frame_stats.tick_done(meter.cost(0));
+            state.frame_stats_mut().tick_done(meter.cost(0));
         });
     }
 
     /// Moves nodes with this player's controllers, and sends what changed here.
-    pub(crate) fn run(&mut self) {
-        let Some(early) = with_state(|state| state.frame_stats.take_early()) else {
+    pub(crate) fn run(&mut self, session: &SessionHandle, features: &Features) {
+        let Some(early) = session.with(|state| state.frame_stats_mut().take_early()) else {
             // Without a session controllers still move their nodes, and hands still hold.
-            self.tracking.run();
-            self.grabs.run();
-            self.xr_tools.run();
+            self.run_features(session, features);
             return;
         };
         let meter = CostMeter::start();
         self.frames += 1;
         if self.frames.is_multiple_of(DECLARE_FRAMES) {
-            with_state(SessionState::declare_ended);
+            session.with(SessionState::declare_ended);
         }
-        departure::run();
-        returning::run();
-        spawn::propose_returned();
-        let time = with_state(|state| match state.connection.channel() {
+        departure::run(session);
+        returning::run(session);
+        spawn::propose_returned(session);
+        let time = session.with(|state| match state.connection_mut().channel() {
             Some(channel) if channel.is_within_departure() => BindingTime::WithinCommit,
             _ => BindingTime::BetweenCommits,
         });
-        self.retries.run(time);
-        binding::run(time);
-        self.tracking.run();
-        self.grabs.run();
-        self.xr_tools.run();
-        self.changes.run();
-        with_state(|state| {
-            if let Some(channel) = state.connection.channel() {
+        self.retries.run(session, time);
+        binding::run(session, time);
+        self.run_features(session, features);
+        self.changes.run(session);
+        session.with(|state| {
+            if let Some(channel) = state.connection_mut().channel() {
                 channel.flush();
             }
-            state.frame_stats.frame_done(early, meter.cost(0));
+            state.frame_stats_mut().frame_done(early, meter.cost(0));
         });
+    }
+
+    fn run_features(&mut self, session: &SessionHandle, features: &Features) {
+        self.tracking
+            .run(session, &features.xr_tools, &features.device_events);
+        self.grabs.run(session, &features.grabs);
+        self.xr_tools.run(session, &features.xr_tools);
     }
 }
 

@@ -9,8 +9,7 @@ use synced_client::stats::{ClientStats, LiveStats};
 use synced_protocol::time::Micros;
 
 use crate::{
-    classes::session::with_state,
-    state::SessionState,
+    state::{SessionHandle, SessionState},
     tracker::{SamplingRate, Tracker, openxr},
 };
 
@@ -72,23 +71,23 @@ const MONITORS: [PerformanceMonitor; 18] = [
         live(state).down_loss as f64 / LOSS_WHOLE
     }),
     monitor("synced_node/playout_delay", MonitorType::TIME, |state| {
-        state.clock.delay_max().as_secs_f64()
+        state.clock().delay_max().as_secs_f64()
     }),
     monitor("synced_node/playout_jitter", MonitorType::TIME, |state| {
         Micros(live(state).jitter_us_max).as_secs_f64()
     }),
     monitor("synced_node/playout_late", MonitorType::PERCENTAGE, late),
     monitor("synced_node/frame_time", MonitorType::TIME, |state| {
-        state.frame_stats.take_longest().as_secs_f64()
+        state.frame_stats_mut().take_longest().as_secs_f64()
     }),
     monitor("synced_node/updates", MonitorType::QUANTITY, |state| {
-        state.frame_stats.take_updates() as f64
+        state.frame_stats_mut().take_updates() as f64
     }),
     monitor("synced_node/apply_latency", MonitorType::TIME, |state| {
-        Micros(state.frame_stats.apply_summary().p50_us).as_secs_f64()
+        Micros(state.frame_stats().apply_summary().p50_us).as_secs_f64()
     }),
     monitor("synced_node/server", MonitorType::QUANTITY, |state| {
-        f64::from(state.roster.server().0)
+        f64::from(state.roster().server().0)
     }),
     monitor(
         "synced_node/servers_watched",
@@ -104,11 +103,12 @@ const MONITORS: [PerformanceMonitor; 18] = [
 const LOSS_WHOLE: f64 = 10_000.0;
 
 /// Adds the monitors that are not there yet.
-pub(crate) fn add() {
+pub(crate) fn add(session: &SessionHandle) {
     let mut performance = Performance::singleton();
     for PerformanceMonitor { name, kind, read } in MONITORS {
         if !performance.has_custom_monitor(name) {
-            let callable = Callable::from_fn(name, move |_| with_state(read));
+            let session = session.clone();
+            let callable = Callable::from_fn(name, move |_| session.with(read));
             performance
                 .add_custom_monitor_ex(name, &callable)
                 .type_(kind)
@@ -128,7 +128,7 @@ pub(crate) fn remove() {
 }
 
 fn trackers(state: &SessionState) -> impl Iterator<Item = &Tracker> {
-    state.scene.trackers().map(|(.., tracker)| tracker)
+    state.scene().trackers().map(|(.., tracker)| tracker)
 }
 
 /// The sampling of this player's slowest controller.
@@ -142,13 +142,13 @@ fn live(state: &SessionState) -> LiveStats {
 }
 
 fn client<T: Default>(state: &SessionState, read: impl FnOnce(&ClientStats) -> T) -> T {
-    let stats = state.client_stats.as_deref();
+    let stats = state.client_stats();
     stats.map_or_else(T::default, read)
 }
 
 /// The ratio of other players' samples that arrived after newer ones.
 fn late(state: &mut SessionState) -> f64 {
-    let Some(stats) = &state.client_stats else {
+    let Some(stats) = state.client_stats() else {
         return 0.0;
     };
     let counters = &stats.counters;

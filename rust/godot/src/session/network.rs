@@ -9,7 +9,7 @@ use std::{
 use synced_client::{
     config::SessionConfig,
     session::{PredictedRules, Session},
-    session_channel::{NetworkSession, SessionChannel, session_channel},
+    session_channel::session_channel,
 };
 use synced_protocol::{
     link::CloseCode,
@@ -19,11 +19,12 @@ use synced_protocol::{
 use synced_server_core::{RuleSet, Server, ServerConfig, scene_rules::SpawnAccess};
 use synced_transport::{
     AddressError, ClientEndpoint, ClientEndpointConfig, NetworkConditioner, ServerAddress,
-    ServerEndpoint, ServerEndpointConfig, ServerIdentity, TransportError, TransportStats, Trust,
-    Waker, clock, reachable_ip,
+    ServerEndpoint, ServerEndpointConfig, ServerIdentity, TransportError, Trust, Waker, clock,
+    reachable_ip,
 };
 
 use super::server_log;
+use crate::state::NetworkThreads;
 
 /// Why a session could not start.
 #[derive(Debug)]
@@ -51,22 +52,6 @@ impl From<TransportError> for StartFault {
     }
 }
 
-/// The threads of one session. Dropping it ends them without waiting.
-#[derive(Debug)]
-pub(crate) struct NetworkThreads {
-    /// The queues between the client's thread and the game.
-    pub channel: SessionChannel,
-    client: synced_transport::DriverHandle<NetworkSession>,
-    host: Option<HostedServer>,
-    address: ServerAddress,
-}
-
-#[derive(Debug)]
-struct HostedServer {
-    server: synced_transport::DriverHandle<Server>,
-    invite: ServerAddress,
-}
-
 /// The options of a game that hosts.
 #[derive(Debug)]
 pub(crate) struct HostOptions {
@@ -80,146 +65,85 @@ pub(crate) struct HostOptions {
     pub spawn_access: SpawnAccess,
 }
 
-impl NetworkThreads {
-    /// Starts a client of the server at `address`. Does not wait for the connection.
-    pub(crate) fn connect(
-        address: ServerAddress,
-        trust: Trust,
-        timeout: Duration,
-        conditioner: Option<NetworkConditioner>,
-        session: SessionConfig,
-        predicted: Option<Box<dyn PredictedRules>>,
-    ) -> Result<Self, StartFault> {
-        let mut config = ClientEndpointConfig::new(address.clone());
-        config.trust = trust;
-        config.connect_timeout = timeout;
-        config.conditioner = conditioner;
-        let endpoint = ClientEndpoint::new(config)?;
-        let waker = Waker::new();
-        let wake = waker.clone();
-        let mut session = Session::new(session, JoinKey(random()?), u64::from_le_bytes(random()?));
-        if let Some(rules) = predicted {
-            session.predict_by(rules);
+/// Starts a client of the server at `address`. Does not wait for the connection.
+pub(crate) fn connect(
+    address: ServerAddress,
+    trust: Trust,
+    timeout: Duration,
+    conditioner: Option<NetworkConditioner>,
+    session: SessionConfig,
+    predicted: Option<Box<dyn PredictedRules>>,
+) -> Result<NetworkThreads, StartFault> {
+    let mut config = ClientEndpointConfig::new(address.clone());
+    config.trust = trust;
+    config.connect_timeout = timeout;
+    config.conditioner = conditioner;
+    let endpoint = ClientEndpoint::new(config)?;
+    let waker = Waker::new();
+    let wake = waker.clone();
+    let mut session = Session::new(session, JoinKey(random()?), u64::from_le_bytes(random()?));
+    if let Some(rules) = predicted {
+        session.predict_by(rules);
+    }
+    let (channel, logic) = session_channel(session, move || wake.wake());
+    let client = endpoint.spawn(logic, waker)?;
+    Ok(NetworkThreads::new(channel, client, address))
+}
+
+/// Starts a server in this process, and a client that joins it.
+pub(crate) fn host(
+    options: HostOptions,
+    identity_dir: &Path,
+    mut session: SessionConfig,
+) -> Result<NetworkThreads, StartFault> {
+    let identity = ServerIdentity::load_or_create(identity_dir)?;
+    let mut endpoint = ServerEndpointConfig::new(options.listen, identity);
+    endpoint.close_code = CloseCode::HostLeft;
+    let endpoint = ServerEndpoint::bind(endpoint)?;
+    let (port, fingerprint) = (endpoint.local_addr().port(), endpoint.fingerprint());
+    let host_token = ResumeToken(random()?);
+    let mut config = server_config(&session.game, &options);
+    config.host_token = Some(host_token);
+    session.host_token = Some(host_token);
+    server_log::collect();
+    let mut server = Server::new(config, random()?).map_err(|error| error.to_string())?;
+    server.set_rules(options.mods);
+    server.restrict_spawners(options.spawn_access);
+    let server = endpoint.spawn(server, Waker::new())?;
+    let invite = address(reachable_ip(options.listen.ip()), port)?.pinned(fingerprint);
+    let near = address(loopback(options.listen.ip()), port)?.pinned(fingerprint);
+    // No network lies between a host and its own server, so none is emulated.
+    let threads = connect(
+        near,
+        Trust::default(),
+        CONNECT_TIME_MAX,
+        None,
+        session,
+        None,
+    )?;
+    Ok(threads.with_server(server, invite))
+}
+
+/// As [`host`], or joins who has the port already.
+pub(crate) fn host_or_join(
+    options: HostOptions,
+    identity_dir: &Path,
+    conditioner: NetworkConditioner,
+    session: SessionConfig,
+) -> Result<NetworkThreads, StartFault> {
+    let listen = options.listen;
+    match host(options, identity_dir, session.clone()) {
+        Err(StartFault::PortTaken(_)) => {
+            let near = address(loopback(listen.ip()), listen.port())?;
+            let (trust, conditioner) = (Trust::default(), Some(conditioner));
+            connect(near, trust, CONNECT_TIME_MAX, conditioner, session, None)
         }
-        let (channel, logic) = session_channel(session, move || wake.wake());
-        let client = endpoint.spawn(logic, waker)?;
-        Ok(Self {
-            channel,
-            client,
-            host: None,
-            address,
-        })
-    }
-
-    /// Starts a server in this process, and a client that joins it.
-    pub(crate) fn host(
-        options: HostOptions,
-        identity_dir: &Path,
-        mut session: SessionConfig,
-    ) -> Result<Self, StartFault> {
-        let identity = ServerIdentity::load_or_create(identity_dir)?;
-        let mut endpoint = ServerEndpointConfig::new(options.listen, identity);
-        endpoint.close_code = CloseCode::HostLeft;
-        let endpoint = ServerEndpoint::bind(endpoint)?;
-        let (port, fingerprint) = (endpoint.local_addr().port(), endpoint.fingerprint());
-        let host_token = ResumeToken(random()?);
-        let mut config = server_config(&session.game, &options);
-        config.host_token = Some(host_token);
-        session.host_token = Some(host_token);
-        server_log::collect();
-        let mut server = Server::new(config, random()?).map_err(|error| error.to_string())?;
-        server.set_rules(options.mods);
-        server.restrict_spawners(options.spawn_access);
-        let server = endpoint.spawn(server, Waker::new())?;
-        let invite = address(reachable_ip(options.listen.ip()), port)?.pinned(fingerprint);
-        let near = address(loopback(options.listen.ip()), port)?.pinned(fingerprint);
-        // No network lies between a host and its own server, so none is emulated.
-        let mut threads = Self::connect(
-            near,
-            Trust::default(),
-            CONNECT_TIME_MAX,
-            None,
-            session,
-            None,
-        )?;
-        threads.host = Some(HostedServer { server, invite });
-        Ok(threads)
-    }
-
-    /// As [`host`](Self::host), or joins who has the port already.
-    pub(crate) fn host_or_join(
-        options: HostOptions,
-        identity_dir: &Path,
-        conditioner: NetworkConditioner,
-        session: SessionConfig,
-    ) -> Result<Self, StartFault> {
-        let listen = options.listen;
-        match Self::host(options, identity_dir, session.clone()) {
-            Err(StartFault::PortTaken(_)) => {
-                let near = address(loopback(listen.ip()), listen.port())?;
-                let (trust, conditioner) = (Trust::default(), Some(conditioner));
-                Self::connect(near, trust, CONNECT_TIME_MAX, conditioner, session, None)
-            }
-            started => started,
-        }
-    }
-
-    /// Whether the client's thread is gone and all of its events were read.
-    pub(crate) fn is_cut_off(&self) -> bool {
-        self.channel.is_abandoned() && !self.channel.has_events()
-    }
-
-    pub(crate) const fn is_hosting(&self) -> bool {
-        self.host.is_some()
-    }
-
-    /// The address for other players.
-    pub(crate) fn invite(&self) -> &ServerAddress {
-        self.host
-            .as_ref()
-            .map_or(&self.address, |host| &host.invite)
-    }
-
-    pub(crate) fn transport_stats(&self) -> std::sync::Arc<TransportStats> {
-        self.client.stats()
-    }
-
-    /// Asks the threads to end.
-    pub(crate) fn stop(&self) {
-        self.client.stop();
-        if let Some(host) = &self.host {
-            host.server.stop();
-        }
-    }
-
-    /// Whether the threads have ended.
-    pub(crate) fn is_finished(&self) -> bool {
-        self.client.is_finished()
-            && self
-                .host
-                .as_ref()
-                .is_none_or(|host| host.server.is_finished())
-    }
-
-    /// Leaves the session, ends the threads and waits for them: first the client's, then the server's. For the end of the game only.
-    pub(crate) fn finish(mut self) {
-        self.channel.leave();
-        self.channel.flush();
-        let begun = clock::now();
-        while !self.client.is_finished() && clock::now() - begun < LEAVE_TIME_MAX {
-            std::thread::sleep(Duration::from_millis(2));
-        }
-        let _ = self.client.join();
-        if let Some(host) = self.host {
-            let _ = host.server.join();
-        }
+        started => started,
     }
 }
 
 /// Timeout of the connection to a server on this machine.
 const CONNECT_TIME_MAX: Duration = Duration::from_secs(5);
-/// How long the end of a game waits until its last message is sent.
-const LEAVE_TIME_MAX: Micros = Micros::from_millis(300);
 
 fn server_config(game: &Game, options: &HostOptions) -> ServerConfig {
     let mut config = ServerConfig::new(game.clone());

@@ -3,18 +3,17 @@
 //! Godot has no signal for a path that begins to exist, so this polls. Another player can create
 //! thousands of such nodes, so each frame tries only a few, in turn.
 
-use std::{collections::BTreeSet, ops::Bound};
-
 use synced_protocol::{id::NodeId, time::Micros};
 use synced_transport::clock;
 
 use crate::{
-    classes::session::with_state,
+    engine::hierarchy,
     scene::{
         binding::{self, BindingTime},
-        instantiate,
+        instantiate, tree,
     },
     send::propose,
+    state::SessionHandle,
 };
 
 /// How long a frame may retry nodes of each kind.
@@ -29,43 +28,53 @@ pub(crate) struct RetryPass {
 
 impl RetryPass {
     /// Departures must have been processed before.
-    pub(crate) fn run(&mut self, time: BindingTime) {
+    pub(crate) fn run(&mut self, session: &SessionHandle, time: BindingTime) {
         in_turn(
             &mut self.uninstantiated,
-            |last| with_state(|state| take_next(&mut state.waiting.uninstantiated, last)),
-            instantiate::instantiate,
+            |last| session.with(|state| state.waiting_mut().next_uninstantiated(last)),
+            |id| instantiate::instantiate(session, id),
         );
         in_turn(
             &mut self.parentless,
-            |last| with_state(|state| take_next(&mut state.waiting.parentless, last)),
-            |id| retry_parent(id, time),
+            |last| session.with(|state| state.waiting_mut().next_parentless(last)),
+            |id| retry_parent(session, id, time),
         );
     }
 }
 
-fn retry_parent(id: NodeId, time: BindingTime) {
-    let Some(tree_root) = instantiate::tree_root() else {
+fn retry_parent(session: &SessionHandle, id: NodeId, time: BindingTime) {
+    let Some(tree_root) = hierarchy::tree_root() else {
         return;
     };
-    let bound = with_state(|state| {
-        let node = state.scene.alive(id).filter(|it| it.binding().is_some())?;
-        let wanted = &state.replicated.get(id)?.spawn().parent;
-        let wanted = state.resolve_parent(wanted, &tree_root);
-        let rehomes = state.rehomes(id);
-        Some((node.node.clone(), node.root.get_parent()?, wanted, rehomes))
+    let bound = session.with(|state| {
+        let node = state
+            .scene()
+            .alive(id)
+            .filter(|it| it.binding().is_some())?;
+        let wanted = &state.replicated().get(id)?.spawn().parent;
+        let wanted = tree::resolve_parent(state, wanted, &tree_root);
+        let rehomes = tree::rehomes(state, id);
+        Some((
+            node.handle().clone(),
+            node.root().get_parent()?,
+            wanted,
+            rehomes,
+        ))
     });
     let Some((node, present, wanted, rehomes)) = bound else {
-        binding::bind_if_possible(id, time);
+        binding::bind_if_possible(session, id, time);
         return;
     };
-    with_state(|state| match wanted {
-        None if !rehomes => _ = state.waiting.parentless.insert(id),
+    match wanted {
+        None if !rehomes => session.with(|state| state.waiting_mut().await_parent(id)),
         // Binding it again moves it, and sets its values for that parent.
-        Some(wanted) if wanted != present => state.unbind(id),
-        _ => _ = state.waiting.unloaded.remove(&id),
-    });
-    if rehomes && !with_state(|state| state.waiting.unloaded.contains(&id)) {
-        propose::reparent(&node, &present);
+        Some(wanted) if wanted != present => session.with(|state| state.unbind(id)),
+        _ => {
+            session.with(|state| state.waiting_mut().clear_unloaded(id));
+            if rehomes {
+                propose::reparent(session, &node, &present);
+            }
+        }
     }
 }
 
@@ -80,11 +89,4 @@ fn in_turn(last: &mut NodeId, next: impl Fn(NodeId) -> Option<NodeId>, retry: im
         }
     }
     *last = NodeId::ROOT;
-}
-
-/// A node that still has to wait is put back by whoever tries it.
-fn take_next(waiting: &mut BTreeSet<NodeId>, last: NodeId) -> Option<NodeId> {
-    let mut later = waiting.range((Bound::Excluded(last), Bound::Unbounded));
-    let id = *later.next()?;
-    waiting.take(&id)
 }

@@ -8,12 +8,16 @@ use synced_client::{
 };
 use synced_protocol::{input::Precision, time::Micros};
 
-use crate::classes::{node::SyncedNode, session::SyncedSession};
-
 /// The maximum of `playout_delay_min_msec` and `playout_delay_max_msec`. Every buffer reaches back this far.
 const PLAYOUT_DELAY_MAX: Micros = Micros::from_millis(500);
 /// The playout delay of a player whose stream was not measured yet.
 const PLAYOUT_DELAY_INITIAL: Micros = Micros::from_millis(50);
+
+/// The values of `live_precision`, which the classes export as constants.
+pub(crate) const PRECISION_UNROUNDED: i64 = -1;
+pub(crate) const PRECISION_EXACT: i64 = 0;
+pub(crate) const PRECISION_FINE: i64 = 1;
+pub(crate) const PRECISION_COARSE: i64 = 2;
 
 /// The properties as the game has set them.
 #[derive(Debug, Clone, Copy)]
@@ -68,10 +72,10 @@ impl StreamProperties {
     /// `None` for unrounded values.
     fn live_precision(&self) -> Result<Option<Precision>, String> {
         match self.live_precision {
-            SyncedSession::PRECISION_UNROUNDED => Ok(None),
-            SyncedNode::PRECISION_EXACT => Ok(Some(Precision::Exact)),
-            SyncedNode::PRECISION_FINE => Ok(Some(Precision::Fine)),
-            SyncedNode::PRECISION_COARSE => Ok(Some(Precision::Coarse)),
+            PRECISION_UNROUNDED => Ok(None),
+            PRECISION_EXACT => Ok(Some(Precision::Exact)),
+            PRECISION_FINE => Ok(Some(Precision::Fine)),
+            PRECISION_COARSE => Ok(Some(Precision::Coarse)),
             given => Err(format!(
                 "live_precision is {given}: choose PRECISION_UNROUNDED, or PRECISION_EXACT, PRECISION_FINE or PRECISION_COARSE of SyncedNode"
             )),

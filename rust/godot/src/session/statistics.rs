@@ -14,12 +14,12 @@ use crate::{
 /// controllers. `transport`: bytes and losses.
 pub(crate) fn dictionary(state: &SessionState) -> VarDictionary {
     let mut all = VarDictionary::new();
-    if let Some(stats) = &state.client_stats {
+    if let Some(stats) = state.client_stats() {
         all.set("client", &client(stats));
     }
     all.set("frame", &frame(state));
     all.set("capture", &from_json(&capture(state)));
-    if let Some(threads) = state.connection.threads() {
+    if let Some(threads) = state.connection().threads() {
         let counters = threads.transport_stats().counters();
         all.set(
             "transport",
@@ -34,7 +34,7 @@ fn client(stats: &ClientStats) -> Variant {
 }
 
 fn frame(state: &SessionState) -> VarDictionary {
-    let stats = &state.frame_stats;
+    let stats = state.frame_stats();
     let (total, (frames, over_budget)) = (stats.total(), stats.frames());
     let count = |number: u64| number.cast_signed();
     vdict! {
@@ -44,13 +44,13 @@ fn frame(state: &SessionState) -> VarDictionary {
         "frames" => count(frames),
         "frames_over_budget" => count(over_budget),
         "allocations" => count(total.allocations),
-        "nodes" => state.scene.iter().len() as i64,
+        "nodes" => state.scene().iter().len() as i64,
     }
 }
 
 /// The thread on the OpenXR session, else one that samples a single controller; and each controller's samples.
 fn capture(state: &SessionState) -> serde_json::Value {
-    let trackers = || state.scene.trackers().map(|(.., tracker)| tracker);
+    let trackers = || state.scene().trackers().map(|(.., tracker)| tracker);
     let thread = openxr::report().or_else(|| trackers().find_map(Tracker::thread_report));
     let mut report = thread.unwrap_or_else(|| json!({ "source": "frame" }));
     report["trackers"] = trackers().filter_map(Tracker::report).collect();

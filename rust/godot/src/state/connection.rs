@@ -11,8 +11,7 @@ use synced_protocol::{
     short_text::Role,
 };
 
-use super::ownership::Myself;
-use crate::session::network::NetworkThreads;
+use super::{ownership::Myself, threads::NetworkThreads};
 
 /// Where the session stands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -36,7 +35,7 @@ pub(crate) struct SessionConnection {
     me: PlayerId,
     last_spawn_counter: u32,
     /// The scene that was open when the game was last told of the session.
-    told_in: Option<Option<InstanceId>>,
+    notified_scene: Option<Option<InstanceId>>,
     /// Why the connection was last lost or refused; empty without a fault.
     fault: &'static str,
 }
@@ -93,7 +92,7 @@ impl SessionConnection {
 
     /// The queues to and from the client's thread.
     pub(crate) fn channel(&mut self) -> Option<&mut SessionChannel> {
-        self.threads.as_mut().map(|threads| &mut threads.channel)
+        self.threads.as_mut().map(NetworkThreads::channel)
     }
 
     /// This player's id; [`PlayerId::SERVER`] without a session.
@@ -115,10 +114,12 @@ impl SessionConnection {
         self.me != PlayerId::SERVER && owner == self.me
     }
 
-    /// The id for the next node that this player spawns.
-    pub(crate) fn next_spawn_id(&mut self) -> NodeId {
-        self.last_spawn_counter += 1;
-        NodeId::spawned(self.me, self.last_spawn_counter)
+    /// Allocates the id of the next node that this player spawns. Returns `None` without a session.
+    pub(crate) fn next_spawn_id(&mut self) -> Option<NodeId> {
+        self.is_joined().then(|| {
+            self.last_spawn_counter += 1;
+            NodeId::spawned(self.me, self.last_spawn_counter)
+        })
     }
 
     pub(crate) const fn fault(&self) -> &'static str {
@@ -149,7 +150,7 @@ impl SessionConnection {
 
     /// This player, if a scene is to be told of the session that has not been told of it.
     pub(crate) fn joined_in(&mut self, scene: Option<InstanceId>) -> Option<PlayerId> {
-        let is_new = self.is_joined() && self.told_in.replace(scene) != Some(scene);
+        let is_new = self.is_joined() && self.notified_scene.replace(scene) != Some(scene);
         is_new.then_some(self.me)
     }
 
@@ -172,7 +173,7 @@ impl SessionConnection {
             self.retired.push(threads);
         }
         self.is_closing = false;
-        self.told_in = None;
+        self.notified_scene = None;
         self.state = ConnectionState::Offline;
         self.me = PlayerId::SERVER;
         self.last_spawn_counter = 0;

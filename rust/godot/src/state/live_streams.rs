@@ -28,15 +28,15 @@ pub(crate) struct LiveStreams {
 
 #[derive(Debug)]
 pub(crate) struct LiveStream {
-    pub at: PropertyKey,
-    pub sender: PlayerId,
-    pub target: PropertyTarget,
+    at: PropertyKey,
+    sender: PlayerId,
+    target: PropertyTarget,
     /// That of the target, which is elsewhere in memory.
-    pub spatial: Option<InstanceId>,
+    spatial: Option<InstanceId>,
     /// Whether it is the transform of a physics body.
-    pub is_of_body: bool,
+    is_body: bool,
     /// Whether it moves a platform, and is therefore played in physics ticks.
-    pub moves_platform: bool,
+    moves_platform: bool,
     values: ValueStream,
 }
 
@@ -47,7 +47,7 @@ impl LiveStreams {
             .charge(&value, &mut self.streams, |stream| &mut stream.values);
         let known = self.indices.get(&at);
         let known = known.and_then(|index| self.streams.get_mut(*index));
-        match known.filter(|stream| !stream.is_of_body) {
+        match known.filter(|stream| !stream.is_body) {
             Some(stream) => {
                 stream.values.push(stamp, value);
                 None
@@ -60,7 +60,7 @@ impl LiveStreams {
     pub(crate) fn begin(
         &mut self,
         at: PropertyKey,
-        (target, is_of_body): (&PropertyTarget, bool),
+        (target, is_body): (&PropertyTarget, bool),
         sender: PlayerId,
         (stamp, value): (Micros, Value),
     ) {
@@ -71,7 +71,7 @@ impl LiveStreams {
                 sender,
                 target: target.clone(),
                 spatial: target.spatial(),
-                is_of_body,
+                is_body,
                 moves_platform: target.moves_platform(),
                 values: ValueStream::new(target.meaning()),
             });
@@ -128,5 +128,29 @@ impl LiveStream {
     /// The scene itself sets the value from now on, the same for every player.
     pub(crate) fn left_to_scene(&mut self) {
         self.values.end();
+    }
+
+    pub(crate) const fn node(&self) -> NodeId {
+        self.at.node
+    }
+
+    pub(crate) const fn sender(&self) -> PlayerId {
+        self.sender
+    }
+
+    pub(crate) const fn target(&self) -> &PropertyTarget {
+        &self.target
+    }
+
+    pub(crate) const fn spatial(&self) -> Option<InstanceId> {
+        self.spatial
+    }
+
+    pub(crate) const fn is_body(&self) -> bool {
+        self.is_body
+    }
+
+    pub(crate) const fn moves_platform(&self) -> bool {
+        self.moves_platform
     }
 }

@@ -7,6 +7,7 @@
 mod clock;
 mod connection;
 mod frame_stats;
+mod handles;
 mod live_property;
 mod live_streams;
 mod ownership;
@@ -19,17 +20,24 @@ mod reported;
 mod roster;
 mod scene;
 mod scene_node;
+mod session_handle;
 mod session_state;
+mod shared;
 mod shared_body;
 mod simulators;
 mod synced_property;
+mod threads;
 mod tick_stamp;
+mod transitions;
 mod waiting;
 mod watch_list;
 mod write_order;
 
 pub(crate) use connection::ConnectionState;
 pub(crate) use frame_stats::FrameCost;
+pub(crate) use handles::{
+    ClassCasts, NodeClass, NodeHandle, SpawnedPart, SpawnerClass, SpawnerHandle,
+};
 pub(crate) use live_property::{LiveChange, LiveProperty, StepTiming};
 pub(crate) use ownership::{BodyRole, Myself, NodeOwnership};
 pub(crate) use proposals::{OptimisticChange, Proposal};
@@ -37,9 +45,15 @@ pub(crate) use replicated::ReplicatedNode;
 pub(crate) use replication_config::ReplicationConfig;
 pub(crate) use reported::NodeError;
 pub(crate) use scene::SceneNodes;
-pub(crate) use scene_node::SceneNode;
+pub(crate) use scene_node::{NodeBinding, SceneNode};
+pub(crate) use session_handle::SessionHandle;
 pub(crate) use session_state::SessionState;
+pub(crate) use shared::Shared;
 pub(crate) use shared_body::{BodyUpdate, SharedBody, Tick};
 pub(crate) use synced_property::{PropertyKey, PropertyState, SyncedProperty};
+pub(crate) use threads::NetworkThreads;
 pub(crate) use tick_stamp::FrameTime;
+pub(crate) use transitions::{
+    Departure, DetachedNode, HomePlace, PooledScene, ReturnedScene, SceneInstance, SpawnedInstance,
+};
 pub(crate) use watch_list::{WatchList, WatchedProperty};

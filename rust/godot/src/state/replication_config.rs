@@ -7,7 +7,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use crate::engine::{property::PropertyPath, rigid_body::RigidBody};
+use crate::engine::{property_path::PropertyPath, rigid_body::RigidBody};
 
 /// The properties that have a body's position.
 const POSITIONS: [&str; 4] = [
@@ -123,5 +123,11 @@ impl ReplicationConfig {
             )
         };
         state.map(warning).collect()
+    }
+
+    /// Whether one of these paths is a live property.
+    pub(crate) fn streams_any(&self, paths: &[&str]) -> bool {
+        let mut streamed = self.properties.iter().filter(|(_, lane)| lane.is_live());
+        streamed.any(|(path, _)| paths.contains(&path.as_str()))
     }
 }

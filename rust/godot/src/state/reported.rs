@@ -1,7 +1,7 @@
 //! Remembers which errors were reported, so that each appears once.
 
 use std::{
-    collections::{BTreeSet, HashSet, VecDeque},
+    collections::{BTreeMap, BTreeSet, HashSet, VecDeque},
     hash::{BuildHasher, Hash},
 };
 
@@ -33,7 +33,7 @@ pub(crate) enum NodeError {
 #[derive(Debug, Default)]
 pub(crate) struct ReportedErrors {
     refused_properties: BTreeSet<PropertyKey>,
-    node_errors: BTreeSet<(NodeId, NodeError)>,
+    node_errors: BTreeMap<NodeId, BTreeSet<NodeError>>,
     forbidden_spawners: BTreeSet<Option<SpawnerId>>,
     has_other_settings: bool,
     /// The hashes of messages with their nodes.
@@ -67,7 +67,7 @@ impl ReportedErrors {
 
     /// Returns whether this is the first time that the node has this error.
     pub(crate) fn node_error(&mut self, node: NodeId, error: NodeError) -> bool {
-        self.node_errors.insert((node, error))
+        self.node_errors.entry(node).or_default().insert(error)
     }
 
     /// Returns whether this is the first time that this player may not spawn with it.
@@ -94,8 +94,7 @@ impl ReportedErrors {
 
     /// Releases the entries of a despawned node.
     pub(crate) fn forget(&mut self, node: NodeId) {
-        let errors = (node, NodeError::ImplausibleMotion)..=(node, NodeError::RefusedTeleport);
-        self.node_errors.extract_if(errors, |_| true).for_each(drop);
+        self.node_errors.remove(&node);
         let properties = PropertyKey::range_of(node);
         self.refused_properties
             .extract_if(properties, |_| true)

@@ -11,16 +11,18 @@ use synced_protocol::{
 use synced_server_core::scene_rules::SpawnAccess;
 
 use super::{
+    handles::SpawnerHandle,
+    live_property::LiveProperty,
     scene_node::SceneNode,
-    synced_property::{PropertyKey, PropertyState, SyncedProperty},
+    synced_property::{PropertyKey, SyncedProperty},
 };
-use crate::{classes::spawner::SyncedSpawner, tracker::Tracker};
+use crate::tracker::Tracker;
 
 /// Every synced node in the scene, whether or not the session knows it.
 #[derive(Debug, Default)]
 pub(crate) struct SceneNodes {
     nodes: HashMap<NodeId, SceneNode>,
-    spawners: HashMap<SpawnerId, Gd<SyncedSpawner>>,
+    spawners: HashMap<SpawnerId, SpawnerHandle>,
     /// Shared with the server of this game, if it has one.
     spawn_access: SpawnAccess,
     /// The node that is being reparented. What leaves and enters the tree below it stays registered.
@@ -31,6 +33,8 @@ pub(crate) struct SceneNodes {
     tracked: Vec<NodeId>,
     /// The nodes with a shared body.
     bodies: BTreeSet<NodeId>,
+    /// Whether a feature of the scene handles denied ownership requests.
+    handles_denials: bool,
     generation: u64,
     /// The nodes whose properties have to be listed or read again.
     stale: StaleNodes,
@@ -75,7 +79,7 @@ impl SceneNodes {
     pub(crate) fn trackers(&self) -> impl Iterator<Item = (NodeId, &SceneNode, &Tracker)> {
         self.tracked.iter().filter_map(|id| {
             let node = self.nodes.get(id)?;
-            Some((*id, node, node.tracker.as_ref()?))
+            Some((*id, node, node.tracker()?))
         })
     }
 
@@ -96,7 +100,7 @@ impl SceneNodes {
     pub(crate) fn insert(&mut self, id: NodeId, node: SceneNode) {
         self.remove(id);
         self.bodies.extend(node.body().is_some().then_some(id));
-        self.tracked.extend(node.tracker.is_some().then_some(id));
+        self.tracked.extend(node.tracker().is_some().then_some(id));
         self.nodes.insert(id, node);
     }
 
@@ -104,7 +108,7 @@ impl SceneNodes {
         self.changed(id);
         let node = self.nodes.remove(&id)?;
         self.bodies.remove(&id);
-        if node.tracker.is_some() {
+        if node.tracker().is_some() {
             self.tracked.retain(|tracked| *tracked != id);
         }
         Some(node)
@@ -113,7 +117,7 @@ impl SceneNodes {
     /// The properties of a node that the session knows; else none.
     pub(crate) fn properties_mut(&mut self, id: NodeId) -> &mut [SyncedProperty] {
         let binding = self.nodes.get_mut(&id).and_then(SceneNode::binding_mut);
-        binding.map_or(&mut [], |binding| &mut binding.properties)
+        binding.map_or(&mut [], |binding| binding.properties_mut())
     }
 
     pub(crate) fn property_mut(&mut self, at: PropertyKey) -> Option<&mut SyncedProperty> {
@@ -124,9 +128,11 @@ impl SceneNodes {
     /// Whether this player has streamed a live property since it was last confirmed.
     pub(crate) fn has_streamed(&self, at: PropertyKey) -> bool {
         let binding = self.get(at.node).and_then(SceneNode::binding);
-        let mut property = binding.into_iter().flat_map(|binding| &binding.properties);
-        let property = property.nth(at.property.0.into());
-        matches!(property.map(|property| &property.state), Some(PropertyState::Live(live)) if live.has_streamed())
+        let property =
+            binding.and_then(|binding| binding.properties().get(usize::from(at.property.0)));
+        property
+            .and_then(SyncedProperty::live)
+            .is_some_and(LiveProperty::has_streamed)
     }
 
     /// Grows when nodes come, go, are bound or change their owner: passes then list them again.
@@ -161,23 +167,18 @@ impl SceneNodes {
     }
 
     /// The spawner, unless it was freed.
-    pub(crate) fn spawner(&self, id: SpawnerId) -> Option<&Gd<SyncedSpawner>> {
+    pub(crate) fn spawner(&self, id: SpawnerId) -> Option<&SpawnerHandle> {
         let spawner = self.spawners.get(&id);
         spawner.filter(|spawner| spawner.is_instance_valid())
     }
 
-    pub(crate) fn spawners(&self) -> impl Iterator<Item = &Gd<SyncedSpawner>> {
+    pub(crate) fn spawners(&self) -> impl Iterator<Item = &SpawnerHandle> {
         let spawners = self.spawners.values();
         spawners.filter(|spawner| spawner.is_instance_valid())
     }
 
     /// A spawner has entered the tree; these may spawn with it.
-    pub(crate) fn add_spawner(
-        &mut self,
-        id: SpawnerId,
-        spawner: Gd<SyncedSpawner>,
-        access: Access,
-    ) {
+    pub(crate) fn add_spawner(&mut self, id: SpawnerId, spawner: SpawnerHandle, access: Access) {
         self.spawn_access.set(id.spawner, access);
         self.spawners.insert(id, spawner);
     }
@@ -210,5 +211,13 @@ impl SceneNodes {
     /// Sets the node that is being reparented, and returns the one before.
     pub(crate) const fn set_moving(&mut self, node: Option<Gd<Node>>) -> Option<Gd<Node>> {
         std::mem::replace(&mut self.moving, node)
+    }
+
+    pub(crate) const fn handles_denials(&self) -> bool {
+        self.handles_denials
+    }
+
+    pub(crate) const fn set_handles_denials(&mut self, handles: bool) {
+        self.handles_denials = handles;
     }
 }

@@ -8,24 +8,25 @@ use synced_client::teleport::TeleportMark;
 use synced_protocol::id::{LogIndex, NodeId, PlayerId, PropertyId};
 
 use super::{
+    handles::NodeHandle,
     ownership::{BodyRole, NodeOwnership},
     replication_config::ReplicationConfig,
     shared_body::SharedBody,
-    synced_property::{PropertyState, SyncedProperty},
+    synced_property::SyncedProperty,
 };
-use crate::{classes::node::SyncedNode, engine::property::PropertyTarget, tracker::Tracker};
+use crate::{engine::property::PropertyTarget, tracker::Tracker};
 
 /// One `SyncedNode` in the tree.
 #[derive(Debug)]
 pub(crate) struct SceneNode {
-    pub node: Gd<SyncedNode>,
-    pub root: Gd<Node>,
-    pub config: ReplicationConfig,
+    node: NodeHandle,
+    root: Gd<Node>,
+    config: ReplicationConfig,
     /// The root of the spawned scene that it is part of; `None` if every player's own scene has it.
-    pub spawned_with: Option<NodeId>,
+    spawned_with: Option<NodeId>,
     /// Where its root was below the tree's root in the beginning, if every player's own scene has it.
-    pub home: Option<String>,
-    pub tracker: Option<Tracker>,
+    home: Option<String>,
+    tracker: Option<Tracker>,
     /// Present while the session knows the node.
     binding: Option<NodeBinding>,
     /// Whether this player wants what the owner streams.
@@ -37,12 +38,12 @@ pub(crate) struct SceneNode {
 /// What a node has while the session knows it.
 #[derive(Debug)]
 pub(crate) struct NodeBinding {
-    pub ownership: NodeOwnership,
-    pub properties: Vec<SyncedProperty>,
+    ownership: NodeOwnership,
+    properties: Vec<SyncedProperty>,
     /// The last teleport by this player, for the values that it streams.
     mark: TeleportMark,
     /// Whether this player may have lost the node in this frame, after a script had written it.
-    pub has_just_lost: bool,
+    has_just_lost: bool,
     /// The number of the frame of that teleport.
     teleported_in: Option<u64>,
 }
@@ -55,9 +56,9 @@ impl NodeBinding {
 
     /// Whether the commit at this log index has written a property of the confirmed lane.
     pub(crate) fn was_written_by(&self, version: LogIndex) -> bool {
-        self.properties.iter().any(|property| {
-            matches!(property.state, PropertyState::Confirmed(_)) && property.version() == version
-        })
+        self.properties
+            .iter()
+            .any(|property| !property.is_live() && property.version() == version)
     }
 
     pub(crate) const fn mark(&self) -> TeleportMark {
@@ -67,27 +68,90 @@ impl NodeBinding {
     pub(crate) fn property_mut(&mut self, property: PropertyId) -> Option<&mut SyncedProperty> {
         self.properties.get_mut(usize::from(property.0))
     }
+
+    pub(crate) const fn ownership_mut(&mut self) -> &mut NodeOwnership {
+        &mut self.ownership
+    }
+
+    pub(crate) fn properties(&self) -> &[SyncedProperty] {
+        &self.properties
+    }
+
+    pub(crate) fn properties_mut(&mut self) -> &mut [SyncedProperty] {
+        &mut self.properties
+    }
+
+    /// Records that this player may have lost the node in this frame.
+    pub(crate) const fn mark_lost(&mut self) {
+        self.has_just_lost = true;
+    }
+
+    /// Clears the mark of [`Self::mark_lost`], and returns whether it was set.
+    pub(crate) fn take_lost(&mut self) -> bool {
+        std::mem::take(&mut self.has_just_lost)
+    }
 }
 
 impl SceneNode {
     /// A node that the session does not know yet.
     pub(crate) fn new(
-        node: Gd<SyncedNode>,
+        node: NodeHandle,
         root: Gd<Node>,
         config: ReplicationConfig,
         receives_live: bool,
+        spawned_with: Option<NodeId>,
+        home: Option<String>,
+        tracker: Option<Tracker>,
     ) -> Self {
         Self {
             body: SharedBody::new(&root, &config.properties),
             node,
             root,
             config,
-            spawned_with: None,
-            home: None,
-            tracker: None,
+            spawned_with,
+            home,
+            tracker,
             binding: None,
             receives_live,
         }
+    }
+
+    pub(crate) const fn handle(&self) -> &NodeHandle {
+        &self.node
+    }
+
+    pub(crate) const fn root(&self) -> &Gd<Node> {
+        &self.root
+    }
+
+    pub(crate) const fn config(&self) -> &ReplicationConfig {
+        &self.config
+    }
+
+    pub(crate) const fn spawned_with(&self) -> Option<NodeId> {
+        self.spawned_with
+    }
+
+    pub(crate) fn home(&self) -> Option<&str> {
+        self.home.as_deref()
+    }
+
+    pub(crate) const fn tracker(&self) -> Option<&Tracker> {
+        self.tracker.as_ref()
+    }
+
+    pub(crate) const fn tracker_mut(&mut self) -> Option<&mut Tracker> {
+        self.tracker.as_mut()
+    }
+
+    /// The tracker, together with the `SyncedNode` and its root.
+    pub(crate) fn tracked(&mut self) -> Option<(&mut Tracker, &NodeHandle, &Gd<Node>)> {
+        Some((self.tracker.as_mut()?, &self.node, &self.root))
+    }
+
+    /// Drops a tracker that failed to start.
+    pub(crate) fn remove_tracker(&mut self) {
+        self.tracker = None;
     }
 
     pub(crate) fn is_alive(&self) -> bool {
@@ -186,8 +250,8 @@ impl SceneNode {
             .binding
             .iter_mut()
             .flat_map(|binding| &mut binding.properties);
-        for property in properties.filter(|property| property.is_of_body) {
-            if let PropertyState::Live(live) = &mut property.state {
+        for property in properties.filter(|property| property.is_body()) {
+            if let Some(live) = property.live_mut() {
                 live.left_to_others();
             }
         }
@@ -234,7 +298,7 @@ impl SceneNode {
             .zip(&binding.properties)
             .filter(|(_, property)| wanted(property));
         numbered
-            .map(|(index, property)| (PropertyId(index), property.target.clone()))
+            .map(|(index, property)| (PropertyId(index), property.target().clone()))
             .collect()
     }
 }

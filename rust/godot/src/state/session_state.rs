@@ -4,7 +4,10 @@ use godot::{
     classes::{Engine, Node},
     prelude::*,
 };
-use synced_client::{event::ClockEstimate, stats::ClientStats};
+use synced_client::{
+    event::{ClockEstimate, Joined},
+    stats::ClientStats,
+};
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
     time::Micros,
@@ -15,8 +18,9 @@ use super::{
     clock::SessionClock,
     connection::SessionConnection,
     frame_stats::FrameStats,
+    handles::{NodeHandle, SpawnerHandle},
     live_streams::LiveStreams,
-    ownership::NodeOwnership,
+    ownership::{Myself, NodeOwnership},
     proposals::{OptimisticChange, PendingProposals, Proposal},
     references::NodeReferences,
     replicated::ReplicatedNodes,
@@ -26,55 +30,192 @@ use super::{
     scene_node::SceneNode,
     simulators::SimulatorActivity,
     waiting::WaitingNodes,
-    watch_list::WatchListSlot,
+    watch_list::{WatchList, WatchListSlot},
     write_order::WriteOrder,
 };
-use crate::{
-    classes::{node::SyncedNode, spawner::SyncedSpawner},
-    engine::{directory::NodeDirectory, raw::tick_length},
-    features::{grab::Grabs, xr_tools::XrTools},
-    tracker::DeviceEvents,
-};
+use crate::engine::{directory::NodeDirectory, raw::tick_length};
 
 /// The session as the main thread sees it, in the order in which a frame goes through the parts.
 #[derive(Debug, Default)]
 pub(crate) struct SessionState {
-    pub connection: SessionConnection,
-    pub roster: SessionRoster,
-    pub clock: SessionClock,
+    connection: SessionConnection,
+    roster: SessionRoster,
+    clock: SessionClock,
     /// The session's nodes, in the scene here or not.
-    pub replicated: ReplicatedNodes,
+    replicated: ReplicatedNodes,
     /// The scene's nodes, in the session or not.
-    pub scene: SceneNodes,
-    pub streams: LiveStreams,
+    scene: SceneNodes,
+    streams: LiveStreams,
     /// Taken out while its properties are read, since a getter may call back into the session.
-    pub watch_list: WatchListSlot,
-    pub write_order: WriteOrder,
-    pub directory: NodeDirectory,
-    pub references: NodeReferences,
-    pub waiting: WaitingNodes,
-    pub grabs: Grabs,
-    pub simulators: SimulatorActivity,
-    pub xr_tools: XrTools,
-    pub device_events: DeviceEvents,
+    watch_list: WatchListSlot,
+    write_order: WriteOrder,
+    directory: NodeDirectory,
+    references: NodeReferences,
+    waiting: WaitingNodes,
+    simulators: SimulatorActivity,
     /// Own proposals without an answer.
-    pub proposals: PendingProposals,
-    pub reported: ReportedErrors,
-    pub frame_stats: FrameStats,
-    pub client_stats: Option<Box<ClientStats>>,
+    proposals: PendingProposals,
+    reported: ReportedErrors,
+    frame_stats: FrameStats,
+    client_stats: Option<Box<ClientStats>>,
     /// The frame in which the host has begun the world anew, and the scene was opened again.
     reopened_at: Option<u64>,
+}
+
+/// Disjoint borrows of the parts of [`SessionState`].
+#[derive(Debug)]
+pub(crate) struct StateParts<'a> {
+    pub connection: &'a mut SessionConnection,
+    pub roster: &'a SessionRoster,
+    pub clock: &'a SessionClock,
+    pub replicated: &'a mut ReplicatedNodes,
+    pub scene: &'a mut SceneNodes,
+    pub streams: &'a mut LiveStreams,
+    pub directory: &'a NodeDirectory,
+    pub references: &'a mut NodeReferences,
+    pub simulators: &'a mut SimulatorActivity,
+    pub proposals: &'a PendingProposals,
 }
 
 impl SessionState {
     /// Session time begins as the system's time, so that it hardly jumps when a session starts.
     pub(crate) fn new() -> Self {
         let mut state = Self::default();
-        state.clock.set_estimate(ClockEstimate {
+        state.clock_mut().set_estimate(ClockEstimate {
             offset_us: process_clock::unix_now().offset_from(process_clock::now()),
             ..ClockEstimate::default()
         });
         state
+    }
+
+    pub(crate) const fn connection(&self) -> &SessionConnection {
+        &self.connection
+    }
+
+    pub(crate) const fn connection_mut(&mut self) -> &mut SessionConnection {
+        &mut self.connection
+    }
+
+    pub(crate) const fn roster(&self) -> &SessionRoster {
+        &self.roster
+    }
+
+    pub(crate) const fn roster_mut(&mut self) -> &mut SessionRoster {
+        &mut self.roster
+    }
+
+    pub(crate) const fn clock(&self) -> &SessionClock {
+        &self.clock
+    }
+
+    pub(crate) const fn clock_mut(&mut self) -> &mut SessionClock {
+        &mut self.clock
+    }
+
+    pub(crate) const fn replicated(&self) -> &ReplicatedNodes {
+        &self.replicated
+    }
+
+    pub(crate) const fn replicated_mut(&mut self) -> &mut ReplicatedNodes {
+        &mut self.replicated
+    }
+
+    pub(crate) const fn scene(&self) -> &SceneNodes {
+        &self.scene
+    }
+
+    pub(crate) const fn scene_mut(&mut self) -> &mut SceneNodes {
+        &mut self.scene
+    }
+
+    pub(crate) const fn streams_mut(&mut self) -> &mut LiveStreams {
+        &mut self.streams
+    }
+
+    pub(crate) const fn write_order(&self) -> &WriteOrder {
+        &self.write_order
+    }
+
+    pub(crate) const fn write_order_mut(&mut self) -> &mut WriteOrder {
+        &mut self.write_order
+    }
+
+    pub(crate) const fn directory(&self) -> &NodeDirectory {
+        &self.directory
+    }
+
+    pub(crate) const fn references_mut(&mut self) -> &mut NodeReferences {
+        &mut self.references
+    }
+
+    pub(crate) const fn waiting(&self) -> &WaitingNodes {
+        &self.waiting
+    }
+
+    pub(crate) const fn waiting_mut(&mut self) -> &mut WaitingNodes {
+        &mut self.waiting
+    }
+
+    pub(crate) const fn simulators_mut(&mut self) -> &mut SimulatorActivity {
+        &mut self.simulators
+    }
+
+    pub(crate) const fn proposals(&self) -> &PendingProposals {
+        &self.proposals
+    }
+
+    pub(crate) const fn proposals_mut(&mut self) -> &mut PendingProposals {
+        &mut self.proposals
+    }
+
+    pub(crate) const fn reported(&self) -> &ReportedErrors {
+        &self.reported
+    }
+
+    pub(crate) const fn reported_mut(&mut self) -> &mut ReportedErrors {
+        &mut self.reported
+    }
+
+    pub(crate) const fn frame_stats(&self) -> &FrameStats {
+        &self.frame_stats
+    }
+
+    pub(crate) const fn frame_stats_mut(&mut self) -> &mut FrameStats {
+        &mut self.frame_stats
+    }
+
+    /// Borrows several parts at the same time.
+    pub(crate) const fn parts(&mut self) -> StateParts<'_> {
+        StateParts {
+            connection: &mut self.connection,
+            roster: &self.roster,
+            clock: &self.clock,
+            replicated: &mut self.replicated,
+            scene: &mut self.scene,
+            streams: &mut self.streams,
+            directory: &self.directory,
+            references: &mut self.references,
+            simulators: &mut self.simulators,
+            proposals: &self.proposals,
+        }
+    }
+
+    /// The latest statistics from the network thread.
+    pub(crate) fn client_stats(&self) -> Option<&ClientStats> {
+        self.client_stats.as_deref()
+    }
+
+    pub(crate) fn set_client_stats(&mut self, stats: Box<ClientStats>) {
+        self.client_stats = Some(stats);
+    }
+
+    /// Takes the watch list, updated for the scene. Returns `None` while the list is already taken.
+    pub(crate) fn take_watch_list(&mut self) -> Option<Box<WatchList>> {
+        self.watch_list.take(&mut self.scene)
+    }
+
+    pub(crate) fn restore_watch_list(&mut self, list: Box<WatchList>) {
+        self.watch_list.put_back(list);
     }
 
     pub(crate) fn begin_frame(&mut self) {
@@ -108,8 +249,8 @@ impl SessionState {
     }
 
     /// The `SyncedNode` with this id, if it is in the scene here.
-    pub(crate) fn synced_node(&self, id: NodeId) -> Option<Gd<SyncedNode>> {
-        self.scene.alive(id).map(|node| node.node.clone())
+    pub(crate) fn synced_node(&self, id: NodeId) -> Option<NodeHandle> {
+        self.scene.alive(id).map(|node| node.handle().clone())
     }
 
     /// Whether a player may call the node's `authority` methods: its owner, or the host while
@@ -122,13 +263,13 @@ impl SessionState {
     }
 
     /// The spawner that a node's scene came from, if it is in the scene here.
-    pub(crate) fn spawner_of(&self, id: NodeId) -> Option<Gd<SyncedSpawner>> {
+    pub(crate) fn spawner_of(&self, id: NodeId) -> Option<SpawnerHandle> {
         let (spawner, _) = self.replicated.get(id)?.scene()?;
         self.scene.spawner(spawner).cloned()
     }
 
     /// The spawner that was to add a scene which a script has added during a session, where it adds its scenes.
-    pub(crate) fn spawner_for(&self, root: &Gd<Node>) -> Option<Gd<SyncedSpawner>> {
+    pub(crate) fn spawner_for(&self, root: &Gd<Node>) -> Option<SpawnerHandle> {
         let scene = root.get_scene_file_path().to_string();
         if scene.is_empty() || root.get_owner().is_some() || !self.connection.is_joined() {
             return None;
@@ -136,7 +277,7 @@ impl SessionState {
         let parent = root.get_parent();
         let mut spawners = self.scene.spawners();
         let spawner = spawners.find(|spawner| {
-            let spawner = spawner.bind();
+            let spawner = spawner.class();
             spawner.scene_index(&scene).is_some() && spawner.spawn_parent() == parent
         });
         spawner.cloned()
@@ -145,27 +286,26 @@ impl SessionState {
     /// A `SyncedNode` entered the tree.
     pub(crate) fn register(&mut self, id: NodeId, node: SceneNode) {
         self.directory
-            .insert(id, node.node.instance_id(), &node.root);
+            .insert(id, node.handle().instance_id(), node.root());
         self.scene.insert(id, node);
-        self.waiting.unbound.insert(id);
+        self.waiting.queue_binding(id);
         self.references.resolve(id);
     }
 
     /// A `SyncedNode` left the tree. Returns whether it is this player's.
-    pub(crate) fn unregister(&mut self, id: NodeId, node: &Gd<SyncedNode>) -> bool {
-        let is_known = |known: &SceneNode| known.node.instance_id_unchecked() == node.instance_id();
-        if !self.scene.get(id).is_some_and(is_known) {
+    pub(crate) fn unregister(&mut self, id: NodeId, instance: InstanceId) -> bool {
+        let known = self.scene.get(id).map(SceneNode::handle);
+        let Some(node) = known.filter(|node| node.instance_id_unchecked() == instance) else {
             return false;
-        }
-        self.end_streams(id);
+        };
         // A rejection may still name it: of a pending proposal, or of its despawn.
         if node.is_inside_tree() && (self.proposals.has_node(id) || self.replicated.contains(id)) {
             self.reported.remember_path(id, node.get_path().to_string());
         }
+        self.end_streams(id);
         let left = self.scene.remove(id);
         self.directory.remove(id);
-        self.waiting.unbound.remove(&id);
-        self.waiting.parentless.remove(&id);
+        self.waiting.stop_waiting(id);
         if let Some(channel) = self.connection.channel() {
             channel.forget_live(id);
             channel.detach_tracker(id);
@@ -180,7 +320,7 @@ impl SessionState {
 
     /// The nodes to bind.
     pub(crate) fn take_unbound(&mut self) -> Vec<NodeId> {
-        let unbound = std::mem::take(&mut self.waiting.unbound);
+        let unbound = self.waiting.take_unbound();
         self.parents_first(unbound.into_iter().collect())
     }
 
@@ -188,7 +328,7 @@ impl SessionState {
     pub(crate) fn parents_first(&self, mut nodes: Vec<NodeId>) -> Vec<NodeId> {
         nodes.sort_by_cached_key(|id| {
             let node = self.scene.alive(*id);
-            node.map_or(0, |node| node.node.get_path().get_name_count())
+            node.map_or(0, |node| node.handle().get_path().get_name_count())
         });
         nodes
     }
@@ -203,7 +343,7 @@ impl SessionState {
         self.end_streams(id);
         if let Some(node) = self.scene.get_mut(id) {
             node.unbind();
-            self.waiting.unbound.insert(id);
+            self.waiting.queue_binding(id);
             self.scene.changed(id);
         }
     }
@@ -212,10 +352,7 @@ impl SessionState {
     pub(crate) fn forget(&mut self, nodes: &[NodeId]) {
         for id in nodes {
             self.replicated.remove(*id);
-            self.waiting.uninstantiated.remove(id);
-            self.waiting.postponed_parts.remove(id);
-            self.waiting.unloaded.remove(id);
-            self.waiting.unchecked.remove(id);
+            self.waiting.forget(*id);
             self.references.forget(*id);
             self.reported.forget(*id);
             self.end_streams(*id);
@@ -230,24 +367,23 @@ impl SessionState {
     pub(crate) fn end_scene(&mut self, nodes: &[NodeId]) {
         self.forget(nodes);
         let in_scene = nodes.iter().filter(|id| self.scene.contains(**id));
-        if self.connection.is_hosting() {
-            self.waiting.unbound.extend(in_scene);
-        } else {
-            self.waiting.ended[0].extend(in_scene);
+        for &id in in_scene {
+            if self.connection.is_hosting() {
+                self.waiting.queue_binding(id);
+            } else {
+                self.waiting.add_ended(id);
+            }
         }
     }
 
     /// Adds to the session what nobody has added anew after its scene had ended for the host. To be called every other second.
     pub(crate) fn declare_ended(&mut self) {
-        let [newer, older] = &mut self.waiting.ended;
-        let due = std::mem::replace(older, std::mem::take(newer));
-        let is_unbound = |id: &NodeId| {
-            let node = self.scene.get(*id);
-            node.is_some_and(|node| node.binding().is_none())
-        };
-        self.waiting
-            .unbound
-            .extend(due.into_iter().filter(is_unbound));
+        for id in self.waiting.take_overdue() {
+            let node = self.scene.get(id);
+            if node.is_some_and(|node| node.binding().is_none()) {
+                self.waiting.queue_binding(id);
+            }
+        }
     }
 
     /// Begins or ends to receive what a node's owner streams.
@@ -267,8 +403,36 @@ impl SessionState {
     /// Forgets what another player streamed of a node.
     fn end_streams(&mut self, id: NodeId) {
         if let Some(node) = self.scene.get(id) {
-            self.streams.end_node(id, node.config.properties.len());
+            self.streams.end_node(id, node.config().properties.len());
         }
+    }
+
+    /// The server has accepted this player, or has resumed the session.
+    pub(crate) fn joined(&mut self, joined: &Joined) {
+        self.connection.joined(joined);
+        self.replicated.set_log_index(joined.log_index);
+        for (id, node) in self.scene.iter() {
+            if node.binding().is_none() {
+                self.waiting.queue_binding(id);
+            }
+        }
+        for node in self.scene.iter_mut() {
+            node.apply_authority(joined.player);
+        }
+    }
+
+    /// This player's id and roles, for the policies of nodes.
+    pub(crate) fn myself(&self) -> Myself<'_> {
+        self.connection
+            .myself(self.roster.roles(self.connection.me()))
+    }
+
+    /// Whether this player may write the confirmed properties of a bound node.
+    pub(crate) fn may_write(&self, id: NodeId) -> bool {
+        self.scene.get(id).is_some_and(|node| {
+            let ownership = node.ownership();
+            ownership.is_some_and(|it| it.may_write(node.config().policy.write, self.myself()))
+        })
     }
 
     /// Sends a proposal. Returns `None` without a session.
@@ -292,10 +456,12 @@ impl SessionState {
             };
             match change {
                 OptimisticChange::Ownership(_) => {
-                    binding.ownership.request(seq);
+                    binding.ownership_mut().request(seq);
                     self.scene.recheck(change.node());
                 }
-                OptimisticChange::Simulate(_, claim) => binding.ownership.claim(seq, *claim, me),
+                OptimisticChange::Simulate(_, claim) => {
+                    binding.ownership_mut().claim(seq, *claim, me)
+                }
                 _ => {}
             }
         }
@@ -309,7 +475,7 @@ impl SessionState {
         for change in &changes {
             let node = self.scene.get_mut(change.node());
             if let Some(binding) = node.and_then(SceneNode::binding_mut) {
-                binding.ownership.resolve(seq);
+                binding.ownership_mut().resolve(seq);
             }
         }
         changes
@@ -328,7 +494,7 @@ impl SessionState {
         for node in self.scene.iter_mut() {
             node.unbind();
             node.apply_authority(PlayerId::SERVER);
-            if let Some(tracker) = &mut node.tracker {
+            if let Some(tracker) = node.tracker_mut() {
                 tracker.stop();
             }
         }
@@ -341,10 +507,10 @@ impl SessionState {
         self.replicated = ReplicatedNodes::default();
         self.references = NodeReferences::default();
         self.reported = ReportedErrors::default();
-        self.waiting = WaitingNodes {
-            unbound: self.scene.iter().map(|(id, _)| id).collect(),
-            ..WaitingNodes::default()
-        };
+        self.waiting = WaitingNodes::default();
+        for (id, _) in self.scene.iter() {
+            self.waiting.queue_binding(id);
+        }
         roots
     }
 }

@@ -515,9 +515,7 @@ impl SharedBody {
                 let here = self.begin_to_follow(&there, tick);
                 let offset = BodyOffset::between(&here, &there);
                 if was_held && self.is_simulated && offset.distance.length() > THROW_LAG_MAX {
-                    self.correction.clear();
-                    self.set_in_motion(&there);
-                    self.jump = Some(offset);
+                    self.jump_to(&there, offset);
                 } else if !self.pushes.is_undecided() && !nearly_rests_alike(&here, &there) {
                     self.correction.aim(&here, &there);
                     self.set_in_motion(&there);
@@ -525,11 +523,7 @@ impl SharedBody {
             }
             Some(BodyMotion::Teleported(there)) => {
                 let here = self.begin_to_follow(&there, tick);
-                self.correction.clear();
-                self.set_in_motion(&there);
-                self.jump = self
-                    .is_simulated
-                    .then(|| BodyOffset::between(&here, &there));
+                self.jump_to(&there, BodyOffset::between(&here, &there));
                 self.last_state = Some(there);
             }
             None if self.resting != Resting::No && self.received.is_empty() => return false,
@@ -537,6 +531,13 @@ impl SharedBody {
         }
         self.correct(tick);
         true
+    }
+
+    /// Moves the body to a received state without smoothing.
+    fn jump_to(&mut self, there: &BodyState, offset: BodyOffset) {
+        self.correction.clear();
+        self.set_in_motion(there);
+        self.jump = self.is_simulated.then_some(offset);
     }
 
     /// Gives the body another player's velocities. The node would notice only in the next tick that

@@ -7,20 +7,20 @@ use synced_protocol::{id::PlayerId, time::Micros};
 /// When each player was last heard of as a simulator, in local time.
 #[derive(Debug, Default)]
 pub(crate) struct SimulatorActivity {
-    heard_at: BTreeMap<PlayerId, Micros>,
+    active_at: BTreeMap<PlayerId, Micros>,
     /// When all that had arrived was last applied. A frame that takes long makes nobody silent.
     applied_at: Micros,
 }
 
 impl SimulatorActivity {
     /// The player sent a body, or is about to.
-    pub(crate) fn heard(&mut self, player: PlayerId, now: Micros) {
-        self.heard_at.insert(player, now);
+    pub(crate) fn record_activity(&mut self, player: PlayerId, now: Micros) {
+        self.active_at.insert(player, now);
     }
 
     /// The player has left.
     pub(crate) fn remove(&mut self, player: PlayerId) {
-        self.heard_at.remove(&player);
+        self.active_at.remove(&player);
     }
 
     pub(crate) const fn applied(&mut self, now: Micros) {
@@ -29,7 +29,7 @@ impl SimulatorActivity {
 
     /// For how long a player has sent no body.
     pub(crate) fn silence(&self, player: PlayerId) -> Micros {
-        let heard_at = self.heard_at.get(&player);
-        heard_at.map_or(Micros::ZERO, |heard_at| self.applied_at.since(*heard_at))
+        let active_at = self.active_at.get(&player);
+        active_at.map_or(Micros::ZERO, |active_at| self.applied_at.since(*active_at))
     }
 }

@@ -4,13 +4,16 @@ use std::ops::RangeInclusive;
 
 use synced_client::reconcile::OptimisticValue;
 use synced_protocol::{
-    id::{LogIndex, NodeId, PropertyId},
+    id::{ClientSeq, LogIndex, NodeId, PropertyId},
     mutation::Lane,
     time::Micros,
 };
 
 use super::live_property::LiveProperty;
-use crate::engine::{property::PropertyTarget, raw::EngineValue};
+use crate::engine::{
+    property::{PropertyTarget, PropertyWrite},
+    raw::EngineValue,
+};
 
 /// Names a property in the session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -39,14 +42,14 @@ impl PropertyKey {
 
 #[derive(Debug)]
 pub(crate) struct SyncedProperty {
-    pub target: PropertyTarget,
+    target: PropertyTarget,
     /// Whether it is the transform of a physics body.
-    pub is_of_body: bool,
-    pub state: PropertyState,
+    is_body: bool,
+    state: PropertyState,
     /// What the property read after it was last set: a setter may clamp a value, an angle may come back rounded.
-    pub read_back: Option<EngineValue>,
+    read_back: Option<EngineValue>,
     /// Since when it has had a local value that this player may not write, in local time.
-    pub diverged_at: Option<Micros>,
+    diverged_at: Option<Micros>,
 }
 
 #[derive(Debug)]
@@ -70,7 +73,7 @@ impl SyncedProperty {
         };
         Self {
             target,
-            is_of_body: lane == Lane::Body,
+            is_body: lane == Lane::Body,
             state,
             read_back: None,
             diverged_at: None,
@@ -89,7 +92,7 @@ impl SyncedProperty {
     pub(crate) const fn is_moved_by_others(&self, is_held: bool) -> bool {
         match &self.state {
             PropertyState::Confirmed(_) => false,
-            PropertyState::Live(live) => !self.is_of_body && !is_held && !live.is_at_rest(),
+            PropertyState::Live(live) => !self.is_body && !is_held && !live.is_at_rest(),
         }
     }
 
@@ -109,5 +112,105 @@ impl SyncedProperty {
             PropertyState::Confirmed(value) => value.version(),
             PropertyState::Live(live) => live.version(),
         }
+    }
+
+    pub(crate) const fn target(&self) -> &PropertyTarget {
+        &self.target
+    }
+
+    pub(crate) const fn is_body(&self) -> bool {
+        self.is_body
+    }
+
+    pub(crate) const fn is_live(&self) -> bool {
+        matches!(self.state, PropertyState::Live(_))
+    }
+
+    pub(crate) const fn state_mut(&mut self) -> &mut PropertyState {
+        &mut self.state
+    }
+
+    pub(crate) fn live(&self) -> Option<&LiveProperty> {
+        match &self.state {
+            PropertyState::Live(live) => Some(live),
+            PropertyState::Confirmed(_) => None,
+        }
+    }
+
+    pub(crate) fn live_mut(&mut self) -> Option<&mut LiveProperty> {
+        match &mut self.state {
+            PropertyState::Live(live) => Some(live),
+            PropertyState::Confirmed(_) => None,
+        }
+    }
+
+    /// The write that sets this property to `value`.
+    pub(crate) fn write(&self, value: EngineValue) -> PropertyWrite {
+        let target = self.target.clone();
+        PropertyWrite { target, value }
+    }
+
+    /// The write that restores the present value of a confirmed property.
+    pub(crate) fn shown(&self) -> Option<PropertyWrite> {
+        let PropertyState::Confirmed(slot) = &self.state else {
+            return None;
+        };
+        let value = self.read_back.as_ref().unwrap_or_else(|| slot.shown());
+        Some(self.write(value.clone()))
+    }
+
+    /// Records that this player has written a confirmed property and proposed it as `seq`.
+    pub(crate) fn wrote(&mut self, value: EngineValue, seq: ClientSeq) {
+        if let PropertyState::Confirmed(slot) = &mut self.state {
+            slot.wrote(value, seq);
+            self.read_back = None;
+        }
+    }
+
+    /// Replaces the value of the pending write `seq`. Returns the new value if it differs.
+    pub(crate) fn predicted(
+        &mut self,
+        value: EngineValue,
+        seq: ClientSeq,
+    ) -> Option<PropertyWrite> {
+        let PropertyState::Confirmed(slot) = &mut self.state else {
+            return None;
+        };
+        if slot.pending() != Some(seq) || *slot.shown() == value {
+            return None;
+        }
+        slot.wrote(value.clone(), seq);
+        Some(self.write(value))
+    }
+
+    /// Ends the pending write `seq`. Returns the confirmed value if it has to be shown instead.
+    pub(crate) fn decided(&mut self, seq: ClientSeq) -> Option<PropertyWrite> {
+        let PropertyState::Confirmed(slot) = &mut self.state else {
+            return None;
+        };
+        let value = slot.rejected(seq)?.clone();
+        Some(self.write(value))
+    }
+
+    pub(crate) fn set_read_back(&mut self, value: EngineValue) {
+        self.read_back = Some(value);
+    }
+
+    /// Drops the value that was read back once the property, now `value`, has the shown value.
+    ///
+    /// A setter may take effect late, such as the one that stops an animation. The value that was
+    /// read back before then must count as a write again.
+    pub(crate) fn drop_stale_read_back(&mut self, value: &EngineValue) {
+        if let PropertyState::Confirmed(slot) = &self.state {
+            self.read_back.take_if(|_| slot.shown() == value);
+        }
+    }
+
+    pub(crate) const fn set_diverged_at(&mut self, time: Micros) {
+        self.diverged_at = Some(time);
+    }
+
+    pub(crate) const fn take_diverged_at(&mut self) -> Option<Micros> {
+        self.diverged_at.take()
     }
 }

@@ -1,51 +1,50 @@
 //! Nodes that wait to be bound or instantiated.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem,
+    ops::Bound,
+};
 
 use synced_protocol::{id::NodeId, mutation::ParentRef};
 
-use crate::{
-    scene::{
-        carried::DetachedNodes, departure::Departure, pool::ReturnedScene, returning::HomePlace,
-    },
-    send::spawn::SpawnedInstance,
-};
+use super::transitions::{Departure, DetachedNode, HomePlace, ReturnedScene, SpawnedInstance};
 
 /// Nodes for which the scene or the session is not ready yet.
 #[derive(Debug, Default)]
 pub(crate) struct WaitingNodes {
     /// `SyncedNode`s in the scene that the next binding pass tries to bind.
-    pub unbound: BTreeSet<NodeId>,
+    unbound: BTreeSet<NodeId>,
     /// Spawned nodes whose spawner or parent is not in the scene here yet.
-    pub uninstantiated: BTreeSet<NodeId>,
+    uninstantiated: BTreeSet<NodeId>,
     /// `SyncedNode`s in the scene whose parent in the session is not in the scene.
-    pub parentless: BTreeSet<NodeId>,
+    parentless: BTreeSet<NodeId>,
     /// Despawned parts of spawned scenes, which are removed with their scene's root.
-    pub postponed_parts: BTreeSet<NodeId>,
+    postponed_parts: BTreeSet<NodeId>,
     /// Nodes whose scene has ended here, while the session still has them.
-    pub ending: BTreeSet<NodeId>,
+    ending: BTreeSet<NodeId>,
     /// Nodes whose scene has ended for the host, but not here: the newer ones, and the older ones. If nobody adds them to the session anew,
     /// this player does.
-    pub ended: [Vec<NodeId>; 2],
+    ended: [Vec<NodeId>; 2],
     /// Where the nodes of the scene belong that were despawned.
-    pub away: BTreeMap<NodeId, HomePlace>,
+    away: BTreeMap<NodeId, HomePlace>,
     /// Those of them that may come back, by their paths.
-    pub returning: BTreeMap<String, HomePlace>,
+    returning: BTreeMap<String, HomePlace>,
     /// What has left the tree since the last frame.
-    pub departed: Vec<Departure>,
+    departed: Vec<Departure>,
     /// What was spawned while a spawned scene entered the tree, which has to be proposed first.
-    pub spawned_within: Option<Vec<SpawnedInstance>>,
+    spawned_within: Option<Vec<SpawnedInstance>>,
     /// Nodes that have left the tree and come back.
-    pub moved: BTreeSet<NodeId>,
+    moved: BTreeSet<NodeId>,
     /// Nodes that were taken out of a carrier that the game has freed.
-    pub unloaded: BTreeSet<NodeId>,
+    unloaded: BTreeSet<NodeId>,
     /// In a hosting game: the nodes of the scene that a guest has declared and that were not bound
     /// here yet, each with the parent that it was declared below.
-    pub unchecked: BTreeMap<NodeId, ParentRef>,
+    unchecked: BTreeMap<NodeId, ParentRef>,
     /// Pooled scenes that are in the tree again, and have to be proposed.
-    pub returned: Vec<ReturnedScene>,
+    returned: Vec<ReturnedScene>,
     /// Nodes that have lost their carrier, and wait for their new transform.
-    pub detached: DetachedNodes,
+    detached: BTreeMap<NodeId, DetachedNode>,
 }
 
 impl WaitingNodes {
@@ -57,7 +56,203 @@ impl WaitingNodes {
     /// Has nodes of the scene come back that were despawned.
     pub(crate) fn bring_back(&mut self, nodes: &[NodeId]) {
         let places = nodes.iter().filter_map(|id| self.away.remove(id));
-        let places = places.map(|place| (place.path().to_owned(), place));
+        let places = places.map(|place| (place.path.clone(), place));
         self.returning.extend(places);
     }
+
+    /// Schedules a node for the next binding pass.
+    pub(crate) fn queue_binding(&mut self, id: NodeId) {
+        self.unbound.insert(id);
+    }
+
+    pub(crate) fn cancel_binding(&mut self, id: NodeId) {
+        self.unbound.remove(&id);
+    }
+
+    pub(crate) fn take_unbound(&mut self) -> BTreeSet<NodeId> {
+        mem::take(&mut self.unbound)
+    }
+
+    /// The node no longer waits for a binding pass or for its parent.
+    pub(crate) fn stop_waiting(&mut self, id: NodeId) {
+        self.unbound.remove(&id);
+        self.parentless.remove(&id);
+    }
+
+    pub(crate) fn await_parent(&mut self, id: NodeId) {
+        self.parentless.insert(id);
+    }
+
+    /// Removes the first node after `last` that waits for its parent.
+    pub(crate) fn next_parentless(&mut self, last: NodeId) -> Option<NodeId> {
+        take_next(&mut self.parentless, last)
+    }
+
+    pub(crate) fn queue_instantiation(&mut self, id: NodeId) {
+        self.uninstantiated.insert(id);
+    }
+
+    /// Removes the first node after `last` that waits to be instantiated.
+    pub(crate) fn next_uninstantiated(&mut self, last: NodeId) -> Option<NodeId> {
+        take_next(&mut self.uninstantiated, last)
+    }
+
+    pub(crate) fn take_uninstantiated(&mut self) -> BTreeSet<NodeId> {
+        mem::take(&mut self.uninstantiated)
+    }
+
+    /// Returns `false` if the part was already postponed.
+    pub(crate) fn postpone_part(&mut self, id: NodeId) -> bool {
+        self.postponed_parts.insert(id)
+    }
+
+    pub(crate) fn next_postponed_part(&mut self) -> Option<NodeId> {
+        self.postponed_parts.pop_first()
+    }
+
+    /// This player has proposed to end the scene of these nodes.
+    pub(crate) fn begin_ending(&mut self, nodes: &[NodeId]) {
+        self.ending.extend(nodes);
+    }
+
+    pub(crate) fn is_ending(&self, id: NodeId) -> bool {
+        self.ending.contains(&id)
+    }
+
+    pub(crate) fn finish_ending(&mut self, id: NodeId) {
+        self.ending.remove(&id);
+    }
+
+    /// The host has unloaded the scene of a node that is still loaded here.
+    pub(crate) fn add_ended(&mut self, id: NodeId) {
+        self.ended[0].push(id);
+    }
+
+    /// Removes the nodes that were added by [`Self::add_ended`] before the previous call.
+    pub(crate) fn take_overdue(&mut self) -> Vec<NodeId> {
+        let [newer, older] = &mut self.ended;
+        mem::replace(older, mem::take(newer))
+    }
+
+    pub(crate) fn remember_home(&mut self, id: NodeId, place: HomePlace) {
+        self.away.insert(id, place);
+    }
+
+    /// Whether this client has seen the despawn of a node of the scene.
+    pub(crate) fn is_away(&self, id: NodeId) -> bool {
+        self.away.contains_key(&id)
+    }
+
+    /// Cancels the return of all despawned nodes of the scene.
+    pub(crate) fn clear_homes(&mut self) {
+        self.away.clear();
+        self.returning.clear();
+    }
+
+    pub(crate) fn take_returning(&mut self) -> BTreeMap<String, HomePlace> {
+        mem::take(&mut self.returning)
+    }
+
+    pub(crate) fn postpone_return(&mut self, path: String, place: HomePlace) {
+        self.returning.insert(path, place);
+    }
+
+    pub(crate) fn add_departure(&mut self, departure: Departure) {
+        self.departed.push(departure);
+    }
+
+    pub(crate) fn departures(&self) -> &[Departure] {
+        &self.departed
+    }
+
+    pub(crate) fn take_departures(&mut self) -> Vec<Departure> {
+        mem::take(&mut self.departed)
+    }
+
+    /// Replaces the list that collects nested spawns, and returns the previous list.
+    pub(crate) const fn replace_nested_spawns(
+        &mut self,
+        list: Option<Vec<SpawnedInstance>>,
+    ) -> Option<Vec<SpawnedInstance>> {
+        mem::replace(&mut self.spawned_within, list)
+    }
+
+    /// Keeps the spawns if another spawned scene is entering the tree. Otherwise returns them.
+    pub(crate) fn defer_if_nested(
+        &mut self,
+        spawns: impl Iterator<Item = SpawnedInstance>,
+    ) -> Vec<SpawnedInstance> {
+        match &mut self.spawned_within {
+            Some(outer) => {
+                outer.extend(spawns);
+                Vec::new()
+            }
+            None => spawns.collect(),
+        }
+    }
+
+    pub(crate) fn mark_moved(&mut self, id: NodeId) {
+        self.moved.insert(id);
+    }
+
+    /// Clears the mark of [`Self::mark_moved`], and returns whether it was set.
+    pub(crate) fn take_moved(&mut self, id: NodeId) -> bool {
+        self.moved.remove(&id)
+    }
+
+    /// The node was taken out of a freed carrier, so its departure no longer counts.
+    pub(crate) fn mark_unloaded(&mut self, id: NodeId) {
+        self.departed.retain(|other| other.id != id);
+        self.unloaded.insert(id);
+    }
+
+    pub(crate) fn is_unloaded(&self, id: NodeId) -> bool {
+        self.unloaded.contains(&id)
+    }
+
+    pub(crate) fn clear_unloaded(&mut self, id: NodeId) {
+        self.unloaded.remove(&id);
+    }
+
+    pub(crate) fn add_unchecked(&mut self, id: NodeId, parent: ParentRef) {
+        self.unchecked.insert(id, parent);
+    }
+
+    pub(crate) fn take_unchecked(&mut self, id: NodeId) -> Option<ParentRef> {
+        self.unchecked.remove(&id)
+    }
+
+    pub(crate) fn add_returned(&mut self, scene: ReturnedScene) {
+        self.returned.push(scene);
+    }
+
+    pub(crate) fn take_returned(&mut self) -> Vec<ReturnedScene> {
+        mem::take(&mut self.returned)
+    }
+
+    pub(crate) fn add_detached(&mut self, id: NodeId, node: DetachedNode) {
+        self.detached.insert(id, node);
+    }
+
+    pub(crate) fn detached(&self) -> impl Iterator<Item = NodeId> {
+        self.detached.keys().copied()
+    }
+
+    pub(crate) fn take_detached(&mut self, id: NodeId) -> Option<DetachedNode> {
+        self.detached.remove(&id)
+    }
+
+    /// Removes the entries of a despawned node.
+    pub(crate) fn forget(&mut self, id: NodeId) {
+        self.uninstantiated.remove(&id);
+        self.postponed_parts.remove(&id);
+        self.unloaded.remove(&id);
+        self.unchecked.remove(&id);
+    }
+}
+
+fn take_next(waiting: &mut BTreeSet<NodeId>, last: NodeId) -> Option<NodeId> {
+    let mut later = waiting.range((Bound::Excluded(last), Bound::Unbounded));
+    let id = *later.next()?;
+    waiting.take(&id)
 }

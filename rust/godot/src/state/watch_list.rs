@@ -7,7 +7,7 @@ use synced_protocol::id::NodeId;
 use super::{
     scene::{SceneNodes, StaleNodes},
     scene_node::SceneNode,
-    synced_property::{PropertyKey, PropertyState},
+    synced_property::PropertyKey,
 };
 use crate::engine::property::PropertyTarget;
 
@@ -94,12 +94,12 @@ impl WatchList {
 
     fn list(&mut self, id: NodeId, node: Option<&SceneNode>) {
         let binding = node.and_then(SceneNode::binding);
-        let synced = binding.map_or(&[][..], |binding| &binding.properties);
+        let synced = binding.map_or(&[][..], |binding| binding.properties());
         let watched = PropertyKey::all_of(id).zip(synced);
         let watched = watched.map(|(at, property)| WatchedProperty {
             at,
-            target: property.target.clone(),
-            is_confirmed: matches!(property.state, PropertyState::Confirmed(_)),
+            target: property.target().clone(),
+            is_confirmed: !property.is_live(),
             is_read: true,
             has_turns: true,
         });

@@ -4,11 +4,7 @@ use godot::{classes::notify::NodeNotification, obj::Singleton, prelude::*};
 
 use super::SyncedGrab;
 use crate::{
-    classes::{
-        driver,
-        node::SyncedNode,
-        session::{SyncedSession, with_state},
-    },
+    classes::{context, driver, handles, node::SyncedNode, session::SyncedSession},
     features::grab,
     scene::report,
 };
@@ -19,7 +15,19 @@ impl SyncedGrab {
     /// Returns `false` if the node was not grabbed. If another player owns it, [signal grab_denied] is emitted.
     #[func(gd_self)]
     fn grab(this: Gd<Self>, hand: Gd<SyncedNode>) -> bool {
-        grab::begin(&this, &hand, false).unwrap_or_else(|fault| {
+        let begun = if hand.is_instance_valid() {
+            let (handle, hand) = (handles::grab(&this), handles::node(&hand));
+            grab::begin(
+                &context::session(),
+                &context::features().grabs,
+                &handle,
+                &hand,
+                false,
+            )
+        } else {
+            Err("the hand was freed".to_owned())
+        };
+        begun.unwrap_or_else(|fault| {
             report::error(&this, &format!("grab: {fault}"));
             false
         })
@@ -28,7 +36,11 @@ impl SyncedGrab {
     /// Releases the node, and throws it. Does nothing if the node is not held.
     #[func(gd_self)]
     fn release(this: Gd<Self>) {
-        grab::end(&this);
+        grab::end(
+            &context::session(),
+            &context::features().grabs,
+            &handles::grab(&this),
+        );
     }
 
     /// Returns `true` if a hand of this player holds the node.
@@ -40,17 +52,19 @@ impl SyncedGrab {
     /// Returns the hand of this player that holds the node, or `null`.
     #[func]
     fn get_holder(&self) -> Option<Gd<SyncedNode>> {
-        let this = self.to_gd();
-        with_state(|state| {
-            let holder = state.grabs.holder(&this);
-            holder.filter(|hand| hand.is_instance_valid()).cloned()
+        let id = self.to_gd().instance_id();
+        context::features().grabs.with(|grabs| {
+            let holder = grabs.holder(id).filter(|hand| hand.is_instance_valid())?;
+            holder.node().clone().try_cast().ok()
         })
     }
 
     /// Returns `true` if nobody holds or moves the node as far as is known here, so that a grab is likely to be confirmed.
     #[func]
     fn can_grab(&self) -> bool {
-        let is_free = self.parts().is_ok_and(|(_, synced)| grab::is_free(&synced));
+        let is_free = self
+            .parts()
+            .is_ok_and(|(_, synced)| grab::is_free(&context::session(), &handles::node(&synced)));
         is_free && !self.is_held()
     }
 }
@@ -65,11 +79,19 @@ impl INode for SyncedGrab {
             NodeNotification::ENTER_TREE => {
                 let this = self.to_gd();
                 driver::add_to_tree(&mut SyncedSession::singleton());
-                with_state(|state| state.grabs.entered(this));
+                grab::entered(
+                    &context::session(),
+                    &context::features().grabs,
+                    handles::grab(&this),
+                );
             }
             NodeNotification::EXIT_TREE => {
                 let this = self.to_gd();
-                with_state(|state| state.grabs.left(&this));
+                grab::left(
+                    &context::session(),
+                    &context::features().grabs,
+                    this.instance_id(),
+                );
             }
             _ => {}
         }

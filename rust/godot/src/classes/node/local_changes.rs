@@ -3,7 +3,7 @@
 use godot::{classes::Engine, prelude::*};
 
 use super::SyncedNode;
-use crate::{classes::session::with_state, scene::report};
+use crate::{classes::context, scene::report};
 
 /// The metadata that holds a `SyncedNode`'s own instance id. `duplicate()` copies it unchanged.
 const ORIGINAL: &str = "_synced_original";
@@ -21,10 +21,10 @@ impl SyncedNode {
     /// Reports a copy that enters the tree during a session, once for all nodes that came with it.
     pub(super) fn report_copy(&self) {
         let frame = Engine::singleton().get_process_frames();
-        let is_reported = with_state(|state| {
-            state.connection.is_joined()
-                && !state.scene.runs_shared_code()
-                && state.reported.message(("copy", frame))
+        let is_reported = context::session().with(|state| {
+            state.connection().is_joined()
+                && !state.scene().runs_shared_code()
+                && state.reported_mut().message(("copy", frame))
         });
         if is_reported {
             let message = "it is a copy made by duplicate(), so it is synced only if every player adds one of this name here. To add it for everyone, list its scene in a SyncedSpawner and call spawn()";
@@ -39,11 +39,14 @@ impl SyncedNode {
         };
         let former = std::mem::replace(&mut self.root_name, root.get_name());
         let is_local = former != self.root_name
-            && with_state(|state| {
-                let node = state.scene.get(id).filter(|node| node.binding().is_some());
+            && context::session().with(|state| {
+                let node = state
+                    .scene()
+                    .get(id)
+                    .filter(|node| node.binding().is_some());
                 node.is_some_and(|node| node.property_id("name").is_none())
-                    && !state.scene.runs_shared_code()
-                    && state.reported.message(("rename", root.instance_id()))
+                    && !state.scene().runs_shared_code()
+                    && state.reported_mut().message(("rename", root.instance_id()))
             });
         if is_local {
             let message = format!(
@@ -52,13 +55,4 @@ impl SyncedNode {
             report::error(&self.to_gd(), &message);
         }
     }
-}
-
-/// Runs game code that every player runs alike: synced calls, and handlers of the session's events.
-/// Its changes of the tree are not reported as local.
-pub(crate) fn as_shared_code<T>(run: impl FnOnce() -> T) -> T {
-    let before = with_state(|state| state.scene.set_runs_shared_code(true));
-    let result = run();
-    with_state(|state| state.scene.set_runs_shared_code(before));
-    result
 }

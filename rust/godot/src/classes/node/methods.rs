@@ -5,8 +5,8 @@ use synced_protocol::id::PlayerId;
 
 use super::SyncedNode;
 use crate::{
-    classes::{optional::OptionalArray, session::with_state},
-    engine::property::PropertyPath,
+    classes::{context, handles, optional::OptionalArray},
+    engine::property_path::PropertyPath,
     scene::report,
     send::{call, propose, teleport},
     state::{Proposal, SessionState},
@@ -19,13 +19,13 @@ impl SyncedNode {
     /// `0` without a session.
     #[func(gd_self)]
     fn request_ownership(this: Gd<Self>) -> i64 {
-        propose::request_ownership(&this)
+        propose::request_ownership(&context::session(), &handles::node(&this))
     }
 
     /// Releases the ownership, so that nobody owns the node. Returns the proposal's sequence number, `0` without a session.
     #[func(gd_self)]
     fn release_ownership(this: Gd<Self>) -> i64 {
-        propose::release_ownership(&this)
+        propose::release_ownership(&context::session(), &handles::node(&this))
     }
 
     /// Gives the node to another player. Returns the proposal's sequence number, `0` without a session.
@@ -36,15 +36,15 @@ impl SyncedNode {
             report::error(&this, &message);
             return 0;
         };
-        propose::give_ownership(&this, PlayerId(player))
+        propose::give_ownership(&context::session(), &handles::node(&this), PlayerId(player))
     }
 
     /// Returns `true` if this player is the confirmed owner of the node. Without a session, every player owns everything.
     #[func]
     fn is_owner(&self) -> bool {
-        with_state(|state| match self.known_owner(state) {
-            Some(owner) => state.connection.is_mine(owner),
-            None => state.connection.is_offline(),
+        context::session().with(|state| match self.known_owner(state) {
+            Some(owner) => state.connection().is_mine(owner),
+            None => state.connection().is_offline(),
         })
     }
 
@@ -53,15 +53,17 @@ impl SyncedNode {
     #[func]
     fn is_authority(&self) -> bool {
         let is_unowned = |state: &mut SessionState| {
-            state.connection.is_hosting() && self.known_owner(state) == Some(PlayerId::SERVER)
+            state.connection().is_hosting() && self.known_owner(state) == Some(PlayerId::SERVER)
         };
-        self.is_owner() || with_state(is_unowned)
+        self.is_owner() || context::session().with(is_unowned)
     }
 
     /// Returns the id of the player who owns the node, `0` for nobody.
     #[func]
     fn get_owner_id(&self) -> i64 {
-        with_state(|state| self.known_owner(state)).map_or(0, |owner| i64::from(owner.0))
+        context::session()
+            .with(|state| self.known_owner(state))
+            .map_or(0, |owner| i64::from(owner.0))
     }
 
     /// Calls a method of the root's script for every player, once and in the order of the log.
@@ -89,7 +91,13 @@ impl SyncedNode {
         #[opt(default = &OptionalArray::default())] args: OptionalArray,
         #[opt(default = false)] immediate: bool,
     ) -> i64 {
-        call::everyone(&this, &method, &args, immediate)
+        call::everyone(
+            &context::session(),
+            &handles::node(&this),
+            &method,
+            &args,
+            immediate,
+        )
     }
 
     /// Calls a method as [method call_synced] does, but only in the game of the player with this id, which may be this one. Who is
@@ -102,14 +110,20 @@ impl SyncedNode {
         method: StringName,
         #[opt(default = &OptionalArray::default())] args: OptionalArray,
     ) -> i64 {
-        call::one_player(&this, player_id, &method, &args)
+        call::one_player(
+            &context::session(),
+            &handles::node(&this),
+            player_id,
+            &method,
+            &args,
+        )
     }
 
     /// Reparents the root for every player, keeping its global transform. Shows at once. Returns the proposal's sequence number,
     /// `0` without a session.
     #[func(gd_self)]
     fn reparent_synced(this: Gd<Self>, new_parent: Gd<Node>) -> i64 {
-        propose::reparent(&this, &new_parent)
+        propose::reparent(&context::session(), &handles::node(&this), &new_parent)
     }
 
     /// Makes the other players jump to the node's live values of this frame instead of moving there
@@ -123,7 +137,7 @@ impl SyncedNode {
     /// requested it, unless the root is an unfrozen physics body that nobody owns.
     #[func(gd_self)]
     fn teleport(this: Gd<Self>) {
-        teleport::teleport(&this);
+        teleport::teleport(&context::session(), &handles::node(&this));
     }
 
     /// Removes the node and the nodes below it for every player. Nodes of the scene and other
@@ -132,13 +146,18 @@ impl SyncedNode {
     /// sequence number, `0` without a session.
     #[func(gd_self)]
     fn despawn(this: Gd<Self>) -> i64 {
-        propose::propose(&this, "despawn", |node, _| Proposal::despawn(node))
+        propose::propose(
+            &context::session(),
+            &handles::node(&this),
+            "despawn",
+            |node, _| Proposal::despawn(node),
+        )
     }
 
     /// Returns `true` if a change that this player made to the node has no answer yet.
     #[func]
     fn is_pending(&self) -> bool {
-        let is_pending = |id| with_state(|state| state.proposals.has_node(id));
+        let is_pending = |id| context::session().with(|state| state.proposals().has_node(id));
         self.id.is_some_and(is_pending)
     }
 
@@ -148,13 +167,14 @@ impl SyncedNode {
     fn get_property_version(&self, property: GString) -> i64 {
         let path = PropertyPath::parse(&property.to_string()).canonical();
         let Some(id) = self.id else { return 0 };
-        with_state(|state| {
-            let node = state.scene.get(id)?;
-            let index = usize::from(node.property_id(&path)?.0);
-            let version = node.binding()?.properties.get(index)?.version();
-            i64::try_from(version.0).ok()
-        })
-        .unwrap_or(0)
+        context::session()
+            .with(|state| {
+                let node = state.scene().get(id)?;
+                let index = usize::from(node.property_id(&path)?.0);
+                let version = node.binding()?.properties().get(index)?.version();
+                i64::try_from(version.0).ok()
+            })
+            .unwrap_or(0)
     }
 
     /// Returns the node's id, which is the same for every player; `0` outside the tree.
@@ -165,12 +185,12 @@ impl SyncedNode {
 
     pub(super) fn apply_receive_live(&self) {
         if let Some(id) = self.id {
-            with_state(|state| state.set_receives_live(id, self.receive_live));
+            context::session().with(|state| state.set_receives_live(id, self.receive_live));
         }
     }
 
     fn known_owner(&self, state: &SessionState) -> Option<PlayerId> {
-        let replicated = self.id.and_then(|id| state.replicated.get(id));
+        let replicated = self.id.and_then(|id| state.replicated().get(id));
         let spawned = self.spawned.filter(|_| !self.is_despawned);
         replicated
             .map(|node| node.owner())

@@ -1,7 +1,6 @@
 //! `SyncedNode`: its properties and signals.
 
-pub(crate) mod enums;
-pub(crate) mod local_changes;
+mod local_changes;
 mod methods;
 mod recording;
 mod registration;
@@ -9,16 +8,22 @@ mod samples;
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
-    id::{NodeId, PlayerId},
+    id::NodeId,
     input::Precision,
     mutation::{OnOwnerLeft, Policy, Transfer},
     short_text::Role,
     time::Micros,
 };
 
-use self::enums::{AccessValue, PrecisionValue, SourceValue, TransferValue};
-use super::access::{self, access, role_fault};
-use crate::{state::ReplicationConfig, tracker::TrackerSettings};
+use super::{
+    access::{self, access, role_fault},
+    enums::class_enums,
+};
+use crate::{
+    session::settings,
+    state::{ReplicationConfig, SpawnedPart},
+    tracker::TrackerSettings,
+};
 
 /// Synchronizes properties of its parent node with all players in the session.
 ///
@@ -142,15 +147,6 @@ pub(crate) struct SyncedNode {
     base: Base<Node>,
 }
 
-/// What a node of a spawned scene is given before it enters the tree.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct SpawnedPart {
-    pub id: NodeId,
-    /// The id of the scene's root.
-    pub scene: NodeId,
-    pub owner: PlayerId,
-}
-
 #[godot_api]
 impl SyncedNode {
     /// Emitted for every player when the node's owner changes. `0` is nobody.
@@ -241,13 +237,6 @@ impl SyncedNode {
         node
     }
 
-    /// Whether one of these properties is live.
-    pub(crate) fn streams_any(&self, properties: &[&str]) -> bool {
-        let config = self.config();
-        let mut streamed = config.properties.iter().filter(|(_, lane)| lane.is_live());
-        streamed.any(|(path, _)| properties.contains(&path.as_str()))
-    }
-
     /// The id, while the node is in the tree.
     pub(crate) const fn id(&self) -> Option<NodeId> {
         self.id
@@ -323,6 +312,55 @@ impl SyncedNode {
                 Self::PRECISION_COARSE => Some(Precision::Coarse),
                 _ => None,
             },
+        }
+    }
+}
+
+class_enums! {
+    SyncedNode {
+        Access as AccessValue {
+            /// Only the owner.
+            ACCESS_OWNER = access::OWNER,
+            /// Every player.
+            ACCESS_ANYONE = access::ANYONE,
+            /// The server, and the player who hosts it.
+            ACCESS_SERVER = access::SERVER,
+            /// Players with the [member required_role], and the player who hosts.
+            ACCESS_ROLE = access::ROLE,
+        }
+        Transfer as TransferValue {
+            /// Ownership is granted to whoever requests it while nobody owns the node.
+            TRANSFER_WHEN_FREE = 0,
+            /// Ownership is granted to whoever requests it.
+            TRANSFER_ALWAYS = 1,
+            /// Ownership changes only when the owner gives it.
+            TRANSFER_BY_OWNER = 2,
+            /// Ownership is granted to whoever requests it and has the [member required_role].
+            TRANSFER_ROLE = 3,
+        }
+        Source as SourceValue {
+            /// The XR tracker if there is one, else the root's own movement.
+            SOURCE_AUTO = 0,
+            /// The XR tracker.
+            SOURCE_XR = 1,
+            /// A generated trajectory at 1 kHz.
+            SOURCE_SYNTHETIC = 2,
+            /// A recorded trajectory.
+            SOURCE_TRACE = 3,
+            /// A hand in front of the camera, moved by the gamepad's stick on its side. The trigger
+            /// and shoulder button of that side are its trigger and grip.
+            SOURCE_GAMEPAD = 4,
+            /// A hand in front of the camera, moved by the mouse, and by its wheel forth and back.
+            /// The left button is its trigger, the right button its grip.
+            SOURCE_MOUSE = 5,
+        }
+        Precision as PrecisionValue {
+            /// Samples are sent with a precision of 0.05 mm and 0.01°.
+            PRECISION_EXACT = settings::PRECISION_EXACT,
+            /// Samples are sent with a precision of 0.1 mm and 0.04°.
+            PRECISION_FINE = settings::PRECISION_FINE,
+            /// Samples are sent with a precision of 1 mm and 0.2°.
+            PRECISION_COARSE = settings::PRECISION_COARSE,
         }
     }
 }

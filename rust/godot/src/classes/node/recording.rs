@@ -6,7 +6,7 @@ use godot::{classes::ProjectSettings, global::Error, prelude::*};
 
 use super::SyncedNode;
 use crate::{
-    classes::session::with_state,
+    classes::context,
     scene::report,
     tracker::{Recording, Tracker},
 };
@@ -69,6 +69,6 @@ impl SyncedNode {
 
     fn with_tracker<R>(&self, f: impl FnOnce(&mut Tracker) -> R) -> Option<R> {
         let id = self.id()?;
-        with_state(|state| state.scene.get_mut(id)?.tracker.as_mut().map(f))
+        context::session().with(|state| state.scene_mut().get_mut(id)?.tracker_mut().map(f))
     }
 }

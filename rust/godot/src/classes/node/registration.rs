@@ -8,9 +8,12 @@ use synced_protocol::id::NodeId;
 
 use super::SyncedNode;
 use crate::{
-    classes::{change_type, session::with_state},
-    engine::property::{PathFault, PropertyTarget},
-    scene::{departure, report, tree::path_from_root},
+    classes::{change_type, context, handles},
+    engine::{
+        hierarchy::path_from_root,
+        property::{PathFault, PropertyTarget},
+    },
+    scene::{departure, report},
     state::{ReplicationConfig, SceneNode},
     tracker::{Tracker, TrackerSource, TrackerTarget},
 };
@@ -60,10 +63,16 @@ impl SyncedNode {
         let Some(id) = self.id.take() else { return };
         let this = self.to_gd();
         if self.is_despawned {
-            with_state(|state| state.unregister(id, &this));
+            context::session().with(|state| state.unregister(id, this.instance_id_unchecked()));
         } else {
             let carried_from = self.home_parent.filter(|_| self.is_carried);
-            departure::left_tree(id, &this, self.get_root(), carried_from);
+            departure::left_tree(
+                &context::session(),
+                id,
+                &this.upcast(),
+                self.get_root(),
+                carried_from,
+            );
         }
     }
 
@@ -71,14 +80,14 @@ impl SyncedNode {
     fn freed(&mut self) {
         if let Some(id) = self.id.take() {
             let this = self.to_gd();
-            with_state(|state| state.unregister(id, &this));
+            context::session().with(|state| state.unregister(id, this.instance_id_unchecked()));
         }
     }
 
     /// Whether it leaves and enters the tree only because it or a node above it is being reparented.
     fn is_moving(&self) -> bool {
         let node = self.to_gd().upcast();
-        self.id.is_some() && with_state(|state| state.scene.is_moving(&node))
+        self.id.is_some() && context::session().with(|state| state.scene().is_moving(&node))
     }
 
     fn register(&mut self) -> Result<(), String> {
@@ -104,7 +113,7 @@ impl SyncedNode {
         let is_copy = self.take_copy_mark() && self.spawned.is_none();
         if self.spawned.is_none()
             && !self.is_carried
-            && let Some(spawner) = with_state(|state| state.spawner_for(&root))
+            && let Some(spawner) = context::session().with(|state| state.spawner_for(&root))
         {
             let message = format!(
                 "its scene was added by add_child(), so it is synced only if every player adds one of this name here. To add it for everyone, call spawn() of the SyncedSpawner at {}",
@@ -116,13 +125,19 @@ impl SyncedNode {
         }
         self.root_name = root.get_name();
         let tracker = self.create_tracker(&root);
-        let mut node = SceneNode::new(self.to_gd(), root, config, self.receive_live);
-        node.spawned_with = self.spawned.map(|spawned| spawned.scene);
-        node.home = self.home.as_ref().map(|(_, path)| path.clone());
-        node.tracker = tracker;
+        let home = self.home.as_ref().map(|(_, path)| path.clone());
+        let node = SceneNode::new(
+            handles::node(&self.to_gd()),
+            root,
+            config,
+            self.receive_live,
+            self.spawned_with(),
+            home,
+            tracker,
+        );
         self.id = Some(id);
         self.is_despawned = false;
-        with_state(|state| state.register(id, node));
+        context::session().with(|state| state.register(id, node));
         Ok(())
     }
 
@@ -131,7 +146,7 @@ impl SyncedNode {
     fn home_id(&mut self, root: &Gd<Node>) -> Result<NodeId, String> {
         let path = path_from_root(&self.base());
         if let Some((home, _)) = &self.home
-            && with_state(|state| state.replicated.contains(*home))
+            && context::session().with(|state| state.replicated().contains(*home))
         {
             return Ok(*home);
         }

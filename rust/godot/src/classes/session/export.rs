@@ -4,7 +4,7 @@ use godot::{classes::Node, prelude::*};
 use synced_protocol::control::PROTOCOL_VERSION;
 
 use super::SyncedSession;
-use crate::scene::scene_export;
+use crate::{classes::context, scene::scene_export};
 
 #[godot_api(secondary)]
 impl SyncedSession {
@@ -16,7 +16,7 @@ impl SyncedSession {
     /// Returns JSON.
     #[func(rename = _describe_scene)]
     fn describe_scene(root: Gd<Node>) -> GString {
-        let described = serde_json::to_string(&scene_export::describe(&root));
+        let described = serde_json::to_string(&scene_export::describe(&context::session(), &root));
         GString::from(&described.unwrap_or_default())
     }
 }

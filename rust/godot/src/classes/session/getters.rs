@@ -8,14 +8,20 @@ use synced_protocol::id::NodeId;
 use synced_transport::clock;
 
 use super::{SyncedSession, enums::StateValue};
-use crate::{classes::driver, scene::digest, session::statistics, state::ConnectionState};
+use crate::{
+    classes::{context, driver},
+    scene::digest,
+    session::statistics,
+    state::ConnectionState,
+};
 
 #[godot_api(secondary)]
 impl SyncedSession {
     /// Returns the state of the connection.
     #[func]
     fn get_state(&self) -> StateValue {
-        StateValue(match self.state.connection.state() {
+        let state = self.state.borrow();
+        StateValue(match state.connection().state() {
             ConnectionState::Offline => Self::STATE_OFFLINE,
             ConnectionState::Connecting => Self::STATE_CONNECTING,
             ConnectionState::Joined => Self::STATE_JOINED,
@@ -31,25 +37,29 @@ impl SyncedSession {
     /// Empty while there is no fault.
     #[func]
     fn get_fault(&self) -> GString {
-        self.state.connection.fault().into()
+        let state = self.state.borrow();
+        state.connection().fault().into()
     }
 
     /// Returns `true` if this player is in a session, even while its connection is being resumed.
     #[func]
     fn is_joined(&self) -> bool {
-        self.state.connection.is_joined()
+        let state = self.state.borrow();
+        state.connection().is_joined()
     }
 
     /// Returns `true` if the session's server runs inside this game.
     #[func]
     fn is_hosting(&self) -> bool {
-        self.state.connection.is_hosting()
+        let state = self.state.borrow();
+        state.connection().is_hosting()
     }
 
     /// Returns this player's id in the session, `0` without a session.
     #[func]
     fn get_player_id(&self) -> i64 {
-        i64::from(self.state.connection.me().0)
+        let state = self.state.borrow();
+        i64::from(state.connection().me().0)
     }
 
     /// Returns the id of the player whose call is running, in a method that was called by
@@ -59,13 +69,15 @@ impl SyncedSession {
     /// Returns `0` outside of such a call, after an `await`, and in a call by a mod.
     #[func]
     fn get_remote_sender_id(&self) -> i64 {
-        i64::from(self.state.roster.caller().0)
+        let state = self.state.borrow();
+        i64::from(state.roster().caller().0)
     }
 
     /// Returns the names of the players in the session, by player id.
     #[func]
     fn get_players(&self) -> VarDictionary {
-        let players = self.state.roster.players().iter();
+        let state = self.state.borrow();
+        let players = state.roster().players().iter();
         players
             .map(|(id, player)| {
                 let name = GString::from(&player.name);
@@ -78,12 +90,13 @@ impl SyncedSession {
     /// [method connect_to_server]. `0` stands for this player.
     #[func]
     fn get_player_roles(&self, #[opt(default = 0)] player_id: i64) -> PackedStringArray {
+        let state = self.state.borrow();
         let id = if player_id == 0 {
             self.get_player_id()
         } else {
             player_id
         };
-        let players = self.state.roster.players().values();
+        let players = state.roster().players().values();
         let player = players.filter(|player| i64::from(player.player.0) == id);
         let roles = player.flat_map(|player| &player.roles);
         roles.map(|role| GString::from(role.as_str())).collect()
@@ -92,13 +105,15 @@ impl SyncedSession {
     /// Returns the id of the server that this player is connected to. `0` without a session, and for a single server.
     #[func]
     fn get_server_id(&self) -> i64 {
-        i64::from(self.state.roster.server().0)
+        let state = self.state.borrow();
+        i64::from(state.roster().server().0)
     }
 
     /// Returns the session's servers as `host:port`, by server id. Empty for a single server.
     #[func]
     fn get_servers(&self) -> VarDictionary {
-        let servers = self.state.roster.servers().iter();
+        let state = self.state.borrow();
+        let servers = state.roster().servers().iter();
         servers
             .map(|entry| {
                 let address = GString::from(&entry.address);
@@ -110,13 +125,15 @@ impl SyncedSession {
     /// Returns the round-trip time of a datagram to the server, in milliseconds.
     #[func]
     fn get_round_trip_msec(&self) -> f64 {
-        self.state.clock.round_trip().as_secs_f64() * 1e3
+        let state = self.state.borrow();
+        state.clock().round_trip().as_secs_f64() * 1e3
     }
 
     /// Returns how far the session's clock is ahead of this process's, in microseconds.
     #[func]
     fn get_clock_offset_usec(&self) -> i64 {
-        self.state.clock.offset_us()
+        let state = self.state.borrow();
+        state.clock().offset_us()
     }
 
     /// Returns the present time of the leader's clock, in microseconds since the Unix epoch. Before
@@ -129,25 +146,32 @@ impl SyncedSession {
     fn get_session_time_usec(mut this: Gd<Self>) -> i64 {
         let engine = Engine::singleton();
         if engine.is_in_physics_frame() {
-            if let Some(time) = this
+            let tick_time = this
                 .bind()
                 .state
-                .clock
-                .tick_time(engine.get_physics_frames())
-            {
+                .borrow()
+                .clock()
+                .tick_time(engine.get_physics_frames());
+            if let Some(time) = tick_time {
                 return time.0.cast_signed();
             }
             // The ticks are measured in each frame, also in a game without a session.
             driver::add_to_tree(&mut this);
         }
-        let now = this.bind().state.clock.session_time(clock::now());
+        let now = this
+            .bind()
+            .state
+            .borrow()
+            .clock()
+            .session_time(clock::now());
         now.0.cast_signed()
     }
 
     /// Returns the URL that another game passes to [method connect_to_server] to join this session. Empty without a session.
     #[func]
     fn get_invite_url(&self) -> GString {
-        let threads = self.state.connection.threads();
+        let state = self.state.borrow();
+        let threads = state.connection().threads();
         threads
             .map(|threads| GString::from(&threads.invite().to_string()))
             .unwrap_or_default()
@@ -156,8 +180,9 @@ impl SyncedSession {
     /// Returns the [SyncedNode] with this id, or `null` if it is not in the scene.
     #[func]
     fn get_node_by_id(&self, id: i64) -> Option<Gd<Node>> {
-        let node = self.state.synced_node(NodeId(id.cast_unsigned()));
-        node.map(Gd::upcast)
+        let state = self.state.borrow();
+        let node = state.synced_node(NodeId(id.cast_unsigned()));
+        node.map(|node| node.node().clone())
     }
 
     /// Returns a hash of the session's part of the scene tree as it really is: its nodes, their parents, owners and properties. It is
@@ -165,7 +190,7 @@ impl SyncedSession {
     #[func(gd_self)]
     fn get_digest(this: Gd<Self>) -> i64 {
         let _ = this;
-        digest::of_scene().cast_signed()
+        digest::of_scene(&context::session()).cast_signed()
     }
 
     /// Returns statistics of the session: `client`, `frame`, `capture` and `transport`. Times are in microseconds.
@@ -177,6 +202,6 @@ impl SyncedSession {
     /// them repeat the pose before (`repeats`), how often tracking was lost (`losses`), and the level and overflows of its rings.
     #[func]
     fn get_stats(&self) -> VarDictionary {
-        statistics::dictionary(&self.state)
+        statistics::dictionary(&self.state.borrow())
     }
 }

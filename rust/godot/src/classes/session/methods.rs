@@ -9,17 +9,19 @@ use synced_transport::ServerAddress;
 use super::{
     SyncedSession,
     start::{identity_dir, trust},
-    with_state,
 };
 use crate::{
-    classes::optional::OptionalDictionary,
+    classes::{context, optional::OptionalDictionary},
     receive::lifecycle,
-    scene::binding::{self, BindingTime},
+    scene::{
+        binding::{self, BindingTime},
+        ending,
+    },
     send::written,
     session::{
         mods::GameMods,
         monitors,
-        network::{HostOptions, NetworkThreads},
+        network::{self, HostOptions},
         options::Options,
     },
     state::SessionState,
@@ -82,7 +84,7 @@ impl SyncedSession {
             let predicted = GameMods::load(&options)?.into_prediction();
             let conditioner = Some(session.emulated_network.begin_session()?);
             let trust = trust(&options)?;
-            NetworkThreads::connect(address, trust, timeout, conditioner, config, predicted)
+            network::connect(address, trust, timeout, conditioner, config, predicted)
         })
     }
 
@@ -102,8 +104,8 @@ impl SyncedSession {
         Self::begin(this, "host", |session, streams| {
             let options = Options::new(&options, &HOST_OPTIONS)?;
             let config = session.config(&options, streams)?;
-            NetworkThreads::host(
-                host_options(&options, &session.state)?,
+            network::host(
+                host_options(&options, &session.state.borrow())?,
                 &identity_dir(),
                 config,
             )
@@ -126,8 +128,8 @@ impl SyncedSession {
         Self::begin(this, "quick_start", |session, streams| {
             let options = Options::new(&options, &HOST_OPTIONS)?;
             let config = session.config(&options, streams)?;
-            NetworkThreads::host_or_join(
-                host_options(&options, &session.state)?,
+            network::host_or_join(
+                host_options(&options, &session.state.borrow())?,
                 &identity_dir(),
                 session.emulated_network.begin_session()?,
                 config,
@@ -136,9 +138,9 @@ impl SyncedSession {
     }
 
     #[func(gd_self, rename = _show_joined)]
-    fn show_joined(this: Gd<Self>) {
-        binding::run(BindingTime::BetweenCommits);
-        lifecycle::show_joined(&this);
+    fn show_joined(_this: Gd<Self>) {
+        binding::run(&context::session(), BindingTime::BetweenCommits);
+        lifecycle::show_joined(&context::session());
     }
 
     /// Begins the world anew for every player, for a rematch: what was spawned is gone, and every player's current scene is opened again, so
@@ -153,14 +155,14 @@ impl SyncedSession {
     /// error for who does not host.
     #[func(gd_self)]
     fn reset_world(_this: Gd<Self>) -> i64 {
-        written::flush(None);
-        let sequence = with_state(|state| {
-            let is_host = state.connection.is_hosting();
-            is_host.then(|| state.propose_end(&[NodeId::ROOT]))
+        written::flush(&context::session(), None);
+        let sequence = context::session().with(|state| {
+            let is_host = state.connection().is_hosting();
+            is_host.then(|| ending::propose_end(state, &[NodeId::ROOT]))
         });
         match sequence.flatten() {
             Some(sequence) => {
-                binding::declare_anew();
+                binding::declare_anew(&context::session());
                 sequence.0.cast_signed()
             }
             None => {
@@ -175,12 +177,14 @@ impl SyncedSession {
     /// Leaves the session. Spawned nodes are removed from the scene, and nodes of the scene itself stay. [signal session_left]
     /// follows.
     #[func(gd_self)]
-    fn leave(mut this: Gd<Self>) {
-        written::flush(None);
-        if let Some(channel) = this.bind_mut().state.connection.channel() {
-            channel.leave();
-            channel.flush();
-        }
+    fn leave(_this: Gd<Self>) {
+        written::flush(&context::session(), None);
+        context::session().with(|state| {
+            if let Some(channel) = state.connection_mut().channel() {
+                channel.leave();
+                channel.flush();
+            }
+        });
     }
 }
 
@@ -189,9 +193,14 @@ impl SyncedSession {
     pub(crate) fn shut_down(mut this: Gd<Self>) {
         monitors::remove();
         disconnect_all(&mut this);
-        let mut state = std::mem::take(&mut this.bind_mut().state);
-        state.device_events.listen(false, false);
-        let connection = std::mem::take(&mut state.connection);
+        let features = context::features();
+        features
+            .device_events
+            .with(|events| std::mem::take(events).listen(false, false));
+        features.grabs.with(std::mem::take);
+        features.xr_tools.with(std::mem::take);
+        let mut state = context::session().with(std::mem::take);
+        let connection = std::mem::take(state.connection_mut());
         // Ends the capture threads, which are waited for next.
         drop(state);
         tracker::shut_down();
@@ -218,7 +227,7 @@ fn host_options(options: &Options, state: &SessionState) -> Result<HostOptions, 
         )?),
         players_max: options.integer("players_max", 64, 1..=1_024)? as u32,
         mods: GameMods::load(options)?.into_rules(),
-        spawn_access: state.scene.spawn_access().clone(),
+        spawn_access: state.scene().spawn_access().clone(),
     })
 }
 

@@ -10,12 +10,11 @@ mod start;
 use godot::{classes::Node, prelude::*};
 use synced_protocol::time::Micros;
 
-use crate::{session::network_conditions::EmulatedNetwork, state::SessionState};
-
-/// Runs `f` on the session's state. Nothing in `f` may run a script.
-pub(crate) fn with_state<R>(f: impl FnOnce(&mut SessionState) -> R) -> R {
-    f(&mut SyncedSession::singleton().bind_mut().state)
-}
+use crate::{
+    features::Features,
+    session::{network_conditions::EmulatedNetwork, settings},
+    state::{SessionState, Shared},
+};
 
 /// The session that this game is in. A singleton that every script can use.
 ///
@@ -96,11 +95,12 @@ pub(crate) struct SyncedSession {
     #[init(val = 2000)]
     apply_budget_usec: i64,
 
-    #[init(val = SessionState::new())]
-    pub(crate) state: SessionState,
+    #[init(val = Shared::new(SessionState::new()))]
+    state: Shared<SessionState>,
+    features: Features,
     emulated_network: EmulatedNetwork,
     /// The nodes that run the passes of each frame.
-    pub(super) drivers: Vec<Gd<Node>>,
+    drivers: Vec<Gd<Node>>,
     base: Base<Object>,
 }
 
@@ -108,7 +108,7 @@ pub(crate) struct SyncedSession {
 impl SyncedSession {
     /// Live properties are sent unrounded.
     #[constant]
-    pub const PRECISION_UNROUNDED: i64 = -1;
+    pub const PRECISION_UNROUNDED: i64 = settings::PRECISION_UNROUNDED;
 
     /// Emitted when this player has joined the session and the scene shows its state.
     #[signal]
@@ -170,5 +170,21 @@ impl SyncedSession {
     /// How long a frame may apply events.
     pub(crate) fn apply_budget(&self) -> Micros {
         Micros(self.apply_budget_usec.clamp(100, 1_000_000).cast_unsigned())
+    }
+
+    pub(super) const fn state(&self) -> &Shared<SessionState> {
+        &self.state
+    }
+
+    pub(super) const fn features(&self) -> &Features {
+        &self.features
+    }
+
+    pub(super) fn has_drivers(&self) -> bool {
+        self.drivers.iter().any(Gd::is_instance_valid)
+    }
+
+    pub(super) fn set_drivers(&mut self, drivers: Vec<Gd<Node>>) {
+        self.drivers = drivers;
     }
 }

@@ -64,7 +64,7 @@ impl SyncedSession {
             );
             return Error::ERR_INVALID_PARAMETER;
         }
-        if self.state.connection.is_hosting() {
+        if self.state.borrow().connection().is_hosting() {
             godot_warn!(
                 "SyncedSession.simulate_outage: this game hosts, so it has no network connection to the server. Call it in a guest."
             );

@@ -9,13 +9,14 @@ use synced_transport::{Fingerprint, Trust};
 
 use super::SyncedSession;
 use crate::{
-    classes::driver,
+    classes::{context, driver},
     session::{
         monitors,
-        network::{NetworkThreads, StartFault},
+        network::StartFault,
         options::Options,
         settings::{StreamProperties, StreamSettings, standby_connections},
     },
+    state::NetworkThreads,
 };
 
 impl SyncedSession {
@@ -26,10 +27,8 @@ impl SyncedSession {
         start: impl FnOnce(&Self, StreamSettings) -> Result<NetworkThreads, StartFault>,
     ) -> Error {
         let is_quick = method == "quick_start";
-        let (is_offline, is_reopened) = {
-            let state = &this.bind().state;
-            (state.connection.is_offline(), state.is_scene_reopened())
-        };
+        let (is_offline, is_reopened) = context::session()
+            .with(|state| (state.connection().is_offline(), state.is_scene_reopened()));
         if !is_offline && (is_reopened || is_quick) {
             this.call_deferred("_show_joined", &[]);
             return Error::OK;
@@ -49,11 +48,11 @@ impl SyncedSession {
                     godot_print!("SyncedSession: joining the game that hosts on this machine");
                 }
                 driver::add_to_tree(&mut this);
-                let mut session = this.bind_mut();
-                session.state.connection.begin(threads);
-                session.state.clock.begin(streams.initial_delay());
-                drop(session);
-                monitors::add();
+                context::session().with(|state| {
+                    state.connection_mut().begin(threads);
+                    state.clock_mut().begin(streams.initial_delay());
+                });
+                monitors::add(&context::session());
                 Error::OK
             }
             Err(StartFault::PortTaken(message)) => {

@@ -3,7 +3,7 @@
 use godot::{classes::Node3D, prelude::*};
 
 use super::SyncedSnapZone;
-use crate::features::xr_tools;
+use crate::{classes::context, features::xr_tools};
 
 impl SyncedSnapZone {
     pub(super) fn seat(&mut self, snapped: Option<Gd<Node3D>>) {
@@ -11,7 +11,12 @@ impl SyncedSnapZone {
         // Scripts may ask for the property meanwhile.
         let _this = self.base_mut();
         if let Some(zone) = zone {
-            xr_tools::seat(&zone, snapped);
+            xr_tools::seat(
+                &context::session(),
+                &context::features().xr_tools,
+                &zone,
+                snapped,
+            );
         }
     }
 }

@@ -8,8 +8,9 @@ use synced_protocol::id::SpawnerId;
 
 use super::SyncedSpawner;
 use crate::{
-    classes::{change_type, optional::OptionalDictionary, session::with_state},
-    scene::{departure, instantiate, report, tree::path_from_root},
+    classes::{change_type, context, handles, optional::OptionalDictionary},
+    engine::hierarchy::path_from_root,
+    scene::{departure, ending, instantiate, report, tree},
     send::{
         spawn::{self, SpawnFault},
         written,
@@ -34,7 +35,13 @@ impl SyncedSpawner {
         #[opt(default = &OptionalDictionary::default())] properties: OptionalDictionary,
         #[opt(default = true)] owned: bool,
     ) -> Option<Gd<Node>> {
-        let spawned = spawn::spawn(&this, &scene_path.to_string(), &properties, owned);
+        let spawned = spawn::spawn(
+            &context::session(),
+            &handles::spawner(&this),
+            &scene_path.to_string(),
+            &properties,
+            owned,
+        );
         living(&this, &format!("spawn(\"{scene_path}\")"), spawned)
     }
 
@@ -49,7 +56,7 @@ impl SyncedSpawner {
         living(
             &this,
             "spawn_custom",
-            spawn::spawn_custom(&this, &data, owned),
+            spawn::spawn_custom(&context::session(), &handles::spawner(&this), &data, owned),
         )
     }
 
@@ -60,16 +67,16 @@ impl SyncedSpawner {
         let Some(spawner) = this.bind().id else {
             return;
         };
-        written::flush(None);
-        with_state(|state| {
-            let spawned: Vec<_> = state.replicated.spawned_by(spawner).collect();
-            if state.connection.is_hosting() {
-                state.propose_end(&spawned);
+        written::flush(&context::session(), None);
+        context::session().with(|state| {
+            let spawned: Vec<_> = state.replicated().spawned_by(spawner).collect();
+            if state.connection().is_hosting() {
+                ending::propose_end(state, &spawned);
                 return;
             }
             for id in spawned {
-                let node = state.replicated.get(id);
-                if node.is_some_and(|node| state.connection.is_mine(node.owner())) {
+                let node = state.replicated().get(id);
+                if node.is_some_and(|node| state.connection().is_mine(node.owner())) {
                     state.propose(Proposal::despawn(id));
                 }
             }
@@ -80,14 +87,17 @@ impl SyncedSpawner {
     fn instantiate_waiting(this: Gd<Self>) {
         let (id, is_spawned) = (this.bind().id, this.bind().spawned.is_some());
         // A scene that is opened again has lost what was spawned in it.
-        let missing = with_state(|state| id.map(|id| state.missing_of(id)).unwrap_or_default());
+        let missing = context::session()
+            .with(|state| id.map(|id| tree::missing_of(state, id)).unwrap_or_default());
         if is_spawned && missing.is_empty() {
             return;
         }
-        departure::run();
-        missing.into_iter().for_each(instantiate::instantiate);
+        departure::run(&context::session());
+        for id in missing {
+            instantiate::instantiate(&context::session(), id);
+        }
         if !is_spawned {
-            instantiate::instantiate_waiting();
+            instantiate::instantiate_waiting(&context::session());
         }
     }
 
@@ -101,7 +111,11 @@ impl SyncedSpawner {
         }
         let (id, access) = (self.scene_id(), self.access());
         self.id = Some(id);
-        with_state(|state| state.scene.add_spawner(id, this, access));
+        context::session().with(|state| {
+            state
+                .scene_mut()
+                .add_spawner(id, handles::spawner(&this), access)
+        });
         self.base_mut().call_deferred("_instantiate_waiting", &[]);
     }
 
@@ -114,14 +128,14 @@ impl SyncedSpawner {
         if !self.is_moving()
             && let Some(id) = self.id.take()
         {
-            with_state(|state| state.scene.remove_spawner(id));
+            context::session().with(|state| state.scene_mut().remove_spawner(id));
         }
     }
 
     /// Whether it leaves and enters the tree only because a node above it is being reparented.
     fn is_moving(&self) -> bool {
         let node = self.to_gd().upcast();
-        self.id.is_some() && with_state(|state| state.scene.is_moving(&node))
+        self.id.is_some() && context::session().with(|state| state.scene().is_moving(&node))
     }
 }
 

@@ -12,9 +12,12 @@ use synced_protocol::{id::SpawnerId, mutation::Access};
 
 use super::{
     access::{self, access, role_fault},
-    node::enums::AccessValue,
+    node::AccessValue,
 };
-use crate::engine::spawnable_scene::{self, SceneFault};
+use crate::engine::{
+    property_path::PropertyPath,
+    spawnable_scene::{self, SceneFault},
+};
 
 /// Spawns scenes for every player in the session, including those who join later.
 ///
@@ -162,9 +165,10 @@ impl SyncedSpawner {
             .ok_or(SceneFault::NoNode)
     }
 
-    /// The paths in `spawn_properties`.
-    pub(crate) fn listed_properties(&self) -> &[GString] {
-        self.spawn_properties.as_slice()
+    /// Whether `spawn_properties` contains a canonical path.
+    pub(crate) fn lists_property(&self, path: &str) -> bool {
+        let mut listed = self.spawn_properties.as_slice().iter();
+        listed.any(|listed| PropertyPath::parse(&listed.to_string()).canonical() == path)
     }
 
     /// The files of the scenes in its list.

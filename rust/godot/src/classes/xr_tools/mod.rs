@@ -10,9 +10,6 @@ use synced_protocol::id::{NodeId, PlayerId};
 
 use super::spawner::SyncedSpawner;
 
-/// The scene with the hands that others see.
-const HANDS: &str = "res://addons/synced_node/xr_tools/hands.tscn";
-
 /// Shares what players do with Godot XR Tools.
 ///
 /// Add it anywhere to the main scene. Then every [code]XRToolsPickable[/code], [code]XRToolsSnapZone[/code] and
@@ -47,4 +44,18 @@ impl SyncedXrTools {
     /// the session rejected the request itself.
     #[signal]
     pub(crate) fn pickup_denied(pickable: Gd<Node3D>, owner_id: i64);
+
+    /// Returns the spawner for the hands, once per player id and only if `show_hands` is set.
+    pub(super) fn claim_hands_spawner(&mut self, player: PlayerId) -> Option<Gd<SyncedSpawner>> {
+        let is_first = std::mem::replace(&mut self.shown_for, player) != player;
+        let spawner = self
+            .spawner
+            .as_ref()
+            .filter(|_| is_first && self.show_hands);
+        spawner.filter(|it| it.is_instance_valid()).cloned()
+    }
+
+    pub(super) const fn set_shown_hands(&mut self, hands: Option<NodeId>) {
+        self.shown = hands;
+    }
 }

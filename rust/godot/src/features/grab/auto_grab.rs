@@ -3,11 +3,10 @@
 use godot::{classes::Node3D, prelude::*};
 use synced_protocol::id::NodeId;
 
-use super::{actions, grabs::is_same};
+use super::{actions, grabs::Grabs, handle::GrabHandle};
 use crate::{
-    classes::{grab::SyncedGrab, node::SyncedNode, session::with_state},
     scene::report,
-    state::SessionState,
+    state::{NodeHandle, SessionHandle, SessionState, Shared},
 };
 
 /// A hand releases at this part of the grip that grabs, so that it does not flutter.
@@ -20,35 +19,36 @@ pub(super) struct AutoGrab {
     grips: Vec<(NodeId, f32)>,
     grips_before: Vec<(NodeId, f32)>,
     hands: Vec<GrippingHand>,
-    grabbed: Vec<(Gd<SyncedGrab>, Gd<SyncedNode>)>,
-    released: Vec<Gd<SyncedGrab>>,
+    grabbed: Vec<(GrabHandle, NodeHandle)>,
+    released: Vec<GrabHandle>,
 }
 
 /// A hand of this player.
 #[derive(Debug)]
 struct GrippingHand {
     id: NodeId,
-    node: Gd<SyncedNode>,
+    node: NodeHandle,
     position: Vector3,
     grip_before: f32,
     grip: f32,
 }
 
 impl AutoGrab {
-    pub(super) fn run(&mut self) {
-        with_state(|state| {
-            if !state.grabs.in_scene.is_empty() {
-                self.read_grips(state);
-                self.decide(state);
-            }
-        });
+    pub(super) fn run(&mut self, session: &SessionHandle, grabs: &Shared<Grabs>) {
+        if grabs.borrow().are_used() {
+            session.with(|state| self.read_grips(state));
+            self.decide(&grabs.borrow());
+        }
         // Each may run a script, which may free the next ones.
-        let released = self.released.drain(..).filter(Gd::is_instance_valid);
-        released.for_each(|grab| actions::end(&grab));
+        let released = self
+            .released
+            .drain(..)
+            .filter(|grab| grab.is_instance_valid());
+        released.for_each(|grab| actions::end(session, grabs, &grab));
         for (grab, hand) in self.grabbed.drain(..) {
             if grab.is_instance_valid()
                 && hand.is_instance_valid()
-                && let Err(fault) = actions::begin(&grab, &hand, true)
+                && let Err(fault) = actions::begin(session, grabs, &grab, &hand, true)
             {
                 report::error(&grab, &fault);
             }
@@ -59,11 +59,11 @@ impl AutoGrab {
         std::mem::swap(&mut self.grips, &mut self.grips_before);
         self.grips.clear();
         self.hands.clear();
-        for (id, node, tracker) in state.scene.trackers() {
+        for (id, node, tracker) in state.scene().trackers() {
             if !(tracker.is_capturing() && tracker.is_hand() && node.is_alive()) {
                 continue;
             }
-            let Ok(root) = node.root.clone().try_cast::<Node3D>() else {
+            let Ok(root) = node.root().clone().try_cast::<Node3D>() else {
                 continue;
             };
             let grip = tracker.grip();
@@ -76,7 +76,7 @@ impl AutoGrab {
             self.grips.push((id, grip));
             self.hands.push(GrippingHand {
                 id,
-                node: node.node.clone(),
+                node: node.handle().clone(),
                 position: root.get_global_position(),
                 grip_before,
                 grip,
@@ -85,18 +85,18 @@ impl AutoGrab {
         self.hands.sort_unstable_by_key(|hand| hand.id);
     }
 
-    fn decide(&mut self, state: &SessionState) {
+    fn decide(&mut self, grabs: &Grabs) {
         for hand in &self.hands {
-            let mut holds = state.grabs.holds.iter().filter(|hold| hold.is_alive());
-            match holds.find(|hold| is_same(&hold.hand, &hand.node)) {
+            let mut holds = grabs.holds().iter().filter(|hold| hold.is_alive());
+            match holds.find(|hold| hold.hand().is_same(&hand.node)) {
                 Some(hold) => {
-                    let threshold = hold.grab.bind().grip_threshold();
-                    if hold.is_automatic && hand.grip < RELEASE_SHARE * threshold {
-                        self.released.push(hold.grab.clone());
+                    let threshold = hold.grab().class().grip_threshold();
+                    if hold.is_automatic() && hand.grip < RELEASE_SHARE * threshold {
+                        self.released.push(hold.grab().clone());
                     }
                 }
                 None => {
-                    let nearest = hand.nearest(state);
+                    let nearest = hand.nearest(grabs);
                     self.grabbed
                         .extend(nearest.map(|grab| (grab, hand.node.clone())));
                 }
@@ -107,13 +107,14 @@ impl AutoGrab {
 
 impl GrippingHand {
     /// The nearest node in reach, if the hand has just closed its grip.
-    fn nearest(&self, state: &SessionState) -> Option<Gd<SyncedGrab>> {
-        let in_reach = state.grabs.in_scene.iter().filter_map(|grab| {
-            let bound = grab.is_instance_valid().then(|| grab.bind())?;
+    fn nearest(&self, grabs: &Grabs) -> Option<GrabHandle> {
+        let in_reach = grabs.in_scene().iter().filter_map(|grab| {
+            let bound = grab.is_instance_valid().then(|| grab.class())?;
             let reach = bound.reach_of_grip(self.grip_before, self.grip)?;
             let (root, _) = bound.parts().ok()?;
             let distance = root.get_global_position().distance_to(self.position);
-            (distance <= reach && state.grabs.holder(grab).is_none()).then_some((grab, distance))
+            (distance <= reach && grabs.holder(grab.instance_id()).is_none())
+                .then_some((grab, distance))
         });
         let nearest = in_reach.min_by(|(_, a), (_, b)| a.total_cmp(b));
         nearest.map(|(grab, _)| grab.clone())

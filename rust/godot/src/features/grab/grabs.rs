@@ -1,20 +1,38 @@
 //! The `SyncedGrab`s in the scene, and those that are held.
 
 use godot::prelude::*;
+use synced_protocol::{id::PlayerId, time::Micros};
 
 use super::{
+    handle::GrabHandle,
     hold::{Hold, HoldState},
-    motion_history::MotionHistory,
+    ownership_status::OwnershipStatus,
 };
-use crate::classes::{grab::SyncedGrab, node::SyncedNode};
+use crate::state::{NodeHandle, SessionState};
 
 /// Every `SyncedGrab` in the scene, and which of them are held.
 #[derive(Debug, Default)]
 pub(crate) struct Grabs {
-    pub(super) in_scene: Vec<Gd<SyncedGrab>>,
-    pub(super) holds: Vec<Hold>,
+    in_scene: Vec<GrabHandle>,
+    holds: Vec<Hold>,
+    /// Reused while the holds are checked.
+    checked: Vec<Hold>,
     /// Released before the session has answered the request for ownership.
-    pub(super) unanswered: Vec<(Gd<SyncedGrab>, Gd<SyncedNode>)>,
+    unanswered: Vec<(GrabHandle, NodeHandle)>,
+}
+
+/// What a hold's present ownership leads to.
+#[derive(Debug)]
+pub(super) enum HoldUpdate {
+    /// The ownership was lost to nobody: request it again.
+    Request(NodeHandle),
+    Confirm(GrabHandle),
+    /// Another player owns the node.
+    Lose(Box<Hold>, PlayerId),
+    /// As [`Lose`](Self::Lose), after the release.
+    Deny(GrabHandle, PlayerId),
+    /// The hand or the held node is gone.
+    Drop(Box<Hold>),
 }
 
 impl Grabs {
@@ -24,55 +42,109 @@ impl Grabs {
     }
 
     /// A `SyncedGrab` entered the tree.
-    pub(crate) fn entered(&mut self, grab: Gd<SyncedGrab>) {
+    pub(crate) fn entered(&mut self, grab: GrabHandle) {
         self.in_scene.push(grab);
     }
 
-    pub(crate) fn left(&mut self, grab: &Gd<SyncedGrab>) {
-        self.in_scene.retain(|other| !is_same(other, grab));
+    pub(crate) fn left(&mut self, grab: InstanceId) {
+        self.in_scene
+            .retain(|other| other.instance_id_unchecked() != grab);
     }
 
     /// The hand that holds a node, which may be freed.
-    pub(crate) fn holder(&self, grab: &Gd<SyncedGrab>) -> Option<&Gd<SyncedNode>> {
-        let hold = self.holds.iter().find(|hold| is_same(&hold.grab, grab));
-        hold.map(|hold| &hold.hand)
+    pub(crate) fn holder(&self, grab: InstanceId) -> Option<&NodeHandle> {
+        let mut holds = self.holds.iter();
+        let hold = holds.find(|hold| hold.grab().instance_id_unchecked() == grab);
+        hold.map(Hold::hand)
     }
 
     /// Passes a held node to another hand. Returns whether it is another one; `None` if the node is not held.
     pub(super) fn change_hand(&mut self, to: &Hold) -> Option<bool> {
         let mut holds = self.holds.iter_mut();
-        let hold = holds.find(|hold| is_same(&hold.grab, &to.grab))?;
-        if is_same(&hold.hand, &to.hand) {
-            return Some(false);
-        }
-        hold.hand = to.hand.clone();
-        hold.hand_root = to.hand_root.clone();
-        hold.offset = to.offset;
-        hold.is_automatic = to.is_automatic;
-        hold.hand_history = MotionHistory::default();
-        hold.parent_history = MotionHistory::default();
-        Some(true)
+        let hold = holds.find(|hold| hold.grab().is_same(to.grab()))?;
+        Some(hold.change_hand(to))
     }
 
     pub(super) fn add(&mut self, hold: Hold) {
         self.unanswered
-            .retain(|(grab, _)| !is_same(grab, &hold.grab));
+            .retain(|(grab, _)| !grab.is_same(hold.grab()));
         self.holds.push(hold);
     }
 
-    pub(super) fn remove(&mut self, grab: &Gd<SyncedGrab>) -> Option<Hold> {
+    pub(super) fn remove(&mut self, grab: &GrabHandle) -> Option<Hold> {
         let mut holds = self.holds.iter();
-        let index = holds.position(|hold| is_same(&hold.grab, grab))?;
+        let index = holds.position(|hold| hold.grab().is_same(grab))?;
         let hold = self.holds.swap_remove(index);
-        if hold.state == HoldState::Requested && hold.synced.is_instance_valid() {
+        if hold.state() == HoldState::Requested && hold.synced().is_instance_valid() {
             self.unanswered
-                .push((hold.grab.clone(), hold.synced.clone()));
+                .push((hold.grab().clone(), hold.synced().clone()));
         }
         Some(hold)
     }
-}
 
-/// Whether two are the same node, freed or not.
-pub(super) fn is_same<T: GodotClass>(one: &Gd<T>, other: &Gd<T>) -> bool {
-    one.instance_id_unchecked() == other.instance_id_unchecked()
+    pub(super) fn in_scene(&self) -> &[GrabHandle] {
+        &self.in_scene
+    }
+
+    pub(super) fn holds(&self) -> &[Hold] {
+        &self.holds
+    }
+
+    /// Appends each held node with the global transform that its hand gives it.
+    pub(super) fn follow_hands(&mut self, now: Micros, moved: &mut Vec<(Gd<Node3D>, Transform3D)>) {
+        let holds = self.holds.iter_mut().filter(|hold| hold.is_alive());
+        moved.extend(holds.map(|hold| hold.follow_hand(now)));
+    }
+
+    /// Compares each hold with the ownership of its node, and appends the consequences.
+    pub(super) fn check_holds(&mut self, state: &SessionState, updates: &mut Vec<HoldUpdate>) {
+        std::mem::swap(&mut self.checked, &mut self.holds);
+        for mut hold in self.checked.drain(..) {
+            if !hold.is_alive() {
+                updates.push(HoldUpdate::Drop(Box::new(hold)));
+                continue;
+            }
+            match (hold.state(), OwnershipStatus::of(state, hold.synced())) {
+                (HoldState::Requested, OwnershipStatus::Mine) => {
+                    hold.set_state(HoldState::Confirmed);
+                    updates.push(HoldUpdate::Confirm(hold.grab().clone()));
+                }
+                (HoldState::Confirmed, OwnershipStatus::Free) => {
+                    hold.set_state(HoldState::Requested);
+                    updates.push(HoldUpdate::Request(hold.synced().clone()));
+                }
+                (HoldState::Requested, OwnershipStatus::Free) => {
+                    updates.push(HoldUpdate::Lose(Box::new(hold), PlayerId::SERVER));
+                    continue;
+                }
+                (_, OwnershipStatus::Theirs(owner)) => {
+                    updates.push(HoldUpdate::Lose(Box::new(hold), owner));
+                    continue;
+                }
+                _ => {}
+            }
+            self.holds.push(hold);
+        }
+        self.check_unanswered(state, updates);
+    }
+
+    fn check_unanswered(&mut self, state: &SessionState, updates: &mut Vec<HoldUpdate>) {
+        let mut unanswered = std::mem::take(&mut self.unanswered);
+        for (grab, synced) in unanswered.drain(..) {
+            if !grab.is_instance_valid() || !synced.is_instance_valid() {
+                continue;
+            }
+            let update = match OwnershipStatus::of(state, &synced) {
+                OwnershipStatus::Requested => {
+                    self.unanswered.push((grab, synced));
+                    continue;
+                }
+                OwnershipStatus::Theirs(owner) => HoldUpdate::Deny(grab, owner),
+                OwnershipStatus::Free => HoldUpdate::Deny(grab, PlayerId::SERVER),
+                OwnershipStatus::Mine | OwnershipStatus::GivenAway => HoldUpdate::Confirm(grab),
+                OwnershipStatus::Unknown => continue,
+            };
+            updates.push(update);
+        }
+    }
 }

@@ -6,10 +6,10 @@ use godot::{
 };
 use synced_protocol::time::Micros;
 
-use super::motion_history::MotionHistory;
+use super::{handle::GrabHandle, motion_history::MotionHistory};
 use crate::{
-    classes::{grab::SyncedGrab, node::SyncedNode},
     engine::{math, rigid_body::RigidBody},
+    state::NodeHandle,
 };
 
 /// What the session has answered to the request for the held node.
@@ -23,34 +23,31 @@ pub(super) enum HoldState {
 
 #[derive(Debug)]
 pub(crate) struct Hold {
-    pub grab: Gd<SyncedGrab>,
+    grab: GrabHandle,
     /// The `SyncedNode` of what is held.
-    pub synced: Gd<SyncedNode>,
-    pub root: Gd<Node3D>,
-    pub hand: Gd<SyncedNode>,
-    pub hand_root: Gd<Node3D>,
+    synced: NodeHandle,
+    root: Gd<Node3D>,
+    hand: NodeHandle,
+    hand_root: Gd<Node3D>,
     /// The root's transform relative to the hand.
-    pub offset: Transform3D,
-    pub(super) state: HoldState,
+    offset: Transform3D,
+    state: HoldState,
     /// Whether the hand's grip began it, and will end it.
-    pub is_automatic: bool,
-    pub hand_history: MotionHistory,
-    pub parent_history: MotionHistory,
+    is_automatic: bool,
+    hand_history: MotionHistory,
+    parent_history: MotionHistory,
 }
 
 impl Hold {
     /// # Errors
     /// What the game has done wrong.
     pub(super) fn new(
-        grab: &Gd<SyncedGrab>,
-        hand: &Gd<SyncedNode>,
+        grab: &GrabHandle,
+        hand: &NodeHandle,
         is_automatic: bool,
     ) -> Result<Self, String> {
-        if !hand.is_instance_valid() {
-            return Err("the hand was freed".to_owned());
-        }
-        let (root, synced) = grab.bind().parts()?;
-        let hand_root = hand.bind().get_root();
+        let (root, synced) = grab.class().parts()?;
+        let hand_root = hand.class().get_root();
         let hand_root = hand_root.and_then(|root| root.try_cast::<Node3D>().ok());
         let hand_root = hand_root.ok_or("the hand's root is no Node3D")?;
         if !root.is_inside_tree() || !hand_root.is_inside_tree() {
@@ -69,6 +66,63 @@ impl Hold {
             hand_history: MotionHistory::default(),
             parent_history: MotionHistory::default(),
         })
+    }
+
+    pub(super) const fn grab(&self) -> &GrabHandle {
+        &self.grab
+    }
+
+    pub(super) const fn synced(&self) -> &NodeHandle {
+        &self.synced
+    }
+
+    pub(super) const fn root(&self) -> &Gd<Node3D> {
+        &self.root
+    }
+
+    pub(super) const fn hand(&self) -> &NodeHandle {
+        &self.hand
+    }
+
+    pub(super) const fn is_automatic(&self) -> bool {
+        self.is_automatic
+    }
+
+    pub(super) const fn state(&self) -> HoldState {
+        self.state
+    }
+
+    pub(super) const fn set_state(&mut self, state: HoldState) {
+        self.state = state;
+    }
+
+    pub(super) const fn hand_history(&self) -> &MotionHistory {
+        &self.hand_history
+    }
+
+    pub(super) const fn parent_history(&self) -> &MotionHistory {
+        &self.parent_history
+    }
+
+    /// Continues the hold with the hand of `to`. Returns `false` if that is the same hand.
+    pub(super) fn change_hand(&mut self, to: &Self) -> bool {
+        if self.hand.is_same(&to.hand) {
+            return false;
+        }
+        self.hand = to.hand.clone();
+        self.hand_root = to.hand_root.clone();
+        self.offset = to.offset;
+        self.is_automatic = to.is_automatic;
+        self.hand_history = MotionHistory::default();
+        self.parent_history = MotionHistory::default();
+        true
+    }
+
+    /// Records the hand's motion. Returns the root and the global transform that it has to take.
+    pub(super) fn follow_hand(&mut self, now: Micros) -> (Gd<Node3D>, Transform3D) {
+        self.record(now);
+        self.adopt_scale();
+        (self.root.clone(), self.hand_transform() * self.offset)
     }
 
     pub(crate) fn is_alive(&self) -> bool {
@@ -98,7 +152,7 @@ impl Hold {
     }
 
     /// Keeps the scale that a script or an animation has given to the root: a hand only moves it.
-    pub(super) fn adopt_scale(&mut self) {
+    fn adopt_scale(&mut self) {
         let held = self.offset.basis.get_scale();
         let present = self.root.get_global_transform().basis.get_scale();
         let factor = present / held;
@@ -110,7 +164,7 @@ impl Hold {
     }
 
     /// Records where the hand is, for a throw.
-    pub(crate) fn record(&mut self, now: Micros) {
+    fn record(&mut self, now: Micros) {
         let (hand, parent) = (self.hand_transform(), self.parent_transform());
         self.hand_history.record(now, &hand);
         self.parent_history.record(now, &parent);

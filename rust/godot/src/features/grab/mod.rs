@@ -6,13 +6,15 @@
 mod actions;
 mod auto_grab;
 mod grabs;
+mod handle;
 mod hold;
 mod motion_history;
 mod ownership_status;
 mod pass;
 mod throw;
 
-pub(crate) use actions::{begin, end};
+pub(crate) use actions::{begin, end, entered, left};
 pub(crate) use grabs::Grabs;
+pub(crate) use handle::{GrabClass, GrabHandle};
 pub(crate) use ownership_status::{OwnershipStatus, can_be_taken, is_free};
 pub(crate) use pass::GrabPass;

@@ -1,12 +1,8 @@
 //! What the ownership of a node means for a hold.
 
-use godot::prelude::*;
 use synced_protocol::{id::PlayerId, mutation::Transfer};
 
-use crate::{
-    classes::{node::SyncedNode, session::with_state},
-    state::{OptimisticChange, SessionState},
-};
+use crate::state::{NodeHandle, OptimisticChange, SessionHandle, SessionState};
 
 /// Who has a node, as seen by this player.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,21 +21,21 @@ pub(crate) enum OwnershipStatus {
 }
 
 impl OwnershipStatus {
-    pub(crate) fn of(state: &SessionState, synced: &Gd<SyncedNode>) -> Self {
-        if !state.connection.is_joined() {
+    pub(crate) fn of(state: &SessionState, synced: &NodeHandle) -> Self {
+        if !state.connection().is_joined() {
             return Self::Mine;
         }
-        let Some(id) = synced.bind().id() else {
+        let Some(id) = synced.class().id() else {
             return Self::Unknown;
         };
-        let node = state.scene.get(id);
+        let node = state.scene().get(id);
         let Some(ownership) = node.and_then(|node| node.ownership()) else {
             return Self::Unknown;
         };
-        let is_given_away = || state.proposals.has(&OptimisticChange::GiveAway(id));
+        let is_given_away = || state.proposals().has(&OptimisticChange::GiveAway(id));
         if ownership.is_requested() {
             Self::Requested
-        } else if ownership.is_owned_by(state.connection.me()) {
+        } else if ownership.is_owned_by(state.connection().me()) {
             if is_given_away() {
                 Self::GivenAway
             } else {
@@ -54,8 +50,8 @@ impl OwnershipStatus {
 }
 
 /// Whether a grab is likely to be confirmed: nobody else has the node, and this player has not requested it.
-pub(crate) fn is_free(synced: &Gd<SyncedNode>) -> bool {
-    match with_state(|state| OwnershipStatus::of(state, synced)) {
+pub(crate) fn is_free(session: &SessionHandle, synced: &NodeHandle) -> bool {
+    match session.with(|state| OwnershipStatus::of(state, synced)) {
         OwnershipStatus::Mine | OwnershipStatus::GivenAway | OwnershipStatus::Free => true,
         OwnershipStatus::Theirs(_) => is_transferable(synced),
         OwnershipStatus::Requested | OwnershipStatus::Unknown => false,
@@ -63,12 +59,12 @@ pub(crate) fn is_free(synced: &Gd<SyncedNode>) -> bool {
 }
 
 /// Whether everyone who requests the node gets it, even from another player.
-pub(super) fn is_transferable(synced: &Gd<SyncedNode>) -> bool {
-    synced.bind().config().policy.transfer == Transfer::Always
+pub(super) fn is_transferable(synced: &NodeHandle) -> bool {
+    synced.class().config().policy.transfer == Transfer::Always
 }
 
 /// As [`is_transferable`], for a node that is in the scene.
-pub(crate) fn can_be_taken(state: &SessionState, synced: &Gd<SyncedNode>) -> bool {
-    let node = synced.bind().id().and_then(|id| state.scene.get(id));
-    node.is_some_and(|node| node.config.policy.transfer == Transfer::Always)
+pub(crate) fn can_be_taken(state: &SessionState, synced: &NodeHandle) -> bool {
+    let node = synced.class().id().and_then(|id| state.scene().get(id));
+    node.is_some_and(|node| node.config().policy.transfer == Transfer::Always)
 }

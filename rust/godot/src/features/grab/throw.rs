@@ -25,9 +25,9 @@ pub(crate) fn of(hold: &Hold, samples: &[InputFrame], window: Micros, scale: f32
     let hand = hold.hand_transform().origin;
     let motion = match fit_velocity(samples, window) {
         Some(own) => with_parent_motion(hold, own, window),
-        None => hold.hand_history.motion(window),
+        None => hold.hand_history().motion(window),
     };
-    let lever = vec3(centre_of_mass(&hold.root) - hand);
+    let lever = vec3(centre_of_mass(hold.root()) - hand);
     let linear = motion.linear + motion.angular.cross(lever);
     Throw {
         linear: vector3(linear * scale),
@@ -37,7 +37,7 @@ pub(crate) fn of(hold: &Hold, samples: &[InputFrame], window: Micros, scale: f32
 
 /// A hand's motion in global coordinates: its parent may walk and turn meanwhile.
 fn with_parent_motion(hold: &Hold, own: FittedVelocity, window: Micros) -> FittedVelocity {
-    let parent_motion = hold.parent_history.motion(window);
+    let parent_motion = hold.parent_history().motion(window);
     let parent = hold.parent_transform();
     let lever = vec3(hold.hand_transform().origin - parent.origin);
     let turn = unscaled(parent).basis;

@@ -9,4 +9,3 @@ mod touch;
 
 pub(crate) use body_list::BodyList;
 pub(crate) use pass::PhysicsPass;
-pub(crate) use rest::show_exactly;

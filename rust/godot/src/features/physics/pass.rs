@@ -12,12 +12,11 @@ use synced_transport::clock;
 
 use super::{body_list::BodyList, rest, touch::TouchDetector};
 use crate::{
-    classes::session::with_state,
     engine::{raw::tick_length, rigid_body::RigidBody},
     scene::report,
     state::{
-        BodyRole, BodyUpdate, NodeError, OptimisticChange, Proposal, SceneNode, SessionState,
-        SharedBody, Tick,
+        BodyRole, BodyUpdate, NodeError, OptimisticChange, Proposal, SceneNode, SessionHandle,
+        SessionState, SharedBody, Tick,
     },
 };
 
@@ -48,11 +47,11 @@ pub(crate) struct PhysicsPass {
 
 impl PhysicsPass {
     /// Runs before the game's scripts, after the engine has moved the bodies for `delta` seconds: none while the game is paused.
-    pub(crate) fn run(&mut self, delta: f64) {
+    pub(crate) fn run(&mut self, session: &SessionHandle, delta: f64) {
         let simulated = Micros((delta * 1e6) as u64);
         let length = tick_length();
-        with_state(|state| {
-            if state.connection.is_joined() {
+        session.with(|state| {
+            if state.connection().is_joined() {
                 if self.bodies.update(state) {
                     self.touch.forget();
                 }
@@ -65,30 +64,37 @@ impl PhysicsPass {
         for (mut body, offset) in self.jumps.drain(..) {
             body.jump(&offset);
         }
-        rest::confirm(&mut self.rested);
-        self.misplaced.drain(..).for_each(rest::place);
-        with_state(|state| self.bodies.for_each(state, |body, _| body.watch_pushes()));
+        rest::confirm(session, &mut self.rested);
+        for id in self.misplaced.drain(..) {
+            rest::place(session, id);
+        }
+        session.with(|state| self.bodies.for_each(state, |body, _| body.watch_pushes()));
         for id in self.implausible.drain(..) {
-            if !with_state(|state| state.reported.node_error(id, NodeError::ImplausibleMotion)) {
+            if !session.with(|state| {
+                state
+                    .reported_mut()
+                    .node_error(id, NodeError::ImplausibleMotion)
+            }) {
                 continue;
             }
             let message = format!(
                 "it moved faster than {} units a second, or by a number that is none: it is back where it rested last. Look for what sets its velocity, or applies a force",
                 BodyState::SPEED_MAX
             );
-            report::error_at(id, &message);
+            report::error_at(session, id, &message);
         }
     }
 
     /// Runs after the physics ticks of a frame, before its scripts.
-    pub(crate) fn after_step(&self) {
-        with_state(|state| self.bodies.for_each(state, |body, _| body.after_step()));
+    pub(crate) fn after_step(&self, session: &SessionHandle) {
+        session.with(|state| self.bodies.for_each(state, |body, _| body.after_step()));
     }
 
     fn update(&mut self, state: &mut SessionState, now: Micros, length: Micros, simulated: Micros) {
-        let me = state.connection.me();
-        let first = state.roster.simulators().next();
-        let log_index = state.replicated.log_index();
+        let parts = state.parts();
+        let me = parts.connection.me();
+        let first = parts.roster.simulators().next();
+        let log_index = parts.replicated.log_index();
         let puts_to_sleep = now >= self.sleep_at;
         if puts_to_sleep {
             self.sleep_at = now + SLEEP_INTERVAL;
@@ -96,14 +102,14 @@ impl PhysicsPass {
         let mut others = 0;
         self.touch.begin();
         for &id in self.bodies.ids() {
-            let Some(node) = state.scene.get_mut(id).filter(|node| node.is_alive()) else {
+            let Some(node) = parts.scene.get_mut(id).filter(|node| node.is_alive()) else {
                 continue;
             };
             let (Some(ownership), Some(body)) = (node.ownership().copied(), node.body_mut()) else {
                 continue;
             };
             let role = ownership.body_role(me);
-            let shown_at = state.clock.shown_at_time(role.sender(), now);
+            let shown_at = parts.clock.shown_at_time(role.sender(), now);
             let tick = Tick {
                 now,
                 length,
@@ -144,8 +150,8 @@ impl PhysicsPass {
             }
             let has_moved = match role {
                 BodyRole::Simulated(from) => {
-                    let silence = state.simulators.silence(from);
-                    if is_deserted(body) && takes_over(me, from, silence, state.roster.simulators())
+                    let silence = parts.simulators.silence(from);
+                    if is_deserted(body) && takes_over(me, from, silence, parts.roster.simulators())
                     {
                         self.claims.push((id, SimulationClaim::Takeover { from }));
                     }
@@ -158,11 +164,11 @@ impl PhysicsPass {
                 .add(id, body, ownership.simulator(), has_moved, now);
         }
         for ((id, property), moving) in self.moving.take(length, others) {
-            let Some(body) = state.scene.get_mut(id).and_then(SceneNode::body_mut) else {
+            let Some(body) = parts.scene.get_mut(id).and_then(SceneNode::body_mut) else {
                 continue;
             };
             body.priority().sent();
-            if let Some(channel) = state.connection.channel() {
+            if let Some(channel) = parts.connection.channel() {
                 channel.set_live_marked(id, property, now, body.mark(), Value::Body(moving));
             }
         }

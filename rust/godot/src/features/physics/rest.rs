@@ -7,23 +7,29 @@ use synced_protocol::{
 };
 
 use crate::{
-    classes::session::with_state,
     engine::{
         property::{PropertyTarget, PropertyWrite},
         raw::EngineValue,
         rigid_body::RigidBody,
         variant,
     },
-    state::{OptimisticChange, PropertyKey, Proposal, SceneNode, SessionState},
+    scene::confirm,
+    state::{
+        OptimisticChange, PropertyKey, Proposal, SceneNode, SessionHandle, SessionState,
+        SyncedProperty,
+    },
 };
 
 /// So many bodies are confirmed at once. If one of them has moved on, all are proposed again.
 const BODIES_PER_TRANSACTION: usize = 16;
 
 /// Proposes the present transforms of bodies that have come to rest.
-pub(super) fn confirm(rested: &mut Vec<NodeId>) {
+pub(super) fn confirm(session: &SessionHandle, rested: &mut Vec<NodeId>) {
     for bodies in rested.chunks(BODIES_PER_TRANSACTION) {
-        let steps = bodies.iter().filter_map(|id| transform_of(*id)).collect();
+        let steps = bodies
+            .iter()
+            .filter_map(|id| transform_of(session, *id))
+            .collect();
         let transaction = Transaction {
             guards: Vec::new(),
             steps,
@@ -31,7 +37,7 @@ pub(super) fn confirm(rested: &mut Vec<NodeId>) {
         let changes = bodies.iter().copied().map(OptimisticChange::Rest);
         let changes = changes.collect();
         if !transaction.steps.is_empty() {
-            with_state(|state| {
+            session.with(|state| {
                 state.propose(Proposal {
                     transaction,
                     changes,
@@ -42,14 +48,14 @@ pub(super) fn confirm(rested: &mut Vec<NodeId>) {
     rested.clear();
 }
 
-fn transform_of(node: NodeId) -> Option<Mutation> {
-    let values = targets(node).into_iter();
+fn transform_of(session: &SessionHandle, node: NodeId) -> Option<Mutation> {
+    let values = targets(session, node).into_iter();
     let values = values.map(|(property, target)| (property, target.get()));
     let values: Vec<_> = values.collect();
-    let properties = with_state(|state| {
+    let properties = session.with(|state| {
         let values = values.into_iter();
         let sent = values.map(|(property, value)| {
-            let value = variant::to_value(&value, &state.directory).ok()?;
+            let value = variant::to_value(&value, state.directory()).ok()?;
             Some((property, value))
         });
         sent.collect::<Option<Vec<(PropertyId, Value)>>>()
@@ -58,18 +64,18 @@ fn transform_of(node: NodeId) -> Option<Mutation> {
 }
 
 /// The properties that place a body.
-fn targets(node: NodeId) -> Vec<(PropertyId, PropertyTarget)> {
-    with_state(|state| {
-        let node = state.scene.get(node);
-        node.map(|node| node.targets_where(|property| property.is_of_body))
+fn targets(session: &SessionHandle, node: NodeId) -> Vec<(PropertyId, PropertyTarget)> {
+    session.with(|state| {
+        let node = state.scene().get(node);
+        node.map(|node| node.targets_where(SyncedProperty::is_body))
             .unwrap_or_default()
     })
 }
 
 /// Puts a body where the session has confirmed it, exactly. If it is far off, it goes there smoothly in the next ticks.
-pub(super) fn place(id: NodeId) {
-    let found = with_state(|state| {
-        let body = state.scene.alive(id)?.body()?.engine_body();
+pub(super) fn place(session: &SessionHandle, id: NodeId) {
+    let found = session.with(|state| {
+        let body = state.scene().alive(id)?.body()?.engine_body();
         Some((body, confirmed_transform(state, id)))
     });
     let Some((mut body, writes)) = found else {
@@ -85,8 +91,8 @@ pub(super) fn place(id: NodeId) {
         return;
     }
     let confirmed = body.state();
-    let stays = with_state(|state| {
-        let node = state.scene.get_mut(id).and_then(SceneNode::body_mut);
+    let stays = session.with(|state| {
+        let node = state.scene_mut().get_mut(id).and_then(SceneNode::body_mut);
         node.is_some_and(|body| body.placed(&before, &confirmed))
     });
     if !stays {
@@ -94,11 +100,11 @@ pub(super) fn place(id: NodeId) {
         return;
     }
     body.sleep_here();
-    with_state(|state| {
+    session.with(|state| {
         for (at, write) in writes {
-            state.rest_at(at, write.value);
+            confirm::rest_at(state, at, write.value);
         }
-        state.scene.recheck(id);
+        state.scene_mut().recheck(id);
     });
 }
 
@@ -114,21 +120,13 @@ fn set_exactly<'a>(
     });
 }
 
-/// Shows a sleeping body exactly where it was confirmed.
-pub(crate) fn show_exactly(id: NodeId, write: &PropertyWrite) {
-    let body = with_state(|state| Some(state.scene.alive(id)?.body()?.engine_body()));
-    if let Some(mut body) = body {
-        set_exactly(&mut body, std::iter::once((write, &write.value)));
-    }
-}
-
 fn confirmed_transform(state: &SessionState, node: NodeId) -> Vec<(PropertyKey, PropertyWrite)> {
-    let known = state.scene.get(node);
-    let targets = known.map(|node| node.targets_where(|property| property.is_of_body));
+    let known = state.scene().get(node);
+    let targets = known.map(|node| node.targets_where(SyncedProperty::is_body));
     let targets = targets.unwrap_or_default().into_iter();
     let writes = targets.filter_map(|(property, target)| {
         let at = PropertyKey { node, property };
-        let value = variant::to_engine(state.replicated.value(at)?, &state.directory);
+        let value = variant::to_engine(state.replicated().value(at)?, state.directory());
         Some((at, PropertyWrite { target, value }))
     });
     writes.collect()

@@ -2,7 +2,6 @@
 
 use synced_protocol::id::PlayerId;
 
-use super::pickable::Claim;
 use crate::features::grab::OwnershipStatus;
 
 /// What holds a pickable on this machine.
@@ -34,6 +33,15 @@ pub(super) enum Step {
     Release,
     /// Let go of it: it is this player's, or nobody's if the session refused the request itself.
     Deny(PlayerId),
+}
+
+/// How far this player has come with the ownership of a pickable.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Claim {
+    #[default]
+    None,
+    Requested,
+    Granted,
 }
 
 impl Claim {

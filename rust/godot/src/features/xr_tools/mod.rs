@@ -5,6 +5,7 @@
 
 mod claim;
 mod classes;
+mod handles;
 mod hands;
 mod pass;
 mod pickable;
@@ -15,7 +16,8 @@ mod share;
 mod snap_zones;
 
 pub(crate) use classes::warning;
-pub(crate) use pass::XrToolsPass;
+pub(crate) use handles::{SnapZoneClass, SnapZoneHandle, XrToolsClass, XrToolsHandle};
+pub(crate) use pass::{HANDS, XrToolsPass};
 pub(crate) use registry::XrTools;
 pub(crate) use share::{share, share_all};
 pub(crate) use snap_zones::seat;

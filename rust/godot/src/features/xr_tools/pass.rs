@@ -2,11 +2,16 @@
 
 use godot::prelude::*;
 
-use super::pickable::Pickable;
+use super::{pickable::Pickable, pickables, registry::XrTools};
 use crate::{
-    classes::{session::with_state, xr_tools::SyncedXrTools},
     features::grab::{OwnershipStatus, can_be_taken},
+    scene::report,
+    send::spawn,
+    state::{SessionHandle, Shared},
 };
+
+/// The scene with the hands that others see.
+pub(crate) const HANDS: &str = "res://addons/synced_node/xr_tools/hands.tscn";
 
 /// The pass, with the lists that it reuses.
 #[derive(Debug, Default)]
@@ -19,50 +24,79 @@ pub(crate) struct XrToolsPass {
 }
 
 impl XrToolsPass {
-    pub(crate) fn run(&mut self) {
-        with_state(|state| std::mem::swap(&mut self.marked, &mut state.xr_tools.marked));
+    pub(crate) fn run(&mut self, session: &SessionHandle, tools: &Shared<XrTools>) {
+        tools.with(|tools| tools.swap_marked(&mut self.marked));
         for id in self.marked.drain(..) {
-            if update(id, Pickable::follow) == Some(true) {
-                with_state(|state| state.xr_tools.mark(id));
+            let follow = |pickable: &mut Pickable| pickables::follow(session, tools, pickable);
+            if update(tools, id, follow) == Some(true) {
+                tools.with(|tools| tools.mark(id));
             }
         }
-        self.lock_taken();
-        SyncedXrTools::spawn_hands();
-        with_state(|state| state.xr_tools.was_joined = state.connection.is_joined());
+        self.lock_taken(session, tools);
+        spawn_hands(session, tools);
+        let is_joined = session.with(|state| state.connection().is_joined());
+        tools.with(|tools| tools.set_joined(is_joined));
     }
 
     /// What another player has cannot be picked up here.
-    fn lock_taken(&mut self) {
-        with_state(|state| {
-            let seen = (state.scene.generation(), state.xr_tools.pickables.len());
+    fn lock_taken(&mut self, session: &SessionHandle, tools: &Shared<XrTools>) {
+        session.with(|state| {
+            let seen = (state.scene().generation(), tools.borrow().pickables().len());
             if self.seen.replace(seen) != Some(seen) {
-                state.xr_tools.forget_freed();
-                let pickables = state.xr_tools.pickables.iter();
+                tools.with(XrTools::forget_freed);
+                let tools = tools.borrow();
+                let pickables = tools.pickables().iter();
                 self.locked.extend(pickables.filter_map(|(id, pickable)| {
-                    let status = OwnershipStatus::of(state, &pickable.synced);
+                    let status = OwnershipStatus::of(state, pickable.synced());
                     let is_theirs = matches!(status, OwnershipStatus::Theirs(_));
-                    let is_locked = is_theirs && !can_be_taken(state, &pickable.synced);
+                    let is_locked = is_theirs && !can_be_taken(state, pickable.synced());
                     (is_locked != pickable.is_locked()).then_some((*id, is_locked))
                 }));
             }
         });
         for (id, is_locked) in self.locked.drain(..) {
-            update(id, |pickable| pickable.lock(is_locked));
+            update(tools, id, |pickable| pickable.lock(is_locked));
         }
     }
 }
 
 /// Changes a pickable while nothing is borrowed, since that may run scripts.
-fn update<R>(id: InstanceId, change: impl FnOnce(&mut Pickable) -> R) -> Option<R> {
-    let mut pickable = with_state(|state| {
-        let pickable = state.xr_tools.pickables.get(&id);
+fn update<R>(
+    tools: &Shared<XrTools>,
+    id: InstanceId,
+    change: impl FnOnce(&mut Pickable) -> R,
+) -> Option<R> {
+    let mut pickable = tools.with(|tools| {
+        let pickable = tools.pickable(id);
         pickable.filter(|pickable| pickable.is_alive()).cloned()
     })?;
     let result = change(&mut pickable);
-    with_state(|state| {
-        if let Some(kept) = state.xr_tools.pickables.get_mut(&id) {
-            *kept = pickable;
-        }
-    });
+    tools.with(|tools| tools.replace_pickable(id, pickable));
     Some(result)
+}
+
+/// Spawns the hands that other players see, once per session.
+fn spawn_hands(session: &SessionHandle, tools: &Shared<XrTools>) {
+    let (is_joined, me) =
+        session.with(|state| (state.connection().is_joined(), state.connection().me()));
+    let node = tools.with(|tools| {
+        let is_shown = is_joined && tools.hands().has_hand();
+        tools.nodes().first().filter(|_| is_shown).cloned()
+    });
+    let Some(node) = node.filter(|node| node.is_instance_valid()) else {
+        return;
+    };
+    let Some(spawner) = node.class().claim_hands_spawner(me) else {
+        return;
+    };
+    match spawn::spawn(session, &spawner, HANDS, &VarDictionary::new(), true) {
+        Ok(hands) => {
+            let hands = hands.instance_id_unchecked();
+            let shown = session.with(|state| state.directory().id_of(hands));
+            if node.is_instance_valid() {
+                node.class().set_shown_hands(shown);
+            }
+        }
+        Err(fault) => report::error(&node, &format!("the hands are not shown: {fault}")),
+    }
 }

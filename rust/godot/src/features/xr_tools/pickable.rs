@@ -1,26 +1,34 @@
 //! An `XRToolsPickable` in the scene, and whether this player has it.
 
-use godot::{classes::Node3D, prelude::*};
+use godot::{
+    builtin::math::ApproxEq,
+    classes::{Engine, Node3D},
+    prelude::*,
+};
 
-use crate::classes::node::SyncedNode;
+use super::{
+    claim::{Claim, Holder, Step},
+    script,
+};
+use crate::{features::grab::OwnershipStatus, state::NodeHandle};
 
 /// A pickable in the scene.
 #[derive(Debug, Clone)]
 pub(super) struct Pickable {
-    pub node: Gd<Node3D>,
+    node: Gd<Node3D>,
     /// Who owns it has the pickable.
-    pub synced: Gd<SyncedNode>,
-    pub claim: Claim,
+    synced: NodeHandle,
+    claim: Claim,
     /// Whether nothing held it in the last frame.
-    pub was_loose: bool,
+    was_loose: bool,
     /// Where it was last relative to its snap zone, and in which physics frame.
-    pub place: Option<(u64, Transform3D)>,
+    place: Option<(u64, Transform3D)>,
     /// What the game has set `enabled` to, while another player has the pickable.
-    pub enabled_before: Option<bool>,
+    enabled_before: Option<bool>,
 }
 
 impl Pickable {
-    pub(super) const fn new(node: Gd<Node3D>, synced: Gd<SyncedNode>) -> Self {
+    pub(super) const fn new(node: Gd<Node3D>, synced: NodeHandle) -> Self {
         Self {
             node,
             synced,
@@ -34,13 +42,64 @@ impl Pickable {
     pub(super) fn is_alive(&self) -> bool {
         self.node.is_instance_valid() && self.synced.is_instance_valid()
     }
-}
 
-/// How far this player has come with the ownership of a pickable.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) enum Claim {
-    #[default]
-    None,
-    Requested,
-    Granted,
+    pub(super) const fn node(&self) -> &Gd<Node3D> {
+        &self.node
+    }
+
+    pub(super) const fn synced(&self) -> &NodeHandle {
+        &self.synced
+    }
+
+    /// Records whether nothing holds the pickable, and returns the previous value.
+    pub(super) const fn replace_loose(&mut self, is_loose: bool) -> bool {
+        std::mem::replace(&mut self.was_loose, is_loose)
+    }
+
+    /// Advances the ownership claim. Returns the new claim and the step to take.
+    pub(super) fn advance(
+        &mut self,
+        holder: Holder,
+        status: OwnershipStatus,
+        can_be_taken: bool,
+    ) -> (Claim, Step) {
+        let (claim, step) = self.claim.next(holder, status, can_be_taken);
+        self.claim = claim;
+        (claim, step)
+    }
+
+    /// The holder is not a snap zone, so the transform relative to a zone no longer applies.
+    pub(super) const fn unseat(&mut self) {
+        self.place = None;
+    }
+
+    /// Whether it no longer moves relative to its snap zone.
+    pub(super) fn is_seated(&mut self, zone: &Gd<Node3D>) -> bool {
+        let frame = Engine::singleton().get_physics_frames();
+        let place = zone.get_global_transform().affine_inverse() * self.node.get_global_transform();
+        if self.place.is_some_and(|(seen_in, _)| seen_in == frame) {
+            return false;
+        }
+        let before = self.place.replace((frame, place));
+        before.is_some_and(|(_, before)| before.approx_eq(&place))
+    }
+
+    pub(super) const fn is_locked(&self) -> bool {
+        self.enabled_before.is_some()
+    }
+
+    /// Disables the pickable while another player has it: no hand and no snap zone takes it, and none highlights it.
+    pub(super) fn lock(&mut self, is_locked: bool) {
+        match (is_locked, self.enabled_before) {
+            (true, None) => {
+                self.enabled_before = Some(script::get(&self.node, "enabled").booleanize());
+                script::set(&self.node, "enabled", &false.to_variant());
+            }
+            (false, Some(before)) => {
+                self.enabled_before = None;
+                script::set(&self.node, "enabled", &before.to_variant());
+            }
+            _ => {}
+        }
+    }
 }

@@ -1,190 +1,167 @@
 //! Follows what hands and snap zones do with pickables.
 
 use godot::{
-    builtin::math::ApproxEq,
-    classes::{Engine, Node, Node3D, RigidBody3D},
+    classes::{Node, Node3D, RigidBody3D},
     prelude::*,
 };
 use synced_protocol::id::PlayerId;
 
 use super::{
-    claim::{Holder, Step},
-    pickable::{Claim, Pickable},
+    claim::{Claim, Holder, Step},
+    pickable::Pickable,
+    registry::XrTools,
     script,
 };
 use crate::{
-    classes::session::with_state,
     features::grab::{OwnershipStatus, can_be_taken},
     send::propose,
-    state::{SceneNode, SharedBody},
+    state::{SceneNode, SessionHandle, Shared, SharedBody},
 };
 
-impl Pickable {
-    /// Takes the step that is due. Returns whether another will follow.
-    pub(super) fn follow(&mut self) -> bool {
-        let by = script::call(&self.node, "get_picked_up_by", &[]);
-        let by = by.try_to::<Gd<Node3D>>().ok();
-        let was_loose = std::mem::replace(&mut self.was_loose, by.is_none());
-        if by.is_none() && !was_loose {
-            // A snap zone takes it at the end of the frame in which it was dropped.
-            return true;
-        }
-        if !self.is_alive() {
-            return false;
-        }
-        let holder = self.holder(by.as_ref());
-        if matches!(holder, Holder::Nothing | Holder::Player) {
-            with_state(|state| state.xr_tools.left_snap_zone(&self.node));
-        }
-        let (status, can_be_taken) = with_state(|state| {
-            let synced = &self.synced;
-            (
-                OwnershipStatus::of(state, synced),
-                can_be_taken(state, synced),
-            )
-        });
-        let (claim, step) = self.claim.next(holder, status, can_be_taken);
-        self.claim = claim;
-        match step {
-            Step::Wait => {}
-            Step::Request => _ = propose::request_ownership(&self.synced),
-            Step::Release => _ = propose::release_ownership(&self.synced),
-            Step::Announce => self.announce(by),
-            Step::Deny(owner) => self.deny(owner, by),
-            Step::Done => {}
-        }
-        if matches!(holder, Holder::SnapZone { is_known: true, .. }) && claim == Claim::None {
-            with_node(&self.node, SceneNode::body_seated);
-        }
-        matches!(step, Step::Wait | Step::Request | Step::Announce)
+/// Takes the step that is due. Returns whether another will follow.
+pub(super) fn follow(
+    session: &SessionHandle,
+    tools: &Shared<XrTools>,
+    pickable: &mut Pickable,
+) -> bool {
+    let by = script::call(pickable.node(), "get_picked_up_by", &[]);
+    let by = by.try_to::<Gd<Node3D>>().ok();
+    let was_loose = pickable.replace_loose(by.is_none());
+    if by.is_none() && !was_loose {
+        // A snap zone takes it at the end of the frame in which it was dropped.
+        return true;
     }
-
-    fn holder(&mut self, by: Option<&Gd<Node3D>>) -> Holder {
-        let Some(by) = by else { return Holder::Nothing };
-        let zone = with_state(|state| state.xr_tools.snap_zone(by.instance_id()));
-        let Some(zone) = zone else {
-            self.place = None;
-            return Holder::Player;
-        };
-        Holder::SnapZone {
-            is_known: zone.bind().holds(&self.node),
-            is_seated: self.is_seated(by),
-        }
+    if !pickable.is_alive() {
+        return false;
     }
-
-    /// Whether it no longer moves relative to its snap zone.
-    fn is_seated(&mut self, zone: &Gd<Node3D>) -> bool {
-        let frame = Engine::singleton().get_physics_frames();
-        let place = zone.get_global_transform().affine_inverse() * self.node.get_global_transform();
-        if self.place.is_some_and(|(seen_in, _)| seen_in == frame) {
-            return false;
-        }
-        let before = self.place.replace((frame, place));
-        before.is_some_and(|(_, before)| before.approx_eq(&place))
+    let holder = holder(tools, pickable, by.as_ref());
+    if matches!(holder, Holder::Nothing | Holder::Player) {
+        tools.with(|tools| tools.left_snap_zone(pickable.node()));
     }
-
-    fn announce(&self, zone: Option<Gd<Node3D>>) {
-        with_state(|state| {
-            let zone = zone.and_then(|zone| state.xr_tools.snap_zone(zone.instance_id()));
-            if let Some(mut zone) = zone {
-                zone.bind_mut().announce(Some(self.node.clone()));
-            }
-        });
+    let (status, can_be_taken) = session.with(|state| {
+        let synced = pickable.synced();
+        (
+            OwnershipStatus::of(state, synced),
+            can_be_taken(state, synced),
+        )
+    });
+    let (claim, step) = pickable.advance(holder, status, can_be_taken);
+    match step {
+        Step::Wait => {}
+        Step::Request => _ = propose::request_ownership(session, pickable.synced()),
+        Step::Release => _ = propose::release_ownership(session, pickable.synced()),
+        Step::Announce => announce(tools, pickable, by),
+        Step::Deny(owner) => deny(tools, pickable, owner, by),
+        Step::Done => {}
     }
-
-    /// The pickable is another player's: whatever holds it here lets go.
-    fn deny(&mut self, owner: PlayerId, by: Option<Gd<Node3D>>) {
-        self.lock(owner != PlayerId::SERVER);
-        let is_zone = |by: &Gd<Node3D>| by.has_method("has_snapped_object");
-        let is_hand = by.is_some_and(|by| by.is_instance_valid() && !is_zone(&by));
-        script::call(&self.node, "drop", &[]);
-        if !self.node.is_instance_valid() {
-            return;
-        }
-        if let Ok(mut body) = self.node.clone().try_cast::<RigidBody3D>() {
-            body.set_linear_velocity(Vector3::ZERO);
-            body.set_angular_velocity(Vector3::ZERO);
-        }
-        for tools in with_state(|state| state.xr_tools.nodes.clone()) {
-            if is_hand && tools.is_instance_valid() && self.node.is_instance_valid() {
-                let mut denied = tools.signals().pickup_denied();
-                denied.emit(&self.node, i64::from(owner.0));
-            }
-        }
+    if matches!(holder, Holder::SnapZone { is_known: true, .. }) && claim == Claim::None {
+        with_node(session, tools, pickable.node(), SceneNode::body_seated);
     }
+    matches!(step, Step::Wait | Step::Request | Step::Announce)
+}
 
-    pub(super) const fn is_locked(&self) -> bool {
-        self.enabled_before.is_some()
+fn holder(tools: &Shared<XrTools>, pickable: &mut Pickable, by: Option<&Gd<Node3D>>) -> Holder {
+    let Some(by) = by else { return Holder::Nothing };
+    let zone = tools.with(|tools| tools.snap_zone(by.instance_id()));
+    let Some(zone) = zone else {
+        pickable.unseat();
+        return Holder::Player;
+    };
+    Holder::SnapZone {
+        is_known: zone.class().holds(pickable.node()),
+        is_seated: pickable.is_seated(by),
     }
+}
 
-    /// Disables the pickable while another player has it: no hand and no snap zone takes it, and none highlights it.
-    pub(super) fn lock(&mut self, is_locked: bool) {
-        match (is_locked, self.enabled_before) {
-            (true, None) => {
-                self.enabled_before = Some(script::get(&self.node, "enabled").booleanize());
-                script::set(&self.node, "enabled", &false.to_variant());
-            }
-            (false, Some(before)) => {
-                self.enabled_before = None;
-                script::set(&self.node, "enabled", &before.to_variant());
-            }
-            _ => {}
+fn announce(tools: &Shared<XrTools>, pickable: &Pickable, zone: Option<Gd<Node3D>>) {
+    let zone = zone.and_then(|zone| tools.borrow().snap_zone(zone.instance_id()));
+    if let Some(zone) = zone {
+        zone.class().announce(Some(pickable.node().clone()));
+    }
+}
+
+/// The pickable is another player's: whatever holds it here lets go.
+fn deny(tools: &Shared<XrTools>, pickable: &mut Pickable, owner: PlayerId, by: Option<Gd<Node3D>>) {
+    pickable.lock(owner != PlayerId::SERVER);
+    let is_zone = |by: &Gd<Node3D>| by.has_method("has_snapped_object");
+    let is_hand = by.is_some_and(|by| by.is_instance_valid() && !is_zone(&by));
+    script::call(pickable.node(), "drop", &[]);
+    if !pickable.node().is_instance_valid() {
+        return;
+    }
+    if let Ok(mut body) = pickable.node().clone().try_cast::<RigidBody3D>() {
+        body.set_linear_velocity(Vector3::ZERO);
+        body.set_angular_velocity(Vector3::ZERO);
+    }
+    for node in tools.with(|tools| tools.nodes().to_vec()) {
+        if is_hand && node.is_instance_valid() && pickable.node().is_instance_valid() {
+            node.emit(
+                "pickup_denied",
+                &[
+                    pickable.node().to_variant(),
+                    i64::from(owner.0).to_variant(),
+                ],
+            );
         }
     }
 }
 
 /// XR Tools has picked something up: it holds and freezes the body from now on.
-pub(super) fn picked_up(pickable: &Gd<Node3D>) {
-    with_state(|state| state.xr_tools.mark(pickable.instance_id_unchecked()));
-    with_node(pickable, |node| {
+pub(super) fn picked_up(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Gd<Node3D>) {
+    tools.with(|tools| tools.mark(pickable.instance_id_unchecked()));
+    with_node(session, tools, pickable, |node| {
         node.body_mut().into_iter().for_each(SharedBody::taken);
     });
 }
 
 /// XR Tools has let go of something, and has unfrozen it.
-pub(super) fn dropped(pickable: &Gd<Node3D>) {
-    with_state(|state| state.xr_tools.mark(pickable.instance_id()));
-    let_go(pickable);
+pub(super) fn dropped(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Gd<Node3D>) {
+    tools.with(|tools| tools.mark(pickable.instance_id()));
+    let_go(session, tools, pickable);
 }
 
 /// Freezes the body again if another player holds it.
-fn let_go(pickable: &Gd<Node3D>) {
-    let me = with_state(|state| state.connection.me());
-    with_node(pickable, |node| node.body_let_go(me));
+fn let_go(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Gd<Node3D>) {
+    let me = session.with(|state| state.connection().me());
+    with_node(session, tools, pickable, |node| node.body_let_go(me));
 }
 
 /// Changes the synced node of a pickable, unless one of them was freed.
-fn with_node<R>(pickable: &Gd<Node3D>, f: impl FnOnce(&mut SceneNode) -> R) -> Option<R> {
-    with_state(|state| {
-        let pickable = state
-            .xr_tools
-            .pickables
-            .get(&pickable.instance_id_unchecked());
+fn with_node<R>(
+    session: &SessionHandle,
+    tools: &Shared<XrTools>,
+    pickable: &Gd<Node3D>,
+    f: impl FnOnce(&mut SceneNode) -> R,
+) -> Option<R> {
+    let id = tools.with(|tools| {
+        let pickable = tools.pickable(pickable.instance_id_unchecked());
         let pickable = pickable.filter(|pickable| pickable.is_alive())?;
-        let id = pickable.synced.bind().id()?;
-        state.scene.get_mut(id).map(f)
-    })
+        pickable.synced().class().id()
+    })?;
+    session.with(|state| state.scene_mut().get_mut(id).map(f))
 }
 
 /// A hand or a snap zone says that it holds something. If it does not, since that was disabled meanwhile, it has to let go, or it
 /// takes nothing else.
-pub(super) fn check_hold(by: &Gd<Node>, pickable: &Gd<Node3D>) {
-    let is_shared = with_state(|state| {
-        let pickables = &state.xr_tools.pickables;
-        pickables.contains_key(&pickable.instance_id())
-    });
+pub(super) fn check_hold(tools: &Shared<XrTools>, by: &Gd<Node>, pickable: &Gd<Node3D>) {
+    let is_shared = tools.borrow().pickable(pickable.instance_id()).is_some();
     if is_shared && !script::call(pickable, "is_picked_up", &[]).booleanize() {
         script::call(by, "drop_object", &[]);
     }
 }
 
-/// Lets go of a pickable by `let_go` without its signals.
-pub(super) fn quietly(pickable: &Gd<Node3D>, let_go: impl FnOnce()) {
+/// Lets go of a pickable by `release` without its signals.
+pub(super) fn quietly(
+    session: &SessionHandle,
+    tools: &Shared<XrTools>,
+    pickable: &Gd<Node3D>,
+    release: impl FnOnce(),
+) {
     let mut node = pickable.clone();
     node.set_block_signals(true);
-    let_go();
+    release();
     if node.is_instance_valid() {
         node.set_block_signals(false);
-        self::let_go(pickable);
+        let_go(session, tools, pickable);
     }
 }

@@ -4,31 +4,34 @@ use std::collections::{HashMap, HashSet};
 
 use godot::{classes::Node3D, prelude::*};
 
-use super::{hands::VisibleHands, pickable::Pickable};
-use crate::classes::{snap_zone::SyncedSnapZone, xr_tools::SyncedXrTools};
+use super::{
+    handles::{SnapZoneHandle, XrToolsHandle},
+    hands::VisibleHands,
+    pickable::Pickable,
+};
 
 /// What of XR Tools is shared.
 #[derive(Debug, Default)]
 pub(crate) struct XrTools {
     /// The `SyncedXRTools` in the tree.
-    pub nodes: Vec<Gd<SyncedXrTools>>,
-    pub hands: VisibleHands,
-    pub(super) pickables: HashMap<InstanceId, Pickable>,
-    pub(super) snap_zones: Vec<SnapZone>,
+    nodes: Vec<XrToolsHandle>,
+    hands: VisibleHands,
+    pickables: HashMap<InstanceId, Pickable>,
+    snap_zones: Vec<SnapZone>,
     /// The hands and snap zones that are listened to.
-    pub(super) holders: HashSet<InstanceId>,
+    holders: HashSet<InstanceId>,
     /// Pickables that the next pass has to look at.
-    pub(super) marked: Vec<InstanceId>,
+    marked: Vec<InstanceId>,
     /// Whether this player was in a session when the last pass ran.
-    pub(super) was_joined: bool,
+    was_joined: bool,
 }
 
 /// A snap zone that every player has.
 #[derive(Debug)]
-pub(super) struct SnapZone {
-    pub zone: InstanceId,
+struct SnapZone {
+    zone: InstanceId,
     /// Tells the session what is in it.
-    pub synced: Gd<SyncedSnapZone>,
+    synced: SnapZoneHandle,
 }
 
 impl XrTools {
@@ -40,18 +43,18 @@ impl XrTools {
     }
 
     /// The shared snap zone that `holder` is.
-    pub(super) fn snap_zone(&self, holder: InstanceId) -> Option<Gd<SyncedSnapZone>> {
+    pub(super) fn snap_zone(&self, holder: InstanceId) -> Option<SnapZoneHandle> {
         let mut zones = self.snap_zones.iter();
         let zone = zones.find(|zone| zone.zone == holder)?;
         zone.synced.is_instance_valid().then(|| zone.synced.clone())
     }
 
     /// A pickable was taken out of the snap zone that the session has it in.
-    pub(super) fn left_snap_zone(&mut self, pickable: &Gd<Node3D>) {
-        let zones = self.snap_zones.iter_mut().map(|zone| &mut zone.synced);
+    pub(super) fn left_snap_zone(&self, pickable: &Gd<Node3D>) {
+        let zones = self.snap_zones.iter().map(|zone| &zone.synced);
         for zone in zones.filter(|zone| zone.is_instance_valid()) {
-            if zone.bind().holds(pickable) {
-                zone.bind_mut().announce(None);
+            if zone.class().holds(pickable) {
+                zone.class().announce(None);
             }
         }
     }
@@ -62,5 +65,67 @@ impl XrTools {
         self.snap_zones
             .retain(|zone| zone.synced.is_instance_valid());
         self.holders.retain(|holder| holder.lookup_validity());
+    }
+
+    pub(crate) fn entered(&mut self, node: XrToolsHandle) {
+        self.nodes.push(node);
+    }
+
+    pub(crate) fn left(&mut self, node: InstanceId) {
+        self.nodes
+            .retain(|other| other.instance_id_unchecked() != node);
+    }
+
+    pub(super) fn nodes(&self) -> &[XrToolsHandle] {
+        &self.nodes
+    }
+
+    pub(crate) const fn hands(&self) -> &VisibleHands {
+        &self.hands
+    }
+
+    pub(super) fn add_hand(&mut self, hand: &Gd<Node3D>) {
+        self.hands.add(hand);
+    }
+
+    pub(super) fn pickable(&self, id: InstanceId) -> Option<&Pickable> {
+        self.pickables.get(&id)
+    }
+
+    pub(super) const fn pickables(&self) -> &HashMap<InstanceId, Pickable> {
+        &self.pickables
+    }
+
+    pub(super) fn add_pickable(&mut self, id: InstanceId, pickable: Pickable) {
+        self.pickables.insert(id, pickable);
+    }
+
+    /// Stores a changed pickable, unless it was removed in the meantime.
+    pub(super) fn replace_pickable(&mut self, id: InstanceId, pickable: Pickable) {
+        if let Some(kept) = self.pickables.get_mut(&id) {
+            *kept = pickable;
+        }
+    }
+
+    pub(super) fn add_snap_zone(&mut self, zone: InstanceId, synced: SnapZoneHandle) {
+        self.snap_zones.push(SnapZone { zone, synced });
+    }
+
+    /// Returns `false` if the hand or snap zone was already added.
+    pub(super) fn add_holder(&mut self, holder: InstanceId) -> bool {
+        self.holders.insert(holder)
+    }
+
+    /// Exchanges the marked pickables for an empty list, whose memory is reused.
+    pub(super) const fn swap_marked(&mut self, empty: &mut Vec<InstanceId>) {
+        std::mem::swap(&mut self.marked, empty);
+    }
+
+    pub(super) const fn was_joined(&self) -> bool {
+        self.was_joined
+    }
+
+    pub(super) const fn set_joined(&mut self, is_joined: bool) {
+        self.was_joined = is_joined;
     }
 }

@@ -7,14 +7,16 @@ use godot::{
 
 use super::{
     classes::{DRIVEN, XrClass, ancestor, is_worn, is_xr_class},
+    handles::XrToolsClass,
     pickable::Pickable,
     pickables,
-    registry::SnapZone,
+    registry::XrTools,
     script,
 };
 use crate::{
-    classes::{node::SyncedNode, session::with_state, snap_zone::SyncedSnapZone},
-    scene::{report, tree::self_and_ancestors},
+    engine::hierarchy::self_and_ancestors,
+    scene::report,
+    state::{NodeHandle, SessionHandle, Shared},
 };
 
 /// The properties that say where a handle has moved a node.
@@ -33,18 +35,30 @@ const PLACE_PROPERTIES: [&str; 4] = [
 ];
 
 /// Shares what is in the tree below a node. What enters later is shared by [`share`].
-pub(crate) fn share_all(top: &Gd<Node>) {
+pub(crate) fn share_all(
+    session: &SessionHandle,
+    tools: &Shared<XrTools>,
+    owner: &dyn XrToolsClass,
+    top: &Gd<Node>,
+) {
     if !top.is_instance_valid() || !top.is_inside_tree() {
         return;
     }
     // First, since sharing a node adds others, which may run scripts.
     let children: Vec<_> = top.get_children().iter_shared().collect();
-    share(top);
-    children.iter().for_each(share_all);
+    share(session, tools, owner, top);
+    for child in &children {
+        share_all(session, tools, owner, child);
+    }
 }
 
 /// Shares a node, if it is one of XR Tools that is not shared yet.
-pub(crate) fn share(node: &Gd<Node>) {
+pub(crate) fn share(
+    session: &SessionHandle,
+    tools: &Shared<XrTools>,
+    owner: &dyn XrToolsClass,
+    node: &Gd<Node>,
+) {
     let class = match XrClass::of(node) {
         Ok(Some(class)) => class,
         Ok(None) => return,
@@ -57,71 +71,88 @@ pub(crate) fn share(node: &Gd<Node>) {
         return;
     };
     match class {
-        XrClass::Seen => with_state(|state| state.xr_tools.hands.add(&spatial)),
-        XrClass::Pickup => share_holder(node),
-        XrClass::Pickable if !is_worn(node) => share_pickable(spatial),
-        XrClass::SnapZone if !is_worn(node) => share_snap_zone(spatial),
-        XrClass::SnapZone => share_holder(node),
+        XrClass::Seen => tools.with(|tools| tools.add_hand(&spatial)),
+        XrClass::Pickup => share_holder(session, tools, node),
+        XrClass::Pickable if !is_worn(node) => share_pickable(session, tools, owner, spatial),
+        XrClass::SnapZone if !is_worn(node) => share_snap_zone(session, tools, owner, spatial),
+        XrClass::SnapZone => share_holder(session, tools, node),
         // Before its handle enters the tree: then no child could be added here.
-        XrClass::Driven if !is_worn(node) => _ = synced_driven(node),
+        XrClass::Driven if !is_worn(node) => _ = synced_driven(session, owner, node),
         XrClass::Pickable | XrClass::Driven => {}
     }
 }
 
-fn share_pickable(pickable: Gd<Node3D>) {
+fn share_pickable(
+    session: &SessionHandle,
+    tools: &Shared<XrTools>,
+    owner: &dyn XrToolsClass,
+    pickable: Gd<Node3D>,
+) {
     let id = pickable.instance_id();
-    if with_state(|state| state.xr_tools.pickables.contains_key(&id)) {
+    if tools.borrow().pickable(id).is_some() {
         return;
     }
     let node = pickable.clone().upcast::<Node>();
     let synced = match ancestor(&node, |above| is_xr_class(above, DRIVEN)) {
-        Some(driven) => synced_driven(&driven),
-        None => synced_node(&node, &PLACE_PROPERTIES[..1], &PLACE_PROPERTIES),
+        Some(driven) => synced_driven(session, owner, &driven),
+        None => synced_node(
+            session,
+            owner,
+            &node,
+            &PLACE_PROPERTIES[..1],
+            &PLACE_PROPERTIES,
+        ),
     };
     let synced = synced.filter(|synced| synced.is_instance_valid() && node.is_instance_valid());
     let Some(synced) = synced else { return };
-    with_state(|state| {
-        let pickable = Pickable::new(pickable.clone(), synced);
-        state.xr_tools.pickables.insert(id, pickable);
-    });
-    connect(&node, "picked_up", |pickable| {
-        pickables::picked_up(&pickable)
-    });
-    connect(&node, "dropped", |pickable| pickables::dropped(&pickable));
+    tools.with(|tools| tools.add_pickable(id, Pickable::new(pickable.clone(), synced)));
+    connect(session, tools, &node, "picked_up", pickables::picked_up);
+    connect(session, tools, &node, "dropped", pickables::dropped);
     if script::call(&node, "is_picked_up", &[]).booleanize() {
-        pickables::picked_up(&pickable);
+        pickables::picked_up(session, tools, &pickable);
     }
 }
 
 /// Whether the node is a part of a spawned scene, so that players may despawn it like the other
 /// parts.
-fn is_in_spawned_scene(node: &Gd<Node>) -> bool {
-    with_state(|state| {
-        let mut ids = self_and_ancestors(node).map(|it| state.directory.id_of(it.instance_id()));
+fn is_in_spawned_scene(session: &SessionHandle, node: &Gd<Node>) -> bool {
+    session.with(|state| {
+        let mut ids = self_and_ancestors(node).map(|it| state.directory().id_of(it.instance_id()));
         ids.any(|id| id.is_some_and(|id| id.spawner().is_some()))
     })
 }
 
 /// The `SyncedNode` that shares what a handle moves.
-fn synced_driven(driven: &Gd<Node>) -> Option<Gd<SyncedNode>> {
+fn synced_driven(
+    session: &SessionHandle,
+    owner: &dyn XrToolsClass,
+    driven: &Gd<Node>,
+) -> Option<NodeHandle> {
     let has = |name: &&str| !script::get(driven, name).is_nil();
     let there: Vec<_> = DRIVEN_PROPERTIES.into_iter().filter(has).collect();
-    synced_node(driven, &there, &there)
+    synced_node(session, owner, driven, &there, &there)
 }
 
 /// The `SyncedNode` that shares a node by one of the `accepted` properties. If the game's author has given it none, it gets one for
 /// those that are `wanted`.
-fn synced_node(root: &Gd<Node>, wanted: &[&str], accepted: &[&str]) -> Option<Gd<SyncedNode>> {
+fn synced_node(
+    session: &SessionHandle,
+    owner: &dyn XrToolsClass,
+    root: &Gd<Node>,
+    wanted: &[&str],
+    accepted: &[&str],
+) -> Option<NodeHandle> {
     let children = root.get_children();
     let authored = children
         .iter_shared()
-        .filter_map(|child| child.try_cast::<SyncedNode>().ok())
-        .find(|synced| synced.bind().get_root().as_ref() == Some(root));
+        .filter_map(|child| session.as_node(&child))
+        .find(|synced| synced.class().get_root().as_ref() == Some(root));
     let Some(authored) = authored else {
-        let synced = SyncedNode::for_live(wanted, is_in_spawned_scene(root));
-        return Some(add_to(root, &synced));
+        let synced = owner.new_live_node(wanted, is_in_spawned_scene(session, root));
+        add_to(root, &synced);
+        return Some(synced);
     };
-    if accepted.is_empty() || authored.bind().streams_any(accepted) {
+    if accepted.is_empty() || authored.class().config().streams_any(accepted) {
         return Some(authored);
     }
     let message = format!(
@@ -132,57 +163,59 @@ fn synced_node(root: &Gd<Node>, wanted: &[&str], accepted: &[&str]) -> Option<Gd
     None
 }
 
-fn share_snap_zone(zone: Gd<Node3D>) {
+fn share_snap_zone(
+    session: &SessionHandle,
+    tools: &Shared<XrTools>,
+    owner: &dyn XrToolsClass,
+    zone: Gd<Node3D>,
+) {
     let id = zone.instance_id();
     let node = zone.clone().upcast::<Node>();
     // XRToolsSnapPath makes zones while the game runs, one for each thing in it, with a name of the engine.
     let is_everywhere = !node.get_path().to_string().contains('@');
-    let is_known = with_state(|state| state.xr_tools.snap_zone(id).is_some());
+    let is_known = tools.with(|tools| tools.snap_zone(id).is_some());
     if is_known || !is_everywhere {
         return;
     }
     let initial = script::get(&zone, "initial_object").try_to::<NodePath>();
     let initial = initial.ok().filter(|path| !path.is_empty());
     let initial = initial.and_then(|path| zone.try_get_node_as::<Node3D>(&path));
-    let mut synced = SyncedSnapZone::new_alloc();
-    synced.set_name("SyncedSnapZone");
-    synced.bind_mut().announce(initial);
-    synced.add_child(&SyncedNode::for_anyone("snapped"));
-    let synced = add_to(&node, &synced);
+    let synced = owner.new_snap_zone(initial);
+    add_to(&node, &synced);
     if !synced.is_instance_valid() {
         return;
     }
-    with_state(|state| {
-        state
-            .xr_tools
-            .snap_zones
-            .push(SnapZone { zone: id, synced })
-    });
-    share_holder(&node);
+    tools.with(|tools| tools.add_snap_zone(id, synced));
+    share_holder(session, tools, &node);
 }
 
 /// Adds a child whose path is the same on every machine.
-fn add_to<T: Inherits<Node>>(parent: &Gd<Node>, child: &Gd<T>) -> Gd<T> {
+fn add_to(parent: &Gd<Node>, child: &Gd<Node>) {
     parent
         .clone()
         .add_child_ex(child)
         .force_readable_name(true)
         .done();
-    child.clone()
 }
 
 /// A hand or a snap zone. It may enter the tree more than once.
-fn share_holder(holder: &Gd<Node>) {
+fn share_holder(session: &SessionHandle, tools: &Shared<XrTools>, holder: &Gd<Node>) {
     let id = holder.instance_id();
-    if !with_state(|state| state.xr_tools.holders.insert(id)) {
+    if !tools.with(|tools| tools.add_holder(id)) {
         return;
     }
     let by = holder.clone();
-    connect(holder, "has_picked_up", move |pickable| {
-        if by.is_instance_valid() {
-            pickables::check_hold(&by, &pickable);
-        }
-    });
+    connect(
+        session,
+        tools,
+        holder,
+        "has_picked_up",
+        move |_, tools, pickable| {
+            if by.is_instance_valid() {
+                pickables::check_hold(tools, &by, pickable);
+            }
+        },
+    );
     drop_when_freed(holder);
 }
 
@@ -198,11 +231,20 @@ fn drop_when_freed(holder: &Gd<Node>) {
     holder.clone().connect("tree_exiting", &callable);
 }
 
-/// Calls `heard` with the node that a signal is about.
-fn connect(node: &Gd<Node>, signal: &'static str, heard: impl Fn(Gd<Node3D>) + 'static) {
+/// Calls `handler` with the node that a signal is about.
+fn connect(
+    session: &SessionHandle,
+    tools: &Shared<XrTools>,
+    node: &Gd<Node>,
+    signal: &'static str,
+    handler: impl Fn(&SessionHandle, &Shared<XrTools>, &Gd<Node3D>) + 'static,
+) {
+    let (session, tools) = (session.clone(), tools.clone());
     let callable = Callable::from_fn(signal, move |arguments: &[&Variant]| {
         let about = arguments.first().and_then(|about| about.try_to().ok());
-        about.into_iter().for_each(&heard);
+        if let Some(about) = about {
+            handler(&session, &tools, &about);
+        }
     });
     node.clone().connect(signal, &callable);
 }

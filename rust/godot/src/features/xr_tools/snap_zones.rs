@@ -5,11 +5,16 @@ use godot::{
     prelude::*,
 };
 
-use super::{pickables, script};
-use crate::classes::session::with_state;
+use super::{pickables, registry::XrTools, script};
+use crate::state::{SessionHandle, Shared};
 
 /// Makes a zone hold what the session says, as if a hand had put it there or taken it out.
-pub(crate) fn seat(zone: &Gd<Node>, wanted: Option<Gd<Node3D>>) {
+pub(crate) fn seat(
+    session: &SessionHandle,
+    tools: &Shared<XrTools>,
+    zone: &Gd<Node>,
+    wanted: Option<Gd<Node3D>>,
+) {
     // The session knows better than the scene what is in it at first.
     script::set(zone, "initial_object", &NodePath::default().to_variant());
     let held = script::get(zone, "picked_up_object").try_to::<Gd<Node3D>>();
@@ -20,11 +25,15 @@ pub(crate) fn seat(zone: &Gd<Node>, wanted: Option<Gd<Node3D>>) {
     }
     if let Some(held) = held {
         // Nobody here has dropped it: nothing that waits for that, like this very zone, may take it now.
-        pickables::quietly(&held, || _ = script::call(zone, "drop_object", &[]));
+        pickables::quietly(session, tools, &held, || {
+            _ = script::call(zone, "drop_object", &[])
+        });
     }
     let Some(pickable) = wanted else { return };
     if script::call(&pickable, "is_picked_up", &[]).booleanize() {
-        pickables::quietly(&pickable, || _ = script::call(&pickable, "drop", &[]));
+        pickables::quietly(session, tools, &pickable, || {
+            _ = script::call(&pickable, "drop", &[])
+        });
     }
     // It is locked here while another player owns it.
     let is_enabled = script::get(&pickable, "enabled");
@@ -33,7 +42,7 @@ pub(crate) fn seat(zone: &Gd<Node>, wanted: Option<Gd<Node3D>>) {
         script::call(zone, "pick_up_object", vslice![pickable]);
     }
     script::set(&pickable, "enabled", &is_enabled);
-    if with_state(|state| state.connection.is_joined() && !state.xr_tools.was_joined) {
+    if session.with(|state| state.connection().is_joined()) && !tools.borrow().was_joined() {
         silence(zone);
     }
 }

@@ -1,0 +1,19 @@
+//! Looks up the session singleton. Every call from the engine into a class starts here, and passes
+//! the result down.
+
+use godot::prelude::*;
+
+use super::{handles, session::SyncedSession};
+use crate::{features::Features, state::SessionHandle};
+
+/// A handle to the session.
+pub(super) fn session() -> SessionHandle {
+    let singleton = SyncedSession::singleton();
+    let state = singleton.bind().state().clone();
+    SessionHandle::new(state, singleton.upcast(), handles::CASTS)
+}
+
+/// The state of the features.
+pub(super) fn features() -> Features {
+    SyncedSession::singleton().bind().features().clone()
+}

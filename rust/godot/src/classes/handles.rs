@@ -1,0 +1,179 @@
+//! Implements the traits through which the lower layers use the classes.
+
+use std::rc::Rc;
+
+use godot::{classes::PackedScene, prelude::*};
+use synced_protocol::{
+    id::{NodeId, PlayerId, SpawnerId},
+    mutation::Access,
+    time::Micros,
+};
+
+use super::{
+    grab::SyncedGrab, node::SyncedNode, snap_zone::SyncedSnapZone, spawner::SyncedSpawner,
+    xr_tools::SyncedXrTools,
+};
+use crate::{
+    engine::spawnable_scene::SceneFault,
+    features::{
+        grab::{GrabClass, GrabHandle},
+        xr_tools::{SnapZoneClass, SnapZoneHandle, XrToolsClass, XrToolsHandle},
+    },
+    state::{
+        ClassCasts, NodeClass, NodeHandle, ReplicationConfig, SpawnedPart, SpawnerClass,
+        SpawnerHandle,
+    },
+};
+
+pub(super) const CASTS: ClassCasts = ClassCasts {
+    node: |any| Some(node(&any.clone().try_cast().ok()?)),
+    spawner: |any| Some(spawner(&any.clone().try_cast().ok()?)),
+};
+
+pub(super) fn node(this: &Gd<SyncedNode>) -> NodeHandle {
+    NodeHandle::new(this, Rc::new(this.clone()))
+}
+
+pub(super) fn spawner(this: &Gd<SyncedSpawner>) -> SpawnerHandle {
+    SpawnerHandle::new(this, Rc::new(this.clone()))
+}
+
+pub(super) fn grab(this: &Gd<SyncedGrab>) -> GrabHandle {
+    GrabHandle::new(this, Rc::new(this.clone()))
+}
+
+pub(super) fn xr_tools(this: &Gd<SyncedXrTools>) -> XrToolsHandle {
+    XrToolsHandle::new(this, Rc::new(this.clone()))
+}
+
+impl NodeClass for Gd<SyncedNode> {
+    fn id(&self) -> Option<NodeId> {
+        self.bind().id()
+    }
+
+    fn get_root(&self) -> Option<Gd<Node>> {
+        self.bind().get_root()
+    }
+
+    fn config(&self) -> ReplicationConfig {
+        self.bind().config()
+    }
+
+    fn assign(&self, spawned: SpawnedPart) {
+        self.clone().bind_mut().assign(spawned);
+    }
+
+    fn spawned_with(&self) -> Option<NodeId> {
+        self.bind().spawned_with()
+    }
+
+    fn mark_despawned(&self) {
+        self.clone().bind_mut().mark_despawned();
+    }
+
+    fn is_despawned(&self) -> bool {
+        self.bind().is_despawned()
+    }
+}
+
+impl SpawnerClass for Gd<SyncedSpawner> {
+    fn id(&self) -> Option<SpawnerId> {
+        self.bind().id()
+    }
+
+    fn assign(&self, id: SpawnerId) {
+        self.clone().bind_mut().assign(id);
+    }
+
+    fn assigned_id(&self) -> Option<SpawnerId> {
+        self.bind().assigned_id()
+    }
+
+    fn access(&self) -> Access {
+        self.bind().access()
+    }
+
+    fn spawn_parent(&self) -> Option<Gd<Node>> {
+        self.bind().spawn_parent()
+    }
+
+    fn lists_property(&self, path: &str) -> bool {
+        self.bind().lists_property(path)
+    }
+
+    fn listed_scenes(&self) -> Vec<String> {
+        self.bind().listed_scenes()
+    }
+
+    fn listed_scene(&self, index: u16) -> String {
+        self.bind().listed_scene(index)
+    }
+
+    fn scene_index(&self, path: &str) -> Option<u16> {
+        self.bind().scene_index(path)
+    }
+
+    fn load_scene(&self, index: u16) -> Result<Gd<PackedScene>, SceneFault> {
+        SyncedSpawner::load_scene(self, index)
+    }
+
+    fn call_function(&self, data: &Variant) -> Result<Gd<Node>, SceneFault> {
+        SyncedSpawner::call_function(self, data)
+    }
+}
+
+impl GrabClass for Gd<SyncedGrab> {
+    fn parts(&self) -> Result<(Gd<Node3D>, NodeHandle), String> {
+        let (root, synced) = self.bind().parts()?;
+        Ok((root, node(&synced)))
+    }
+
+    fn throw(&self) -> (Micros, f32) {
+        self.bind().throw()
+    }
+
+    fn keeps_ownership(&self) -> bool {
+        self.bind().keeps_ownership()
+    }
+
+    fn grip_threshold(&self) -> f32 {
+        self.bind().grip_threshold()
+    }
+
+    fn reach_of_grip(&self, before: f32, now: f32) -> Option<f32> {
+        self.bind().reach_of_grip(before, now)
+    }
+}
+
+impl XrToolsClass for Gd<SyncedXrTools> {
+    fn claim_hands_spawner(&self, player: PlayerId) -> Option<SpawnerHandle> {
+        let claimed = self.clone().bind_mut().claim_hands_spawner(player);
+        claimed.as_ref().map(spawner)
+    }
+
+    fn set_shown_hands(&self, hands: Option<NodeId>) {
+        self.clone().bind_mut().set_shown_hands(hands);
+    }
+
+    fn new_live_node(&self, properties: &[&str], players_can_despawn: bool) -> NodeHandle {
+        node(&SyncedNode::for_live(properties, players_can_despawn))
+    }
+
+    fn new_snap_zone(&self, initial: Option<Gd<Node3D>>) -> SnapZoneHandle {
+        let mut zone = SyncedSnapZone::new_alloc();
+        zone.set_name("SyncedSnapZone");
+        zone.bind_mut().announce(initial);
+        zone.add_child(&SyncedNode::for_anyone("snapped"));
+        SnapZoneHandle::new(&zone, Rc::new(zone.clone()))
+    }
+}
+
+impl SnapZoneClass for Gd<SyncedSnapZone> {
+    fn announce(&self, snapped: Option<Gd<Node3D>>) {
+        self.clone().bind_mut().announce(snapped);
+    }
+
+    fn holds(&self, pickable: &Gd<Node3D>) -> bool {
+        self.bind().holds(pickable)
+    }
+}

@@ -1,0 +1,32 @@
+//! Queries about the scene tree.
+
+use godot::{
+    classes::{Engine, SceneTree},
+    prelude::*,
+};
+
+/// A node's path below the tree's root: the same on every machine that has opened the same scene.
+pub(crate) fn path_from_root(node: &Node) -> String {
+    let path = node.get_path().to_string();
+    path.strip_prefix("/root/").unwrap_or(&path).to_owned()
+}
+
+/// A node and all above it, from the bottom.
+pub(crate) fn self_and_ancestors(node: &Gd<Node>) -> impl Iterator<Item = Gd<Node>> + use<> {
+    std::iter::successors(Some(node.clone()), |node| node.get_parent())
+}
+
+/// Whether the node is a child of the tree's root, as the current scene and autoloads are.
+pub(crate) fn is_top_level(node: &Gd<Node>) -> bool {
+    let parent = node.get_parent().filter(|_| node.is_inside_tree());
+    parent.is_some_and(|parent| parent.get_parent().is_none())
+}
+
+/// The root node of the scene tree.
+pub(crate) fn tree_root() -> Option<Gd<Node>> {
+    let tree = Engine::singleton()
+        .get_main_loop()?
+        .try_cast::<SceneTree>()
+        .ok()?;
+    tree.get_root().map(Gd::upcast)
+}

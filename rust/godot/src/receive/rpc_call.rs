@@ -1,0 +1,142 @@
+//! Remote calls of script methods, by Godot's rule for `@rpc`.
+//!
+//! Each receiver checks a call against its own scripts, so neither a player nor a server can run
+//! an unmarked method. The caller makes the same check first, only to get an error early.
+
+use std::fmt;
+
+use godot::prelude::*;
+use synced_client::event::MethodCall;
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    value::Value,
+};
+
+use crate::{
+    engine::{raw::NodeRef, rpc::RpcMethod, typed, variant},
+    scene::report,
+    state::SessionHandle,
+};
+
+/// Why a call is refused.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum CallRefusal {
+    Unmarked,
+    NotAuthority,
+    RemoteOnly,
+}
+
+impl fmt::Display for CallRefusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Unmarked => {
+                "the root's script has no such method that is marked as an RPC. Add @rpc(\"authority\", \"call_local\") or @rpc(\"any_peer\", \"call_local\") above the method ([Rpc] in C#)"
+            }
+            Self::NotAuthority => {
+                "only the node's authority may call this method: its owner, or the host while nobody owns it. Call request_ownership() first, or add \"any_peer\" to the method's @rpc"
+            }
+            Self::RemoteOnly => {
+                "the method does not run in the caller's own game. Add \"call_local\" to its @rpc"
+            }
+        })
+    }
+}
+
+/// Runs a call from the log here, if the local script allows it.
+pub(crate) fn run(session: &SessionHandle, called: &MethodCall) {
+    let MethodCall {
+        node,
+        method,
+        arguments,
+        caller,
+    } = called;
+    let found = session.with(|state| {
+        let is_own = *caller == state.connection().me();
+        let is_authority = state.is_authority(*node, *caller);
+        Some((state.directory().root(*node)?, is_own, is_authority))
+    });
+    let Some((root, is_own, is_authority)) = found else {
+        return;
+    };
+    let Some(rpc) = RpcMethod::find(&root, method) else {
+        report_unmarked(session, called);
+        return;
+    };
+    if !rpc.is_any_peer && !is_authority {
+        // An honest caller can lose the node while the call travels, so the others stay silent.
+        if is_own {
+            report_lost_authority(session, *node, method);
+        }
+    } else if rpc.is_call_local || !is_own {
+        invoke(session, *node, &rpc.name, arguments, *caller);
+    }
+}
+
+/// Reports an own call that only other players received, if they have refused it.
+pub(crate) fn check_delivered(session: &SessionHandle, node: NodeId, method: &str) {
+    if !session.with(|state| state.is_authority(node, state.connection().me())) {
+        report_lost_authority(session, node, method);
+    }
+}
+
+/// Runs a method of the node's root, which can ask the session for `caller` meanwhile.
+pub(crate) fn invoke(
+    session: &SessionHandle,
+    node: NodeId,
+    method: &StringName,
+    arguments: &[Value],
+    caller: PlayerId,
+) {
+    let found = session.with(|state| {
+        let root = state.directory().root(node)?;
+        let arguments = arguments.iter();
+        let arguments = arguments.map(|value| variant::to_variant(value, state.directory()));
+        let arguments: Vec<_> = arguments.collect();
+        Some((root, arguments, state.roster_mut().replace_caller(caller)))
+    });
+    let Some((root, mut arguments, outer)) = found else {
+        return;
+    };
+    typed::convert_arguments(&root, method, &mut arguments);
+    // With `callv` the engine would print an error for each call, and a peer could fill the log.
+    let has_run = NodeRef::new(&root).call(method, &arguments);
+    session.with(|state| state.roster_mut().replace_caller(outer));
+    if !has_run {
+        let message = format!(
+            "a call of \"{method}\" by {} was ignored: the number or the types of its arguments do not match the method's parameters",
+            name_of(caller)
+        );
+        report::remote_error(session, node, &message);
+    }
+}
+
+fn name_of(caller: PlayerId) -> String {
+    match caller {
+        PlayerId::SERVER => "the server".to_owned(),
+        player => player.to_string(),
+    }
+}
+
+/// Only a mod, another version of the game or an attacker calls an unmarked method.
+fn report_unmarked(session: &SessionHandle, called: &MethodCall) {
+    let method = called.method.escape_debug();
+    let caller = name_of(called.caller);
+    let refusal = CallRefusal::Unmarked;
+    let message = format!("a call of \"{method}\" by {caller} was ignored: {refusal}");
+    report::remote_error(session, called.node, &message);
+}
+
+fn report_lost_authority(session: &SessionHandle, id: NodeId, method: &str) {
+    let Some(node) = session.with(|state| state.synced_node(id)) else {
+        return;
+    };
+    let message = format!("call_synced(\"{method}\"): {}", CallRefusal::NotAuthority);
+    report::error_once(session, &node, &message);
+    if node.is_instance_valid() {
+        let message = GString::from(&message);
+        node.emit(
+            "write_rejected",
+            &["not_owner".to_variant(), message.to_variant()],
+        );
+    }
+}

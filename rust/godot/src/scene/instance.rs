@@ -1,0 +1,174 @@
+//! Creates instances of spawned scenes, and assigns ids to their synced nodes.
+
+use godot::prelude::*;
+use synced_protocol::{
+    id::{NodeId, PlayerId, SpawnerId},
+    value::Value,
+};
+
+use crate::{
+    engine::{spawnable_scene::SceneFault, variant},
+    state::{NodeHandle, SceneInstance, SessionHandle, SpawnedPart, SpawnerHandle},
+};
+
+/// Stands for a spawner's function in place of the index of a scene. Its data is sent as the property without a path.
+pub(crate) const FUNCTION: u16 = u16::MAX;
+
+/// What a spawner makes an instance of.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Blueprint<'a> {
+    /// The scene at this index of its list.
+    Scene(u16),
+    /// The data for its function.
+    Function(&'a Value),
+}
+
+/// Instantiates what a spawner spawns. Its root gets the id `id`, and all of it belongs to `owner`.
+pub(crate) fn create(
+    session: &SessionHandle,
+    spawner: &SpawnerHandle,
+    blueprint: Blueprint,
+    id: NodeId,
+    owner: PlayerId,
+) -> Result<SceneInstance, SceneFault> {
+    let (mut root, file, described) = match blueprint {
+        Blueprint::Scene(number) => {
+            let scene = spawner.class().load_scene(number)?;
+            let path = scene.get_path().to_string();
+            let root = scene.instantiate();
+            let root = root.ok_or_else(|| SceneFault::NotAScene(path.clone()))?;
+            let file = spawner.class().listed_scene(number);
+            (root, file, format!("scene \"{path}\""))
+        }
+        Blueprint::Function(data) => {
+            let data = session.with(|state| variant::to_variant(data, state.directory()));
+            let root = spawner.class().call_function(&data)?;
+            let described = "what spawn_function returned".to_owned();
+            (root, String::new(), described)
+        }
+    };
+    let name = instance_name(&root, id);
+    root.set_name(&name);
+    let parts = SyncedParts::of(session, &root);
+    if !parts.has_own {
+        root.free();
+        return Err(SceneFault::NoSyncedRoot(described));
+    }
+    Ok(assign(root, parts, id, owner, &file))
+}
+
+/// Gives an instance of `file` that was spawned as `former` the id `id`, before its
+/// `SyncedNode`s enter the tree again. Other spawned scenes below it keep their ids.
+pub(crate) fn renew(
+    session: &SessionHandle,
+    root: Gd<Node>,
+    (former, id): (NodeId, NodeId),
+    owner: PlayerId,
+    file: &str,
+) -> SceneInstance {
+    let mut parts = SyncedParts::of(session, &root);
+    parts
+        .nodes
+        .retain(|node| node.class().spawned_with() == Some(former));
+    parts.spawners.retain(|spawner| {
+        spawner
+            .class()
+            .assigned_id()
+            .is_some_and(|id| id.within == former)
+    });
+    assign(root, parts, id, owner, file)
+}
+
+fn assign(
+    root: Gd<Node>,
+    parts: SyncedParts,
+    scene: NodeId,
+    owner: PlayerId,
+    file: &str,
+) -> SceneInstance {
+    for spawner in parts.spawners {
+        let path = root.get_path_to(spawner.node()).to_string();
+        spawner.class().assign(SpawnerId::part(scene, file, &path));
+    }
+    let nodes = parts.nodes.into_iter().enumerate().map(|(index, node)| {
+        let id = if index == 0 {
+            scene
+        } else {
+            NodeId::derived(scene, &root.get_path_to(node.node()).to_string())
+        };
+        node.class().assign(SpawnedPart { id, scene, owner });
+        (id, node)
+    });
+    SceneInstance {
+        nodes: nodes.collect(),
+        root,
+        owner,
+    }
+}
+
+/// Adds it to the tree, unless its scripts have freed a part that it needs, or the parent. Then the rest is freed, too.
+pub(crate) fn add_to(instance: &SceneInstance, parent: &mut Gd<Node>) -> Result<(), SceneFault> {
+    if instance.is_alive() && parent.is_instance_valid() {
+        parent.add_child(&instance.root);
+        return Ok(());
+    }
+    free(instance);
+    Err(SceneFault::Freed)
+}
+
+pub(crate) fn free(instance: &SceneInstance) {
+    if instance.root.is_instance_valid() {
+        instance.root.clone().free();
+    }
+}
+
+/// Tells the game that a scene is in the tree, unless a script has freed it there.
+pub(crate) fn emit_spawned(session: &SessionHandle, spawner: &SpawnerHandle, root: &Gd<Node>) {
+    if spawner.is_instance_valid() && root.is_instance_valid() {
+        session.as_shared_code(|| spawner.emit("spawned", &[root.to_variant()]));
+    }
+}
+
+/// What a scene has that the session has to know.
+#[derive(Debug, Default)]
+pub(crate) struct SyncedParts {
+    /// In the order in which they are spawned.
+    pub nodes: Vec<NodeHandle>,
+    /// Whether the first is that of the scene's root.
+    pub has_own: bool,
+    pub spawners: Vec<SpawnerHandle>,
+}
+
+impl SyncedParts {
+    pub(crate) fn of(session: &SessionHandle, root: &Gd<Node>) -> Self {
+        let mut parts = Self::default();
+        collect(session, root, &mut parts);
+        let is_own = |node: &NodeHandle| node.class().get_root().as_ref() == Some(root);
+        if let Some(own) = parts.nodes.iter().position(is_own) {
+            parts.nodes.swap(0, own);
+            parts.has_own = true;
+        }
+        parts
+    }
+}
+
+/// Appends the synced nodes and spawners below `node`, depth first.
+fn collect(session: &SessionHandle, node: &Gd<Node>, parts: &mut SyncedParts) {
+    for child in node.get_children().iter_shared() {
+        match session.as_node(&child) {
+            Some(synced) => parts.nodes.push(synced),
+            None => parts.spawners.extend(session.as_spawner(&child)),
+        }
+        collect(session, &child, parts);
+    }
+}
+
+/// The name of an instance: the same on every machine, and unique.
+fn instance_name(root: &Gd<Node>, id: NodeId) -> String {
+    let player = id.spawner().map_or(0, |player| player.0);
+    let mut name = root.get_name().to_string();
+    if name.is_empty() {
+        name = root.get_class().to_string();
+    }
+    format!("{name}_{player}_{}", id.counter())
+}

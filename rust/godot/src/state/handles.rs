@@ -1,0 +1,74 @@
+//! The interfaces through which the lower layers use `SyncedNode` and `SyncedSpawner`.
+
+use godot::{classes::PackedScene, prelude::*};
+use synced_protocol::{
+    id::{NodeId, PlayerId, SpawnerId},
+    mutation::Access,
+};
+
+use super::replication_config::ReplicationConfig;
+use crate::engine::{handle::Handle, spawnable_scene::SceneFault};
+
+/// A `SyncedNode`.
+pub(crate) type NodeHandle = Handle<dyn NodeClass>;
+/// A `SyncedSpawner`.
+pub(crate) type SpawnerHandle = Handle<dyn SpawnerClass>;
+
+/// What a node of a spawned scene is given before it enters the tree.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct SpawnedPart {
+    pub id: NodeId,
+    /// The id of the scene's root.
+    pub scene: NodeId,
+    pub owner: PlayerId,
+}
+
+/// The methods of `SyncedNode`. They run no scripts.
+pub(crate) trait NodeClass {
+    /// The node's id while it is registered.
+    fn id(&self) -> Option<NodeId>;
+    /// The node whose properties are synced.
+    fn get_root(&self) -> Option<Gd<Node>>;
+    /// The settings from the inspector.
+    fn config(&self) -> ReplicationConfig;
+    /// Makes the node a part of a spawned scene, before it enters the tree.
+    fn assign(&self, spawned: SpawnedPart);
+    /// The root of the spawned scene that contains the node.
+    fn spawned_with(&self) -> Option<NodeId>;
+    fn mark_despawned(&self);
+    /// Whether the session has despawned the node, which is about to be freed.
+    fn is_despawned(&self) -> bool;
+}
+
+/// The methods of `SyncedSpawner`.
+pub(crate) trait SpawnerClass {
+    /// The spawner's id while it is in the tree.
+    fn id(&self) -> Option<SpawnerId>;
+    /// Makes the spawner a part of a spawned scene, before it enters the tree.
+    fn assign(&self, id: SpawnerId);
+    /// The id from [`Self::assign`].
+    fn assigned_id(&self) -> Option<SpawnerId>;
+    /// The players who may spawn.
+    fn access(&self) -> Access;
+    /// The node to which spawned scenes are added.
+    fn spawn_parent(&self) -> Option<Gd<Node>>;
+    /// Loads the scene at an index of `spawnable_scenes`. May run scripts.
+    fn load_scene(&self, index: u16) -> Result<Gd<PackedScene>, SceneFault>;
+    /// Calls `spawn_function`, which is a script.
+    fn call_function(&self, data: &Variant) -> Result<Gd<Node>, SceneFault>;
+    /// Whether `spawn_properties` contains a canonical path.
+    fn lists_property(&self, path: &str) -> bool;
+    /// The files of `spawnable_scenes`.
+    fn listed_scenes(&self) -> Vec<String>;
+    /// The file at an index of `spawnable_scenes`; empty if the index is out of range.
+    fn listed_scene(&self, index: u16) -> String;
+    /// The index of a scene file or UID in `spawnable_scenes`.
+    fn scene_index(&self, path: &str) -> Option<u16>;
+}
+
+/// Casts that return `None` for a node of another class.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ClassCasts {
+    pub node: fn(&Gd<Node>) -> Option<NodeHandle>,
+    pub spawner: fn(&Gd<Node>) -> Option<SpawnerHandle>,
+}

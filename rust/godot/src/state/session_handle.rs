@@ -1,0 +1,71 @@
+//! The handle through which every layer reaches the session.
+
+use godot::prelude::*;
+
+use super::{
+    handles::{ClassCasts, NodeHandle, SpawnerHandle},
+    session_state::SessionState,
+    shared::Shared,
+};
+
+/// The session's state and the signals of `SyncedSession`.
+///
+/// The classes create a handle at each entry point and pass it down. Cloning does not allocate.
+#[derive(Debug, Clone)]
+pub(crate) struct SessionHandle {
+    state: Shared<SessionState>,
+    /// The `SyncedSession` singleton.
+    object: Gd<Object>,
+    casts: ClassCasts,
+}
+
+impl SessionHandle {
+    pub(crate) const fn new(
+        state: Shared<SessionState>,
+        object: Gd<Object>,
+        casts: ClassCasts,
+    ) -> Self {
+        Self {
+            state,
+            object,
+            casts,
+        }
+    }
+
+    /// Borrows the state for the duration of `f`.
+    ///
+    /// `f` must not run a script, so it must not access properties, add nodes, emit signals or
+    /// report errors.
+    pub(crate) fn with<R>(&self, f: impl FnOnce(&mut SessionState) -> R) -> R {
+        self.state.with(f)
+    }
+
+    /// Runs scripts that make the same changes on every client. The nodes that they copy or rename
+    /// are not reported as local changes.
+    pub(crate) fn as_shared_code<T>(&self, run: impl FnOnce() -> T) -> T {
+        let before = self.with(|state| state.scene_mut().set_runs_shared_code(true));
+        let result = run();
+        self.with(|state| state.scene_mut().set_runs_shared_code(before));
+        result
+    }
+
+    /// Emits a signal of `SyncedSession`. May run scripts.
+    pub(crate) fn emit(&self, signal: &str, arguments: &[Variant]) {
+        self.object.clone().emit_signal(signal, arguments);
+    }
+
+    /// Whether the game has connected a signal of `SyncedSession`.
+    pub(crate) fn has_listeners(&self, signal: &str) -> bool {
+        !self.object.get_signal_connection_list(signal).is_empty()
+    }
+
+    /// Casts a node to `SyncedNode`.
+    pub(crate) fn as_node(&self, node: &Gd<Node>) -> Option<NodeHandle> {
+        (self.casts.node)(node)
+    }
+
+    /// Casts a node to `SyncedSpawner`.
+    pub(crate) fn as_spawner(&self, node: &Gd<Node>) -> Option<SpawnerHandle> {
+        (self.casts.spawner)(node)
+    }
+}
