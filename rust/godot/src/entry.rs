@@ -16,16 +16,17 @@ use crate::{
 
 struct SyncedNodeExtension;
 
-// SAFETY: gdext checks the engine's API when it loads the library, and there is no other entry point.
+// SAFETY: gdext checks the engine's API when it loads the library, and there is no other entry
+// point.
 #[gdextension]
 unsafe impl ExtensionLibrary for SyncedNodeExtension {
-    // Godot asks for OpenXR extension wrappers before there are servers.
+    // Godot collects OpenXR extension wrappers before the servers are initialized.
     fn min_level() -> InitLevel {
         InitLevel::Core
     }
 
     fn on_stage_init(stage: InitStage) {
-        // The editor opens no OpenXR session, and reloads the library.
+        // The editor does not open an OpenXR session, and it reloads the library.
         if stage == InitStage::Core && !godot::init::is_editor_hint() {
             openxr::register();
         }

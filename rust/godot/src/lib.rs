@@ -1,4 +1,4 @@
-//! The GDExtension: Godot classes over client, transport and server.
+//! The GDExtension: Godot classes built on the client, transport and server crates.
 //!
 //! ```text
 //! network thread                         | main thread
@@ -6,11 +6,12 @@
 //!   server (when hosting)                |   ... the game's own scripts ...
 //! capture threads -> rings --------------|-> frame::LateFrame: binding, tracking, grab, xr_tools, change_detection
 //! ```
-//! `state` is what the main thread knows of the session. It runs no script. The passes of a frame borrow it shortly, and do
-//! whatever may run a script while nothing is borrowed. `classes` has what a game's developer sees.
+//! `state` is the main thread's view of the session, and never runs a script. The per-frame passes
+//! borrow it briefly, and release it before doing anything that may run a script. `classes`
+//! contains the API that game developers see.
 //!
-//! A script may free any node, and released libraries do not check that at each call of the engine. So after whatever may run a
-//! script, a node is looked up by its id again, or asked whether it `is_instance_valid()`.
+//! A script may free any node, and release builds do not check for that on each engine call. After
+//! anything that may run a script, look the node up by id again or check `is_instance_valid()`.
 
 #![allow(unreachable_pub, reason = "what gdext generates for a class is public")]
 

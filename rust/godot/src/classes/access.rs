@@ -1,4 +1,4 @@
-//! Who has a permission, as the inspector says it.
+//! Converts the inspector's access constants to [`Access`] rules.
 
 use godot::prelude::*;
 use synced_protocol::{limits::MAX_ROLE_BYTES, mutation::Access, short_text::Role};
@@ -7,12 +7,12 @@ use synced_protocol::{limits::MAX_ROLE_BYTES, mutation::Access, short_text::Role
 pub(crate) const OWNER: i64 = 0;
 /// Every player.
 pub(crate) const ANYONE: i64 = 1;
-/// The server, and the player who hosts it.
+/// The server and the host.
 pub(crate) const SERVER: i64 = 2;
-/// Players with a role, and the player who hosts.
+/// Players with the required role, and the host.
 pub(crate) const ROLE: i64 = 3;
 
-/// What one of the constants `SyncedNode.ACCESS_*` stands for; `required_role` is the role that is named beside it.
+/// Converts a `SyncedNode.ACCESS_*` constant. `required_role` applies only to `ACCESS_ROLE`.
 pub(crate) fn access(number: i64, required_role: &GString) -> Access {
     match number {
         ANYONE => Access::Anyone,
@@ -22,7 +22,7 @@ pub(crate) fn access(number: i64, required_role: &GString) -> Access {
     }
 }
 
-/// What is wrong with a role that players need.
+/// Returns an error message if `required_role` is empty or too long.
 pub(crate) fn role_fault(required_role: &GString) -> Option<String> {
     let role = required_role.to_string();
     if role.is_empty() {

@@ -1,10 +1,11 @@
-//! Takes over the settings of Godot's own multiplayer nodes, which the editor's *Change Type…* offers to the node in their place.
+//! Imports the settings of Godot's own multiplayer nodes, which the editor's *Change Type…* passes
+//! to the replacement node.
 
 use godot::{classes::Resource, prelude::*};
 
 use crate::engine::property_path::PropertyPath;
 
-/// `SceneReplicationConfig.REPLICATION_MODE_NEVER`. The bindings do not have this class.
+/// `SceneReplicationConfig.REPLICATION_MODE_NEVER`. The bindings do not include this class.
 const NEVER: i64 = 0;
 /// `SceneReplicationConfig.REPLICATION_MODE_ALWAYS`.
 const ALWAYS: i64 = 1;
@@ -18,7 +19,7 @@ pub(crate) fn spawnable_scenes(
     is_list.then(|| value.try_to().ok())?
 }
 
-/// The properties of a `MultiplayerSynchronizer`: those that go through the log, and those that are streamed.
+/// The properties of a `MultiplayerSynchronizer`, split into confirmed and live.
 pub(crate) fn synced_properties(
     property: &StringName,
     value: &Variant,

@@ -1,4 +1,4 @@
-//! The nodes that run the passes of each frame: one before all other nodes, one after them.
+//! The nodes that run the per-frame passes: one before all other nodes, and one after them.
 
 use godot::{
     classes::{
@@ -11,7 +11,7 @@ use godot::{
 use super::{context, session::SyncedSession};
 use crate::session::frame::{EarlyFrame, LateFrame};
 
-/// Runs passes of each frame, with what they keep from frame to frame.
+/// Runs the early or the late passes of each frame, and owns their state.
 #[derive(GodotClass)]
 #[class(init, internal, base = Node)]
 pub(crate) struct SyncedDriver {
@@ -74,7 +74,7 @@ impl SyncedDriver {
     }
 }
 
-/// Makes the passes run from the next frame on. Does nothing if they do already.
+/// Starts running the passes from the next frame. Does nothing if they are already running.
 pub(super) fn add_to_tree(session: &mut Gd<SyncedSession>) {
     if session.bind().has_drivers() {
         return;

@@ -1,7 +1,8 @@
-//! The enums of the extension's classes, registered as Godot's own are: the help and the script
-//! editor then show `Access` in place of `int`, and group the constants.
+//! Registers the enums of the extension's classes like Godot's built-in enums, so that the help and
+//! the script editor show `Access` instead of `int`, and group the constants.
 //!
-//! gdext's `#[constant]` can only register loose integers, so this module uses its lower layer.
+//! gdext's `#[constant]` can only register standalone integers, so this module uses gdext's private
+//! API.
 
 use std::{borrow::Cow, sync::PoisonError};
 
@@ -12,10 +13,10 @@ use godot::{
     register::private::constant::{ConstantKind, ExportConstant, IntegerConstant},
 };
 
-/// Declares enums of a class. Each `Name as Type` gives the class its `i64` constants, and defines
-/// `Type` for properties and results. A script can store any integer in such a property, which
-/// needs a getter of its own, because the help shows the getter's type. The doc comments become XML
-/// as they are, so they cannot contain `<` or `&`.
+/// Declares the enums of a class. Each `Name as Type` adds `i64` constants to the class, and
+/// defines `Type` for use in properties and return values. A script can store any integer in such a
+/// property. The property needs its own getter, because the help shows the getter's type. Doc
+/// comments are copied into XML unescaped, so they must not contain `<` or `&`.
 macro_rules! class_enums {
     ($class:ident { $($name:ident as $type:ident {
         $($(#[doc = $doc:literal])+ $constant:ident = $value:expr,)+
@@ -28,7 +29,7 @@ macro_rules! class_enums {
                 $($crate::classes::enums::register::<Self>(
                     stringify!($name),
                     &[$((stringify!($constant), Self::$constant)),+],
-                    // The editor takes only the descriptions from here, and the values from
+                    // The editor takes only the descriptions from this XML. The values come from
                     // ClassDB.
                     concat!($(
                         "<constant name=\"", stringify!($constant), "\" value=\"\">",

@@ -1,6 +1,7 @@
 //! The classes that this extension adds to Godot.
 //!
-//! Each class is declared in its `mod.rs`. Its methods are in the files beside that, and call the modules of this crate.
+//! Each class is declared in its `mod.rs`. Its methods are in the neighboring files, and call into
+//! the other modules of this crate.
 
 mod access;
 mod change_type;

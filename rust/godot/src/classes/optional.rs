@@ -1,4 +1,4 @@
-//! Optional arguments of scripts: arrays and dictionaries that are empty by default.
+//! Optional script arguments: arrays and dictionaries that are empty by default.
 
 #![allow(unsafe_code)]
 
@@ -31,11 +31,11 @@ impl Default for OptionalDictionary {
     }
 }
 
-// SAFETY: the only default that this crate registers is the empty, read-only array above, which nobody can change. Cloning it
-// counts references atomically.
+// SAFETY: the only default that this crate registers is the empty, read-only array above, which
+// cannot be modified. Its reference count is atomic.
 unsafe impl GodotImmutable for OptionalArray {}
 
-// SAFETY: as for `OptionalArray`.
+// SAFETY: same as for `OptionalArray`.
 unsafe impl GodotImmutable for OptionalDictionary {}
 
 impl Deref for OptionalArray {

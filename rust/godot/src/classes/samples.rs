@@ -1,11 +1,11 @@
-//! Converts samples of a controller for GDScript.
+//! Converts controller samples for GDScript.
 
 use godot::prelude::*;
 use synced_protocol::input::InputFrame;
 
 use crate::engine::math::{transform, vector3};
 
-/// A whole sample.
+/// Converts a whole sample.
 pub(crate) fn dictionary(frame: &InputFrame) -> VarDictionary {
     let mut all = controls(frame);
     all.set("time_usec", frame.sampled_at.0.cast_signed());
@@ -15,7 +15,7 @@ pub(crate) fn dictionary(frame: &InputFrame) -> VarDictionary {
     all
 }
 
-/// Only the buttons and axes.
+/// Converts only the buttons and axes.
 pub(crate) fn controls(frame: &InputFrame) -> VarDictionary {
     let controls = &frame.controls;
     let [x, y] = controls.stick;

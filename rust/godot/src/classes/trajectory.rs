@@ -7,14 +7,15 @@ use synced_protocol::{input::InputFrame, time::Micros};
 use super::samples;
 use crate::engine::math;
 
-/// The time between two samples if none is left out.
+/// The interval between samples when none are omitted.
 const EVEN_INTERVAL: Micros = Micros(1_000);
 
-/// The samples of a controller over a span of time, of this player or another, as they were measured.
+/// The samples measured from a player's controller over a time span.
 ///
-/// Returned by [method SyncedNode.get_trajectory]. All arrays have one entry per sample, in order of time. Positions are in meters
-/// and rotations are unit quaternions, both relative to the root's parent. The steps between samples may be uneven: a sample that
-/// is on the curve through its neighbors anyway may not be sent to other players.
+/// Returned by [method SyncedNode.get_trajectory]. All arrays have one entry per sample, in
+/// chronological order. Positions are in meters and rotations are unit quaternions, both relative
+/// to the root's parent. The intervals between samples may be uneven, because a sample that can be
+/// interpolated from its neighbors might not be sent to other players.
 /// ```gdscript
 /// var swing := synced_node.get_trajectory(now - 100_000, now)
 /// for place in swing.size():
@@ -40,7 +41,7 @@ pub(crate) struct SyncedTrajectory {
     #[var(no_set)]
     linear_velocities: PackedVector3Array,
 
-    /// The angular velocities of the controller, as an axis times radians per second.
+    /// The angular velocities of the controller, each as an axis scaled by radians per second.
     #[var(no_set)]
     angular_velocities: PackedVector3Array,
 
@@ -56,7 +57,8 @@ impl SyncedTrajectory {
         self.frames.len() as i64
     }
 
-    /// Returns a sample with its controls, as [method SyncedNode.sample_at] does. Empty if the index is out of range.
+    /// Returns a sample with its controls, in the same format as [method SyncedNode.sample_at].
+    /// Returns an empty dictionary if the index is out of range.
     #[func]
     fn get_sample(&self, index: i64) -> VarDictionary {
         let index = usize::try_from(index).ok();
@@ -66,9 +68,11 @@ impl SyncedTrajectory {
             .unwrap_or_default()
     }
 
-    /// Returns the velocity of the controller at the trajectory's end, fitted over the samples of its last `window_msec`
-    /// milliseconds: `linear` in meters per second, `angular` as an axis times radians per second. It is steadier than the velocity
-    /// of a single sample, so that a throw goes where the hand threw. Samples before a jump do not count. Empty without samples.
+    /// Returns the controller's velocity at the end of the trajectory, fitted to the samples of the
+    /// last `window_msec` milliseconds. `linear` is in meters per second, and `angular` is an axis
+    /// scaled by radians per second. The result is less noisy than the velocity of a single sample,
+    /// which makes throws more accurate. Samples before a jump are ignored. Returns an empty
+    /// dictionary if there are no samples.
     #[func]
     fn fit_velocity(&self, window_msec: f64) -> VarDictionary {
         let window = Micros((window_msec.clamp(0.0, 60_000.0) * 1e3) as u64);
@@ -84,8 +88,8 @@ impl SyncedTrajectory {
 }
 
 impl SyncedTrajectory {
-    /// The samples of the last `window`, with those that were left out interpolated by the curve. The curve respects the velocities
-    /// of the samples.
+    /// The samples of the last `window`, with omitted samples interpolated along a curve that
+    /// matches the samples' velocities.
     fn even_end(&self, window: Micros) -> Vec<InputFrame> {
         let newest = self.times_usec.as_slice().last().copied().unwrap_or(0);
         let begin = Micros(newest.cast_unsigned()) - window - EVEN_INTERVAL;
@@ -110,7 +114,7 @@ impl SyncedTrajectory {
         even
     }
 
-    /// Creates a trajectory of samples in order of time.
+    /// Creates a trajectory from samples in chronological order.
     pub(crate) fn of(frames: Vec<InputFrame>) -> Gd<Self> {
         Gd::from_init_fn(|base| Self {
             times_usec: collect(&frames, |frame| frame.sampled_at.0.cast_signed()),

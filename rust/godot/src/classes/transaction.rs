@@ -14,11 +14,12 @@ use crate::{
     state::{OptimisticChange, Proposal},
 };
 
-/// Several changes that happen all or not at all, if their requirements are met.
+/// A group of changes that are applied atomically, and only if all requirements are met.
 ///
-/// Add requirements and changes, then call [method commit]. The answer is [signal SyncedSession.mutation_confirmed] or
-/// [signal SyncedSession.mutation_rejected], with the number that [method commit] returned. Unlike changes of properties by a
-/// script, these changes show only once they are confirmed.
+/// Add requirements and changes, then call [method commit]. The result is reported by
+/// [signal SyncedSession.mutation_confirmed] or [signal SyncedSession.mutation_rejected], with the
+/// sequence number that [method commit] returned. Unlike properties set directly by a script, these
+/// changes take effect only once they are confirmed.
 /// ```gdscript
 /// var buy := SyncedTransaction.new()
 /// buy.require_version(purse, "coins", purse.get_property_version("coins"))
@@ -34,7 +35,7 @@ pub(crate) struct SyncedTransaction {
     base: Base<RefCounted>,
 }
 
-/// The engine passes on what a typed variable of a script still refers to.
+/// The engine passes a freed object through if a script's typed variable still refers to it.
 const FREED: &str = "A node that was passed is freed already.";
 
 #[godot_api]
@@ -45,7 +46,7 @@ impl SyncedTransaction {
         self.guard(&node, |node| Guard::Exists { node })
     }
 
-    /// Requires that the node belongs to the player. `0` is nobody.
+    /// Requires that the given player owns the node. Use `0` to require that it is unowned.
     #[func]
     fn require_owner(&mut self, node: Gd<SyncedNode>, player_id: i64) -> Gd<Self> {
         match player(player_id) {
@@ -54,7 +55,8 @@ impl SyncedTransaction {
         }
     }
 
-    /// Requires that the property has not changed since it had this version. See [method SyncedNode.get_property_version].
+    /// Requires that the property has not changed since it had this version. See
+    /// [method SyncedNode.get_property_version].
     #[func]
     fn require_version(
         &mut self,
@@ -95,7 +97,7 @@ impl SyncedTransaction {
         }
     }
 
-    /// Gives the node to a player. `0` is nobody.
+    /// Transfers ownership of the node to a player. Use `0` to make it unowned.
     #[func]
     fn transfer_ownership(&mut self, node: Gd<SyncedNode>, player_id: i64) -> Gd<Self> {
         match player(player_id) {
@@ -120,9 +122,9 @@ impl SyncedTransaction {
         self.step(&node, |node| Mutation::Despawn { node })
     }
 
-    /// Calls a method that is marked with `@rpc`, as [method SyncedNode.call_synced] does. If this
-    /// player is not the authority at this step, an `authority` method does not run, and the other
-    /// steps still happen: add [method require_owner] to prevent that.
+    /// Calls a method that is marked with `@rpc`, like [method SyncedNode.call_synced]. If this
+    /// player is not the authority at this step, an `authority` method is skipped, but the other
+    /// steps are still applied. Add [method require_owner] to prevent that.
     #[func]
     fn call_method(
         &mut self,
@@ -149,8 +151,8 @@ impl SyncedTransaction {
         }
     }
 
-    /// Proposes the transaction and clears this object. Returns the proposal's sequence number, or `0` with an error if there is no
-    /// session or something in the transaction cannot be sent.
+    /// Proposes the transaction and clears this object. Returns the proposal's sequence number. If
+    /// there is no session or the transaction cannot be sent, prints an error and returns `0`.
     #[func]
     fn commit(&mut self) -> i64 {
         let proposal = std::mem::take(&mut self.proposal);

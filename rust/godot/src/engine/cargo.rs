@@ -4,8 +4,8 @@ use godot::{classes::object::ConnectFlags, prelude::*};
 
 use super::{hierarchy::self_and_ancestors, pose::GlobalPose};
 
-/// A node that the session has reparented, and that leaves the tree with its carrier. It must not
-/// be freed with the carrier.
+/// A node that the session has reparented and that is leaving the tree with its carrier. It must
+/// not be freed along with the carrier.
 #[derive(Debug, Clone)]
 pub(crate) struct Cargo {
     root: Gd<Node>,
@@ -13,14 +13,14 @@ pub(crate) struct Cargo {
 }
 
 impl Cargo {
-    /// Notes where a root is that is leaving the tree.
+    /// Records the pose of a root that is leaving the tree.
     pub(crate) fn new(root: Gd<Node>) -> Self {
         let pose = GlobalPose::of(&root);
         Self { root, pose }
     }
 
-    /// If the root leaves because an ancestor is queued for deletion, unloads it right before that
-    /// ancestor frees its children. `home` is the parent that the root has in its scene.
+    /// If the root is leaving because an ancestor is queued for deletion, unloads it just before
+    /// that ancestor frees its children. `home` is the root's original parent in its scene.
     pub(crate) fn unload_before_deletion(
         &self,
         home: InstanceId,
@@ -32,7 +32,7 @@ impl Cargo {
         let Some(topmost) = queued.last().filter(|_| queued[0] != self.root) else {
             return;
         };
-        // The root ends with the scene that it comes from.
+        // The root is freed along with the scene it came from.
         let home = Gd::<Node>::try_from_instance_id(home).ok();
         let Some(home) = home.filter(|home| self_and_ancestors(home).all(|node| node != *topmost))
         else {
@@ -51,8 +51,8 @@ impl Cargo {
         carrier.connect_flags("tree_exited", &unload, ConnectFlags::ONE_SHOT);
     }
 
-    /// Moves the root from outside of the tree to `parent`, at its former global transform. Returns
-    /// whether it did.
+    /// Adds the root, which must be outside the tree, to `parent` at its former global transform.
+    /// Returns whether it was added.
     pub(crate) fn unload(&self, parent: &Gd<Node>) -> bool {
         let is_possible = self.root.is_instance_valid()
             && !self.root.is_inside_tree()

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use godot::{classes::Node, obj::InstanceId, prelude::*};
 use synced_protocol::id::NodeId;
 
-/// The synced nodes in the scene. A `SyncedNode` and its root both stand for the node.
+/// The synced nodes in the scene. A `SyncedNode` and its root map to the same id.
 #[derive(Debug, Default)]
 pub(crate) struct NodeDirectory {
     ids: HashMap<InstanceId, NodeId>,
@@ -15,7 +15,7 @@ pub(crate) struct NodeDirectory {
 impl NodeDirectory {
     pub(crate) fn insert(&mut self, id: NodeId, synced_node: InstanceId, root: &Gd<Node>) {
         self.ids.insert(synced_node, id);
-        // The root stands for its first `SyncedNode`, even if it has two.
+        // A root with several `SyncedNode`s maps to the first one.
         self.ids.entry(root.instance_id_unchecked()).or_insert(id);
         self.nodes.insert(id, (synced_node, root.clone()));
     }

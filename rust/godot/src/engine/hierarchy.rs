@@ -5,13 +5,14 @@ use godot::{
     prelude::*,
 };
 
-/// A node's path below the tree's root: the same on every machine that has opened the same scene.
+/// A node's path below the tree's root, which is the same on every machine that has loaded the same
+/// scene.
 pub(crate) fn path_from_root(node: &Node) -> String {
     let path = node.get_path().to_string();
     path.strip_prefix("/root/").unwrap_or(&path).to_owned()
 }
 
-/// A node and all above it, from the bottom.
+/// A node and its ancestors, nearest first.
 pub(crate) fn self_and_ancestors(node: &Gd<Node>) -> impl Iterator<Item = Gd<Node>> + use<> {
     std::iter::successors(Some(node.clone()), |node| node.get_parent())
 }

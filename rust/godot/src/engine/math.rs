@@ -1,4 +1,4 @@
-//! Converts between the vectors of `glam` and those of Godot.
+//! Converts between `glam` and Godot math types.
 
 use glam::{Mat3, Quat, Vec3};
 use godot::prelude::*;
@@ -30,7 +30,8 @@ pub(crate) fn pose(transform: Transform3D) -> Pose {
     }
 }
 
-/// The rotation of a basis, without its scale. What is scaled to nothing, as hidden things are, has none.
+/// The rotation of a basis, without its scale. A basis with zero scale, which games use to hide
+/// nodes, yields the identity.
 pub(crate) fn rotation(basis: Basis) -> Quat {
     let x = vec3(basis.col_a()).normalize_or_zero();
     let y = vec3(basis.col_b());
@@ -41,7 +42,7 @@ pub(crate) fn rotation(basis: Basis) -> Quat {
     Quat::from_mat3(&Mat3::from_cols(x, y, x.cross(y)))
 }
 
-/// A basis that is turned and keeps its scale. What is scaled to nothing gets a size, which physics engines insist on.
+/// Rotates a basis, keeping its scale. A zero scale becomes one, because physics engines reject it.
 pub(crate) fn turned(basis: Basis, by: Quat) -> Basis {
     let turn = transform(Vec3::ZERO, by).basis;
     if basis.determinant() == 0.0 {
@@ -60,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rotation_is_that_of_a_body_of_any_size() {
+    fn rotation_ignores_the_scale() {
         let turned = Quat::from_rotation_y(0.7);
         let basis = transform(Vec3::ZERO, turned).basis;
         for size in [1.0, 1e-3, 1e3] {

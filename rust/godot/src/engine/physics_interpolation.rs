@@ -1,8 +1,8 @@
-//! Keeps Godot's physics interpolation from delaying nodes that the extension moves in each frame.
+//! Keeps Godot's physics interpolation from delaying nodes that the extension moves every frame.
 //!
-//! The engine draws a node between its transforms of the last two physics ticks. A node that moves
-//! between ticks would lag and tremble. Its `physics_interpolation_mode` stays as the game has set
-//! it, so the node and its children are interpolated again as soon as physics moves them.
+//! The engine draws a node between its transforms from the last two physics ticks, so a node that
+//! moves between ticks would lag and jitter. The node's `physics_interpolation_mode` is not
+//! changed, so the node and its children are interpolated again as soon as physics moves them.
 
 use godot::{
     classes::{Engine, Node, SceneTree, notify::NodeNotification},
@@ -16,8 +16,8 @@ pub(crate) fn is_enabled() -> bool {
     tree.is_some_and(|tree| tree.is_physics_interpolation_enabled())
 }
 
-/// Draws a node exactly where it is now. Unlike `reset_physics_interpolation()`, this leaves the
-/// interpolation of its children alone. May run a script's `_notification`.
+/// Draws a node at its exact current transform. Unlike `reset_physics_interpolation()`, this does
+/// not affect its children. May run a script's `_notification`.
 pub(crate) fn skip<T: Inherits<Node>>(node: &Gd<T>) {
     if !node.is_instance_valid() {
         return;

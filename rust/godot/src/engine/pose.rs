@@ -1,4 +1,4 @@
-//! The properties that place a node, and its global transform.
+//! Classifies transform properties, and reads and writes global transforms.
 
 use godot::{
     classes::{Node, Node2D, Node3D},
@@ -20,26 +20,26 @@ const LOCAL: [&str; 8] = [
     "skew",
 ];
 
-/// Whether a property's name is that of a local or global transform, or of a part of it.
+/// Whether a property name denotes a local or global transform, or a component of one.
 pub(crate) fn is_part(name: &str) -> bool {
     LOCAL.contains(&name.strip_prefix("global_").unwrap_or(name))
 }
 
-/// Whether a canonical path leads to the root's transform relative to its parent, or to a part of
-/// it.
+/// Whether a canonical path refers to the root's local transform, or to a component of it.
 pub(crate) fn is_local_of_root(path: &str) -> bool {
     let path = PropertyPath::parse(path);
     path.node() == "." && LOCAL.contains(&path.name())
 }
 
-/// Whether a canonical path leads to a global transform, or to a part of it. The engine prints an
-/// error if such a property is used outside of the tree.
+/// Whether a canonical path refers to a global transform, or to a component of one. The engine
+/// prints an error if such a property is used outside the tree.
 pub(crate) fn is_global(path: &str) -> bool {
     let local = PropertyPath::parse(path).name().strip_prefix("global_");
     local.is_some_and(|local| LOCAL.contains(&local))
 }
 
-/// Whether a canonical path leads to the local or global transform of any node, or to a part of it.
+/// Whether a canonical path refers to any node's local or global transform, or to a component of
+/// one.
 pub(crate) fn is_pose(path: &str) -> bool {
     is_part(PropertyPath::parse(path).name())
 }
@@ -66,7 +66,7 @@ impl GlobalPose {
         }
     }
 
-    /// Moves a node there, if the node is in the tree.
+    /// Moves a node to this pose, if the node is in the tree.
     pub(crate) fn apply(self, node: &Gd<Node>) {
         if !node.is_instance_valid() || !node.is_inside_tree() {
             return;
@@ -79,7 +79,7 @@ impl GlobalPose {
     }
 }
 
-/// Sets a global property of a node that is not in the tree yet, as if the node were below
+/// Sets a global property of a node that is not in the tree yet, as if the node were a child of
 /// `parent`. `set_local` sets the local counterpart.
 pub(crate) fn set_global(node: &Gd<Node>, parent: &Gd<Node>, set_local: impl FnOnce()) {
     let is_top_level = node.get("top_level").booleanize();

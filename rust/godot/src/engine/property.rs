@@ -26,13 +26,12 @@ pub(crate) enum PathFault {
         node: String,
         property: String,
     },
-    /// The path leads nowhere, but another spelling of it does.
+    /// The path is invalid, but a different spelling of it is valid.
     Misspelled {
         given: String,
         meant: String,
     },
-    /// The editor does not create the variable, though the running game will: not a fault of the
-    /// path.
+    /// The variable exists in the running game but not in the editor. The path itself is valid.
     OnlyAtRunTime,
     Type {
         property: String,
@@ -65,7 +64,7 @@ impl fmt::Display for PathFault {
     }
 }
 
-/// Writes a property below `root`, whatever its type; may run a script's setter. Does nothing if
+/// Writes a property of any type, relative to `root`. May run a script's setter. Does nothing if
 /// the node is missing or freed.
 pub(crate) fn set(root: &Gd<Node>, path: &str, value: &Variant) {
     let path = PropertyPath::parse(path);
@@ -81,7 +80,7 @@ pub(crate) fn set(root: &Gd<Node>, path: &str, value: &Variant) {
 }
 
 /// The properties that start an effect, by class. The engine resets each to `false` or an empty
-/// name when the effect ends, which is at a different moment on each machine.
+/// name when the effect ends, which happens at a different time on each machine.
 const EFFECTS: [(&str, &str); 8] = [
     ("AnimationPlayer", "current_animation"),
     ("AudioStreamPlayer", "playing"),
@@ -93,17 +92,18 @@ const EFFECTS: [(&str, &str); 8] = [
     ("GPUParticles3D", "emitting"),
 ];
 
-/// A resolved property. Once its node is freed, reading gives null and writing does nothing.
+/// A resolved property. Once its node is freed, reads return null and writes do nothing.
 #[derive(Debug, Clone)]
 pub(crate) struct PropertyTarget(Rc<Resolved>);
 
-/// Shared, since copying a `StringName` costs more.
+/// Reference-counted, because cloning a `StringName` is more expensive.
 #[derive(Debug)]
 struct Resolved {
     access: PropertyAccess,
-    /// The node if this is the `transform` of a `Node3D`: what changes most often is set without the property's name.
+    /// The node, if the property is the `transform` of a `Node3D`. This most frequent case is set
+    /// without a lookup by name.
     spatial: Option<InstanceId>,
-    /// Whether the node had a script then, whose setters may run.
+    /// Whether the node had a script when the property was resolved, so that setters may run.
     is_scripted: bool,
     meaning: Meaning,
     motion: NodeMotion,
@@ -117,9 +117,9 @@ struct Resolved {
 #[derive(Debug)]
 enum NodeMotion {
     None,
-    /// At once.
+    /// The node moves immediately.
     Immediate(Gd<Node>),
-    /// As a platform, whose velocity physics derives from its movement in each tick.
+    /// The node is a platform, whose velocity physics derives from its movement in each tick.
     Platform,
 }
 
@@ -156,7 +156,7 @@ impl PropertyAccess {
 }
 
 impl PropertyTarget {
-    /// Finds the property below `root`; may run a script's getter.
+    /// Resolves a property path relative to `root`. May run a script's getter.
     pub(crate) fn resolve(root: &Gd<Node>, path: &str) -> Result<Self, PathFault> {
         Self::find(root, path).map_err(|fault| match fault {
             PathFault::NoNode(_) | PathFault::NoProperty { .. } => {
@@ -234,7 +234,7 @@ impl PropertyTarget {
         })))
     }
 
-    /// Stands for a property that cannot be synced: reads null, and ignores what is written.
+    /// A placeholder for a property that cannot be synced. It reads as null and ignores writes.
     pub(crate) fn off() -> Self {
         Self(Rc::new(Resolved {
             access: PropertyAccess::Off,
@@ -247,13 +247,13 @@ impl PropertyTarget {
         }))
     }
 
-    /// Whether a script's setter may run when it is set.
+    /// Whether setting the property may run a script.
     pub(crate) fn is_scripted(&self) -> bool {
         self.0.is_scripted
     }
 
-    /// Whether the property starts an effect, and its change from `before` to `value` means that
-    /// the effect has ended. An animation may end by starting its successor.
+    /// Whether the property starts an effect, and the change from `before` to `value` means that
+    /// the effect has ended. An animation may end by starting the next animation.
     pub(crate) fn has_ended(&self, before: &Variant, value: &Variant) -> bool {
         let Some(node) = self.0.effect.as_ref().filter(|it| it.is_instance_valid()) else {
             return false;
@@ -271,28 +271,27 @@ impl PropertyTarget {
         self.0.spatial
     }
 
-    /// How its values are interpolated.
+    /// How the property's values are interpolated.
     pub(crate) fn meaning(&self) -> Meaning {
         self.0.meaning
     }
 
-    /// Whether it moves an `AnimatableBody3D` or `AnimatableBody2D`.
+    /// Whether the property moves an `AnimatableBody3D` or `AnimatableBody2D`.
     pub(crate) fn moves_platform(&self) -> bool {
         matches!(self.0.motion, NodeMotion::Platform)
     }
 
-    /// Reads the property, null if its node is freed; may run a script's getter.
+    /// Reads the property, or null if its node is freed. May run a script's getter.
     pub(crate) fn get(&self) -> EngineValue {
         self.read().unwrap_or_default()
     }
 
-    /// Reads the property, unless its node is freed; may run a script's getter.
+    /// Reads the property, or `None` if its node is freed. May run a script's getter.
     pub(crate) fn read(&self) -> Option<EngineValue> {
         self.0.access.read()
     }
 
-    /// Writes the property, unless the value [does not fit it](ValueCheck); may run a script's
-    /// setter.
+    /// Writes the property, unless the value fails its [`ValueCheck`]. May run a script's setter.
     pub(crate) fn set(&self, value: &EngineValue) {
         self.write(value);
         if let NodeMotion::Immediate(node) = &self.0.motion {
@@ -328,7 +327,7 @@ impl PropertyTarget {
     }
 }
 
-/// A value that is to be written to a property while nothing is borrowed.
+/// A deferred property write, applied while the state is not borrowed.
 #[derive(Debug)]
 pub(crate) struct PropertyWrite {
     pub target: PropertyTarget,
@@ -342,7 +341,8 @@ impl PropertyWrite {
     }
 }
 
-/// The type of a property. The declared one is looked up only while its value is null, which has no type.
+/// The declared type of a property. It is looked up only if the value is null, which carries no
+/// type.
 #[derive(Debug)]
 struct Declared {
     kind: VariantType,
@@ -350,7 +350,7 @@ struct Declared {
 }
 
 impl Declared {
-    /// `None` when the node has no such property, or its getter frees the node.
+    /// Returns `None` if the node has no such property, or if its getter frees the node.
     fn of(node: &Gd<Node>, name: &str) -> Option<Self> {
         if !node.get(name).is_nil() {
             return Some(Self::untyped());
@@ -381,8 +381,8 @@ impl Declared {
         })
     }
 
-    /// In the editor a node has only the exported variables of its script, unless that is a tool
-    /// script. The script itself lists all, except those that its `_get()` provides.
+    /// In the editor, a node has only its script's exported variables, unless the script is a tool
+    /// script. The script itself lists all variables, except those provided by `_get()`.
     fn by_script_in_editor(node: &Gd<Node>, name: &str) -> Option<Self> {
         if !godot::init::is_editor_hint() || !node.is_instance_valid() {
             return None;
@@ -393,7 +393,7 @@ impl Declared {
         })
     }
 
-    /// The property has an object, whose class says more than the declared one.
+    /// Refines the declared class with the class of the object that the property holds.
     fn holds(&mut self, object: &Variant) {
         if let Ok(object) = object.try_to::<Gd<Object>>() {
             self.kind = VariantType::OBJECT;
@@ -401,7 +401,8 @@ impl Declared {
         }
     }
 
-    /// Whether it holds objects other than nodes, as far as the engine knows the class.
+    /// Whether the property holds objects that are not nodes. Only classes known to the engine
+    /// count.
     fn is_other_object(&self) -> bool {
         let classes = ClassDb::singleton();
         self.kind == VariantType::OBJECT

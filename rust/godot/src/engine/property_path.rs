@@ -1,6 +1,7 @@
 //! Parses the paths of synced properties.
 
-/// A property's path, as `SceneReplicationConfig` writes it: `property`, `.:property` or `Child/Path:property:subname`.
+/// A property path in the format of `SceneReplicationConfig`: `property`, `.:property` or
+/// `Child/Path:property:subname`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PropertyPath<'a> {
     node: &'a str,
@@ -16,7 +17,8 @@ impl<'a> PropertyPath<'a> {
         }
     }
 
-    /// The path in its one canonical form, so that two ways to write it are one property on every machine.
+    /// The canonical form of the path, so that different spellings identify the same property on
+    /// every machine.
     pub(crate) fn canonical(&self) -> String {
         if self.node == "." && !self.property.contains(':') {
             self.property.to_owned()
@@ -25,8 +27,8 @@ impl<'a> PropertyPath<'a> {
         }
     }
 
-    /// The paths that a common mistake may stand for: `.:rotation:y` for `rotation:y` and
-    /// `rotation.y`, and `Lid:rotation:y` for `Lid/rotation:y`.
+    /// Corrections for common mistakes: `.:rotation:y` for `rotation:y` and `rotation.y`, and
+    /// `Lid:rotation:y` for `Lid/rotation:y`.
     pub(crate) fn other_spellings(&self) -> impl Iterator<Item = String> + use<> {
         let Self { node, property } = *self;
         let (parent, last) = node.rsplit_once('/').unwrap_or((".", node));
@@ -58,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_way_to_write_a_path_has_one_canonical_form() {
+    fn all_spellings_of_a_path_share_one_canonical_form() {
         for path in ["position", ".:position", ":position"] {
             assert_eq!(PropertyPath::parse(path).canonical(), "position");
         }

@@ -1,8 +1,9 @@
-//! Calls the engine's C interface directly, for the thousands of calls in a frame.
+//! Calls the engine's C interface directly, for calls that are made thousands of times per frame.
 //!
-//! At each call gdext checks that this is the main thread and that the object is alive, which takes longer than most of these calls.
-//! Both still hold here: a [`Variant`] cannot be sent to another thread, and an object in a Variant is stored by its id, which the
-//! engine looks up at each access.
+//! On every call, gdext checks that it runs on the main thread and that the object is alive, which
+//! takes longer than most of these calls. Both guarantees still hold here: a [`Variant`] cannot be
+//! sent to another thread, and a Variant stores an object by its id, which the engine looks up on
+//! each access.
 
 #![allow(unsafe_code)]
 
@@ -17,9 +18,10 @@ use godot::{
 };
 use synced_protocol::time::Micros;
 
-/// The hash of the signature of `Object.has_connections`, by which all versions of the engine find the method.
+/// The signature hash of `Object.has_connections`, which identifies the method in all engine
+/// versions.
 const HAS_CONNECTIONS: i64 = 2_619_796_661;
-/// The same for `Node3D.set_transform`.
+/// The signature hash of `Node3D.set_transform`.
 const SET_TRANSFORM: i64 = 2_952_846_383;
 
 /// A Variant that is copied, compared and dropped without gdext's checks.
@@ -27,16 +29,16 @@ const SET_TRANSFORM: i64 = 2_952_846_383;
 pub(crate) struct EngineValue(ManuallyDrop<Variant>);
 
 impl EngineValue {
-    /// As [`Variant::get_type`].
+    /// Equivalent to [`Variant::get_type`].
     pub(crate) fn kind(&self) -> VariantType {
-        // SAFETY: the value lives.
+        // SAFETY: the value is valid.
         let kind = unsafe { (interface().variant_get_type)(self.var_sys()) };
         VariantType::from_ord(kind)
     }
 }
 
 impl Default for EngineValue {
-    /// Null.
+    /// Returns null.
     fn default() -> Self {
         Variant::nil().into()
     }
@@ -58,7 +60,8 @@ impl Deref for EngineValue {
 
 impl Clone for EngineValue {
     fn clone(&self) -> Self {
-        // SAFETY: the engine writes a copy of the living value to uninitialized memory.
+        // SAFETY: the value is valid, and the engine writes a copy of it to the uninitialized
+        // memory.
         let copy = unsafe {
             Variant::new_with_var_uninit(|copy| {
                 (interface().variant_new_copy)(copy, self.var_sys())
@@ -78,7 +81,7 @@ impl Drop for EngineValue {
 impl PartialEq for EngineValue {
     fn eq(&self, other: &Self) -> bool {
         let mut is_valid = sys::GDExtensionBool::default();
-        // SAFETY: both values live, and the engine always writes a result.
+        // SAFETY: both values are valid, and the engine always writes a result.
         unsafe {
             let answer = Self::from(Variant::new_with_var_uninit(|answer| {
                 (interface().variant_evaluate)(
@@ -94,7 +97,7 @@ impl PartialEq for EngineValue {
     }
 }
 
-/// A node by its id. Once it is freed, reading gives nothing and writing does nothing.
+/// A weak reference to a node. Once the node is freed, reads return `None` and writes do nothing.
 #[derive(Debug)]
 pub(crate) struct NodeRef(Variant);
 
@@ -103,10 +106,11 @@ impl NodeRef {
         Self(node.to_variant())
     }
 
-    /// Writes a property, if the node lives and has it; may run a script's setter.
+    /// Writes a property, if the node is alive and has it. May run a script's setter.
     pub(crate) fn set(&self, name: &StringName, value: &Variant) {
         let mut is_valid = sys::GDExtensionBool::default();
-        // SAFETY: all three live. The Variant itself is not changed, since it is an object.
+        // SAFETY: all three arguments are valid. The Variant itself is not modified, because it
+        // holds an object.
         unsafe {
             (interface().variant_set_named)(
                 sys::SysPtr::force_mut(self.0.var_sys()),
@@ -117,14 +121,14 @@ impl NodeRef {
         }
     }
 
-    /// Calls a method. Returns false, without an error message, if the node is freed or the method
-    /// does not take these arguments. gdext's `try_call` would format the arguments, and aborts the
+    /// Calls a method. Returns false, without printing an error, if the node is freed or the
+    /// arguments do not match. gdext's `try_call` would format the arguments, which aborts the
     /// process on a typed dictionary.
     pub(crate) fn call(&self, method: &StringName, arguments: &[Variant]) -> bool {
         let pointers: Vec<_> = arguments.iter().map(Variant::var_sys).collect();
         let mut error = sys::default_call_error();
-        // SAFETY: all values live during the call, and the engine always writes a result. The
-        // Variant itself is not changed, since it is an object.
+        // SAFETY: all values outlive the call, and the engine always writes a result. The Variant
+        // itself is not modified, because it holds an object.
         drop(unsafe {
             Variant::new_with_var_uninit(|result| {
                 (interface().variant_call)(
@@ -140,10 +144,10 @@ impl NodeRef {
         error.error == sys::GDEXTENSION_CALL_OK
     }
 
-    /// Reads a property, if the node lives and has it; may run a script's getter.
+    /// Reads a property, if the node is alive and has it. May run a script's getter.
     pub(crate) fn get(&self, name: &StringName) -> Option<EngineValue> {
         let mut is_valid = sys::GDExtensionBool::default();
-        // SAFETY: both live, and the engine always writes a value.
+        // SAFETY: both arguments are valid, and the engine always writes a value.
         let value = unsafe {
             Variant::new_with_var_uninit(|value| {
                 (interface().variant_get_named)(
@@ -162,8 +166,8 @@ impl NodeRef {
 /// Whether a node is alive and something is connected to its signal.
 pub(crate) fn is_connected(node: InstanceId, signal: &StringName) -> bool {
     let mut is_connected = sys::GDExtensionBool::default();
-    // SAFETY: nothing is freed between the lookup of the object and the call. The method, argument and result are of the types that
-    // the hash stands for.
+    // SAFETY: nothing is freed between the object lookup and the call. The argument and result
+    // types match the method's signature hash.
     unsafe {
         let object = (interface().object_get_instance_from_id)(node.to_i64().cast_unsigned());
         if object.is_null() {
@@ -180,7 +184,8 @@ pub(crate) fn is_connected(node: InstanceId, signal: &StringName) -> bool {
     is_connected != 0
 }
 
-/// Whether a node's `transform` is that of `Node3D`, without a `_set` that wants to know of it.
+/// Whether a node's `transform` is the built-in `Node3D` property, with no `_set` that could
+/// intercept it.
 pub(crate) fn is_plain_node_3d(node: &Gd<Node>) -> bool {
     let classes = ClassDb::singleton();
     let is_of_engine = || {
@@ -196,12 +201,13 @@ pub(crate) fn tick_length() -> Micros {
     Micros(1_000_000 / u64::from(ticks_per_second.max(1).unsigned_abs()))
 }
 
-/// How many nodes are fetched from memory at the same time.
+/// The number of nodes that are prefetched together.
 const FETCHED_TOGETHER: usize = 8;
 
-/// Moves each `Node3D` that lives.
+/// Sets the transform of each `Node3D` that is still alive.
 ///
-/// Between two frames a game's nodes leave the processor's caches, and waiting for each in turn would take longer than moving it.
+/// A game's nodes drop out of the CPU caches between frames. Without prefetching, each cache miss
+/// would take longer than the move itself.
 pub(crate) fn set_transforms(transforms: &[(InstanceId, Transform3D)]) {
     for together in transforms.chunks(FETCHED_TOGETHER) {
         for (node, _) in together {
@@ -213,9 +219,10 @@ pub(crate) fn set_transforms(transforms: &[(InstanceId, Transform3D)]) {
     }
 }
 
-/// Reads the beginning of an object, if it lives.
+/// Prefetches an object by reading its first word, if it is alive.
 fn fetch(object: InstanceId) {
-    // SAFETY: nothing is freed between the lookup and the read, and each object begins with the address of its virtual functions.
+    // SAFETY: nothing is freed between the lookup and the read, and every object starts with its
+    // vtable pointer.
     unsafe {
         let object = (interface().object_get_instance_from_id)(object.to_i64().cast_unsigned());
         if !object.is_null() {
@@ -224,7 +231,7 @@ fn fetch(object: InstanceId) {
     }
 }
 
-/// Moves a `Node3D`, if it lives.
+/// Sets the transform of a `Node3D`, if it is alive.
 pub(crate) fn set_transform(node: InstanceId, transform: &Transform3D) {
     static METHOD: OnceLock<sys::ClassMethodBind> = OnceLock::new();
     let method = METHOD.get_or_init(|| find_method("Node3D", "set_transform", SET_TRANSFORM));
@@ -250,7 +257,7 @@ fn has_connections() -> &'static sys::ClassMethodBind {
 
 fn find_method(class: &str, method: &str, hash: i64) -> sys::ClassMethodBind {
     let [class, method] = [class, method].map(StringName::from);
-    // SAFETY: both names live.
+    // SAFETY: both names are valid.
     let found = unsafe {
         (interface().classdb_get_method_bind)(class.string_sys(), method.string_sys(), hash)
     };
@@ -261,6 +268,6 @@ fn find_method(class: &str, method: &str, hash: i64) -> sys::ClassMethodBind {
 /// The engine's functions, looked up once.
 fn interface() -> &'static sys::GDExtensionInterface {
     static INTERFACE: OnceLock<&sys::GDExtensionInterface> = OnceLock::new();
-    // SAFETY: there is no Variant before the engine has passed its functions.
+    // SAFETY: no Variant can exist before the engine has provided its interface.
     INTERFACE.get_or_init(|| unsafe { sys::get_interface() })
 }

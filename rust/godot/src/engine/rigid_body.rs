@@ -1,4 +1,4 @@
-//! A rigid body of the engine, in two or three dimensions, by one interface. All of it is in global coordinates.
+//! A common interface for 2D and 3D rigid bodies. All values are in global coordinates.
 
 use glam::{Quat, Vec3};
 use godot::{
@@ -16,10 +16,11 @@ use super::{
     physics_interpolation,
 };
 
-/// Enough to find out who touches a body. The engine reports none by default.
+/// The number of contacts to report, enough to detect who touches a body. The engine reports none
+/// by default.
 const CONTACTS: i32 = 4;
 
-/// As Godot's default gravity has it, 980 pixels per second squared.
+/// Matches Godot's default 2D gravity of 980 pixels per second squared.
 const METERS_PER_PIXEL: f32 = 0.01;
 
 #[derive(Debug, Clone)]
@@ -46,7 +47,7 @@ impl RigidBody {
         }
     }
 
-    /// Whether physics leaves it where it is put.
+    /// Whether the body is static or kinematic in the physics server.
     pub(crate) fn is_frozen(&self) -> bool {
         match self {
             Self::Flat(_, server, rid) => {
@@ -62,7 +63,7 @@ impl RigidBody {
         }
     }
 
-    /// Whether its property `freeze` is set.
+    /// Whether the `freeze` property is set.
     pub(crate) fn is_freeze_enabled(&self) -> bool {
         match self {
             Self::Flat(body, ..) => body.is_freeze_enabled(),
@@ -70,8 +71,8 @@ impl RigidBody {
         }
     }
 
-    /// Freezes the body in the physics server, or gives it back to the game. Its property `freeze` stays as the game has set it: that may
-    /// be synced, and who picks the body up may restore it later.
+    /// Freezes or unfreezes the body in the physics server. The `freeze` property keeps the game's
+    /// value, because it may be synced, and a script that picks the body up may restore it later.
     pub(crate) fn set_frozen(&mut self, frozen: bool) {
         match self {
             Self::Flat(body, server, rid) => {
@@ -98,12 +99,12 @@ impl RigidBody {
             }
         }
         if !frozen {
-            // An unfrozen body counts as asleep until it is woken.
+            // An unfrozen body counts as sleeping until it is woken.
             self.set_sleeping(false);
         }
     }
 
-    /// Whether it takes part in physics: a body is disabled with the part of the scene that it is in.
+    /// Whether the body takes part in physics. It is disabled along with its branch of the scene.
     pub(crate) fn is_enabled(&self) -> bool {
         match self {
             Self::Flat(body, ..) => {
@@ -155,7 +156,7 @@ impl RigidBody {
         }
     }
 
-    /// The velocities that the node has: the result of the last step, or what a script assigned.
+    /// The node's velocities: the result of the last step, or the values that a script assigned.
     pub(crate) fn node_velocities(&self) -> Velocities {
         match self {
             Self::Flat(body, ..) => {
@@ -168,7 +169,7 @@ impl RigidBody {
         }
     }
 
-    /// The velocities in the physics server, which include the impulses since the last step.
+    /// The velocities in the physics server, which include impulses applied since the last step.
     pub(crate) fn server_velocities(&self) -> Velocities {
         match self {
             Self::Flat(_, server, rid) => {
@@ -203,7 +204,8 @@ impl RigidBody {
         }
     }
 
-    /// Moves the body in the physics server, which runs no script. The node follows with the next tick.
+    /// Moves the body in the physics server, which runs no script. The node follows on the next
+    /// tick.
     pub(crate) fn shift(&self, offset: &BodyOffset) {
         match self {
             Self::Flat(body, server, rid) => set_flat(server, *rid, shifted_flat(body, offset)),
@@ -211,7 +213,8 @@ impl RigidBody {
         }
     }
 
-    /// Moves the body and its node at once, so that it is never drawn on the way; may run scripts.
+    /// Moves the body and its node at once, so that no intermediate position is drawn. May run
+    /// scripts.
     pub(crate) fn jump(&mut self, offset: &BodyOffset) {
         if !self.is_alive() {
             return;
@@ -232,7 +235,8 @@ impl RigidBody {
         });
     }
 
-    /// Lets the body sleep where its node is. The node's own notification would wake it later.
+    /// Puts the body to sleep at its node's transform. The node's own transform notification would
+    /// wake it later.
     pub(crate) fn sleep_here(&mut self) {
         match self {
             Self::Flat(body, server, rid) => set_flat(server, *rid, body.get_global_transform()),
@@ -242,7 +246,8 @@ impl RigidBody {
         self.set_sleeping(true);
     }
 
-    /// Changes the node's transform while the physics server is not told; may run scripts, which may free the body.
+    /// Changes the node's transform without notifying the physics server. May run scripts, which
+    /// may free the body.
     pub(crate) fn without_physics(&mut self, change: impl FnOnce()) {
         let mut notify = |is_told| match self {
             _ if !self.is_alive() => {}
@@ -254,7 +259,7 @@ impl RigidBody {
         notify(true);
     }
 
-    /// Makes the physics server report what touches the body, unless the game has chosen how much.
+    /// Enables contact reporting, unless the game has set its own contact limit.
     pub(crate) fn report_contacts(&self) {
         match self {
             Self::Flat(body, server, rid) if body.get_max_contacts_reported() == 0 => {
@@ -271,7 +276,7 @@ impl RigidBody {
         }
     }
 
-    /// Appends what touched the body in the last tick.
+    /// Appends the colliders that touched the body in the last tick.
     pub(crate) fn contacts(&self, contacts: &mut Vec<InstanceId>) {
         let mut add = |id: u64| {
             if id != 0 {

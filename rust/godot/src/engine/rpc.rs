@@ -10,17 +10,17 @@ const AUTHORITY: i64 = 2;
 /// A method that is marked with `@rpc`, `[Rpc]` or `Node.rpc_config()`.
 #[derive(Debug)]
 pub(crate) struct RpcMethod {
-    /// The name as the local project spells it. A name from the network is only compared with it,
-    /// because the engine normalizes strings: it drops a byte order mark, for example.
+    /// The name as spelled in the local project. A name from the network is only compared with this
+    /// one, because the engine normalizes strings (it drops a byte order mark, for example).
     pub name: StringName,
-    /// Whether every player may call it, and not only the node's authority.
+    /// Whether any player may call the method, rather than only the node's authority.
     pub is_any_peer: bool,
-    /// Whether the caller's own game runs it too.
+    /// Whether the method also runs in the caller's game.
     pub is_call_local: bool,
 }
 
 impl RpcMethod {
-    /// Looks a method up in the RPC configuration of the node's script, then in that of the node.
+    /// Looks up a method in the RPC configuration of the node's script, then in the node's own.
     pub(crate) fn find(node: &Gd<Node>, method: &str) -> Option<Self> {
         let of_script = node.get_script().map(|script| script.get_rpc_config());
         let in_script = of_script.and_then(|config| entry(&config, method));
@@ -35,7 +35,7 @@ impl RpcMethod {
     }
 }
 
-/// The name and options of a method in an RPC configuration, which is null if it is empty.
+/// Finds a method's name and options in an RPC configuration. An empty configuration is null.
 fn entry(config: &Variant, method: &str) -> Option<(StringName, AnyDictionary)> {
     let config = config.try_to::<AnyDictionary>().ok()?;
     let (name, options) = config.iter_shared().find_map(|(name, options)| {

@@ -1,4 +1,5 @@
-//! Takes a node out of a fresh instance of a scene, for the same scene that is open: with its signals, references and owner.
+//! Moves a node from a fresh instance of a scene into the loaded instance of the same scene,
+//! preserving its signals, references and owner.
 
 use godot::{
     classes::{Node, object::ConnectFlags},
@@ -7,17 +8,17 @@ use godot::{
     register::info::PropertyUsageFlags,
 };
 
-/// A node that is taken from one instance of a scene to another one.
+/// A node that is being moved from one instance of a scene to another.
 pub(crate) struct Transplant<'a> {
     from: &'a Gd<Node>,
     to: &'a Gd<Node>,
     top: &'a Gd<Node>,
-    /// The node and all below it.
+    /// The node and its descendants.
     nodes: Vec<Gd<Node>>,
 }
 
 impl<'a> Transplant<'a> {
-    /// `top` is a node of the instance `from`, and `to` the root of the open scene.
+    /// `top` is a node in the instance `from`, and `to` is the root of the loaded scene.
     pub(crate) fn new(from: &'a Gd<Node>, to: &'a Gd<Node>, top: &'a Gd<Node>) -> Self {
         let mut nodes = vec![top.clone()];
         let mut next = 0;
@@ -34,7 +35,7 @@ impl<'a> Transplant<'a> {
         }
     }
 
-    /// Takes it out. It can be added to the tree then.
+    /// Detaches the node, which can then be added to the tree.
     pub(crate) fn take_out(self) {
         for node in &self.nodes {
             self.connect_to(node);
@@ -53,7 +54,8 @@ impl<'a> Transplant<'a> {
         self.own_in_tree(owned);
     }
 
-    /// The nodes have their owner before they are ready, when scripts look for unique names. An owner has to be above them by then.
+    /// Sets the nodes' owner when they enter the tree. Scripts need it in `_ready()` to find unique
+    /// names, but an owner must already be an ancestor.
     fn own_in_tree(&self, owned: Vec<Gd<Node>>) {
         let owner = self.to.clone();
         let own = Callable::from_fn("own", move |_| {
@@ -68,7 +70,7 @@ impl<'a> Transplant<'a> {
             .connect_flags("tree_entered", &own, ConnectFlags::ONE_SHOT);
     }
 
-    /// The node of the open scene that stands for one that is not taken.
+    /// The loaded scene's counterpart of a node that is not being moved.
     fn counterpart(&self, object: Option<Gd<Object>>) -> Option<Gd<Node>> {
         let node = object?.try_cast::<Node>().ok()?;
         let is_left = node == *self.from || self.from.is_ancestor_of(&node);
@@ -78,7 +80,7 @@ impl<'a> Transplant<'a> {
         self.to.get_node_or_null(&self.from.get_path_to(&node))
     }
 
-    /// Connects signals of the open scene to the node.
+    /// Connects signals of the loaded scene to the node.
     fn connect_to(&self, node: &Gd<Node>) {
         for connection in node.get_incoming_connections().iter_shared() {
             let Some((signal, callable, flags)) = parts(&connection) else {
@@ -90,7 +92,7 @@ impl<'a> Transplant<'a> {
         }
     }
 
-    /// Connects the node's signals to the open scene.
+    /// Connects the node's signals to the loaded scene.
     fn connect_from(&self, node: &Gd<Node>) {
         let mut emitter = node.clone();
         for signal in node.get_signal_list().iter_shared() {
@@ -112,7 +114,7 @@ impl<'a> Transplant<'a> {
         }
     }
 
-    /// Has the exported variables of the node's script refer to the open scene.
+    /// Redirects the script variables of the node to refer to the loaded scene.
     fn refer_from(&self, node: &Gd<Node>) {
         let mut node = node.clone();
         for property in node.get_property_list().iter_shared() {

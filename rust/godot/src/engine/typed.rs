@@ -1,5 +1,5 @@
-//! Typed arrays and dictionaries. The network carries their items but not their types, so a
-//! receiver takes the type from its own script.
+//! Typed arrays and dictionaries. Their items are sent without types, so a receiver takes the type
+//! from its own script.
 
 use godot::{
     classes::{Node, ProjectSettings, Script},
@@ -10,7 +10,7 @@ use godot::{
 
 use super::variant;
 
-/// Whether the items of `value` can be assigned to `container` without an error of the engine. True
+/// Whether the items of `value` can be assigned to `container` without an engine error. Always true
 /// unless both are arrays or both are dictionaries.
 pub(crate) fn accepts(container: &Variant, value: &Variant) -> bool {
     let all_fit = |part: &str, items: &Variant| {
@@ -30,8 +30,8 @@ pub(crate) fn accepts(container: &Variant, value: &Variant) -> bool {
     }
 }
 
-/// Converts the arrays and dictionaries among the arguments to the types of a method's parameters.
-/// An argument with unsuitable items stays untyped, so that the call fails.
+/// Converts array and dictionary arguments to the types of the method's parameters. An argument
+/// with unsuitable items stays untyped, so that the call fails.
 pub(crate) fn convert_arguments(node: &Gd<Node>, method: &StringName, arguments: &mut [Variant]) {
     let is_container = |it: &Variant| variant::is_container(it.get_type());
     if !arguments.iter().any(is_container) {
@@ -75,7 +75,7 @@ fn empty_container(parameter: &Variant) -> Option<Variant> {
     Some(str_to_var(&literal))
 }
 
-/// A type's name from a property hint, as `str_to_var()` reads it.
+/// Converts a type name from a property hint to the syntax of `str_to_var()`.
 fn type_literal(name: &str) -> String {
     if name.contains('.') {
         // An enum.

@@ -15,22 +15,22 @@ use super::{directory::NodeDirectory, math, raw::EngineValue};
 /// Why a Variant cannot be sent over the network.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Unsupported {
-    /// Its type has no meaning on another machine.
+    /// The type has no meaning on another machine.
     Type(VariantType),
-    /// It refers to a node that has no `SyncedNode`.
+    /// The value refers to a node that has no `SyncedNode`.
     UnsyncedNode,
-    /// It contains a NaN, or a transform with too large a number.
+    /// The value contains a NaN, or a transform with a component that is too large.
     NotANumber,
-    /// Its arrays and dictionaries nest too deeply.
+    /// Arrays and dictionaries are nested too deeply.
     TooDeep,
-    /// Its encoding is longer than `MAX_VALUE_BYTES`.
+    /// The encoded value is longer than `MAX_VALUE_BYTES`.
     TooLarge,
-    /// It takes more memory than `MAX_VALUE_MEMORY_BYTES`.
+    /// The decoded value takes more memory than `MAX_VALUE_MEMORY_BYTES`.
     TooManyItems,
 }
 
 impl Unsupported {
-    /// A short code that a game can compare with. The server uses the same code if it rejects such a value.
+    /// A short error code for scripts. The server uses the same code when it rejects such a value.
     pub(crate) const fn code(self) -> &'static str {
         match self {
             Self::TooDeep | Self::TooLarge | Self::TooManyItems => "too_large",
@@ -77,7 +77,7 @@ pub(crate) fn is_supported(kind: VariantType) -> bool {
     )
 }
 
-/// The value of a Variant.
+/// Converts a Variant to a network value.
 pub(crate) fn to_value(variant: &Variant, directory: &NodeDirectory) -> Result<Value, Unsupported> {
     let value = value_at(variant, directory, 0)?;
     if !value.has_sound_numbers() {
@@ -94,7 +94,7 @@ pub(crate) fn to_value(variant: &Variant, directory: &NodeDirectory) -> Result<V
     Ok(value)
 }
 
-/// The values of a call's arguments.
+/// Converts a call's arguments to network values.
 pub(crate) fn to_values(
     arguments: &VarArray,
     directory: &NodeDirectory,
@@ -105,12 +105,12 @@ pub(crate) fn to_values(
         .collect()
 }
 
-/// The value of a property, as [`to_variant`] converts it.
+/// Like [`to_variant`], for writing to a property.
 pub(crate) fn to_engine(value: &Value, directory: &NodeDirectory) -> EngineValue {
     to_variant(value, directory).into()
 }
 
-/// The transform that a value is.
+/// Converts a transform or a body state to a `Transform3D`.
 pub(crate) fn to_transform(value: &Value) -> Option<Transform3D> {
     match value {
         Value::Transform3D(numbers) => Some(transform3d(numbers)),
@@ -122,7 +122,8 @@ pub(crate) fn to_transform(value: &Value) -> Option<Transform3D> {
     }
 }
 
-/// The Variant of a value. A reference to a node that is not here becomes null.
+/// Converts a network value to a Variant. A reference to a node that is not in the local scene
+/// becomes null.
 pub(crate) fn to_variant(value: &Value, directory: &NodeDirectory) -> Variant {
     match value {
         Value::Nil => Variant::nil(),
@@ -198,7 +199,7 @@ pub(crate) fn to_variant(value: &Value, directory: &NodeDirectory) -> Variant {
     }
 }
 
-/// Calls `found` with each synced node that a value refers to and that is not in the scene here.
+/// Calls `found` for each node that the value refers to and that is not in the local scene.
 pub(crate) fn missing_nodes(
     value: &Value,
     directory: &NodeDirectory,
@@ -223,8 +224,9 @@ pub(crate) fn missing_nodes(
     }
 }
 
-/// A copy that shares no array with the given Variant. Arrays are references, and a script that changes its own must not change
-/// what the session has. `current` is the value to be replaced, since a typed array can only be replaced by a typed one.
+/// Returns a deep copy. Arrays are references, and a script that modifies its array must not modify
+/// the session's. `current` returns the value being replaced, because a typed array can only be
+/// replaced by a typed array.
 pub(crate) fn detached<'a>(
     variant: &'a EngineValue,
     current: impl FnOnce() -> EngineValue,
@@ -248,7 +250,7 @@ pub(crate) fn detached<'a>(
     }
 }
 
-/// Whether two places or rotations differ by no more than rounding.
+/// Whether two positions or rotations are equal up to rounding.
 pub(crate) fn nearly_equal(one: &EngineValue, other: &EngineValue) -> bool {
     match one.kind() {
         kind if kind != other.kind() => false,
@@ -377,7 +379,7 @@ fn value_at(
 }
 
 fn node_reference(variant: &Variant, directory: &NodeDirectory) -> Result<Value, Unsupported> {
-    // Unchecked, since the object may have been freed. Then no node is found for it.
+    // Unchecked, because the object may have been freed. The lookup then finds no node.
     let Some(object) = variant.object_id_unchecked() else {
         return Ok(Value::Node(NodeId::ROOT));
     };

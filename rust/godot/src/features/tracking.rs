@@ -1,4 +1,4 @@
-//! Captures this player's controllers, once a frame.
+//! Captures this player's controllers, once per frame.
 
 use godot::{classes::Node3D, prelude::*};
 use synced_protocol::{id::NodeId, input::InputFrame};
@@ -14,7 +14,7 @@ use crate::{
     },
 };
 
-/// The pass, with the lists that it reuses.
+/// The tracking pass and its reusable buffers.
 #[derive(Debug, Default)]
 pub(crate) struct TrackingPass {
     switched: Vec<(NodeId, CaptureMode, bool)>,
@@ -26,7 +26,8 @@ pub(crate) struct TrackingPass {
 }
 
 impl TrackingPass {
-    /// Starts and stops capture as nodes come, go and change their owner, and moves nodes to their controllers.
+    /// Starts and stops capture as nodes are added, removed or change owner, and moves nodes to
+    /// their controllers.
     pub(crate) fn run(
         &mut self,
         session: &SessionHandle,
@@ -55,7 +56,7 @@ impl TrackingPass {
             let wanted = match node.ownership() {
                 _ if !node.is_alive() => CaptureMode::Off,
                 Some(ownership) if ownership.is_owned_by(me) => CaptureMode::Streamed,
-                // Spawned nodes, also those of other players, outlast their session by a frame.
+                // Spawned nodes, including other players', outlive their session by one frame.
                 None if is_alone && node.spawned_with().is_none() => CaptureMode::Local,
                 _ => CaptureMode::Off,
             };
@@ -65,7 +66,7 @@ impl TrackingPass {
         });
         self.switched.extend(switched);
         for (id, wanted, is_switched) in self.switched.drain(..) {
-            // If only the source changes, the samples before are kept.
+            // If only the source changes, earlier samples are kept.
             if is_switched {
                 stop(state, id);
             }
@@ -109,7 +110,7 @@ impl TrackingPass {
     }
 }
 
-/// Emitted before the trackers are updated, which may follow another source then.
+/// Runs before the trackers are updated, because they may then switch to another source.
 fn emit_capture_events(session: &SessionHandle) {
     for event in openxr::take_events() {
         match event {

@@ -1,4 +1,4 @@
-//! Applies the answers to this player's own proposals.
+//! Applies confirmations and rejections of this player's proposals.
 
 use godot::prelude::*;
 use synced_client::event::CommitEnd;
@@ -30,7 +30,7 @@ pub(super) fn confirmed(session: &SessionHandle, end: &CommitEnd) {
                     confirm::own_write_decided(state, at, seq)
                 });
             }
-            // It may have been moved back meanwhile, to make way for another change.
+            // The node may have been moved back in the meantime, to allow another change.
             OptimisticChange::Reparent(node) => show_parent(session, node),
             OptimisticChange::FreedBelow(node) => restore(session, node),
             OptimisticChange::AuthorityCall(node, ref method) => {
@@ -45,7 +45,7 @@ pub(super) fn confirmed(session: &SessionHandle, end: &CommitEnd) {
     session.emit("mutation_confirmed", &[seq.0.cast_signed().to_variant()]);
 }
 
-/// The game's rules here say that another value than this player's will be confirmed.
+/// Shows the value that the local mods predict, which differs from the proposed value.
 pub(super) fn predicted(session: &SessionHandle, seq: ClientSeq, at: PropertyKey, value: &Value) {
     show_confirmed(session, at, |state| {
         confirm::predicted(state, seq, at, value)
@@ -54,7 +54,7 @@ pub(super) fn predicted(session: &SessionHandle, seq: ClientSeq, at: PropertyKey
 
 pub(super) fn rejected(session: &SessionHandle, seq: ClientSeq, reason: Rejection) {
     let changes = session.with(|state| state.resolve(seq));
-    // Another player was first to declare what every scene has: of no interest to a game.
+    // Another player declared this scene node first. The game does not need to be notified.
     if let [OptimisticChange::Declare(node)] = changes.as_slice() {
         declare_rejected(session, *node, reason);
         return;
@@ -103,8 +103,8 @@ pub(super) fn rejected(session: &SessionHandle, seq: ClientSeq, reason: Rejectio
     );
 }
 
-/// The text of a reason, with paths in place of ids. `nodes` are those of the proposal: a reason
-/// may name their spawners.
+/// Formats a rejection with node paths instead of ids. `nodes` are the proposal's nodes, whose
+/// spawners the rejection may refer to.
 fn describe(session: &SessionHandle, reason: Rejection, nodes: &[NodeId]) -> String {
     let text = nodes.iter().fold(reason.to_string(), |text, node| {
         let spawner = session.with(|state| state.spawner_of(*node));
@@ -120,7 +120,8 @@ fn describe(session: &SessionHandle, reason: Rejection, nodes: &[NodeId]) -> Str
     report::with_paths(session, &text)
 }
 
-/// Each spawner that is not for this player tells so once, since its script may try again and again.
+/// Reports a rejected spawn. Missing access is reported once per spawner, because a script may keep
+/// retrying.
 fn report_refused_spawn(session: &SessionHandle, node: NodeId, reason: Rejection, described: &str) {
     let message = format!("what was spawned is taken away again: {described}");
     let is_forbidden = matches!(
@@ -139,7 +140,8 @@ fn report_refused_spawn(session: &SessionHandle, node: NodeId, reason: Rejection
     }
 }
 
-/// The answer was lost with the connection, but the state after it is known: keeps what it confirms.
+/// Handles a proposal whose result was lost with the connection. Keeps the changes that the current
+/// state confirms, and reverts the others.
 pub(super) fn unknown(session: &SessionHandle, seq: ClientSeq) {
     for change in session.with(|state| state.resolve(seq)) {
         let (is_confirmed, is_granted) = session.with(|state| {
@@ -163,7 +165,8 @@ pub(super) fn unknown(session: &SessionHandle, seq: ClientSeq) {
 fn declare_rejected(session: &SessionHandle, node: NodeId, reason: Rejection) {
     match reason {
         Rejection::NodeExists(_) => {}
-        // A guest has declared it with other settings, and despawned it before the host opened it.
+        // A guest declared the node with different settings, and despawned it before the host
+        // loaded it.
         Rejection::NodeDespawned(_) if session.with(|state| is_wrongly_despawned(state, node)) => {
             session.with(|state| {
                 state.forget(&[node]);
@@ -171,9 +174,9 @@ fn declare_rejected(session: &SessionHandle, node: NodeId, reason: Rejection) {
                 ending::propose_end(state, &[node]);
             });
         }
-        // It was despawned before this player joined.
+        // The node was despawned before this player joined.
         Rejection::NodeDespawned(_) => _ = despawn(session, node),
-        // It is not declared again in this session: it would be rejected again.
+        // Do not declare the node again in this session: it would be rejected again.
         reason => {
             session.with(|state| state.forget(&[node]));
             let message = format!(
@@ -185,7 +188,7 @@ fn declare_rejected(session: &SessionHandle, node: NodeId, reason: Rejection) {
     }
 }
 
-/// Whether this player hosts, and has not seen the despawn of a node that only the host may
+/// Whether this player is the host and did not see the despawn of a node that only the host may
 /// despawn.
 fn is_wrongly_despawned(state: &SessionState, id: NodeId) -> bool {
     let node = state.scene().get(id);
@@ -228,7 +231,8 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
     }
 }
 
-/// Who does not listen to the signal does not see why a node cannot be moved.
+/// Warns if `ownership_denied` is not connected, because the developer would not see why the node
+/// cannot be moved.
 fn warn_of_denial(session: &SessionHandle, id: NodeId, node: &NodeHandle, owner: PlayerId) {
     let has_listeners = !node
         .get_signal_connection_list("ownership_denied")
@@ -265,7 +269,8 @@ fn ownership_denied(session: &SessionHandle, id: NodeId) {
         warn_of_denial(session, id, &node, owner);
         node.emit("ownership_denied", &[i64::from(owner.0).to_variant()]);
     }
-    // What has let go of the body here was told to by that signal. It would fall until its owner moves it.
+    // The signal made the holder release the body. Without this, the body would fall until its
+    // owner moves it.
     session.with(|state| {
         let me = state.connection().me();
         if let Some(node) = state.scene_mut().get_mut(id) {

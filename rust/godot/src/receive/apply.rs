@@ -1,4 +1,4 @@
-//! Applies the session's events, once a frame, on the main thread.
+//! Applies the session's events once per frame, on the main thread.
 
 use godot::prelude::*;
 use synced_client::event::{EndReason, SessionEvent};
@@ -14,16 +14,16 @@ use crate::{
     state::{PropertyKey, SessionHandle, SessionState},
 };
 
-/// The clock is read once for so many cheap events.
+/// The number of cheap events between two clock readings.
 const EVENTS_PER_CLOCK_READING: u32 = 16;
-/// An estimate of the time that the engine takes to free one node. It does so at the end of the
-/// frame, outside of this pass.
+/// The estimated time that the engine takes to free one node. Nodes are freed at the end of the
+/// frame, outside this pass.
 const FREE_COST: Micros = Micros(5);
 
-/// Applies events until there are none or the budget is used up. Returns how many.
+/// Applies events until the queue is empty or the budget is used up. Returns the number applied.
 ///
-/// A commit is applied in one frame, unless it is a player's departure: that may remove or release
-/// thousands of nodes, which do not depend on each other.
+/// A commit is applied within one frame. The exception is a player's departure, which may remove or
+/// release thousands of independent nodes.
 pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut ReparentLimit) -> u64 {
     let mut pass = ApplyPass::new(clock::now(), budget);
     while let Some(event) = session.with(|state| pass.next(state)) {
@@ -55,25 +55,26 @@ pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut Repar
     pass.applied
 }
 
-/// The events of one frame.
+/// The state of the apply step during one frame.
 #[derive(Debug)]
 struct ApplyPass {
     now: Micros,
     deadline: Micros,
     applied: u64,
-    /// Events since the clock was read.
+    /// The number of events since the clock was last read.
     since_reading: u32,
     within_commit: bool,
-    /// The name of the signal of a confirmed property.
+    /// The cached name of the `property_confirmed` signal.
     signal: StringName,
-    /// Of the property that was set last; stored with the next event.
+    /// The value read back from the last property set. It is stored when the next event is
+    /// processed.
     read_back: Option<ReadBack>,
 }
 
-/// What may run a script, and is applied while nothing is borrowed.
+/// An event that may run a script, and must be applied while the state is not borrowed.
 #[derive(Debug)]
 enum ScriptedEvent {
-    /// The most frequent one: a property with a new confirmed value, which is stored already.
+    /// The most frequent case: a property has a new confirmed value, which is already stored.
     Confirmed(ConfirmedProperty),
     Other(SessionEvent),
 }
@@ -91,7 +92,7 @@ impl ApplyPass {
         }
     }
 
-    /// Applies events up to the next one that may run a script, and returns that. `None` ends the pass.
+    /// Applies events until one may run a script, and returns that event. `None` ends the pass.
     fn next(&mut self, state: &mut SessionState) -> Option<ScriptedEvent> {
         if let Some(read_back) = self.read_back.take() {
             confirm::read_back(state, read_back);
@@ -116,7 +117,7 @@ impl ApplyPass {
                     return Some(ScriptedEvent::Confirmed(confirmed));
                 }
                 Some(event) => {
-                    // The game's scripts may take any time.
+                    // Scripts can run for an arbitrarily long time.
                     self.since_reading = EVENTS_PER_CLOCK_READING;
                     return Some(ScriptedEvent::Other(event));
                 }
@@ -133,7 +134,7 @@ impl ApplyPass {
         }
     }
 
-    /// Takes the time for freeing this many engine nodes out of the budget.
+    /// Deducts the cost of freeing `nodes` engine nodes from the budget.
     fn charge_freeing(&mut self, nodes: usize) {
         self.deadline = self.deadline - Micros(FREE_COST.0 * nodes as u64);
     }

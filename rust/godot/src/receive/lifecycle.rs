@@ -1,4 +1,4 @@
-//! Applies what happens to the session itself: joining, leaving, other players and the leader.
+//! Applies session-level events: joining, leaving, player changes and server changes.
 
 use godot::prelude::*;
 use synced_client::event::{EndReason, Joined};
@@ -24,7 +24,7 @@ pub(super) fn joined(session: &SessionHandle, joined: &Joined) {
     }
 }
 
-/// Tells the scripts of a scene that this player is in a session, once.
+/// Emits `session_joined`, once per scene.
 pub(crate) fn show_joined(session: &SessionHandle) {
     let tree = hierarchy::tree_root().and_then(|root| root.get_tree_or_null());
     let scene = tree.and_then(|tree| tree.get_current_scene());
@@ -35,7 +35,7 @@ pub(crate) fn show_joined(session: &SessionHandle) {
     }
 }
 
-/// The first server is part of the join. Only later ones are signalled.
+/// Emits `server_changed`, except for the first server, which is part of joining.
 pub(super) fn server_changed(session: &SessionHandle, server: ServerId) {
     let is_change = session.with(|state| {
         let before = state.roster_mut().set_server(server);
@@ -120,7 +120,7 @@ pub(super) fn player_left(session: &SessionHandle, player: PlayerId) {
     session.emit("player_left", &[i64::from(player.0).to_variant()]);
 }
 
-/// What `SyncedSession.get_fault()` returns for the end of a session.
+/// The code that `SyncedSession.get_fault()` returns after the session has ended.
 const fn end_code(reason: &EndReason) -> &'static str {
     match reason {
         EndReason::Left => "",
@@ -148,7 +148,7 @@ const fn token_code(fault: TokenFault) -> &'static str {
     }
 }
 
-/// The same for a lost connection.
+/// The code that `SyncedSession.get_fault()` returns after the connection was lost.
 const fn close_code(reason: &CloseReason) -> &'static str {
     match reason {
         CloseReason::ByPeer(CloseCode::HostLeft) => "host_left",

@@ -1,4 +1,4 @@
-//! Applies what the session does to nodes.
+//! Applies the session's node events to the scene.
 
 use std::collections::HashSet;
 
@@ -49,10 +49,10 @@ pub(super) fn spawn(session: &SessionHandle, spawned: SpawnedNode) {
     binding::bind_if_possible(session, id, BindingTime::WithinCommit);
 }
 
-/// Applies the session's despawn of a node. Returns the number of engine nodes that will be freed.
+/// Applies a despawn from the log. Returns the number of engine nodes that will be freed.
 ///
-/// A departure despawns children first, over several frames. The parts of a spawned scene wait for
-/// its root, whose scripts would miss them.
+/// A departure despawns children first, over several frames. The parts of a spawned scene are
+/// postponed until its root is despawned, because the root's scripts may still use them.
 pub(super) fn despawn_in_commit(session: &SessionHandle, id: NodeId) -> usize {
     let is_postponed = session.with(|state| {
         let scene = state.scene().get(id).and_then(|node| node.spawned_with());
@@ -69,14 +69,14 @@ pub(super) fn despawn_in_commit(session: &SessionHandle, id: NodeId) -> usize {
     }
 }
 
-/// Despawns the parts whose scene has outlived a departure.
+/// Despawns the postponed parts whose scene survived the departure.
 pub(super) fn despawn_postponed(session: &SessionHandle) {
     while let Some(id) = session.with(|state| state.waiting_mut().next_postponed_part()) {
         despawn(session, id);
     }
 }
 
-/// Despawns a node and all below it. Returns the number of engine nodes that will be freed.
+/// Despawns a node and its descendants. Returns the number of engine nodes that will be freed.
 pub(super) fn despawn(session: &SessionHandle, top: NodeId) -> usize {
     let nodes = session.with(|state| state.replicated().subtree(top));
     for id in &nodes {
@@ -98,14 +98,14 @@ pub(super) fn despawn(session: &SessionHandle, top: NodeId) -> usize {
     free(session, &nodes)
 }
 
-/// Frees what was spawned in a scene that has ended. What the scene itself has is no longer in the session, and begins anew, even if it was
-/// despawned.
+/// Frees the nodes spawned in a scene that has ended. The scene's own nodes are removed from the
+/// session and start over, even if they were despawned.
 pub(super) fn end_scene(session: &SessionHandle, nodes: &[NodeId]) {
     for &top in nodes {
         let known = session.with(|state| {
             state.waiting_mut().finish_ending(top);
             let node = state.replicated().get(top);
-            // An own newer one stays.
+            // Keep a newer node that this player has proposed.
             let is_known = node.is_some_and(|node| node.is_confirmed());
             is_known.then(|| state.replicated().subtree(top))
         });
@@ -127,7 +127,7 @@ pub(super) fn end_scene(session: &SessionHandle, nodes: &[NodeId]) {
     }
 }
 
-/// All begins anew, in a scene that is opened again.
+/// Resets the world and reloads the current scene.
 pub(super) fn reset_world(session: &SessionHandle) {
     let all: Vec<_> = session.with(|state| {
         state.waiting_mut().finish_ending(NodeId::ROOT);
@@ -149,11 +149,10 @@ pub(super) fn reset_world(session: &SessionHandle) {
     }
 }
 
-/// Frees despawned nodes, which are ordered parents first. Returns the number of engine nodes in
-/// them.
+/// Frees despawned nodes, given parents first. Returns the number of engine nodes they contain.
 ///
-/// The scene may differ from the session: these nodes are freed wherever they are, and other synced
-/// nodes that are below them here are moved back.
+/// The local scene may differ from the session. The nodes are freed wherever they are, and other
+/// synced nodes that are only locally below them are moved back.
 fn free(session: &SessionHandle, nodes: &[NodeId]) -> usize {
     let (mut roots, mut moved_here) = (Vec::new(), Vec::new());
     let mut seen = HashSet::new();
@@ -192,7 +191,7 @@ pub(super) fn reparent(session: &SessionHandle, id: NodeId, parent: ParentRef) {
     show_parent(session, id);
 }
 
-/// As [`reparent`], but the node moves when it is bound again, at the end of the frame.
+/// Like [`reparent`], but defers the move until the node is rebound at the end of the frame.
 pub(super) fn reparent_later(session: &SessionHandle, id: NodeId, parent: ParentRef) {
     session.with(|state| {
         state.replicated_mut().set_parent(id, parent);
@@ -200,16 +199,16 @@ pub(super) fn reparent_later(session: &SessionHandle, id: NodeId, parent: Parent
     });
 }
 
-/// Shows a node below its confirmed parent, unless a reparenting of this player has no answer yet.
+/// Moves a node to its confirmed parent, unless this player has a pending reparent for it.
 pub(super) fn show_parent(session: &SessionHandle, id: NodeId) {
     let is_due = session.with(|state| {
         state.replicated().contains(id) && !state.proposals().has(&OptimisticChange::Reparent(id))
     });
     if is_due && !instantiate::follow_parent(session, id) {
         session.with(|state| {
-            // It waits for its parent as a new node does.
+            // The node waits for its parent, like a new node.
             state.unbind(id);
-            // A spawned scene may have been freed here with its carrier.
+            // A spawned scene may have been freed locally along with its carrier.
             let is_lost = !state.scene().contains(id)
                 && state.spawner_of(id).is_some()
                 && !state.proposals().has_node(id)
@@ -221,7 +220,7 @@ pub(super) fn show_parent(session: &SessionHandle, id: NodeId) {
     }
 }
 
-/// Adds a node to the scene again that the game has freed, if the session has kept it.
+/// Restores a node that the game freed but the session kept.
 pub(super) fn restore(session: &SessionHandle, id: NodeId) {
     let is_missing = session.with(|state| {
         let is_missing = state.replicated().contains(id)
@@ -238,7 +237,8 @@ pub(super) fn restore(session: &SessionHandle, id: NodeId) {
     }
 }
 
-/// Shows a confirmed property and emits its signal. Returns what is still to be stored.
+/// Sets a confirmed property and emits its signal. Returns the read-back value if it still has to
+/// be stored.
 pub(super) fn show(session: &SessionHandle, confirmed: &ConfirmedProperty) -> Option<ReadBack> {
     let ConfirmedProperty {
         at,
@@ -269,7 +269,8 @@ pub(super) fn change_owner(session: &SessionHandle, id: NodeId, from: PlayerId, 
         confirm::change_owner(state, id, to)
     });
     if to == PlayerId::SERVER {
-        // Nobody will confirm what was streamed last, so everyone goes back to what is confirmed.
+        // Nobody will confirm the last streamed values, so every player returns to the confirmed
+        // ones.
         reset_live(session, id);
     } else {
         shown.iter().for_each(PropertyWrite::apply);
@@ -288,7 +289,7 @@ pub(super) fn reset_live(session: &SessionHandle, id: NodeId) {
     confirmed.iter().for_each(PropertyWrite::apply);
 }
 
-/// The session confirms a node that this player proposed itself: applies what is different.
+/// Handles the confirmation of a node that this player proposed, and applies any differences.
 fn confirm_own(session: &SessionHandle, spawned: SpawnedNode) {
     let SpawnedNode {
         spawn, versions, ..

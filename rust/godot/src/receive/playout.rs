@@ -1,4 +1,5 @@
-//! Shows what other players stream: platforms in each physics tick, everything else once a frame.
+//! Plays out other players' streams: platforms in each physics tick, everything else once per
+//! frame.
 
 use godot::{
     classes::{Engine, Node3D},
@@ -14,10 +15,10 @@ use crate::{
     },
 };
 
-/// The pass, with the lists that it reuses.
+/// The playout pass and its reusable buffers.
 #[derive(Debug, Default)]
 pub(crate) struct PlayoutPass {
-    /// Most streams are of the transform of a `Node3D`, which the engine takes without a Variant.
+    /// Most streams carry the transform of a `Node3D`, which can be set without a Variant.
     transforms: Vec<(InstanceId, Transform3D)>,
     others: Vec<PropertyWrite>,
     poses: Vec<(Gd<Node3D>, InputFrame)>,
@@ -25,7 +26,7 @@ pub(crate) struct PlayoutPass {
 }
 
 impl PlayoutPass {
-    /// Shows every stream as it was at its owner's playout time.
+    /// Applies each stream's value at its sender's playout time.
     pub(crate) fn run(&mut self, session: &SessionHandle) {
         session.with(|state| self.sample(state));
         raw::set_transforms(&self.transforms);
@@ -43,9 +44,9 @@ impl PlayoutPass {
         emit_jumps(&mut self.jumped);
     }
 
-    /// Moves other players' platforms by an even step, so that their cargo rides smoothly.
+    /// Moves other players' platforms in even steps, so that bodies on them ride smoothly.
     pub(crate) fn run_physics(&mut self, session: &SessionHandle) {
-        // The session's events are applied after the ticks of a frame, so a tick has older data.
+        // Events are applied after a frame's ticks, so a tick sees older data.
         let tick = Engine::singleton().get_physics_frames().saturating_sub(1);
         session.with(|state| {
             let parts = state.parts();
@@ -105,7 +106,7 @@ impl PlayoutPass {
     }
 }
 
-/// Whether the scene itself moves the node's body.
+/// Whether the local scene moves the node's body.
 fn is_simulated(scene: &SceneNodes, node: NodeId) -> bool {
     let body = scene.get(node).and_then(SceneNode::body);
     body.is_some_and(SharedBody::is_simulated)
@@ -117,7 +118,7 @@ pub(crate) fn move_nodes(poses: &mut Vec<(Gd<Node3D>, InputFrame)>) {
         if node.is_instance_valid() {
             node.set_quaternion(math::quaternion(frame.orientation));
         }
-        // A script's notification may have freed it.
+        // A script's notification handler may have freed the node.
         if node.is_instance_valid() {
             node.set_position(math::vector3(frame.position));
             physics_interpolation::skip(&node);

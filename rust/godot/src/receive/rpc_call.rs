@@ -1,7 +1,7 @@
-//! Remote calls of script methods, by Godot's rule for `@rpc`.
+//! Remote calls of script methods, following Godot's `@rpc` rules.
 //!
-//! Each receiver checks a call against its own scripts, so neither a player nor a server can run
-//! an unmarked method. The caller makes the same check first, only to get an error early.
+//! Each receiver checks a call against its own scripts, so neither a player nor a server can run an
+//! unmarked method. The caller performs the same check, but only to report errors early.
 
 use std::fmt;
 
@@ -42,7 +42,7 @@ impl fmt::Display for CallRefusal {
     }
 }
 
-/// Runs a call from the log here, if the local script allows it.
+/// Runs a call from the log, if the local script allows it.
 pub(crate) fn run(session: &SessionHandle, called: &MethodCall) {
     let MethodCall {
         node,
@@ -63,7 +63,8 @@ pub(crate) fn run(session: &SessionHandle, called: &MethodCall) {
         return;
     };
     if !rpc.is_any_peer && !is_authority {
-        // An honest caller can lose the node while the call travels, so the others stay silent.
+        // An honest caller can lose ownership while the call is in flight, so only the caller
+        // reports it.
         if is_own {
             report_lost_authority(session, *node, method);
         }
@@ -72,14 +73,14 @@ pub(crate) fn run(session: &SessionHandle, called: &MethodCall) {
     }
 }
 
-/// Reports an own call that only other players received, if they have refused it.
+/// Reports an error if the other players refused a call that this player sent only to them.
 pub(crate) fn check_delivered(session: &SessionHandle, node: NodeId, method: &str) {
     if !session.with(|state| state.is_authority(node, state.connection().me())) {
         report_lost_authority(session, node, method);
     }
 }
 
-/// Runs a method of the node's root, which can ask the session for `caller` meanwhile.
+/// Runs a method of the node's root. During the call, `get_remote_sender_id()` returns `caller`.
 pub(crate) fn invoke(
     session: &SessionHandle,
     node: NodeId,
@@ -98,7 +99,7 @@ pub(crate) fn invoke(
         return;
     };
     typed::convert_arguments(&root, method, &mut arguments);
-    // With `callv` the engine would print an error for each call, and a peer could fill the log.
+    // `callv` would print an error for each failed call, which would let a peer flood the log.
     let has_run = NodeRef::new(&root).call(method, &arguments);
     session.with(|state| state.roster_mut().replace_caller(outer));
     if !has_run {
@@ -117,7 +118,8 @@ fn name_of(caller: PlayerId) -> String {
     }
 }
 
-/// Only a mod, another version of the game or an attacker calls an unmarked method.
+/// Reports a call of an unmarked method, which can only come from a mod, another game version or an
+/// attacker.
 fn report_unmarked(session: &SessionHandle, called: &MethodCall) {
     let method = called.method.escape_debug();
     let caller = name_of(called.caller);

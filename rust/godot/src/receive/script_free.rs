@@ -1,4 +1,4 @@
-//! Applies the events that run no script. They are the most frequent, so many are applied in one go.
+//! Applies events that run no script. These are the most frequent, so they are applied in batches.
 
 use synced_client::{event::SessionEvent, physics::BodyMotion};
 use synced_protocol::{id::NodeId, time::Micros, value::Value};
@@ -8,7 +8,7 @@ use crate::{
     tracker::Tracker,
 };
 
-/// Applies an event if that runs no script, else returns it.
+/// Applies an event that runs no script. Returns any other event to the caller.
 pub(super) fn apply(
     state: &mut SessionState,
     event: SessionEvent,

@@ -23,24 +23,24 @@ use crate::{
 /// When a binding pass runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum BindingTime {
-    /// The rest of a commit may follow.
+    /// More events of the current commit may follow.
     WithinCommit,
-    /// All that the session knows is here.
+    /// All received commits are fully applied.
     BetweenCommits,
 }
 
-/// What to do with a `SyncedNode` that is not bound.
+/// The next step for an unbound `SyncedNode`.
 enum BindingAction {
     Bind,
-    /// Adds to the session what every player's scene has.
+    /// Add a node that is part of every player's scene to the session.
     Declare,
     Wait,
-    /// The session has despawned this part of a scene before this player joined.
+    /// This part of a spawned scene was despawned before this player joined.
     Free,
     Forget,
 }
 
-/// Binds the nodes that can be bound, and declares to the session those that only the scene has.
+/// Binds all nodes that can be bound, and declares nodes that the session does not have yet.
 pub(crate) fn run(session: &SessionHandle, time: BindingTime) {
     let unbound = session.with(|state| {
         if state.connection().is_offline() {
@@ -66,7 +66,7 @@ pub(crate) fn bind_if_possible(session: &SessionHandle, id: NodeId, time: Bindin
     }
 }
 
-/// Properties may refer to nodes that have entered the scene since.
+/// Updates properties that refer to nodes which have since entered the scene.
 fn show_resolved_references(session: &SessionHandle) {
     for at in session.with(|state| state.references_mut().take_resolved()) {
         if let Some(write) = session.with(|state| confirm::confirm_again(state, at)) {
@@ -83,7 +83,7 @@ fn next_action(state: &SessionState, id: NodeId, time: BindingTime) -> BindingAc
         return BindingAction::Wait;
     }
     if state.replicated().contains(id) {
-        // Joints and scripts that become ready later take their start from the pose in the file.
+        // Joints and scripts that become ready later must see the pose stored in the scene file.
         let is_opening = node.spawned_with().is_none()
             && self_and_ancestors(node.root()).any(|above| !above.is_node_ready());
         return if is_opening {
@@ -118,7 +118,7 @@ fn free_part(session: &SessionHandle, id: NodeId) {
     }
 }
 
-/// Turns off the properties whose value here cannot be sent. The session has null for them.
+/// Disables the properties whose local value cannot be sent. The session stores null for them.
 fn turn_off_unsendable(
     session: &SessionHandle,
     id: NodeId,
@@ -192,7 +192,7 @@ fn bind(session: &SessionHandle, id: NodeId) {
     }
 }
 
-/// Whether the session has the node below another parent than the scene.
+/// Whether the node's parent in the session differs from its parent in the scene.
 fn is_elsewhere(session: &SessionHandle, id: NodeId) -> bool {
     let Some(tree_root) = hierarchy::tree_root() else {
         return false;
@@ -207,14 +207,14 @@ fn is_elsewhere(session: &SessionHandle, id: NodeId) -> bool {
     })
 }
 
-/// The session has the node below one that is not in the scene here. Returns whether the node stays
-/// unbound. Otherwise it is synced where it is, so that a path which exists for one player alone
-/// cannot cut the node off for the others.
+/// Handles a node whose parent in the session is missing from the local scene. Returns whether the
+/// node stays unbound. Otherwise the node is synced in place, so that a path that exists for only
+/// one player cannot cut the node off for the others.
 fn waits_for_parent(session: &SessionHandle, id: NodeId) -> bool {
     let found = session.with(|state| {
         state.waiting_mut().await_parent(id);
         let parent = &state.replicated().get(id)?.spawn().parent;
-        // The game has freed the parent, and the session is about to despawn both or to keep both.
+        // The game freed the parent, and the session is about to either despawn or keep both nodes.
         let is_undecided =
             state.proposals().has_node(parent.anchor) || state.waiting().has_changes();
         let path = parent.path.escape_debug().to_string();
@@ -232,7 +232,8 @@ fn waits_for_parent(session: &SessionHandle, id: NodeId) -> bool {
     false
 }
 
-/// The confirmed values as Variants, if the scene lists the same properties as the session.
+/// Returns the confirmed values as Variants, or an error if the scene and the session list
+/// different properties.
 fn confirmed_values(
     state: &mut SessionState,
     id: NodeId,
@@ -243,7 +244,7 @@ fn confirmed_values(
     };
     let specs = &replicated.spawn().properties;
     let ours = node.config().properties.iter();
-    // Behind them is what a scene was spawned with beside its synced properties.
+    // The synced properties are followed by any additional spawn properties.
     let synced = match replicated.scene() {
         Some(_) => &specs[..specs.len().min(ours.len())],
         None => specs,
@@ -279,7 +280,8 @@ fn attach(
     let is_held = replicated.owner() != PlayerId::SERVER;
     let is_at_rest =
         replicated.is_confirmed() && (is_held || replicated.simulator().player == PlayerId::SERVER);
-    // While the node was not in the scene, nothing was heard of its simulator, who may not be silent.
+    // No updates from the simulator were tracked while the node was outside the scene, so do not
+    // treat the simulator as silent.
     parts
         .simulators
         .record_activity(replicated.simulator().player, clock::now());
@@ -304,7 +306,7 @@ fn attach(
     }
 }
 
-/// Adds a node of the scene to the session. If another player does so first, theirs counts.
+/// Adds a scene node to the session. If another player declares it first, that declaration wins.
 fn declare(session: &SessionHandle, id: NodeId) {
     if let Some(spawn) = declaration::propose_declared(session, id) {
         session.with(|state| state.replicated_mut().add_proposed(spawn));
@@ -312,8 +314,8 @@ fn declare(session: &SessionHandle, id: NodeId) {
     }
 }
 
-/// Adds what is outside of the current scene to a session whose world this player has just ended, behind that. Scripts can go on calling
-/// its methods.
+/// Declares the nodes outside the current scene again, right after this player's world reset, so
+/// that scripts can keep calling their methods.
 pub(crate) fn declare_anew(session: &SessionHandle) {
     let scene = hierarchy::tree_root()
         .and_then(|root| root.get_tree_or_null())

@@ -1,9 +1,9 @@
 //! Keeps a carried node in place when its carrier is despawned or freed.
 //!
-//! The session detaches such a node, but knows no geometry: the confirmed transform is still
-//! relative to the carrier. So every player assumes the transform that keeps the node in place, and
-//! one player proposes it. If no new transform is confirmed, all return to the old one, which late
-//! joiners see.
+//! The session detaches the node but has no geometry, so the confirmed transform is still relative
+//! to the carrier. Every player assumes the transform that keeps the node in place, and one player
+//! proposes it. If no new transform is confirmed, all players return to the old one, which late
+//! joiners also see.
 
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
@@ -21,10 +21,10 @@ use crate::{
     state::{DetachedNode, OptimisticChange, PropertyKey, Proposal, SessionHandle, SessionState},
 };
 
-/// The time for which a player waits for another player to propose the transform.
+/// How long a player waits for another player to propose the transform.
 const PATIENCE: Micros = Micros::from_secs(1);
 
-/// Follows the session's detaching of a node; `reparent` moves it to its new parent.
+/// Handles a node that the session has detached. `reparent` moves it to its new parent.
 pub(crate) fn detach(session: &SessionHandle, id: NodeId, reparent: impl FnOnce()) {
     let root = session.with(|state| state.directory().root(id));
     let pose = root.as_ref().and_then(GlobalPose::of);
@@ -45,7 +45,7 @@ pub(crate) fn detach(session: &SessionHandle, id: NodeId, reparent: impl FnOnce(
     advance(session, id, |node, id| assume_pose(session, node, id));
 }
 
-/// Proposes or gives up assumed transforms. Runs between commits, when owners are final.
+/// Proposes or abandons assumed transforms. Runs between commits, when ownership is final.
 pub(crate) fn run(session: &SessionHandle) {
     let detached: Vec<_> = session.with(|state| {
         let channel = state.connection_mut().channel();
@@ -79,7 +79,7 @@ fn assume_pose(session: &SessionHandle, detached: &mut DetachedNode, id: NodeId)
         return true;
     };
     if session.with(|state| state.proposals().has(&OptimisticChange::Reparent(id))) {
-        // That proposal has its own values.
+        // The pending reparent carries its own values.
         return false;
     }
     let bound = session.with(|state| {
@@ -148,7 +148,7 @@ fn settle(session: &SessionHandle, detached: &mut DetachedNode, node: NodeId) ->
     is_waiting
 }
 
-/// The transaction that confirms the assumed values, if this player may write them.
+/// Builds the transaction that confirms the assumed values, if this player may write them.
 fn transaction(detached: &DetachedNode, state: &SessionState, node: NodeId) -> Option<Transaction> {
     let (me, known) = (state.connection().me(), state.replicated().get(node)?);
     let (owner, policy) = (known.owner(), known.spawn().policy);
@@ -180,7 +180,7 @@ fn transaction(detached: &DetachedNode, state: &SessionState, node: NodeId) -> O
     Some(Transaction { guards, steps })
 }
 
-/// Shows the confirmed values again where no new ones have arrived.
+/// Restores the old confirmed values of properties that received no new value.
 fn give_up(session: &SessionHandle, detached: &mut DetachedNode, node: NodeId) {
     for (property, value, version) in detached.replaced.drain(..) {
         let at = PropertyKey { node, property };

@@ -1,4 +1,4 @@
-//! Applies the session's decisions to the properties of nodes in the scene.
+//! Applies confirmations and rejections to the properties of nodes in the scene.
 
 use godot::prelude::*;
 use synced_protocol::{
@@ -20,17 +20,17 @@ use crate::{
     },
 };
 
-/// A property with a new confirmed value, and what is to be done about it while nothing is borrowed.
+/// A newly confirmed property, with the work to do once the state is no longer borrowed.
 #[derive(Debug)]
 pub(crate) struct ConfirmedProperty {
     pub at: PropertyKey,
     /// The node, if something is connected to its signal.
     pub listened: Option<NodeHandle>,
-    /// Present if the scene shows something else.
+    /// Present if the scene has a different value.
     pub write: Option<PropertyWrite>,
 }
 
-/// What a property reads after it was set: a setter may change the value.
+/// The value of a property after it was set, which a setter may have changed.
 #[derive(Debug)]
 pub(crate) struct ReadBack {
     at: PropertyKey,
@@ -43,7 +43,7 @@ impl ReadBack {
     }
 }
 
-/// A property was confirmed. `signal` is the name of the signal that its node emits then.
+/// Stores a confirmed value. `signal` is the name of the signal that its node emits.
 pub(crate) fn confirm(
     state: &mut SessionState,
     at: PropertyKey,
@@ -61,7 +61,7 @@ pub(crate) fn confirm(
     }
 }
 
-/// A property was confirmed. Returns what to write to the scene, if that shows something else.
+/// Stores a confirmed value. Returns a write if the scene has a different value.
 pub(crate) fn confirm_value(
     state: &mut SessionState,
     at: PropertyKey,
@@ -78,10 +78,10 @@ pub(crate) fn confirm_value(
     let is_other = confirmed.replace(value, version);
     let node = parts.scene.get_mut(at.node)?;
     let is_held = node.is_held_by(me);
-    // What the former owner wrote last is older than what this player has written since the request.
+    // The former owner's last write is older than this player's writes since the request.
     let is_older = node.ownership().is_some_and(NodeOwnership::is_requested);
     let is_simulated = node.body().is_some_and(SharedBody::is_simulated);
-    // A rest is confirmed by itself, a jump together with the writes of its frame.
+    // A resting pose is confirmed on its own, and a jump together with its frame's writes.
     let is_jump =
         is_simulated && !is_own_write && !is_held && node.binding()?.was_written_by(version);
     let property = node.binding_mut()?.property_mut(at.property)?;
@@ -92,7 +92,8 @@ pub(crate) fn confirm_value(
     {
         live.confirmed_by_physics(version);
         if !is_own_write {
-            // Else it would be shown once something here takes the body out of a snap zone.
+            // Otherwise the stream would be played once the body is taken out of a snap zone
+            // locally.
             parts.streams.end(at);
         }
         let write = is_jump.then(|| property.write(shown));
@@ -107,7 +108,7 @@ pub(crate) fn confirm_value(
     }
     let shown = match property.state_mut() {
         PropertyState::Confirmed(slot) if is_other => slot.committed_other(shown, version).cloned(),
-        // A node that it refers to may have entered the scene since.
+        // A referenced node may have entered the scene since.
         PropertyState::Confirmed(slot) => slot.committed(shown, version, None).cloned(),
         PropertyState::Live(live) => {
             live.committed(shown, version, is_held, is_own_write || is_older)
@@ -124,7 +125,7 @@ pub(crate) fn confirm_value(
     write
 }
 
-/// Returns what a property shows now that a node that it refers to is in the scene.
+/// Resolves a property again after a node that it refers to has entered the scene.
 pub(crate) fn confirm_again(state: &mut SessionState, at: PropertyKey) -> Option<PropertyWrite> {
     let versions = state.replicated().get(at.node)?.versions();
     let version = *versions.get(usize::from(at.property.0))?;
@@ -132,20 +133,20 @@ pub(crate) fn confirm_again(state: &mut SessionState, at: PropertyKey) -> Option
     confirm_value(state, at, value, version)
 }
 
-/// Remembers what a property read after it was set, so that it does not count as a local change.
+/// Stores a property's read-back value, so that it does not count as a local change.
 pub(crate) fn read_back(state: &mut SessionState, ReadBack { at, value }: ReadBack) {
     if let Some(property) = state.scene_mut().property_mut(at) {
         property.set_read_back(value);
     }
 }
 
-/// The path of a property as the inspector has it, if the node is in the scene here.
+/// The property's path as listed in the inspector, if the node is in the local scene.
 pub(crate) fn property_path(state: &SessionState, at: PropertyKey) -> Option<&String> {
     let listed = &state.scene().alive(at.node)?.config().properties;
     listed.get(usize::from(at.property.0)).map(|(path, _)| path)
 }
 
-/// This player wrote properties and proposed them as `seq`.
+/// Records that this player wrote properties and proposed them as `seq`.
 pub(crate) fn wrote(
     state: &mut SessionState,
     id: NodeId,
@@ -164,7 +165,8 @@ pub(crate) fn wrote(
     }
 }
 
-/// Of this player's undecided write another value will be confirmed. Returns it, unless it is shown already.
+/// Replaces this player's pending write with the predicted value. Returns a write unless the scene
+/// already has that value.
 pub(crate) fn predicted(
     state: &mut SessionState,
     seq: ClientSeq,
@@ -175,8 +177,9 @@ pub(crate) fn predicted(
     state.scene_mut().property_mut(at)?.predicted(value, seq)
 }
 
-/// This player's own write of a confirmed property was decided; what was confirmed came before by [`confirm_value`]. Returns what to
-/// show instead of it: the server's rules may have changed the value.
+/// This player's own write of a confirmed property was decided; what was confirmed came before by
+/// [`confirm_value`]. Returns what to show instead of it: the server's rules may have changed the
+/// value.
 pub(crate) fn own_write_decided(
     state: &mut SessionState,
     at: PropertyKey,
@@ -185,21 +188,22 @@ pub(crate) fn own_write_decided(
     state.scene_mut().property_mut(at)?.decided(seq)
 }
 
-/// This player's own write was rejected. Returns what to show instead.
+/// Handles the rejection of this player's write. Returns the write that reverts it.
 pub(crate) fn write_rejected(
     state: &mut SessionState,
     at: PropertyKey,
     seq: ClientSeq,
 ) -> Option<PropertyWrite> {
     if let Some(live) = state.scene_mut().property_mut(at)?.live_mut() {
-        // It is proposed again after the rest time, not at once: the reason may still hold.
+        // Propose the value again after the rest time, not at once, because the reason may still
+        // apply.
         live.unsettle(clock::now());
         return None;
     }
     own_write_decided(state, at, seq)
 }
 
-/// A node has another owner. Returns what to show: the last values that the former owner streamed.
+/// Handles an ownership change. Returns writes for the former owner's last streamed values.
 pub(crate) fn change_owner(
     state: &mut SessionState,
     id: NodeId,
@@ -211,7 +215,7 @@ pub(crate) fn change_owner(
     let Some(node) = node else { return Vec::new() };
     let mut shown = Vec::new();
     if let Some(binding) = node.binding_mut() {
-        // It counted as this player's since the request.
+        // The node has counted as this player's since the request.
         let was_held = is_mine && binding.ownership_mut().is_requested();
         if !is_mine {
             binding.mark_lost();
@@ -222,7 +226,7 @@ pub(crate) fn change_owner(
             let Some(live) = property.live_mut() else {
                 continue;
             };
-            // Whoever lets go of a body goes on streaming it.
+            // A player who releases a body keeps streaming it.
             if is_body && !is_mine {
                 continue;
             }
@@ -248,8 +252,8 @@ pub(crate) fn change_owner(
     shown
 }
 
-/// A node was reparented: its streamed coordinates mean something else now. Returns its confirmed properties as they are
-/// shown, which it keeps.
+/// Ends the streams of a reparented node, whose coordinates are now relative to another parent.
+/// Returns writes that preserve its confirmed properties.
 pub(crate) fn reparented(state: &mut SessionState, id: NodeId) -> Vec<PropertyWrite> {
     let parts = state.parts();
     let Some(node) = parts.scene.get_mut(id) else {
@@ -268,7 +272,7 @@ pub(crate) fn reparented(state: &mut SessionState, id: NodeId) -> Vec<PropertyWr
     shown
 }
 
-/// Resets a node's live properties to their confirmed values, and returns these.
+/// Resets a node's live properties to their confirmed values, and returns the writes.
 pub(crate) fn reset_live(state: &mut SessionState, id: NodeId) -> Vec<PropertyWrite> {
     let parts = state.parts();
     let Some(node) = parts.replicated.get(id) else {
@@ -291,7 +295,7 @@ pub(crate) fn reset_live(state: &mut SessionState, id: NodeId) -> Vec<PropertyWr
     shown
 }
 
-/// A live property rests at a confirmed value: what was streamed of it is over.
+/// Marks a live property as resting at a confirmed value, and ends its stream.
 pub(crate) fn rest_at(state: &mut SessionState, at: PropertyKey, value: EngineValue) {
     state.streams_mut().end(at);
     let property = state.scene_mut().property_mut(at);
@@ -300,7 +304,7 @@ pub(crate) fn rest_at(state: &mut SessionState, at: PropertyKey, value: EngineVa
     }
 }
 
-/// The confirmed properties of a node but one.
+/// The node's confirmed properties, except `at`.
 pub(crate) fn other_confirmed(
     state: &SessionState,
     at: PropertyKey,
@@ -328,14 +332,14 @@ pub(crate) fn held_live_targets(
     let node = state.scene().alive(id);
     let held = node.filter(|node| node.is_held_by(state.connection().me()));
     held.map_or_else(Vec::new, |node| {
-        // A body that physics moves has not come to rest.
+        // A body that physics is moving has not come to rest.
         let is_flying = node.body().is_some_and(|body| !body.is_held_still());
         node.targets_where(|property| property.is_live() && !(property.is_body() && is_flying))
     })
 }
 
-/// Those of the values that differ from the confirmed ones, or were streamed since, which others have received rounded. What cannot be
-/// sent is left out.
+/// Keeps the values that differ from the confirmed ones, or that have since been streamed and so
+/// reached other players rounded. Drops values that cannot be sent.
 pub(crate) fn unconfirmed(
     state: &SessionState,
     node: NodeId,
@@ -353,7 +357,7 @@ pub(crate) fn unconfirmed(
         .collect()
 }
 
-/// Proposes the values at which live properties rest.
+/// Proposes the resting values of live properties.
 pub(crate) fn propose_settled(
     state: &mut SessionState,
     id: NodeId,
@@ -384,7 +388,7 @@ pub(crate) fn propose_settled(
     });
 }
 
-/// Whether every live property of the node is confirmed, or proposed to be.
+/// Whether every live property of the node is confirmed or has been proposed.
 pub(crate) fn is_at_rest(state: &mut SessionState, id: NodeId) -> bool {
     let mut properties = state.scene_mut().properties_mut(id).iter();
     properties.all(|property| property.live().is_none_or(LiveProperty::is_settled))

@@ -1,4 +1,4 @@
-//! Sets a property to what the session has confirmed.
+//! Sets a property to its confirmed value.
 
 use smallvec::SmallVec;
 
@@ -8,10 +8,11 @@ use crate::{
     state::{PropertyKey, SessionHandle, SessionState},
 };
 
-/// Sets a confirmed property and reads it again; may run scripts.
+/// Sets a confirmed property and reads it back. May run scripts.
 ///
-/// A script's setter may write other properties of the node, as one that fills a weapon when it is chosen. Whoever set the property has run
-/// it already and sent both, so those go back to what they were, and are not proposed.
+/// A script's setter may write other properties of the node, for example to reload a weapon when it
+/// is selected. The player who set the property has already run the setter and sent those changes
+/// too, so the side effects are reverted here and not proposed.
 pub(crate) fn set_confirmed(
     session: &SessionHandle,
     write: &PropertyWrite,

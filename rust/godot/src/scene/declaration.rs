@@ -1,4 +1,4 @@
-//! Declares nodes of the scene to the session, as they are here.
+//! Declares scene nodes to the session, with their local state.
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
@@ -15,7 +15,7 @@ use crate::{
     state::{OptimisticChange, PropertyKey, Proposal, SessionHandle, SessionState},
 };
 
-/// Proposes to add a node of the scene to the session.
+/// Proposes adding a scene node to the session.
 pub(crate) fn propose_declared(session: &SessionHandle, id: NodeId) -> Option<Spawn> {
     let properties = read_properties(session, id)?;
     session.with(|state| {
@@ -26,8 +26,8 @@ pub(crate) fn propose_declared(session: &SessionHandle, id: NodeId) -> Option<Sp
     })
 }
 
-/// If the host has just reloaded the node's scene, declares the new node directly after the end of
-/// its predecessor, so that a proposal from `_ready()` finds it.
+/// If the host has just reloaded the node's scene, declares the new node right after the old one is
+/// removed, so that proposals from `_ready()` can refer to it.
 pub(crate) fn declare_if_reloaded(session: &SessionHandle, id: NodeId) {
     let is_reloaded = session.with(|state| {
         let node = state.scene().alive(id);
@@ -40,7 +40,8 @@ pub(crate) fn declare_if_reloaded(session: &SessionHandle, id: NodeId) {
     }
 }
 
-/// Warns of the first node of the scene whose settings have no effect, since the session has it with others.
+/// Warns about the first scene node whose settings are ignored because the session already has
+/// different ones.
 pub(crate) fn warn_of_other_settings(session: &SessionHandle, id: NodeId) {
     let found = session.with(|state| {
         let own = state
@@ -82,7 +83,8 @@ pub(crate) fn warn_of_other_settings(session: &SessionHandle, id: NodeId) {
     report::warning(&node, &message);
 }
 
-/// The properties of a node that is in the scene but not in the session yet, with their present values: null for what cannot be sent.
+/// Reads the current properties of a node that is not in the session yet. Values that cannot be
+/// sent become null.
 pub(crate) fn read_properties(session: &SessionHandle, id: NodeId) -> Option<Vec<PropertySpec>> {
     let targets = resolve(session, id)?;
     let values: Vec<_> = targets.iter().map(PropertyTarget::get).collect();
@@ -99,7 +101,7 @@ pub(crate) fn read_properties(session: &SessionHandle, id: NodeId) -> Option<Vec
     })
 }
 
-/// The spawn that declares a node of the scene, as it is here.
+/// Builds the spawn that declares a scene node, with its local state.
 pub(crate) fn authored_spawn(
     state: &SessionState,
     id: NodeId,
@@ -124,7 +126,7 @@ pub(crate) fn authored_spawn(
     })
 }
 
-/// Resolves a node's properties in the scene. Reports the first that leads nowhere.
+/// Resolves a node's property paths in the scene. Reports the first invalid path.
 pub(crate) fn resolve(session: &SessionHandle, id: NodeId) -> Option<Vec<PropertyTarget>> {
     let (root, properties) = session.with(|state| {
         let node = state.scene().alive(id)?;
@@ -146,7 +148,8 @@ pub(crate) fn resolve(session: &SessionHandle, id: NodeId) -> Option<Vec<Propert
     Some(targets)
 }
 
-/// A property that cannot be synced does not keep its node from it. Reports it once.
+/// Disables a property that cannot be synced, so that the rest of the node still is. Reports it
+/// once.
 pub(crate) fn turn_off(session: &SessionHandle, at: PropertyKey, fault: &str) -> PropertyTarget {
     if session.with(|state| state.reported_mut().refused_property(at)) {
         let message = format!(

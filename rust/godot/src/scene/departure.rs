@@ -1,8 +1,8 @@
-//! What the game itself does with synced nodes: `queue_free()`, `free()`, `remove_child()`,
-//! `reparent()` and `replace_by()`.
+//! Handles the game's own tree operations on synced nodes: `queue_free()`, `free()`,
+//! `remove_child()`, `reparent()` and `replace_by()`.
 //!
-//! When a node leaves the tree, nobody can tell yet which of these it is. So departures are looked at once a frame, after the game's
-//! scripts.
+//! These cannot be told apart at the moment a node leaves the tree, so departures are classified
+//! once per frame, after the game's scripts have run.
 
 use std::collections::HashSet;
 
@@ -17,19 +17,19 @@ use crate::{
 
 /// Why a node left the tree.
 enum DepartureCause {
-    /// It freed the node, and nothing above it.
+    /// The game freed the node, but none of its ancestors.
     Freed,
-    /// The node is back in the tree, maybe elsewhere.
+    /// The node is back in the tree, possibly elsewhere.
     Moved,
     /// The game keeps the node outside of the tree.
     Removed,
-    /// The scene that it was in has ended.
+    /// The node's scene was unloaded.
     SceneEnded,
     Other,
 }
 
-/// A `SyncedNode` is leaving the tree. `carried_from` is the parent that its root had before
-/// the session reparented it.
+/// Records that a `SyncedNode` is leaving the tree. `carried_from` is its root's parent before the
+/// session reparented it.
 pub(crate) fn left_tree(
     session: &SessionHandle,
     id: NodeId,
@@ -39,7 +39,7 @@ pub(crate) fn left_tree(
 ) {
     let cargo = carried_from.zip(root.as_ref()).and_then(|(home, root)| {
         let cargo = Cargo::new(root.clone());
-        // The session decides whether a spawned scene goes with a despawned carrier.
+        // The session decides whether a spawned scene is despawned along with its carrier.
         if id.is_derived() || !is_below_despawn(session, root) {
             let is_offline = session.with(|state| state.connection().is_offline());
             let session = session.clone();
@@ -100,13 +100,13 @@ fn is_below_despawn(session: &SessionHandle, root: &Gd<Node>) -> bool {
     queued.any(|node| session.with(|state| state.directory().id_of(node.instance_id()).is_some()))
 }
 
-/// Tells the session what became of the nodes that left the tree.
+/// Notifies the session about the nodes that left the tree.
 pub(crate) fn run(session: &SessionHandle) {
     let mut departed = session.with(|state| state.waiting_mut().take_departures());
-    // Each is followed by those that were below it.
+    // Sort so that each node is followed by its former descendants.
     departed.sort_by(|one, other| order(one).cmp(&order(other)));
     let mut ended = Vec::new();
-    // The nodes whose fate a despawn decides: the session despawns or detaches them.
+    // Nodes covered by a despawn. The session either despawns or detaches them.
     let mut decided = HashSet::new();
     for (index, departure) in departed.iter().enumerate() {
         if decided.contains(&departure.id) {
@@ -144,9 +144,8 @@ pub(crate) fn run(session: &SessionHandle) {
     session.with(|state| _ = ending::propose_end(state, &ended));
 }
 
-/// As [`run`] in the middle of a frame, if each node that left the tree is freed, or is in a
-/// spawned scene that was removed from its parent. A removed scene that comes back is spawned
-/// again.
+/// Calls [`run`] mid-frame if every departed node is either freed or inside a spawned scene that
+/// was removed from its parent. A removed scene that returns is spawned again.
 pub(crate) fn run_if_final(session: &SessionHandle) {
     let is_due = session.with(|state| {
         let departed = state.waiting().departures();
@@ -187,7 +186,7 @@ fn cause(session: &SessionHandle, departure: &Departure) -> DepartureCause {
         let known = state.scene().get(departure.id);
         known.is_some_and(|known| known.handle().instance_id_unchecked() == departure.node)
     };
-    // Below the root of the tree are whole scenes.
+    // The children of the tree's root are whole scenes.
     let is_level = |parent: &Gd<Node>| !is_there(parent) || parent.get_parent().is_none();
     if session.with(is_back) {
         DepartureCause::Moved
@@ -206,7 +205,8 @@ fn cause(session: &SessionHandle, departure: &Departure) -> DepartureCause {
     }
 }
 
-/// Whether this player has spawned the node in a session that a player hosts: there it ends with its scene.
+/// Whether this player owns the spawned node and the session is hosted by a player. Such a node is
+/// despawned with its scene.
 fn is_own_spawn(departure: &Departure, state: &SessionState) -> bool {
     let replicated = state.replicated().get(departure.id);
     let is_own_spawn = replicated
@@ -235,7 +235,7 @@ fn moved(session: &SessionHandle, departure: &Departure) {
 
 fn report_removal(departure: &Departure) {
     let advice = if departure.is_opened_scene {
-        // Every player opens and closes such scenes for themselves.
+        // Each player loads and unloads such scenes independently.
         return;
     } else if departure.id.is_derived() {
         "Only spawned scenes can be removed for everyone and added again. Call despawn(), or sync visible and hide it"
@@ -246,8 +246,9 @@ fn report_removal(departure: &Departure) {
     report::error_in(&departure.path, &message);
 }
 
-/// Despawns the node for everyone, if this player may do that. If so, returns the node and its
-/// descendants, both in the session and here: another player may have just moved one out.
+/// Despawns the node for every player, if this player is allowed to. On success, returns the node
+/// and its descendants in both the session and the local tree, because another player may have just
+/// moved one out.
 fn despawn<'a>(
     session: &SessionHandle,
     departure: &Departure,
@@ -281,8 +282,8 @@ fn despawn<'a>(
     Vec::new()
 }
 
-/// Keeps a spawned scene for its return, with the player's own scenes below it. The nodes that
-/// it only carried stay in the game.
+/// Pools a spawned scene for reuse, along with this player's own spawned scenes below it. Nodes
+/// that it only carried stay in the game.
 fn keep_pooled<'a>(
     session: &SessionHandle,
     top: &'a Departure,

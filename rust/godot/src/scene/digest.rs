@@ -11,8 +11,8 @@ use crate::{
     state::SessionHandle,
 };
 
-/// The sum of the hashes of all nodes of the session: of their id, owner, parent and name, and of their properties' values in the
-/// scene. The order of the nodes does not matter.
+/// Sums the hashes of all nodes in the session, so their order does not matter. Each hash covers
+/// the node's id, owner, parent, name and local property values.
 pub(crate) fn of_scene(session: &SessionHandle) -> u64 {
     let nodes: Vec<NodeId> =
         session.with(|state| state.replicated().iter().map(|(id, _)| id).collect());

@@ -1,4 +1,4 @@
-//! Ends nodes for everyone. Only the player who hosts may do that.
+//! Removes nodes from the session for every player. Only the host may do this.
 
 use synced_protocol::{
     id::{ClientSeq, NodeId},
@@ -7,10 +7,10 @@ use synced_protocol::{
 
 use crate::state::{OptimisticChange, Proposal, ReplicatedNode, SessionState};
 
-/// So many nodes are ended at once.
+/// The number of nodes removed in one transaction.
 const NODES_PER_TRANSACTION: usize = 256;
 
-/// Ends the scene of these nodes. Returns the number of the last proposal.
+/// Proposes ending the scene of these nodes. Returns the last proposal's sequence number.
 pub(crate) fn propose_end(state: &mut SessionState, nodes: &[NodeId]) -> Option<ClientSeq> {
     let mut sequence = None;
     for nodes in nodes.chunks(NODES_PER_TRANSACTION) {
@@ -26,8 +26,8 @@ pub(crate) fn propose_end(state: &mut SessionState, nodes: &[NodeId]) -> Option<
     sequence
 }
 
-/// Where this player hosts, ends what somebody has spawned who may not: the server could not know that before the spawner was in this
-/// scene. Returns whether it does.
+/// On the host, removes a node that a player spawned without access. The server could not check
+/// that before the spawner was in the host's scene. Returns whether the node is being removed.
 pub(crate) fn end_forbidden(state: &mut SessionState, id: NodeId) -> bool {
     let is_forbidden = state.connection().is_hosting() && is_forbidden(state, id);
     if is_forbidden {
@@ -36,7 +36,7 @@ pub(crate) fn end_forbidden(state: &mut SessionState, id: NodeId) -> bool {
     is_forbidden
 }
 
-/// Whether another player has spawned the node with a spawner of this scene that is not for that player.
+/// Whether another player spawned the node with a local spawner that the player may not use.
 fn is_forbidden(state: &SessionState, id: NodeId) -> bool {
     let spawner = state.replicated().get(id).and_then(ReplicatedNode::scene);
     spawner.zip(id.spawner()).is_some_and(|((spawner, _), by)| {

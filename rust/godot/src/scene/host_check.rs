@@ -1,7 +1,7 @@
 //! Checks the nodes that guests add to a hosted session against the host's own scenes.
 //!
 //! The server has no scenes, so it takes a node's settings, parent and values from the player who
-//! adds the node. The hosting game compares them with its own scene when it first binds the node.
+//! adds the node. The host compares them with its own scene when it first binds the node.
 
 use synced_protocol::{
     id::NodeId,
@@ -14,9 +14,9 @@ use crate::{
     state::{OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 
-/// Remembers a node of the scene that a guest has declared, for [`replaces`].
+/// Records a scene node that a guest has declared, for [`replaces`].
 pub(crate) fn note(state: &mut SessionState, spawn: &Spawn) {
-    // The host's own replacement of a node follows directly on the node's end.
+    // The host's own replacement directly follows the removal of the old node.
     let is_replacement = state
         .proposals()
         .has(&OptimisticChange::EndScene(spawn.node))
@@ -28,7 +28,7 @@ pub(crate) fn note(state: &mut SessionState, spawn: &Spawn) {
     }
 }
 
-/// Whether a guest has declared a node differently just before the host's own declaration arrived.
+/// Whether a guest's conflicting declaration arrived just before the host's own.
 pub(crate) fn has_overtaken(state: &SessionState, theirs: &Spawn) -> bool {
     let ours = state.replicated().get(theirs.node);
     let ours = ours.filter(|ours| !ours.is_confirmed() && theirs.origin == Origin::Authored);
@@ -40,9 +40,9 @@ pub(crate) fn has_overtaken(state: &SessionState, theirs: &Spawn) -> bool {
         })
 }
 
-/// If this player hosts and a guest has added the node otherwise than the local scene has it,
-/// declares the node again or ends the spawned scene. Returns whether the node is not to be bound
-/// now.
+/// On the host, checks a node that a guest has added against the local scene. On a mismatch,
+/// declares the node again or removes the spawned scene. Returns whether binding must be skipped
+/// for now.
 pub(crate) fn replaces(session: &SessionHandle, id: NodeId) -> bool {
     let found = session.with(|state| {
         let is_confirmed = state.replicated().get(id)?.is_confirmed();
@@ -76,7 +76,7 @@ fn ends_spawned(session: &SessionHandle, id: NodeId, scene: NodeId) -> bool {
     is_forged
 }
 
-/// `declared_below` is present if a guest has declared the node, and this is its first binding.
+/// `declared_below` is present if a guest declared the node and this is its first binding.
 fn declares_again(
     session: &SessionHandle,
     id: NodeId,

@@ -11,19 +11,20 @@ use crate::{
     state::{NodeHandle, SceneInstance, SessionHandle, SpawnedPart, SpawnerHandle},
 };
 
-/// Stands for a spawner's function in place of the index of a scene. Its data is sent as the property without a path.
+/// The scene index that selects the spawner's `spawn_function`. The function's data is sent as a
+/// property with an empty path.
 pub(crate) const FUNCTION: u16 = u16::MAX;
 
-/// What a spawner makes an instance of.
+/// The source from which a spawner creates an instance.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Blueprint<'a> {
-    /// The scene at this index of its list.
+    /// The scene at this index of `spawnable_scenes`.
     Scene(u16),
-    /// The data for its function.
+    /// The argument for `spawn_function`.
     Function(&'a Value),
 }
 
-/// Instantiates what a spawner spawns. Its root gets the id `id`, and all of it belongs to `owner`.
+/// Instantiates a blueprint. The root gets the id `id`, and `owner` owns all of its nodes.
 pub(crate) fn create(
     session: &SessionHandle,
     spawner: &SpawnerHandle,
@@ -57,8 +58,8 @@ pub(crate) fn create(
     Ok(assign(root, parts, id, owner, &file))
 }
 
-/// Gives an instance of `file` that was spawned as `former` the id `id`, before its
-/// `SyncedNode`s enter the tree again. Other spawned scenes below it keep their ids.
+/// Assigns the new id `id` to an instance of `file` that was spawned as `former`, before its
+/// `SyncedNode`s reenter the tree. Other spawned scenes below it keep their ids.
 pub(crate) fn renew(
     session: &SessionHandle,
     root: Gd<Node>,
@@ -106,7 +107,8 @@ fn assign(
     }
 }
 
-/// Adds it to the tree, unless its scripts have freed a part that it needs, or the parent. Then the rest is freed, too.
+/// Adds the instance to the tree. If scripts have freed a required part or the parent, frees the
+/// rest instead.
 pub(crate) fn add_to(instance: &SceneInstance, parent: &mut Gd<Node>) -> Result<(), SceneFault> {
     if instance.is_alive() && parent.is_instance_valid() {
         parent.add_child(&instance.root);
@@ -122,19 +124,19 @@ pub(crate) fn free(instance: &SceneInstance) {
     }
 }
 
-/// Tells the game that a scene is in the tree, unless a script has freed it there.
+/// Emits `spawned`, unless a script has freed the scene or its spawner.
 pub(crate) fn emit_spawned(session: &SessionHandle, spawner: &SpawnerHandle, root: &Gd<Node>) {
     if spawner.is_instance_valid() && root.is_instance_valid() {
         session.as_shared_code(|| spawner.emit("spawned", &[root.to_variant()]));
     }
 }
 
-/// What a scene has that the session has to know.
+/// The `SyncedNode`s and spawners of a scene.
 #[derive(Debug, Default)]
 pub(crate) struct SyncedParts {
-    /// In the order in which they are spawned.
+    /// In spawn order.
     pub nodes: Vec<NodeHandle>,
-    /// Whether the first is that of the scene's root.
+    /// Whether the first node belongs to the scene's root.
     pub has_own: bool,
     pub spawners: Vec<SpawnerHandle>,
 }
@@ -163,7 +165,7 @@ fn collect(session: &SessionHandle, node: &Gd<Node>, parts: &mut SyncedParts) {
     }
 }
 
-/// The name of an instance: the same on every machine, and unique.
+/// Returns a unique instance name that is the same on every machine.
 fn instance_name(root: &Gd<Node>, id: NodeId) -> String {
     let player = id.spawner().map_or(0, |player| player.0);
     let mut name = root.get_name().to_string();

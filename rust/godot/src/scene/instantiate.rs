@@ -1,4 +1,4 @@
-//! Instantiates spawned scenes, and follows the session's parents.
+//! Instantiates spawned scenes, and moves nodes to their parents in the session.
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
@@ -22,7 +22,7 @@ use crate::{
     state::{SceneInstance, SessionHandle, SpawnerHandle},
 };
 
-/// Adds the scene of a spawned node to the tree, if its spawner and its parent are there. Else it waits for them.
+/// Adds a spawned node's scene to the tree, or defers that until its spawner and its parent exist.
 pub(crate) fn instantiate(session: &SessionHandle, id: NodeId) {
     if session.with(|state| ending::end_forbidden(state, id)) {
         return;
@@ -49,7 +49,7 @@ pub(crate) fn instantiate(session: &SessionHandle, id: NodeId) {
     });
     match added {
         Ok(root) => instance::emit_spawned(session, &spawner, &root),
-        // It waits for another one.
+        // The node waits for a new parent.
         Err(_) if !parent.is_instance_valid() => {
             session.with(|state| state.waiting_mut().queue_instantiation(id));
         }
@@ -57,7 +57,8 @@ pub(crate) fn instantiate(session: &SessionHandle, id: NodeId) {
     }
 }
 
-/// Instantiates the nodes whose spawner or parent was missing before, where they are in the scene now. Departures must have been looked at.
+/// Instantiates waiting nodes whose spawner and parent now exist. Departures must be processed
+/// first.
 pub(crate) fn instantiate_waiting(session: &SessionHandle) {
     let waiting = session.with(|state| state.waiting_mut().take_uninstantiated());
     for id in waiting {
@@ -65,7 +66,8 @@ pub(crate) fn instantiate_waiting(session: &SessionHandle) {
     }
 }
 
-/// Reparents a node to where the session has it. Returns false if that parent is not in the scene here.
+/// Moves a node to its parent in the session. Returns false if that parent is not in the local
+/// scene.
 pub(crate) fn follow_parent(session: &SessionHandle, id: NodeId) -> bool {
     let Some(tree_root) = hierarchy::tree_root() else {
         return false;
@@ -78,11 +80,11 @@ pub(crate) fn follow_parent(session: &SessionHandle, id: NodeId) -> bool {
     let Some((mut root, parent)) = found else {
         return false;
     };
-    // A part whose root is that of its scene is moved with the scene.
+    // A part that shares its scene's root moves with the scene.
     if root == parent || root.get_parent().as_ref() == Some(&parent) {
         return true;
     }
-    // Only a modified game asks for this. The engine would lose its current scene.
+    // Only a modified game requests this. The engine would lose its current scene.
     if id.is_derived() && !id.is_part() && hierarchy::is_top_level(&root) {
         return true;
     }
@@ -97,12 +99,13 @@ pub(crate) fn follow_parent(session: &SessionHandle, id: NodeId) -> bool {
     true
 }
 
-/// Undoes the unanswered reparenting by which `below` came below `root`. Returns whether both are still there, and it is below it no more.
+/// Reverts the pending reparents that put `below` under `root`. Returns whether both nodes still
+/// exist and `below` is no longer a descendant.
 fn move_out_of(session: &SessionHandle, root: &Gd<Node>, below: &Gd<Node>) -> bool {
     let between = self_and_ancestors(below).take_while(|node| node != root);
     let between: Vec<_> = session.with(|state| {
         let ids = between.filter_map(|node| state.directory().id_of(node.instance_id()));
-        // Each is deeper in the tree than `root`, so this ends.
+        // Each node is deeper in the tree than `root`, so the recursion terminates.
         let is_deeper = |id: &NodeId| {
             let other = state.directory().root(*id);
             other.is_some_and(|other| root.is_ancestor_of(&other))
@@ -115,7 +118,7 @@ fn move_out_of(session: &SessionHandle, root: &Gd<Node>, below: &Gd<Node>) -> bo
     root.is_instance_valid() && below.is_instance_valid() && !root.is_ancestor_of(below)
 }
 
-/// Reparents `root` in this scene alone, keeping its global transform. Its `SyncedNode`s stay registered meanwhile.
+/// Reparents `root` locally, keeping its global transform. Its `SyncedNode`s stay registered.
 pub(crate) fn reparent_here(session: &SessionHandle, root: &mut Gd<Node>, parent: &Gd<Node>) {
     let moving = Some(root.clone());
     let before = session.with(|state| state.scene_mut().set_moving(moving));
@@ -144,9 +147,9 @@ fn find_parent(
     })
 }
 
-/// Sets a spawned scene's values before it enters the tree, so that its scripts begin with them:
-/// the properties that the scene lists, and those that it was spawned with. Returns the listed
-/// properties of its present pose, which have to [wait until it is in the tree](spawn_pose).
+/// Sets a spawned scene's synced properties and spawn properties before it enters the tree, so that
+/// its scripts start with them. Returns the synced properties of its current pose, which must
+/// [wait until it is in the tree](spawn_pose).
 fn set_values<'a>(
     session: &SessionHandle,
     spawner: &SpawnerHandle,
@@ -191,7 +194,8 @@ fn set_value(session: &SessionHandle, root: &Gd<Node>, spec: &PropertySpec) {
     }
 }
 
-/// Why a property's present value cannot be sent, if so. The session has null for it, which is not to be shown.
+/// Returns the reason if a property's current value cannot be sent. The session stores null for
+/// such a value, and that null must not be applied.
 pub(crate) fn unsendable(session: &SessionHandle, target: &PropertyTarget) -> Option<Unsupported> {
     let value = target.read()?;
     session

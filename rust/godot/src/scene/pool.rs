@@ -1,7 +1,7 @@
-//! Spawned scenes that the game takes out of the tree and adds again later, as an object pool does.
+//! Supports object pools: spawned scenes that the game removes from the tree and adds again later.
 //!
-//! `remove_child()` despawns the scene for the other players. When the instance enters the tree
-//! again, it is spawned with a new id, its present values and its old name.
+//! `remove_child()` despawns the scene for the other players. When the instance reenters the tree,
+//! it is spawned with a new id, its current values and its old name.
 
 use godot::{
     classes::{Node, object::ConnectFlags},
@@ -24,8 +24,8 @@ use crate::{
     },
 };
 
-/// Prepares the spawned scene `id`, whose root has left the tree, for its return. It syncs `listed`
-/// properties.
+/// Prepares the spawned scene `id`, whose root has left the tree, for its return. `listed` is its
+/// number of synced properties.
 pub(crate) fn keep(session: &SessionHandle, id: NodeId, root: &Gd<Node>, listed: usize) {
     let pooled = session.with(|state| {
         let node = state.replicated().get(id)?;
@@ -109,7 +109,7 @@ fn file(pooled: &PooledScene) -> String {
 }
 
 /// Calls `propose` for each scene that has returned, with its spawner, its index in the spawner's
-/// list and the properties that are set once.
+/// list and its spawn properties.
 pub(crate) fn take_returned(
     session: &SessionHandle,
     propose: impl Fn(SpawnerHandle, SceneInstance, u16, Vec<PropertySpec>),

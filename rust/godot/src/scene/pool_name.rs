@@ -5,7 +5,8 @@ use synced_protocol::id::NodeId;
 
 use crate::state::SessionHandle;
 
-/// Renames a root that is spawned again as `id`, unless other players accept its present name.
+/// Renames a root that is spawned again as `id`, unless other players would accept its current
+/// name.
 pub(crate) fn adapt(root: &Gd<Node>, id: NodeId) {
     let former = root.get_name().to_string();
     let base = former.rsplitn(3, '_').last().unwrap_or_default();
@@ -16,7 +17,7 @@ pub(crate) fn adapt(root: &Gd<Node>, id: NodeId) {
     }
 }
 
-/// Gives a new instance below `parent` the name that it had before it was pooled, if `name` is one.
+/// Names a new instance below `parent` `name`, if that is a valid name from before it was pooled.
 pub(crate) fn restore(session: &SessionHandle, root: &Gd<Node>, name: &str, parent: &Gd<Node>) {
     let is_valid = root.is_instance_valid() && parent.is_instance_valid();
     if !is_valid || !is_earlier_name(name, &root.get_name().to_string()) {
@@ -38,8 +39,8 @@ pub(crate) fn restore(session: &SessionHandle, root: &Gd<Node>, name: &str, pare
     }
 }
 
-/// Whether `name`, which may come from the network, is the `usual` name with a lower counter. Other
-/// names could occupy the name of another node.
+/// Whether `name`, which may come from the network, is the `usual` name with a lower counter. Any
+/// other name could collide with another node's.
 fn is_earlier_name(name: &str, usual: &str) -> bool {
     fn split(name: &str) -> Option<(&str, u32)> {
         let (prefix, digits) = name.rsplit_once('_')?;

@@ -1,6 +1,7 @@
-//! Reports errors to the game's developer, with the path of the node.
+//! Reports errors to the game's developer, with the node's path.
 //!
-//! Nothing may be borrowed meanwhile: a script may listen to the engine's errors and call the session from there.
+//! The state must not be borrowed while reporting, because a script may listen to the engine's
+//! errors and call into the session.
 
 use std::hash::Hash;
 
@@ -30,7 +31,7 @@ impl<C: ?Sized> Subject for Handle<C> {
     }
 }
 
-/// Reports an error about a node, which a script may have freed meanwhile.
+/// Reports an error about a node, which may already be freed.
 pub(crate) fn error(node: &impl Subject, message: &str) {
     let (id, class) = node.identity();
     match Gd::<Node>::try_from_instance_id(id) {
@@ -39,15 +40,15 @@ pub(crate) fn error(node: &impl Subject, message: &str) {
     }
 }
 
-/// Warns of something about a synced node that is no fault in a game that expects it.
+/// Prints a warning about a synced node, for situations that a game may expect.
 pub(crate) fn warning(node: &NodeHandle, message: &str) {
     if node.is_instance_valid() {
         godot_warn!("SyncedNode at {}: {message}", path(node));
     }
 }
 
-/// As [`error`], unless the node has reported the same message before: a script may repeat its
-/// mistake in every frame.
+/// Like [`error`], but reports each message once per node, because a script may repeat its mistake
+/// every frame.
 pub(crate) fn error_once(session: &SessionHandle, node: &impl Subject, message: &str) {
     let key = (node.identity().0, message);
     if session.with(|state| state.reported_mut().message(key)) {
@@ -60,15 +61,15 @@ pub(crate) fn error_at(session: &SessionHandle, id: NodeId, message: &str) {
     error_in(&session.with(|state| tree::path_of(state, id)), message);
 }
 
-/// As [`error_at`], for an error that data from the network has caused. Their number is limited, so
-/// that a peer cannot fill the log.
+/// Like [`error_at`], for an error caused by data from the network. These errors are capped, so
+/// that a peer cannot flood the log.
 pub(crate) fn remote_error(session: &SessionHandle, id: NodeId, message: &str) {
     if admits_remote_error(session, (id, message)) {
         error_at(session, id, message);
     }
 }
 
-/// As [`remote_error`], about any node.
+/// Like [`remote_error`], for any node.
 pub(crate) fn remote_error_of(session: &SessionHandle, node: &impl Subject, message: &str) {
     if admits_remote_error(session, (node.identity().0, message)) {
         error(node, message);
@@ -87,9 +88,9 @@ fn admits_remote_error(session: &SessionHandle, key: impl Hash) -> bool {
     true
 }
 
-/// Replaces each node id in the text of a rejection by the node's path.
+/// Replaces each node id in a rejection message with the node's path.
 pub(crate) fn with_paths(session: &SessionHandle, text: &str) -> String {
-    // As `NodeId` displays itself.
+    // Must match the `Display` output of `NodeId`.
     const PREFIX: &str = "node ";
     const DIGITS: usize = 16;
     let mut parts = text.split(PREFIX);
@@ -108,7 +109,7 @@ pub(crate) fn with_paths(session: &SessionHandle, text: &str) -> String {
     replaced
 }
 
-/// Reports an error about a `SyncedNode` that may be gone, by the path that it had.
+/// Reports an error about a `SyncedNode` that may no longer exist, using its former path.
 pub(crate) fn error_in(path: &str, message: &str) {
     godot_error!("SyncedNode at {path}: {message}");
 }

@@ -1,4 +1,4 @@
-//! Brings back nodes of the scene that were despawned, as the scene's file has them.
+//! Restores despawned scene nodes from their scene file.
 
 use std::collections::BTreeMap;
 
@@ -13,10 +13,10 @@ use crate::{
     state::{HomePlace, SessionHandle, SessionState},
 };
 
-/// Instances of scenes that are not in the tree, by their files: nodes are taken out of them.
+/// Temporary scene instances outside the tree, by file. Restored nodes are taken from them.
 type SceneInstances = BTreeMap<String, Option<Gd<Node>>>;
 
-/// A node of the scene is despawned and about to be freed: it was at the path `home` in the beginning.
+/// Records a despawned scene node that is about to be freed. `home` is its original path.
 pub(crate) fn remember(session: &SessionHandle, id: NodeId, home: String) {
     let Some(tree_root) = hierarchy::tree_root() else {
         return;
@@ -32,7 +32,7 @@ pub(crate) fn remember(session: &SessionHandle, id: NodeId, home: String) {
     session.with(|state| state.waiting_mut().remember_home(id, place));
 }
 
-/// Brings back the nodes that may come back, once a frame.
+/// Restores the nodes that are due to return. Runs once per frame.
 pub(crate) fn run(session: &SessionHandle) {
     let returning = session.with(|state| state.waiting_mut().take_returning());
     let Some(tree_root) = hierarchy::tree_root().filter(|_| !returning.is_empty()) else {
@@ -42,11 +42,11 @@ pub(crate) fn run(session: &SessionHandle) {
     // Parents come first.
     for (path, place) in returning {
         match tree_root.get_node_or_null(&path) {
-            // It was despawned in this frame.
+            // The node was despawned in this frame.
             Some(node) if node.is_queued_for_deletion() => {
                 session.with(|state| state.waiting_mut().postpone_return(path, place));
             }
-            // It came with one above it, or its scene was opened again.
+            // The node returned with an ancestor, or its scene was reloaded.
             Some(_) => {}
             None => fill(session, &place, &tree_root, &mut instances),
         }
@@ -68,7 +68,7 @@ fn fill(
     } else {
         tree_root.get_node_or_null(parent)
     };
-    // If its scene is open no more, it is there when that is opened again.
+    // If the scene is no longer loaded, the node returns when the scene is loaded again.
     let Some(mut parent) = parent else { return };
     let mut scenes = place.scenes.iter();
     let found = scenes.find_map(|(scene, file)| take(place, tree_root, instances, scene, file));
@@ -95,7 +95,8 @@ fn fill(
     }
 }
 
-/// Takes the node out of an instance of a scene, if that has it. Returns its place among the others, too, unless it is the whole scene.
+/// Takes the node out of a scene instance that contains it. Also returns its child index, unless
+/// the node is the scene's root.
 fn take(
     place: &HomePlace,
     tree_root: &Gd<Node>,
@@ -122,7 +123,7 @@ fn instantiate_file(file: &str) -> Option<Gd<Node>> {
     scene.try_cast::<PackedScene>().ok()?.instantiate()
 }
 
-/// Makes a whole scene that has come back the current one, if there is none.
+/// Makes a restored scene the current scene, if there is none.
 fn open(scene: &Gd<Node>) {
     let tree = hierarchy::tree_root().and_then(|root| root.get_tree_or_null());
     if let Some(mut tree) = tree.filter(|_| scene.is_instance_valid())

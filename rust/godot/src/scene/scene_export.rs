@@ -1,4 +1,4 @@
-//! Describes scenes for dedicated servers, which do not have them.
+//! Describes scenes for dedicated servers, which do not have the scene files.
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::value::Value;
@@ -10,7 +10,7 @@ use crate::{
     state::{NodeHandle, SessionHandle},
 };
 
-/// What a scene has, by an instance of it that is not in the tree.
+/// Describes a scene from an instance that is not in the tree.
 pub(crate) fn describe(session: &SessionHandle, root: &Gd<Node>) -> SceneEntry {
     let SyncedParts {
         nodes, spawners, ..
@@ -29,7 +29,7 @@ pub(crate) fn describe(session: &SessionHandle, root: &Gd<Node>) -> SceneEntry {
     }
 }
 
-/// `None` for one whose root is missing: it is not synced.
+/// Returns `None` for a `SyncedNode` without a root, which is not synced.
 fn rules(session: &SessionHandle, scene: &Gd<Node>, node: &NodeHandle) -> Option<NodeRules> {
     let (root, config) = (node.class().get_root()?, node.class().config());
     let properties = config.properties.into_iter().map(|(path, lane)| {
@@ -44,7 +44,7 @@ fn rules(session: &SessionHandle, scene: &Gd<Node>, node: &NodeHandle) -> Option
     })
 }
 
-/// Outside of the tree there are no global coordinates.
+/// Returns `None` for global coordinates, which do not exist outside the tree.
 fn value(session: &SessionHandle, root: &Gd<Node>, path: &str) -> Option<Value> {
     let property = path.split(':').nth(1).unwrap_or(path);
     if property.starts_with("global_") {
@@ -56,7 +56,7 @@ fn value(session: &SessionHandle, root: &Gd<Node>, path: &str) -> Option<Value> 
         .ok()
 }
 
-/// A path from the scene's root, which itself has an empty one.
+/// The path from the scene's root. Empty for the root itself.
 fn path_to(scene: &Gd<Node>, node: &Gd<Node>) -> String {
     if node == scene {
         return String::new();

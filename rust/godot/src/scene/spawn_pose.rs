@@ -1,9 +1,9 @@
 //! The pose in which a spawned scene enters the tree.
 //!
-//! The engine and scripts derive state from that pose: the zero of a joint, a start position in
-//! `_ready()`. So the scene enters the tree in the pose of its spawn for every player, however
-//! late, and gets its present pose afterwards. A spawn has that pose among the properties that are
-//! set once.
+//! The engine and scripts derive state from that pose, such as a joint's rest position or a start
+//! position in `_ready()`. So the scene enters the tree in its spawn pose for every player,
+//! including late joiners, and gets its current pose afterwards. The spawn pose is sent among the
+//! spawn properties.
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::mutation::{Lane, PropertySpec};
@@ -13,14 +13,14 @@ use crate::{
     state::SessionHandle,
 };
 
-/// Whether a path leads to the root's global transform, or to a part of it. The engine has none
-/// outside of the tree, so a spawn converts it to the local transform.
+/// Whether a path refers to the root's global transform, or to a component of it. There is no
+/// global transform outside the tree, so a spawn converts it to the local transform.
 pub(crate) fn is_converted(root: &Gd<Node>, path: &str) -> bool {
     pose::is_global(path) && pose::is_local_of_root(&without_global(path)) && has_transform(root)
 }
 
-/// Sets a part of the pose that a script has passed to `spawn()`, before the root is added to
-/// `parent`. Returns the property that gives other players the same pose.
+/// Sets a pose property that a script passed to `spawn()`, before the root is added to `parent`.
+/// Returns the property that reproduces the pose for other players.
 pub(crate) fn set(
     session: &SessionHandle,
     root: &Gd<Node>,
@@ -38,7 +38,7 @@ pub(crate) fn set(
     transform(session, root)
 }
 
-/// Replaces the pose among a spawn's properties by the root's present transform.
+/// Replaces the pose in a spawn's properties with the root's current transform.
 pub(crate) fn replace(session: &SessionHandle, root: &Gd<Node>, initial: &mut Vec<PropertySpec>) {
     if let Some(transform) = transform(session, root) {
         initial.retain(|spec| !pose::is_local_of_root(&spec.path));

@@ -1,4 +1,4 @@
-//! The properties that a spawn may set beside those that the scene syncs.
+//! The properties that a spawn may set in addition to the scene's synced properties.
 
 use godot::{
     classes::{ClassDb, Node},
@@ -12,8 +12,8 @@ use crate::{engine::pose, state::SpawnerHandle};
 /// Whether a spawn may set a property of the scene with this root: the root's transform, an
 /// exported variable of its script, or a property that the spawner lists.
 ///
-/// `path` is in canonical form and may come from the network. It has to equal a name of the local
-/// project exactly, since the engine would normalize it.
+/// `path` is in canonical form and may come from the network. It must match a name in the local
+/// project exactly, because the engine would normalize it.
 pub(crate) fn is_allowed(spawner: &SpawnerHandle, root: &Gd<Node>, path: &str) -> bool {
     root.is_instance_valid()
         && (is_transform(root, path) || is_listed(spawner, path) || is_exported(root, path))
@@ -27,7 +27,7 @@ fn is_transform(root: &Gd<Node>, path: &str) -> bool {
     } else {
         "Control"
     };
-    // A script may declare a variable of such a name where the class has no such property.
+    // A script may declare a variable with such a name if the class lacks the property.
     let is_of_class = || {
         let getter = ClassDb::singleton().class_get_property_getter(class, path);
         root.is_class(class) && !getter.is_empty()

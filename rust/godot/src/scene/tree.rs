@@ -1,4 +1,4 @@
-//! Where nodes are in the tree: in the session's terms, which every machine can resolve, and in the scene's.
+//! Converts between local tree positions and parent references that every machine can resolve.
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
@@ -8,13 +8,14 @@ use synced_protocol::{
 
 use crate::state::SessionState;
 
-/// Whether the engine takes a text as the name of a child, and not as a path with another meaning.
+/// Whether the engine treats a string as a plain child name, rather than as a special path.
 fn is_node_name(name: &str) -> bool {
     let is_special = |c: char| c.is_control() || ['.', ':', '%', '"', '\u{feff}'].contains(&c);
     !name.is_empty() && !name.contains(is_special)
 }
 
-/// A place in the tree as every machine can find it: a path below the nearest synced node, else below the tree's root.
+/// A reference to `parent` that every machine can resolve: a path from the nearest synced ancestor,
+/// or else from the tree's root.
 pub(crate) fn parent_ref(state: &SessionState, parent: &Gd<Node>) -> ParentRef {
     let mut names = Vec::new();
     let mut anchor = NodeId::ROOT;
@@ -36,7 +37,7 @@ pub(crate) fn parent_ref(state: &SessionState, parent: &Gd<Node>) -> ParentRef {
     }
 }
 
-/// The node that a place in the tree stands for here, if it is in the scene.
+/// Resolves a parent reference to a local node, if it is in the scene.
 pub(crate) fn resolve_parent(
     state: &SessionState,
     parent: &ParentRef,
@@ -50,9 +51,9 @@ pub(crate) fn resolve_parent(
     if parent.path.is_empty() {
         return Some(anchor);
     }
-    // The path comes from the network, so it is followed one child at a time. It must not enter
-    // a spawned scene, which would have been the anchor: the session's limit on depth and its
-    // rules for despawning count only anchors.
+    // The path comes from the network, so it is followed one child at a time. It must not enter a
+    // spawned scene, which would have been the anchor: the session's depth limit and despawn rules
+    // consider only anchors.
     parent.path.split('/').try_fold(anchor, |node, name| {
         let child = is_node_name(name).then(|| node.get_node_or_null(name))??;
         let id = state.directory().id_of(child.instance_id());
@@ -60,8 +61,8 @@ pub(crate) fn resolve_parent(
     })
 }
 
-/// Whether this player acts for a node first: as its owner, or else as the host or the player
-/// who joined first.
+/// Whether this player is the first to act for a node: its owner, or else the host or the earliest
+/// player to join.
 pub(crate) fn is_first_choice(state: &SessionState, node: NodeId) -> bool {
     let owner = state.replicated().get(node).map(|node| node.owner());
     let owner = owner.filter(|owner| *owner != PlayerId::SERVER);
@@ -74,14 +75,14 @@ pub(crate) fn rehomes(state: &SessionState, id: NodeId) -> bool {
     state.waiting().is_unloaded(id) && is_first_choice(state, id) && state.may_write(id)
 }
 
-/// The nodes of a spawner that are not in the scene here.
+/// The spawner's nodes that are not in the local scene.
 pub(crate) fn missing_of(state: &SessionState, spawner: SpawnerId) -> Vec<NodeId> {
     let spawned = state.replicated().spawned_by(spawner);
     spawned.filter(|id| !state.scene().contains(*id)).collect()
 }
 
-/// The path of a synced node for messages: where it is in the scene, else where it was last,
-/// else where the session has it.
+/// A synced node's path for messages: its current path, or else its last known path, or else its
+/// path in the session.
 pub(crate) fn path_of(state: &SessionState, id: NodeId) -> String {
     let node = state.synced_node(id).filter(|node| node.is_inside_tree());
     node.map(|node| node.get_path().to_string())
@@ -90,8 +91,9 @@ pub(crate) fn path_of(state: &SessionState, id: NodeId) -> String {
         .unwrap_or_else(|| "a node that is no longer in the session".to_owned())
 }
 
-/// A despawned node counts until it is freed, so that the session rejects what is put below it.
-/// A node of a reloaded scene does not count while the session still has its predecessor.
+/// The id under which a node can be an anchor. A despawned node qualifies until it is freed, so
+/// that the session rejects nodes added below it. A node of a reloaded scene does not qualify while
+/// its predecessor is still in the session.
 fn anchor_at(state: &SessionState, node: &Gd<Node>) -> Option<NodeId> {
     let id = state.directory().id_of(node.instance_id())?;
     let is_current = state.replicated().contains(id) && !state.waiting().is_ending(id);

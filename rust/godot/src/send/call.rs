@@ -15,8 +15,8 @@ use crate::{
     state::{NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 
-/// Calls a method for everyone. `immediate` runs it here at once, also without a session. Returns
-/// the proposal's sequence number, or 0.
+/// Calls a method for every player. With `immediate`, it runs locally at once, even without a
+/// session. Returns the proposal's sequence number, or 0.
 pub(crate) fn everyone(
     session: &SessionHandle,
     node: &NodeHandle,
@@ -72,7 +72,7 @@ pub(crate) fn one_player(
 /// Checks that a method of the node's root is marked as an RPC.
 ///
 /// # Errors
-/// [`CallRefusal::Unmarked`].
+/// Returns [`CallRefusal::Unmarked`] if the method is missing or not marked.
 pub(crate) fn check_marked(node: &NodeHandle, method: &StringName) -> Result<(), CallRefusal> {
     find(node, method).map(drop)
 }
@@ -85,7 +85,8 @@ struct OutgoingCall {
 }
 
 impl OutgoingCall {
-    /// Reports why the call cannot be made. `api` is the function that the script has called.
+    /// Validates a call, and reports any error. `api` is the name of the function that the script
+    /// called.
     fn new(
         session: &SessionHandle,
         node: &NodeHandle,
@@ -156,7 +157,8 @@ fn check(
     })
 }
 
-/// Whether this player is not the node's authority, and has proposed nothing that may change that.
+/// Whether this player is not the node's authority, and has no pending proposal that could change
+/// that.
 fn lacks_authority(state: &SessionState, node: NodeId) -> bool {
     state.replicated().contains(node)
         && !state.is_authority(node, state.connection().me())

@@ -1,7 +1,7 @@
-//! Detects local changes of synced properties, at the end of each frame.
+//! Detects local changes to synced properties at the end of each frame.
 //!
-//! Reading a property may run a script. So a pass first reads everything while nothing is borrowed, and then compares. It reuses
-//! its lists from frame to frame.
+//! Reading a property may run a script, so the pass first reads all values while the state is not
+//! borrowed, and then compares them. Its buffers are reused across frames.
 
 use godot::prelude::*;
 use synced_protocol::{
@@ -29,36 +29,37 @@ use crate::{
     },
 };
 
-/// Properties that this player may not write are read once in this many frames, to detect a script that writes them all the same.
+/// Properties that this player may not write are read once in this many frames, to detect scripts
+/// that write them anyway.
 const TURNS: u8 = 16;
-/// How long such a property may differ from the session, beyond three round trips. An animation that
-/// runs on every machine changes it here before the owner's change arrives, which may have to be
-/// retransmitted.
+/// How long a property without write access may differ from the session, in addition to three round
+/// trips. An animation that runs on every machine changes it locally before the owner's change
+/// arrives, possibly after a retransmission.
 const DIVERGENCE_GRACE: Micros = Micros::from_millis(250);
 
-/// The pass, with the lists that it reuses.
+/// The change detection pass and its reusable buffers.
 #[derive(Debug, Default)]
 pub(crate) struct ChangeDetector {
-    /// The values of those properties that are read, in their order; `None` for a freed node.
+    /// The values that were read, in watch list order; `None` for a freed node.
     values: Vec<Option<EngineValue>>,
-    /// Whose turn it is, below [`TURNS`].
+    /// The current round-robin slot, less than [`TURNS`].
     turn: u8,
     found: Findings,
 }
 
-/// What a comparison found. The first four lists are of one node at a time.
+/// The results of a comparison. The first four lists hold the results of one node at a time.
 #[derive(Debug, Default)]
 struct Findings {
     changed: Vec<(PropertyId, Value)>,
-    /// Effects that have ended here, with the version of the write that started each.
+    /// Effects that have ended locally, each with the version of the write that started it.
     ended: Vec<(PropertyId, Value, LogIndex)>,
-    /// With the local time of the change.
+    /// Changed live values, with the local time of the change.
     streamed: Vec<(PropertyId, Micros, Value)>,
     settled: Vec<(PropertyId, EngineValue)>,
-    /// Confirmed values, which are proposed once the jumps of their nodes are read.
+    /// Written confirmed properties. They are proposed after their nodes' jumps have been read.
     written: Vec<(NodeId, Vec<(PropertyId, Value)>)>,
     reverts: Vec<PropertyWrite>,
-    /// Transforms of sleeping bodies, as they were confirmed.
+    /// The confirmed transforms of sleeping bodies.
     exact: Vec<(NodeId, PropertyWrite)>,
     refused: Vec<RefusedWrite>,
 }
@@ -68,7 +69,8 @@ struct Findings {
 struct RefusedWrite {
     at: PropertyKey,
     reason: WriteRefusal,
-    /// Whether the script could not know better, so that only the signal is emitted.
+    /// Whether the script could not have known. If so, the signal is emitted but no error is
+    /// printed.
     is_excused: bool,
 }
 
@@ -76,12 +78,12 @@ struct RefusedWrite {
 enum WriteRefusal {
     NotPermitted,
     RoleMissing,
-    /// Of a live property, which only its owner streams.
+    /// The property is live, and only the owner may stream it.
     NotOwned,
     Unsupported(Unsupported),
 }
 
-/// What a node's properties are compared with.
+/// The context for comparing one node's properties.
 #[derive(Debug, Clone, Copy)]
 struct Comparison<'a> {
     directory: &'a NodeDirectory,
@@ -93,17 +95,17 @@ struct Comparison<'a> {
     has_just_lost: bool,
 }
 
-/// What this player may do with a node now.
+/// This player's current permissions for a node.
 #[derive(Debug, Clone, Copy)]
 struct WriteRights {
     may_write: bool,
-    /// Whether that depends on the player's role.
+    /// Whether write access depends on the player's role.
     needs_role: bool,
     is_held: bool,
     is_owner: bool,
-    /// Whether physics moves the node's body for this player, which is streamed by itself.
+    /// Whether this player simulates the node's body, which is streamed separately.
     is_simulated: bool,
-    /// Whether physics moves the node's body here, whoever decides.
+    /// Whether local physics is moving the node's body, regardless of who has authority.
     is_awake: bool,
     /// Whether the game has frozen the node's body.
     is_frozen: bool,
@@ -111,7 +113,8 @@ struct WriteRights {
 }
 
 impl ChangeDetector {
-    /// Proposes confirmed properties that changed, streams live ones, and confirms live ones at rest.
+    /// Proposes changed confirmed properties, streams live properties, and confirms live properties
+    /// that have come to rest.
     pub(crate) fn run(&mut self, session: &SessionHandle) {
         let Some(mut list) = session.with(|state| state.take_watch_list()) else {
             return;
@@ -141,7 +144,8 @@ impl ChangeDetector {
         self.found.refused.clear();
     }
 
-    /// Skips the nodes of which nothing was read. These are most nodes of most games: other players', at rest or streamed.
+    /// Compares the values that were read, skipping nodes without any. In most games that skips
+    /// most nodes: other players' nodes, whether at rest or streaming.
     fn compare_all(&mut self, state: &mut SessionState, list: &mut WatchList, now: Micros) {
         self.turn = (self.turn + 1) % TURNS;
         let grace = Micros(3 * state.clock().round_trip().0) + DIVERGENCE_GRACE;
@@ -251,7 +255,7 @@ impl Comparison<'_> {
             PropertyState::Confirmed(slot)
                 if !may_write && target.has_ended(slot.shown(), value) =>
             {
-                // Setting it back would start the effect again.
+                // Reverting the value would restart the effect.
                 property.set_read_back(value.clone());
             }
             PropertyState::Confirmed(_) if !may_write && is_tolerated => {
@@ -367,7 +371,8 @@ impl Findings {
             }
         }
         for (property, value, version) in self.ended.drain(..) {
-            // Every player who may write sees the effect end. A late one must not end the next.
+            // Every player with write access sees the effect end. A late proposal must not end the
+            // next effect.
             let guard = Guard::VersionIs {
                 node,
                 property,
@@ -381,7 +386,7 @@ impl Findings {
     }
 }
 
-/// Proposes a node's written values after the jumps of its ancestors, and together with its own.
+/// Proposes a node's written values together with its own jumps, and after its ancestors' jumps.
 /// Runs getters, which may free any node.
 pub(crate) fn propose_with_jumps(
     session: &SessionHandle,
@@ -408,7 +413,7 @@ pub(crate) fn propose_with_jumps(
     }
 }
 
-/// Proposes written values. With a `guard`, the game is not notified of the answer.
+/// Proposes written values. With a `guard`, the game is not notified of the result.
 fn propose(
     state: &mut SessionState,
     node: NodeId,
@@ -474,7 +479,7 @@ fn report_refused(session: &SessionHandle, refused: RefusedWrite) {
     }
 }
 
-/// Reports once for each property: the game may write it in every frame.
+/// Reports only once per property, because the game may write it every frame.
 fn report_once(session: &SessionHandle, at: PropertyKey, reason: &str) {
     let path = session.with(|state| {
         let is_first = state.reported_mut().refused_property(at);
@@ -488,7 +493,7 @@ fn report_once(session: &SessionHandle, at: PropertyKey, reason: &str) {
     }
 }
 
-/// Shows a sleeping body exactly where it was confirmed.
+/// Shows a sleeping body at its exact confirmed pose.
 fn show_exactly(session: &SessionHandle, id: NodeId, write: &PropertyWrite) {
     let body = session.with(|state| Some(state.scene().alive(id)?.body()?.engine_body()));
     if let Some(mut body) = body {

@@ -1,4 +1,4 @@
-//! Sends a node's jump in the same transaction as its confirmed writes of that frame.
+//! Sends a node's jump in the same transaction as its confirmed writes from that frame.
 //!
 //! Confirmed values are shown on arrival, live values after the playout delay. A node that is moved
 //! and made visible would therefore appear at its old position first. Steady motion stays on the
@@ -19,18 +19,18 @@ use crate::{
     state::{PropertyKey, SessionHandle, SessionState, StepTiming, SyncedProperty},
 };
 
-/// A property that has not changed for this long was at rest.
+/// A property that has not changed for this long counts as at rest.
 const REST: Micros = Micros::from_millis(100);
-/// Metres. A shorter step is never a jump.
+/// In meters. A shorter step is never a jump.
 const JUMP_DISTANCE_MIN: f32 = 0.25;
-/// Metres per second. A moving node jumps only if it is faster than this.
+/// In meters per second. A step of a moving node is a jump only above this speed.
 const JUMP_SPEED_MIN: f32 = 10.0;
-/// It also has to be this many times faster than in its step before. The measured speed of steady
-/// motion doubles where a frame has no physics tick.
+/// The step must also be this many times faster than the previous step. The measured speed of
+/// steady motion doubles when a frame has no physics tick.
 const JUMP_SPEEDUP_MIN: f32 = 3.0;
 
-/// Appends to a node's `written` confirmed values those live values that have jumped in this frame,
-/// at a local time. Runs getters, which may free any node.
+/// Appends the node's live values that jumped in this frame to `written`. `now` is local time. Runs
+/// getters, which may free any node.
 pub(crate) fn append(
     session: &SessionHandle,
     node: NodeId,
@@ -46,13 +46,13 @@ pub(crate) fn append(
         let Some(value) = target.read() else { continue };
         let at = PropertyKey { node, property };
         let jumped = session.with(|state| jumped(state, at, &value, written, now));
-        // A value that the server rejects would take the confirmed writes with it.
+        // An invalid value would make the server reject the confirmed writes too.
         let jumped = jumped.filter(Value::has_sound_numbers);
         written.extend(jumped.map(|value| (property, value)));
     }
 }
 
-/// Returns the present value of a live property if it has jumped there.
+/// Returns a live property's current value if the change to it was a jump.
 fn jumped(
     state: &SessionState,
     at: PropertyKey,
@@ -81,7 +81,7 @@ fn jumped(
         timing,
         earlier_speed: earlier_speed.unwrap_or_default(),
     };
-    // The difference of two angles is not a distance, so only a change after a rest counts.
+    // The difference between two angles is not a distance, so only a change after a rest counts.
     let is_turning = property.target().meaning() != Meaning::Plain && timing.rest < REST;
     let is_visibility = |&(property, _): &(PropertyId, Value)| {
         let path = confirm::property_path(state, PropertyKey { property, ..at });
@@ -96,12 +96,12 @@ struct Step<'a> {
     before: &'a Value,
     after: &'a Value,
     timing: StepTiming,
-    /// The speed of the change before, in metres per second.
+    /// The speed of the previous change, in meters per second.
     earlier_speed: f32,
 }
 
 impl Step<'_> {
-    /// Whether the change is no part of a steady motion, nor its first step.
+    /// Whether the change is neither part of a steady motion nor its first step.
     fn is_jump(&self, changes_visibility: bool) -> bool {
         let distance = distance(self.before, self.after);
         let is_far = distance > JUMP_DISTANCE_MIN;
@@ -113,7 +113,7 @@ impl Step<'_> {
     }
 }
 
-/// The nearest ancestor of a node that this player holds.
+/// The node's nearest ancestor that this player holds.
 pub(crate) fn held_ancestor(state: &SessionState, node: NodeId) -> Option<NodeId> {
     let anchor = |id: &NodeId| Some(state.replicated().get(*id)?.spawn().parent.anchor);
     let mut ancestors = std::iter::successors(anchor(&node), anchor).take(MAX_TREE_DEPTH);

@@ -1,4 +1,4 @@
-//! Proposes what a script asks of a `SyncedNode`.
+//! Turns a script's calls on a `SyncedNode` into proposals.
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
@@ -23,8 +23,8 @@ use crate::{
 const NOT_YET_KNOWN: &str =
     "the node is not in the session yet. Wait for SyncedSession.session_joined.";
 
-/// Proposes what `build` makes of the node's id. Returns the proposal's sequence number: 0 without a session, where everything is
-/// the game's own, and 0 with an error while the session does not know the node.
+/// Proposes the result of `build`, and returns the proposal's sequence number. Returns 0 without a
+/// session. If the node is not in the session yet, reports an error and returns 0.
 pub(crate) fn propose(
     session: &SessionHandle,
     node: &NodeHandle,
@@ -34,12 +34,12 @@ pub(crate) fn propose(
     let id = node.class().id();
     spawn::propose_returned(session);
     if !is_known(session, id) {
-        // It may have entered the scene in this frame.
+        // The node may have entered the scene in this frame.
         binding::run(session, BindingTime::WithinCommit);
     }
     written::flush(session, id);
     if !node.is_instance_valid() {
-        // A getter has freed it.
+        // A getter has freed the node.
         return 0;
     }
     if let Some(id) = id {
@@ -50,7 +50,8 @@ pub(crate) fn propose(
         let proposal = build(id, state);
         state.propose(proposal)
     });
-    // A despawned node is only waiting to be freed: a script that does not know yet has done nothing wrong.
+    // A despawned node is only waiting to be freed. A script that has not noticed yet is not at
+    // fault.
     let is_excused = node.class().is_despawned();
     if sequence.is_none() && !is_excused && !is_known(session, id) {
         report::error(node, &format!("{method}: {NOT_YET_KNOWN}"));
@@ -58,7 +59,7 @@ pub(crate) fn propose(
     sequence.map_or(0, |sequence| sequence.0.cast_signed())
 }
 
-/// Requests the ownership of a node, which counts as granted until the answer.
+/// Requests ownership of a node. The request counts as granted while it is pending.
 pub(crate) fn request_ownership(session: &SessionHandle, node: &NodeHandle) -> i64 {
     let id = node.class().id();
     let sequence = propose(session, node, "request_ownership", |node, state| {
@@ -78,7 +79,7 @@ pub(crate) fn release_ownership(session: &SessionHandle, node: &NodeHandle) -> i
     give_ownership(session, node, PlayerId::SERVER)
 }
 
-/// Gives a node to another player, its properties confirmed as they are now.
+/// Transfers a node to another player, after confirming its current properties.
 pub(crate) fn give_ownership(session: &SessionHandle, node: &NodeHandle, to: PlayerId) -> i64 {
     let id = node.class().id();
     if let Some(id) = id {
@@ -86,7 +87,7 @@ pub(crate) fn give_ownership(session: &SessionHandle, node: &NodeHandle, to: Pla
         settle(session, id);
     }
     if !node.is_instance_valid() {
-        // A getter has freed it.
+        // A getter has freed the node.
         return 0;
     }
     propose(session, node, "give_ownership", |node, _| {
@@ -94,7 +95,7 @@ pub(crate) fn give_ownership(session: &SessionHandle, node: &NodeHandle, to: Pla
     })
 }
 
-/// Freezes or unfreezes the node's body, by its present ownership.
+/// Freezes or unfreezes the node's body according to its current ownership.
 pub(crate) fn apply_authority(session: &SessionHandle, id: NodeId) {
     session.with(|state| {
         let me = state.connection().me();
@@ -104,12 +105,12 @@ pub(crate) fn apply_authority(session: &SessionHandle, id: NodeId) {
     });
 }
 
-/// Reparents a node's root, here at once and for everyone once confirmed.
+/// Reparents a node's root: locally at once, and for other players once confirmed.
 pub(crate) fn reparent(session: &SessionHandle, node: &NodeHandle, new_parent: &Gd<Node>) -> i64 {
     let id = node.class().id();
     written::flush(session, id);
     if !node.is_instance_valid() {
-        // A getter has freed it.
+        // A getter has freed the node.
         return 0;
     }
     let root = node.class().get_root();
@@ -120,7 +121,7 @@ pub(crate) fn reparent(session: &SessionHandle, node: &NodeHandle, new_parent: &
         report::error(node, &format!("reparent_synced: {fault}"));
         return 0;
     }
-    // It would be freed with that parent, though the session may reject this.
+    // The node would be freed with that parent, even if the session rejects the reparent.
     if !self_and_ancestors(new_parent).any(|above| above.is_queued_for_deletion()) {
         session.with(|state| {
             state
@@ -137,14 +138,14 @@ pub(crate) fn reparent(session: &SessionHandle, node: &NodeHandle, new_parent: &
         .map_or(0, |seq| seq.0.cast_signed())
 }
 
-/// Whether the session knows the node, or there is none.
+/// Whether the node is in the session, or there is no session.
 fn is_known(session: &SessionHandle, id: Option<NodeId>) -> bool {
     session.with(|state| {
         state.connection().is_offline() || id.is_some_and(|id| state.takes_proposals(id))
     })
 }
 
-/// Confirms the live properties of a node that this player holds where they are now.
+/// Proposes the current values of the live properties of a node that this player holds.
 fn settle(session: &SessionHandle, id: NodeId) {
     let values = read_all(session.with(|state| confirm::held_live_targets(state, id)));
     session.with(|state| confirm::propose_settled(state, id, values));
@@ -157,7 +158,7 @@ fn reparent_fault(
     new_parent: &Gd<Node>,
 ) -> Option<&'static str> {
     if !new_parent.is_instance_valid() {
-        // The engine passes on what a typed variable of a script still refers to.
+        // The engine passes a freed object through if a script's typed variable still refers to it.
         Some("the new parent was freed")
     } else if root == new_parent || root.is_ancestor_of(new_parent) {
         Some("a node cannot hang below itself")
@@ -172,8 +173,8 @@ fn reparent_fault(
     }
 }
 
-/// Local coordinates change with the parent. Both go in one transaction, so that nobody sees one without the other. Proposes nothing if a
-/// script has freed one of the nodes meanwhile.
+/// Proposes a reparent together with the new local coordinates, in one transaction, so that nobody
+/// sees one without the other. Proposes nothing if a script has freed either node.
 fn propose_reparent(
     state: &mut SessionState,
     id: NodeId,

@@ -1,4 +1,4 @@
-//! Spawns a scene: here at once, and for every player once confirmed.
+//! Spawns a scene: locally at once, and for other players once confirmed.
 
 use std::fmt;
 
@@ -29,7 +29,7 @@ use crate::{
     },
 };
 
-/// Why nothing was spawned.
+/// Why a spawn failed.
 #[derive(Debug)]
 pub(crate) enum SpawnFault {
     NoSession,
@@ -59,7 +59,8 @@ impl fmt::Display for SpawnFault {
     }
 }
 
-/// Instantiates the scene, adds it to the tree and proposes it. The handlers of `spawned` may have freed what is returned.
+/// Instantiates the scene, adds it to the tree and proposes it. Handlers of `spawned` may have
+/// freed the returned node.
 pub(crate) fn spawn(
     session: &SessionHandle,
     spawner: &SpawnerHandle,
@@ -74,7 +75,7 @@ pub(crate) fn spawn(
     add(session, spawner, instance, scene, initial)
 }
 
-/// As [`spawn`], of what the spawner's function builds.
+/// Like [`spawn`], for the node that the spawner's `spawn_function` builds.
 pub(crate) fn spawn_custom(
     session: &SessionHandle,
     spawner: &SpawnerHandle,
@@ -110,7 +111,7 @@ fn instantiate(
     instance::create(session, spawner, blueprint, id, owner).map_err(SpawnFault::Scene)
 }
 
-/// Adds an instance to the tree and proposes it. `initial` are properties of its root that are set once.
+/// Adds an instance to the tree and proposes it. `initial` holds its spawn properties.
 fn add(
     session: &SessionHandle,
     spawner: &SpawnerHandle,
@@ -151,8 +152,8 @@ fn add(
     Ok(root)
 }
 
-/// Proposes the pooled scenes that have returned. Must run before a later spawn is proposed, since
-/// the session requires growing ids.
+/// Proposes the pooled scenes that have returned. Must run before a later spawn is proposed,
+/// because the session requires increasing ids.
 pub(crate) fn propose_returned(session: &SessionHandle) {
     pool::take_returned(session, |spawner, instance, scene, initial| {
         let root = instance.root.clone();
@@ -162,7 +163,7 @@ pub(crate) fn propose_returned(session: &SessionHandle) {
     });
 }
 
-/// Proposes an instance that the game has added to the tree itself.
+/// Proposes an instance that the game itself has added to the tree.
 fn propose_added(
     session: &SessionHandle,
     spawner: SpawnerHandle,
@@ -184,7 +185,7 @@ fn propose_added(
     confirm_in_order(session, spawned, Vec::new())
 }
 
-/// Proposes an instance and the `inner` ones that it has spawned, after any scene that is still
+/// Proposes an instance and the `inner` instances that it spawned, after any scene that is still
 /// entering the tree.
 fn confirm_in_order(
     session: &SessionHandle,
@@ -204,7 +205,7 @@ fn confirm_in_order(
     Ok(())
 }
 
-/// Proposes what is in the tree.
+/// Proposes an instance that is already in the tree.
 fn confirm(session: &SessionHandle, spawned: &mut SpawnedInstance) -> Result<(), SpawnFault> {
     let SpawnedInstance {
         spawner,
@@ -231,9 +232,8 @@ fn confirm(session: &SessionHandle, spawned: &mut SpawnedInstance) -> Result<(),
     Ok(())
 }
 
-/// Sets the properties that a script has passed to `spawn()`, and reports those that it may not
-/// set. Returns the pose, and those that the scene does not sync: they are sent once, with the
-/// spawn.
+/// Sets the properties that a script passed to `spawn()`, and reports those that are not allowed.
+/// Returns the pose and the unsynced properties, which are sent once with the spawn.
 fn set_properties(
     session: &SessionHandle,
     spawner: &SpawnerHandle,
@@ -274,8 +274,8 @@ fn set_properties(
                 }
             }
         }
-        // The engine may convert a synced value, which is read back. Any other value is set as the
-        // receivers will set it.
+        // The engine may convert a synced value, which is then read back. Any other value is set
+        // the same way as on the receivers.
         let is_container = variant::is_container(value.get_type());
         match target {
             Ok(target) if !is_listed || is_container => target.set(&value.into()),

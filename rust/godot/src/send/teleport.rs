@@ -11,8 +11,8 @@ use crate::{
     state::{NodeError, NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 
-/// Marks the present frame's changes of a node as a teleport. Reports an error once if this player
-/// may not move the node.
+/// Marks a node's changes in this frame as a teleport. Reports an error once if this player may not
+/// move the node.
 pub(crate) fn teleport(session: &SessionHandle, node: &NodeHandle) {
     let (id, root) = (node.class().id(), node.class().get_root());
     if let Some(mut root) = root {
@@ -36,7 +36,7 @@ fn mark(state: &mut SessionState, id: NodeId) -> bool {
     let Some(node) = state.scene_mut().get_mut(id).filter(|node| node.is_alive()) else {
         return true;
     };
-    // Without a session, or before the session has the node, nobody else sees it.
+    // An unbound node is not visible to other players.
     let is_held = node.ownership().is_none() || node.is_held_by(me);
     let is_free = node.ownership().map(|it| it.owner()) == Some(PlayerId::SERVER);
     let is_loose = node.body().is_some_and(|body| !body.is_held_still());

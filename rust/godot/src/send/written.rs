@@ -1,7 +1,7 @@
 //! Sends a script's writes before its next call, spawn or other operation.
 //!
-//! Godot does not signal that a property was written, so writes are found by reading. The change
-//! detection does that at the end of the frame, which is too late for an operation in between.
+//! Godot does not signal property writes, so they are detected by polling. Change detection polls
+//! at the end of the frame, which is too late for an operation that happens before then.
 
 use synced_protocol::{
     id::{NodeId, PropertyId},
@@ -16,10 +16,9 @@ use crate::{
     state::{PropertyKey, SessionHandle, SessionState, WatchList, WatchedProperty},
 };
 
-/// Proposes the despawns of freed and pooled nodes, teleports, and the confirmed properties that
-/// scripts have written since they were last read.
-/// `subject` is the node of the operation that follows. Runs getters, which may
-/// free any node.
+/// Proposes pending despawns of freed and pooled nodes, teleports, and the confirmed properties
+/// that scripts have written since the last read. `subject` is the node of the operation that
+/// follows. Runs getters, which may free any node.
 pub(crate) fn flush(session: &SessionHandle, subject: Option<NodeId>) {
     departure::run_if_final(session);
     let taken = session.with(|state| {
@@ -50,11 +49,12 @@ pub(crate) fn flush(session: &SessionHandle, subject: Option<NodeId>) {
     for (node, values) in written {
         change_detection::propose_with_jumps(session, node, values, clock::now());
     }
-    // Only now, so that a getter which makes a call does not begin another search.
+    // Return the list last, so that a getter that makes a call cannot start another scan.
     session.with(|state| state.restore_watch_list(list));
 }
 
-/// Reads the confirmed properties that this player may have written: of `nodes`, or of all nodes.
+/// Reads the confirmed properties that this player may have written, either of `nodes` or of all
+/// nodes.
 fn read(list: &WatchList, nodes: Option<&[NodeId]>) -> Vec<(PropertyKey, EngineValue)> {
     let read = |watched: &WatchedProperty| {
         let is_wanted = watched.is_read && watched.is_confirmed;
@@ -69,7 +69,7 @@ fn read(list: &WatchList, nodes: Option<&[NodeId]>) -> Vec<(PropertyKey, EngineV
     }
 }
 
-/// Returns those values of one node that are new. The change detection reports refused writes.
+/// Returns the changed values of one node. Refused writes are left for change detection to report.
 fn written(
     state: &mut SessionState,
     values: &[(PropertyKey, EngineValue)],

@@ -1,4 +1,5 @@
-//! The passes of a frame: before the game's scripts the session's events are applied and shown, after them local changes are sent.
+//! The per-frame passes. The session's events are applied before the game's scripts run, and local
+//! changes are sent afterwards.
 
 use synced_protocol::time::Micros;
 use synced_transport::clock;
@@ -21,7 +22,8 @@ use crate::{
     state::{FrameCost, SessionHandle, SessionState},
 };
 
-/// Every so many frames, what nobody has added anew after its scene had ended for the host is added by those who still have it.
+/// The interval, in frames, at which players declare nodes again that they still have after the
+/// host unloaded the nodes' scene.
 const DECLARE_FRAMES: u64 = 120;
 
 /// The passes before the game's scripts.
@@ -45,7 +47,7 @@ pub(crate) struct LateFrame {
 }
 
 impl EarlyFrame {
-    /// Applies and shows what the session sent.
+    /// Applies received events and updates the scene.
     pub(crate) fn run(&mut self, session: &SessionHandle, budget: Micros) {
         server_log::print_new();
         if session.with(|state| state.connection().is_offline()) {
@@ -61,7 +63,8 @@ impl EarlyFrame {
         session.with(|state| state.frame_stats_mut().early_done(meter.cost(updates)));
     }
 
-    /// Runs in each physics tick, of which a frame has none, one or several. `delta` is zero while physics is paused.
+    /// Runs in each physics tick. A frame can have any number of ticks, including none. `delta` is
+    /// zero while physics is paused.
     pub(crate) fn run_physics(&mut self, session: &SessionHandle, delta: f64) {
         let meter = CostMeter::start();
         self.playout.run_physics(session);
@@ -85,10 +88,10 @@ impl LateFrame {
         });
     }
 
-    /// Moves nodes with this player's controllers, and sends what changed here.
+    /// Moves the nodes that follow this player's controllers, and sends local changes.
     pub(crate) fn run(&mut self, session: &SessionHandle, features: &Features) {
         let Some(early) = session.with(|state| state.frame_stats_mut().take_early()) else {
-            // Without a session controllers still move their nodes, and hands still hold.
+            // Trackers and grabs also work without a session.
             self.run_features(session, features);
             return;
         };
@@ -124,7 +127,7 @@ impl LateFrame {
     }
 }
 
-/// Measures what a part of a frame costs on the main thread.
+/// Measures the main-thread cost of part of a frame.
 #[derive(Debug, Clone, Copy)]
 struct CostMeter {
     started_at: Micros,

@@ -1,4 +1,4 @@
-//! The game's mods: what the server of this game runs, or what a player's writes are predicted by.
+//! The game's mods. A host's server runs them, and a client uses them to predict its writes.
 
 use godot::classes::FileAccess;
 use synced_client::session::PredictedRules;
@@ -12,27 +12,27 @@ use synced_world::World;
 
 use super::options::Options;
 
-/// The mods that the option `mods` names, by their paths.
+/// The mods listed in the `mods` option, with their paths.
 #[derive(Debug)]
 pub(crate) struct GameMods(Vec<(String, Mod)>);
 
 impl GameMods {
     /// # Errors
-    /// Which of them cannot be loaded, and why.
+    /// Returns a message that names the mod that cannot be loaded, and the reason.
     pub(crate) fn load(options: &Options<'_>) -> Result<Self, String> {
         let paths = options.texts("mods")?.into_iter();
         let mods: Result<_, _> = paths.map(|path| Ok((path.clone(), load(&path)?))).collect();
         mods.map(Self)
     }
 
-    /// For the server of this game.
+    /// Converts the mods to rules for this game's server.
     pub(crate) fn into_rules(self) -> RuleSet {
         let mods = self.0.into_iter();
         let rules = mods.map(|(path, game_mod)| Box::new(ModRules::new(path, game_mod)));
         rules.map(|rules| rules as Box<dyn Rules>).collect()
     }
 
-    /// For a player of a server that runs the same ones.
+    /// Converts the mods to a predictor, for a client whose server runs the same mods.
     pub(crate) fn into_prediction(self) -> Option<Box<dyn PredictedRules>> {
         (!self.0.is_empty()).then(|| Box::new(self) as _)
     }

@@ -13,10 +13,10 @@ use crate::{
     tracker::{SamplingRate, Tracker, openxr},
 };
 
-/// One curve of the debugger. Its value is computed only when it is read.
+/// One graph in the debugger. Its value is computed on demand.
 #[derive(Debug)]
 struct PerformanceMonitor {
-    /// Begins with its group and a `/`.
+    /// Starts with the group name and a `/`.
     name: &'static str,
     kind: MonitorType,
     /// Never negative. Times are in seconds, ratios from 0 to 1.
@@ -99,10 +99,10 @@ const MONITORS: [PerformanceMonitor; 18] = [
     }),
 ];
 
-/// The client counts losses in these parts of a whole.
+/// The client's value for 100 % packet loss.
 const LOSS_WHOLE: f64 = 10_000.0;
 
-/// Adds the monitors that are not there yet.
+/// Adds the monitors that are not registered yet.
 pub(crate) fn add(session: &SessionHandle) {
     let mut performance = Performance::singleton();
     for PerformanceMonitor { name, kind, read } in MONITORS {
@@ -117,7 +117,7 @@ pub(crate) fn add(session: &SessionHandle) {
     }
 }
 
-/// Removes all monitors. They must not be called once the library is unloaded.
+/// Removes all monitors, which must not be called after the library is unloaded.
 pub(crate) fn remove() {
     let mut performance = Performance::singleton();
     for PerformanceMonitor { name, .. } in MONITORS {
@@ -131,7 +131,7 @@ fn trackers(state: &SessionState) -> impl Iterator<Item = &Tracker> {
     state.scene().trackers().map(|(.., tracker)| tracker)
 }
 
-/// The sampling of this player's slowest controller.
+/// The sampling rate of this player's slowest controller.
 fn slowest(state: &SessionState) -> Option<SamplingRate> {
     let samplings = trackers(state).filter_map(Tracker::sampling);
     samplings.min_by(|a, b| a.hz.total_cmp(&b.hz))
@@ -146,7 +146,7 @@ fn client<T: Default>(state: &SessionState, read: impl FnOnce(&ClientStats) -> T
     stats.map_or_else(T::default, read)
 }
 
-/// The ratio of other players' samples that arrived after newer ones.
+/// The fraction of other players' samples that arrived out of order.
 fn late(state: &mut SessionState) -> f64 {
     let Some(stats) = state.client_stats() else {
         return 0.0;

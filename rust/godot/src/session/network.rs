@@ -1,4 +1,4 @@
-//! The threads of a session: the client's, and the server's if this game hosts.
+//! The threads of a session: the client thread, and the server thread if this game hosts.
 
 use std::{
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
@@ -52,20 +52,20 @@ impl From<TransportError> for StartFault {
     }
 }
 
-/// The options of a game that hosts.
+/// The options of a hosting game.
 #[derive(Debug)]
 pub(crate) struct HostOptions {
     pub listen: SocketAddr,
     pub players_max: u32,
-    /// How long a player whose connection is lost is kept.
+    /// How long a disconnected player stays in the session.
     pub resume_grace: Micros,
     /// The game's rules.
     pub mods: RuleSet,
-    /// Who may spawn with which spawner, as this game's scenes say it while it hosts.
+    /// The access rule of each spawner, taken from the host's scenes.
     pub spawn_access: SpawnAccess,
 }
 
-/// Starts a client of the server at `address`. Does not wait for the connection.
+/// Starts a client for the server at `address`. Does not wait for the connection.
 pub(crate) fn connect(
     address: ServerAddress,
     trust: Trust,
@@ -112,7 +112,7 @@ pub(crate) fn host(
     let server = endpoint.spawn(server, Waker::new())?;
     let invite = address(reachable_ip(options.listen.ip()), port)?.pinned(fingerprint);
     let near = address(loopback(options.listen.ip()), port)?.pinned(fingerprint);
-    // No network lies between a host and its own server, so none is emulated.
+    // There is no network between a host and its own server, so no conditions are emulated.
     let threads = connect(
         near,
         Trust::default(),
@@ -142,7 +142,7 @@ pub(crate) fn host_or_join(
     }
 }
 
-/// Timeout of the connection to a server on this machine.
+/// The timeout for connecting to a server on this machine.
 const CONNECT_TIME_MAX: Duration = Duration::from_secs(5);
 
 fn server_config(game: &Game, options: &HostOptions) -> ServerConfig {
@@ -169,7 +169,7 @@ const fn loopback(listen: IpAddr) -> IpAddr {
     }
 }
 
-/// Unpredictable bytes from the operating system.
+/// Secure random bytes from the operating system.
 fn random<const N: usize>() -> Result<[u8; N], StartFault> {
     let mut bytes = [0; N];
     match getrandom::fill(&mut bytes) {

@@ -1,4 +1,4 @@
-//! The emulated network of this game: from a script, or else from the project settings.
+//! This game's emulated network conditions, set by a script or by the project settings.
 
 use godot::{
     classes::{Os, ProjectSettings},
@@ -26,15 +26,15 @@ const CONDITIONS: [(&str, f64, f64); 6] = [
     ("outage_interval_msec", 10_000.0, OUTAGE_MSEC_MAX),
 ];
 
-/// Checked values in the order and units of [`CONDITIONS`].
+/// Validated values, in the order and units of [`CONDITIONS`].
 #[derive(Debug, Clone, Copy, PartialEq)]
 struct Values([f64; CONDITIONS.len()]);
 
-/// The conditioner of this game's connections to servers. It outlasts sessions.
+/// The network conditioner for this game's server connections. It persists across sessions.
 #[derive(Debug)]
 pub(crate) struct EmulatedNetwork {
     conditioner: NetworkConditioner,
-    /// The values of a script, which replace the project settings.
+    /// The values set by a script, which override the project settings.
     scripted: Option<Values>,
 }
 
@@ -51,7 +51,8 @@ impl EmulatedNetwork {
     /// Applies a script's conditions.
     ///
     /// # Errors
-    /// Which option is unknown or out of range. The conditions stay as they were.
+    /// Returns a message if an option is unknown or out of range. The conditions are then
+    /// unchanged.
     pub(crate) fn set(&mut self, given: &VarDictionary) -> Result<(), String> {
         let values = Values::parse(given)?;
         self.conditioner.set(values.conditions());
@@ -59,10 +60,10 @@ impl EmulatedNetwork {
         Ok(())
     }
 
-    /// The conditions with all of their keys.
+    /// The current conditions, with all keys present.
     ///
     /// # Errors
-    /// Which project setting is out of range.
+    /// Returns a message if a project setting is out of range.
     pub(crate) fn get(&self) -> Result<VarDictionary, String> {
         Ok(self.values()?.dictionary())
     }
@@ -71,10 +72,10 @@ impl EmulatedNetwork {
         self.conditioner.begin_outage(micros(msec));
     }
 
-    /// The conditioner for a session that starts now.
+    /// Returns the conditioner for a new session.
     ///
     /// # Errors
-    /// Which project setting is out of range.
+    /// Returns a message if a project setting is out of range.
     pub(crate) fn begin_session(&self) -> Result<NetworkConditioner, String> {
         let values = self.values()?;
         let conditions = values.conditions();
@@ -159,7 +160,7 @@ pub(crate) fn add_settings() {
     }
 }
 
-/// The project settings as options, with their overrides for feature tags.
+/// Reads the project settings as options, applying feature tag overrides.
 fn settings() -> VarDictionary {
     let settings = ProjectSettings::singleton();
     let entries = CONDITIONS.iter().map(|(name, ..)| {
@@ -180,7 +181,7 @@ mod tests {
     const BAD: Values = Values([80.0, 5.0, 2.0, 500.0, 1_000.0, 9_000.0]);
 
     #[test]
-    fn a_release_build_ignores_the_settings_but_not_a_script() {
+    fn release_builds_ignore_project_settings_but_not_scripts() {
         let settings = || Ok(BAD);
         assert_eq!(Values::choose(None, true, settings), Ok(BAD));
         let released = Values::choose(None, false, settings).unwrap();

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use godot::prelude::*;
 
-/// A dictionary with known keys. Errors name the key.
+/// A dictionary of options with a fixed set of keys. Error messages name the key.
 #[derive(Debug)]
 pub(crate) struct Options<'a> {
     given: &'a VarDictionary,
@@ -38,7 +38,7 @@ impl<'a> Options<'a> {
         }
     }
 
-    /// An array of texts, empty unless it is given.
+    /// Reads an array of strings, which is empty by default.
     pub(crate) fn texts(&self, key: &str) -> Result<Vec<String>, String> {
         let Some(value) = self.value(key) else {
             return Ok(Vec::new());
@@ -88,7 +88,7 @@ impl<'a> Options<'a> {
             })
     }
 
-    /// An int or a float.
+    /// Reads an int or a float.
     pub(crate) fn number(
         &self,
         key: &str,

@@ -1,7 +1,7 @@
 //! Retries the nodes whose parent or spawner was not in the scene.
 //!
-//! Godot has no signal for a path that begins to exist, so this polls. Another player can create
-//! thousands of such nodes, so each frame tries only a few, in turn.
+//! Godot has no signal for a path that starts to exist, so this module polls. Another player can
+//! create thousands of such nodes, so each frame retries only a few, round-robin.
 
 use synced_protocol::{id::NodeId, time::Micros};
 use synced_transport::clock;
@@ -16,10 +16,10 @@ use crate::{
     state::SessionHandle,
 };
 
-/// How long a frame may retry nodes of each kind.
+/// The time that each frame may spend retrying each kind of node.
 const TIME_MAX: Micros = Micros(250);
 
-/// The pass, with the last node of each kind that it has tried.
+/// The retry pass, with the last node of each kind that it tried.
 #[derive(Debug, Default)]
 pub(crate) struct RetryPass {
     uninstantiated: NodeId,
@@ -27,7 +27,7 @@ pub(crate) struct RetryPass {
 }
 
 impl RetryPass {
-    /// Departures must have been processed before.
+    /// Departures must be processed first.
     pub(crate) fn run(&mut self, session: &SessionHandle, time: BindingTime) {
         in_turn(
             &mut self.uninstantiated,
@@ -67,7 +67,7 @@ fn retry_parent(session: &SessionHandle, id: NodeId, time: BindingTime) {
     };
     match wanted {
         None if !rehomes => session.with(|state| state.waiting_mut().await_parent(id)),
-        // Binding it again moves it, and sets its values for that parent.
+        // Rebinding moves the node, and sets its values for the new parent.
         Some(wanted) if wanted != present => session.with(|state| state.unbind(id)),
         _ => {
             session.with(|state| state.waiting_mut().clear_unloaded(id));
@@ -78,7 +78,7 @@ fn retry_parent(session: &SessionHandle, id: NodeId, time: BindingTime) {
     }
 }
 
-/// Tries the nodes after `last` until the time is over or all have had their turn.
+/// Retries the nodes after `last` until time runs out or all have been tried.
 fn in_turn(last: &mut NodeId, next: impl Fn(NodeId) -> Option<NodeId>, retry: impl Fn(NodeId)) {
     let deadline = clock::now() + TIME_MAX;
     while let Some(id) = next(*last) {

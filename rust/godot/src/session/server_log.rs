@@ -1,4 +1,4 @@
-//! Shows in the game's output what its own server logs while it hosts: warnings, errors, and what mods print.
+//! Forwards the embedded server's warnings, errors and mod output to Godot's output.
 
 use std::{
     fmt::{self, Write as _},
@@ -15,7 +15,8 @@ use tracing::{
     span,
 };
 
-/// A game whose main thread does not read them keeps so many lines, and loses those after them.
+/// The maximum number of buffered lines. Further lines are dropped until the main thread prints
+/// them.
 const LINES_MAX: usize = 1_000;
 
 static LINES: Mutex<Vec<Line>> = Mutex::new(Vec::new());
@@ -27,16 +28,16 @@ struct Line {
     text: String,
 }
 
-/// Collects what is logged from now on.
+/// Starts collecting log lines.
 pub(crate) fn collect() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
-        // Another one has been set only if this library was loaded twice.
+        // Fails only if this library was loaded twice.
         let _ = tracing::subscriber::set_global_default(Collector);
     });
 }
 
-/// Prints what was logged since the last call.
+/// Prints the lines logged since the last call.
 pub(crate) fn print_new() {
     if !HAS_LINES.swap(false, Ordering::Acquire) {
         return;
@@ -101,7 +102,7 @@ impl Visit for LineText {
             "message" => write!(self.message, "{value:?}"),
             name => write!(self.fields, " {name}={value:?}"),
         };
-        // Writing to a String does not fail.
+        // Writing to a `String` cannot fail.
         let _ = written;
     }
 }

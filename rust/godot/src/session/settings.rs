@@ -1,4 +1,4 @@
-//! Checks the properties of `SyncedSession` that configure its streams.
+//! Validates the properties of `SyncedSession` that configure its streams.
 
 use std::ops::RangeInclusive;
 
@@ -8,9 +8,10 @@ use synced_client::{
 };
 use synced_protocol::{input::Precision, time::Micros};
 
-/// The maximum of `playout_delay_min_msec` and `playout_delay_max_msec`. Every buffer reaches back this far.
+/// The upper limit of `playout_delay_min_msec` and `playout_delay_max_msec`. Every playout buffer
+/// holds this much history.
 const PLAYOUT_DELAY_MAX: Micros = Micros::from_millis(500);
-/// The playout delay of a player whose stream was not measured yet.
+/// The playout delay of a player whose stream has not been measured yet.
 const PLAYOUT_DELAY_INITIAL: Micros = Micros::from_millis(50);
 
 /// The values of `live_precision`, which the classes export as constants.
@@ -19,7 +20,7 @@ pub(crate) const PRECISION_EXACT: i64 = 0;
 pub(crate) const PRECISION_FINE: i64 = 1;
 pub(crate) const PRECISION_COARSE: i64 = 2;
 
-/// The properties as the game has set them.
+/// The unvalidated properties, as set by the game.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct StreamProperties {
     pub playout_delay_min_msec: f64,
@@ -29,7 +30,7 @@ pub(crate) struct StreamProperties {
     pub live_precision: i64,
 }
 
-/// The checked settings of a session.
+/// The validated settings of a session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct StreamSettings {
     pub live: LiveConfig,
@@ -38,7 +39,7 @@ pub(crate) struct StreamSettings {
 
 impl StreamProperties {
     /// # Errors
-    /// Which property is wrong, and its range.
+    /// Returns a message that names the invalid property and its range.
     pub(crate) fn check(&self) -> Result<StreamSettings, String> {
         Ok(StreamSettings {
             live: self.live()?,
@@ -100,16 +101,16 @@ impl StreamProperties {
 }
 
 impl StreamSettings {
-    /// The playout delay of a player whose stream was not measured yet.
+    /// The playout delay of a player whose stream has not been measured yet.
     pub(crate) fn initial_delay(&self) -> Micros {
         PLAYOUT_DELAY_INITIAL.clamp(self.playout.delay_min, self.playout.delay_max)
     }
 }
 
-/// Checks the property of this name.
+/// Validates the `standby_connections` property.
 ///
 /// # Errors
-/// Its range.
+/// Returns a message with the allowed range if the value is outside it.
 pub(crate) fn standby_connections(given: i64) -> Result<usize, String> {
     let wanted = usize::try_from(given).ok();
     wanted
@@ -143,7 +144,7 @@ mod tests {
     };
 
     #[test]
-    fn the_defaults_are_those_of_the_client() {
+    fn default_settings_match_the_client_defaults() {
         let streams = GIVEN.check().unwrap();
         assert_eq!(streams.live, LiveConfig::default());
         assert_eq!(streams.playout, PlayoutConfig::default());
@@ -151,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn the_bounds_are_allowed() {
+    fn settings_at_their_limits_are_accepted() {
         for (interval, redundancy, least, most) in [(1.0, 0, 0.0, 0.0), (50.0, 8, 500.0, 500.0)] {
             let given = StreamProperties {
                 playout_delay_min_msec: least,
@@ -167,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn every_precision_and_none_can_be_chosen() {
+    fn every_precision_including_unrounded_is_accepted() {
         let precision = |live_precision| {
             let given = StreamProperties {
                 live_precision,
@@ -181,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn standby_connections_are_limited_to_those_of_the_client() {
+    fn standby_connections_are_limited_to_the_client_maximum() {
         assert_eq!(standby_connections(0), Ok(0));
         assert_eq!(standby_connections(4), Ok(STANDBY_CONNECTIONS_MAX));
         for given in [-1, 5, i64::MAX] {

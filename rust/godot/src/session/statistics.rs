@@ -10,8 +10,8 @@ use crate::{
     tracker::{Tracker, openxr},
 };
 
-/// `client`: stages and counters of the network thread. `frame`: the main thread's work. `capture`: the sampling of this player's
-/// controllers. `transport`: bytes and losses.
+/// Returns `client` (the network thread's stages and counters), `frame` (the main thread's work),
+/// `capture` (the sampling of this player's controllers) and `transport` (bytes and packet loss).
 pub(crate) fn dictionary(state: &SessionState) -> VarDictionary {
     let mut all = VarDictionary::new();
     if let Some(stats) = state.client_stats() {
@@ -48,7 +48,8 @@ fn frame(state: &SessionState) -> VarDictionary {
     }
 }
 
-/// The thread on the OpenXR session, else one that samples a single controller; and each controller's samples.
+/// Statistics of the OpenXR sampling thread, or else of a single controller's thread, and of each
+/// controller's samples.
 fn capture(state: &SessionState) -> serde_json::Value {
     let trackers = || state.scene().trackers().map(|(.., tracker)| tracker);
     let thread = openxr::report().or_else(|| trackers().find_map(Tracker::thread_report));

@@ -1,4 +1,5 @@
-//! The session's clock, and the time at which each player is shown: session time minus the playout delay of that player's stream.
+//! The session's clock, and each player's playout time: session time minus the playout delay of
+//! that player's stream.
 
 use std::collections::BTreeMap;
 
@@ -7,24 +8,25 @@ use synced_protocol::{id::PlayerId, time::Micros};
 
 use super::tick_stamp::FrameTime;
 
-/// If the session's clock is set back by more than this, the shown times follow. If by less, they stand still until it has
-/// caught up, so that nothing shown goes back.
+/// If the session's clock steps back by more than this, playout times follow. For smaller steps
+/// they pause until the clock has caught up, so that playout never runs backwards.
 const STEP_BACK_MAX: Micros = Micros::from_millis(250);
-/// Physics ticks follow a larger change of the clock's offset at once, as when a session begins.
+/// Physics ticks follow larger changes of the clock offset immediately, as at the start of a
+/// session.
 const OFFSET_STEP_MIN: Micros = Micros::from_millis(50);
 
-/// Session time, and what is shown of each player. Advances once a frame.
+/// Session time and each player's playout time. Advances once per frame.
 #[derive(Debug, Default)]
 pub(crate) struct SessionClock {
     estimate: ClockEstimate,
     now: Micros,
-    /// The playout delay of players whose stream was not measured yet.
+    /// The playout delay of players whose stream has not been measured yet.
     initial_delay: Micros,
     players: BTreeMap<PlayerId, PlayoutClock>,
     ticks: SmoothTickClock,
     /// The number of the last physics tick.
     last_tick: u64,
-    /// When that tick was due, in local time, if it ran in this frame.
+    /// The local time at which that tick was due, if it ran in this frame.
     ticked_at: Option<Micros>,
 }
 
@@ -35,7 +37,7 @@ struct PlayoutClock {
 }
 
 impl SessionClock {
-    /// A session begins: forgets every player.
+    /// Resets the clock for a new session.
     pub(crate) fn begin(&mut self, initial_delay: Micros) {
         self.now = Micros::ZERO;
         self.initial_delay = initial_delay;
@@ -58,7 +60,7 @@ impl SessionClock {
         self.estimate.round_trip
     }
 
-    /// Session time at a local time.
+    /// Converts a local time to session time.
     pub(crate) const fn session_time(&self, local: Micros) -> Micros {
         local.shifted(self.estimate.offset_us)
     }
@@ -74,12 +76,12 @@ impl SessionClock {
         playout.slew.aim(now, delay);
     }
 
-    /// A player has left for good.
+    /// Removes a player who has left the session.
     pub(crate) fn remove_player(&mut self, player: PlayerId) {
         self.players.remove(&player);
     }
 
-    /// Begins a frame at a local time.
+    /// Starts a frame at the local time `local`.
     pub(crate) fn begin_frame(&mut self, local: Micros) {
         self.now = monotonic(self.now, self.session_time(local));
         for PlayoutClock { slew, shown_at } in self.players.values_mut() {
@@ -87,20 +89,21 @@ impl SessionClock {
         }
     }
 
-    /// The physics ticks of a frame are over. The last one, of this `length`, was due at a local
-    /// time.
+    /// Records a frame's last physics tick, which was due at the local time `due_at`.
     pub(crate) fn ticks_done(&mut self, tick: u64, due_at: Micros, length: Micros) {
         self.ticks.measure(tick, self.session_time(due_at), length);
         let has_ticked = std::mem::replace(&mut self.last_tick, tick) != tick;
         let smooth = self.ticks.time(tick).filter(|_| has_ticked);
-        // While the smooth clock makes up for a hitch, its times would count as network delay.
+        // While the smooth clock recovers from a hitch, its lag would be mistaken for network
+        // delay.
         self.ticked_at = smooth.map(|time| {
             let local = time.shifted(self.estimate.offset_us.saturating_neg());
             local.clamp(due_at - length, due_at + length)
         });
     }
 
-    /// The times for the live values of this frame, whose scripts have ended at a local time.
+    /// The timestamps for this frame's live values. `now` is the local time at which its scripts
+    /// finished.
     pub(crate) const fn frame_time(&self, now: Micros) -> FrameTime {
         let tick = self.ticked_at;
         FrameTime { now, tick }
@@ -111,7 +114,7 @@ impl SessionClock {
         self.ticks.time(tick)
     }
 
-    /// The session time at which a player is shown in the physics tick with this number.
+    /// A player's playout time in the given physics tick.
     pub(crate) fn shown_in_tick(&self, player: PlayerId, tick: u64) -> Micros {
         self.delayed(player, self.tick_time(tick).unwrap_or(self.now))
     }
@@ -121,13 +124,13 @@ impl SessionClock {
         self.now
     }
 
-    /// The session time at which a player is shown in this frame.
+    /// A player's playout time in this frame.
     pub(crate) fn shown_at(&self, player: PlayerId) -> Micros {
         let known = self.players.get(&player);
         known.map_or(self.now - self.initial_delay, |playout| playout.shown_at)
     }
 
-    /// The session time at which a player is to be shown at a local time, which is near that of this frame.
+    /// A player's playout time at the local time `local`, which must be close to this frame.
     pub(crate) fn shown_at_time(&self, player: PlayerId, local: Micros) -> Micros {
         self.delayed(player, self.session_time(local))
     }
@@ -139,14 +142,14 @@ impl SessionClock {
         })
     }
 
-    /// The longest playout delay of a player; zero without any.
+    /// The longest playout delay of any player, or zero if there are none.
     pub(crate) fn delay_max(&self) -> Micros {
         let shown = self.players.values().map(|playout| playout.shown_at);
         shown.map(|at| self.now - at).max().unwrap_or_default()
     }
 }
 
-/// The later of two times, unless the clock was set back.
+/// The later of two times, unless the clock has stepped back by more than [`STEP_BACK_MAX`].
 fn monotonic(before: Micros, now: Micros) -> Micros {
     if before.since(now) > STEP_BACK_MAX {
         now
@@ -191,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn shown_times_follow_only_a_clock_that_is_set_back_far() {
+    fn playout_time_goes_back_only_after_a_large_clock_step() {
         let mut clock = begun();
         clock.set_playout_delay(ANN, Micros::from_millis(50));
         clock.begin_frame(START);

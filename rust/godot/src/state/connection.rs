@@ -1,4 +1,4 @@
-//! The connection to the session, and who this player is in it.
+//! The connection to the session, and this player's identity in it.
 
 use godot::obj::InstanceId;
 use synced_client::{
@@ -13,7 +13,7 @@ use synced_protocol::{
 
 use super::{ownership::Myself, threads::NetworkThreads};
 
-/// Where the session stands.
+/// The state of the connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum ConnectionState {
     #[default]
@@ -23,20 +23,21 @@ pub(crate) enum ConnectionState {
     Reconnecting,
 }
 
-/// The threads behind the session, and this player's identity.
+/// The session's threads and this player's identity.
 #[derive(Debug, Default)]
 pub(crate) struct SessionConnection {
     state: ConnectionState,
     threads: Option<NetworkThreads>,
-    /// This player has left a session whose server is in this game, and that is ending.
+    /// Whether the host has left and its embedded server is shutting down.
     is_closing: bool,
-    /// Threads of former sessions, which may still send their last message. They have to end before the library is unloaded.
+    /// Threads of earlier sessions, which may still be sending their last message. They must exit
+    /// before the library is unloaded.
     retired: Vec<NetworkThreads>,
     me: PlayerId,
     last_spawn_counter: u32,
     /// The scene that was open when the game was last told of the session.
     notified_scene: Option<Option<InstanceId>>,
-    /// Why the connection was last lost or refused; empty without a fault.
+    /// Why the connection was last lost or refused. Empty if there was no error.
     fault: &'static str,
 }
 
@@ -65,7 +66,8 @@ impl SessionConnection {
             .is_some_and(NetworkThreads::is_hosting)
     }
 
-    /// Ends the server of this game, if it has one. [`silent_end`](Self::silent_end) tells when its port is free.
+    /// Stops this game's embedded server, if any. [`silent_end`](Self::silent_end) reports when its
+    /// port is free.
     pub(crate) fn close_server(&mut self) -> bool {
         let threads = self.threads.as_ref();
         self.is_closing = threads
@@ -75,7 +77,7 @@ impl SessionConnection {
         self.is_closing
     }
 
-    /// Why the session has ended, if no event tells of it.
+    /// Why the session has ended, in the cases that produce no event.
     pub(crate) fn silent_end(&self) -> Option<EndReason> {
         let threads = self.threads.as_ref()?;
         if self.is_closing {
@@ -90,7 +92,7 @@ impl SessionConnection {
         self.threads.as_ref()
     }
 
-    /// The queues to and from the client's thread.
+    /// The queues to and from the client thread.
     pub(crate) fn channel(&mut self) -> Option<&mut SessionChannel> {
         self.threads.as_mut().map(NetworkThreads::channel)
     }
@@ -100,7 +102,7 @@ impl SessionConnection {
         self.me
     }
 
-    /// This player, who has these roles, for the policies of nodes.
+    /// This player with the given roles, for checking node policies.
     pub(crate) fn myself<'a>(&self, roles: &'a [Role]) -> Myself<'a> {
         Myself {
             id: self.me,
@@ -109,7 +111,8 @@ impl SessionConnection {
         }
     }
 
-    /// Whether an owner is this player. Never true for nobody, even before this player has an id.
+    /// Whether `owner` is this player. Always false for an unowned node, even before this player
+    /// has an id.
     pub(crate) fn is_mine(&self, owner: PlayerId) -> bool {
         self.me != PlayerId::SERVER && owner == self.me
     }
@@ -130,7 +133,7 @@ impl SessionConnection {
         self.fault = code;
     }
 
-    /// Begins to connect.
+    /// Starts connecting.
     pub(crate) fn begin(&mut self, threads: NetworkThreads) {
         self.fault = "";
         self.threads = Some(threads);
@@ -148,13 +151,13 @@ impl SessionConnection {
         self.last_spawn_counter = self.last_spawn_counter.max(joined.last_spawn_counter);
     }
 
-    /// This player, if a scene is to be told of the session that has not been told of it.
+    /// Returns this player's id if `session_joined` has not been emitted for `scene` yet.
     pub(crate) fn joined_in(&mut self, scene: Option<InstanceId>) -> Option<PlayerId> {
         let is_new = self.is_joined() && self.notified_scene.replace(scene) != Some(scene);
         is_new.then_some(self.me)
     }
 
-    /// The connection is lost. Returns whether it was up.
+    /// Marks the connection as lost. Returns whether it was up.
     pub(crate) fn reconnecting(&mut self) -> bool {
         let was_up = self.state == ConnectionState::Joined;
         if was_up {
@@ -163,7 +166,7 @@ impl SessionConnection {
         was_up
     }
 
-    /// Ends the session. Its threads are not waited for.
+    /// Ends the session without waiting for its threads.
     pub(crate) fn end(&mut self) {
         self.retired
             .extract_if(.., |threads| threads.is_finished())
@@ -179,7 +182,7 @@ impl SessionConnection {
         self.last_spawn_counter = 0;
     }
 
-    /// Leaves the session and waits for all threads. For the end of the game only.
+    /// Leaves the session and joins all threads. Only for use when the game exits.
     pub(crate) fn finish(self) {
         let all = self.threads.into_iter().chain(self.retired);
         all.for_each(NetworkThreads::finish);

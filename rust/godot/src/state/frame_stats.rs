@@ -1,4 +1,4 @@
-//! What the extension costs on the main thread.
+//! Measures the extension's cost on the main thread.
 
 use synced_protocol::{
     latency::{LatencyHistogram, LatencySummary},
@@ -8,9 +8,9 @@ use synced_protocol::{
 /// Counters over all frames of this process.
 #[derive(Debug, Default)]
 pub(crate) struct FrameStats {
-    /// From a commit's arrival by network until it is in the scene.
+    /// The time from a commit's arrival until it is applied to the scene.
     apply: LatencyHistogram,
-    /// The extension's own time in a frame.
+    /// The time spent in the extension per frame.
     frame: LatencyHistogram,
     /// The longest frame since [`Self::take_longest`].
     longest: Micros,
@@ -19,16 +19,16 @@ pub(crate) struct FrameStats {
     total: FrameCost,
     frames: u64,
     frames_over_budget: u64,
-    /// The passes of the present frame before the game's scripts.
+    /// The cost of the current frame's early passes.
     early: Option<FrameCost>,
-    /// The physics ticks since the last frame.
+    /// The cost of the physics ticks since the last frame.
     ticks: FrameCost,
 }
 
-/// The cost of a part of a frame.
+/// The cost of part of a frame.
 #[derive(Debug, Default, Clone, Copy)]
 pub(crate) struct FrameCost {
-    /// Updates that it applied.
+    /// The number of updates applied.
     pub updates: u64,
     pub spent: Micros,
     /// Heap allocations by this library on the main thread.
@@ -54,17 +54,17 @@ impl FrameStats {
         self.frames_over_budget += 1;
     }
 
-    /// The pass of a physics tick is done.
+    /// Records the cost of a physics tick's pass.
     pub(crate) fn tick_done(&mut self, cost: FrameCost) {
         self.ticks = self.ticks.plus(cost);
     }
 
-    /// The passes before the game's scripts are done.
+    /// Records the cost of the passes before the game's scripts.
     pub(crate) fn early_done(&mut self, cost: FrameCost) {
         self.early = Some(cost.plus(std::mem::take(&mut self.ticks)));
     }
 
-    /// What those passes cost; `None` if this frame began without a session.
+    /// Takes the cost of the early passes. `None` if this frame began without a session.
     pub(crate) const fn take_early(&mut self) -> Option<FrameCost> {
         self.early.take()
     }
@@ -78,7 +78,7 @@ impl FrameStats {
         self.frames += 1;
     }
 
-    /// The extension's own time in the longest frame since the last call.
+    /// The longest time spent in the extension in any frame since the last call.
     pub(crate) fn take_longest(&mut self) -> Micros {
         std::mem::take(&mut self.longest)
     }
@@ -100,7 +100,7 @@ impl FrameStats {
         self.total
     }
 
-    /// All frames, and those among them that exceeded the budget.
+    /// The number of frames, and the number that exceeded the budget.
     pub(crate) const fn frames(&self) -> (u64, u64) {
         (self.frames, self.frames_over_budget)
     }

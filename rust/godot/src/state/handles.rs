@@ -14,7 +14,7 @@ pub(crate) type NodeHandle = Handle<dyn NodeClass>;
 /// A `SyncedSpawner`.
 pub(crate) type SpawnerHandle = Handle<dyn SpawnerClass>;
 
-/// What a node of a spawned scene is given before it enters the tree.
+/// The identity assigned to a node of a spawned scene before it enters the tree.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct SpawnedPart {
     pub id: NodeId,

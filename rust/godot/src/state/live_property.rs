@@ -1,4 +1,4 @@
-//! A live property: streamed while its owner changes it, confirmed where it comes to rest.
+//! A live property: streamed while its owner changes it, and confirmed when it comes to rest.
 
 use synced_protocol::{id::LogIndex, time::Micros};
 use synced_transport::clock;
@@ -6,35 +6,37 @@ use synced_transport::clock;
 use super::tick_stamp::{FrameTime, TickStamp};
 use crate::engine::{raw::EngineValue, variant};
 
-/// The physics server writes a body's transform back, rounded in its own way, a tick or two after it was set. After each such
-/// change the property is watched for another one for this many frames.
+/// The physics server writes a body's transform back, rounded, a tick or two after it was set.
+/// After each such change, the property is watched for this many more frames.
 const GUARDED_FRAMES: u8 = 12;
-/// After this many changes the property is left alone.
+/// The number of such changes after which they are no longer reverted.
 const GUARDED_CHANGES: u8 = 60;
 
 #[derive(Debug)]
 pub(crate) struct LiveProperty {
-    /// What the property was when last read.
+    /// The value when the property was last read.
     seen: EngineValue,
-    /// Whether it stays so unless something here writes it.
+    /// Whether the value stays constant unless it is written locally.
     is_at_rest: bool,
-    /// When the owner last saw it change, in local time.
+    /// The local time at which the owner last saw the value change.
     changed_at: Micros,
-    /// Whether the value seen is confirmed, or proposed to be.
+    /// Whether the last value read is confirmed or has been proposed.
     settled: bool,
     /// Whether this player has streamed values since the last one was confirmed.
     has_streamed: bool,
-    /// Whether it has streamed values since it last proposed one: others take these for newer.
+    /// Whether this player has streamed values since its last proposal. Other players treat those
+    /// as newer.
     has_streamed_since_proposal: bool,
-    /// For this many more frames, a change of another player's confirmed value by physics or a script is reverted.
+    /// The remaining frames in which local changes to another player's confirmed value are
+    /// reverted.
     guarded_frames: u8,
-    /// How many more such changes are reverted.
+    /// The remaining number of such changes that are reverted.
     guarded_changes: u8,
-    /// Whether a frozen body was set back since it rests.
+    /// Whether a frozen body has been moved back since it came to rest.
     was_set_back: bool,
     version: LogIndex,
     stamp: TickStamp,
-    /// When the owner last saw it unchanged, in local time.
+    /// The local time at which the owner last saw the value unchanged.
     unchanged_at: Micros,
     last_step: Option<Step>,
     step_before: Option<Step>,
@@ -44,7 +46,7 @@ pub(crate) struct LiveProperty {
 #[derive(Debug)]
 struct Step {
     from: EngineValue,
-    /// When it was read, in local time.
+    /// The local time at which the change was read.
     at: Micros,
     timing: StepTiming,
 }
@@ -61,19 +63,20 @@ type StepStart<'a> = (&'a EngineValue, StepTiming);
 /// The time between two changes of a live property.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct StepTiming {
-    /// The time since the change before.
+    /// The time since the previous change.
     pub span: Micros,
-    /// The part of it in which the property was seen unchanged. A long frame is no rest.
+    /// The part of `span` in which the property was observed unchanged. A long frame does not count
+    /// as rest.
     pub rest: Micros,
 }
 
-/// What the owner of a live property has to do after reading it.
+/// The action that the owner must take after reading a live property.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LiveChange {
     None,
-    /// It changed at this local time: stream it.
+    /// The value changed at this local time, and must be streamed.
     Changed(Micros),
-    /// It has stayed the same for the rest time: confirm it.
+    /// The value has been constant for the rest time, and must be confirmed.
     Settled,
 }
 
@@ -109,17 +112,18 @@ impl LiveProperty {
         self.has_streamed
     }
 
-    /// Whether it stays as it is unless something here writes it.
+    /// Whether the value stays constant unless it is written locally.
     pub(crate) const fn is_at_rest(&self) -> bool {
         self.is_at_rest
     }
 
-    /// Whether changes of another player's confirmed value are being reverted.
+    /// Whether local changes to another player's confirmed value are being reverted.
     pub(crate) const fn is_guarded(&self) -> bool {
         self.guarded_frames > 0
     }
 
-    /// Reads another player's confirmed value. Returns the value to set instead, if it has to be reverted.
+    /// Checks the local value against another player's confirmed value. Returns the value to
+    /// restore, if any.
     pub(crate) fn guard(&mut self, value: &EngineValue) -> Option<EngineValue> {
         self.guarded_frames -= 1;
         if self.seen == *value || self.guarded_changes == 0 {
@@ -130,26 +134,27 @@ impl LiveProperty {
         Some(self.seen.clone())
     }
 
-    /// Returns the value to set instead of one that was written here while another player decides, or nobody. What no write has ever put
-    /// right is left alone.
+    /// Returns the value to restore if the property was written locally while this player does not
+    /// control it. Gives up on a property that writes have repeatedly failed to restore.
     pub(crate) fn overwritten(&self, value: &EngineValue) -> Option<EngineValue> {
         let is_kept = self.is_at_rest && self.guarded_changes > 0;
         (is_kept && self.seen != *value).then(|| self.seen.clone())
     }
 
-    /// Whether a frozen body is elsewhere than where it rests. Physics may have rounded its place.
+    /// Whether a frozen body has moved from its resting pose by more than physics rounding.
     pub(crate) fn is_moved_to(&self, value: &EngineValue) -> bool {
         self.is_at_rest && self.seen != *value && !variant::nearly_equal(&self.seen, value)
     }
 
-    /// Returns where a frozen body has to be instead, and whether a script moves it again and again. Once, physics may have done so before
-    /// the game froze the body.
+    /// Returns the pose to restore for a frozen body, and whether it has been moved repeatedly,
+    /// which implies a script. A single move may come from physics, before the game froze the body.
     pub(crate) fn set_back(&mut self) -> (EngineValue, bool) {
         let is_moved_again = std::mem::replace(&mut self.was_set_back, true);
         (self.seen.clone(), is_moved_again)
     }
 
-    /// Reads the value of a node that this player holds. `rest_time` is none while it must not be confirmed.
+    /// Processes the value of a node that this player holds. `rest_time` is `None` while the value
+    /// must not be confirmed.
     pub(crate) fn read(
         &mut self,
         value: &EngineValue,
@@ -181,8 +186,8 @@ impl LiveProperty {
         LiveChange::Settled
     }
 
-    /// If the property has changed to `value` in this frame, returns that step and the one before
-    /// it. After the frame's [`Self::read`], `now` must be the time of that call.
+    /// If the property has changed to `value` in this frame, returns that step and the previous
+    /// one. After the frame's [`Self::read`], `now` must be the time passed to that call.
     pub(crate) fn steps_to(
         &self,
         value: &EngineValue,
@@ -198,7 +203,7 @@ impl LiveProperty {
 
     fn timing(&self, now: Micros) -> StepTiming {
         let span = now.since(self.changed_at);
-        // A settled property may not have been read for a while: it had another owner.
+        // A settled property may not have been read for a while, because it had another owner.
         let rest = if self.settled {
             span
         } else {
@@ -207,25 +212,26 @@ impl LiveProperty {
         StepTiming { span, rest }
     }
 
-    /// The value was proposed.
+    /// Records that the value was proposed.
     pub(crate) const fn proposed(&mut self) {
         self.has_streamed_since_proposal = false;
     }
 
-    /// The value has to be confirmed once it has rested from now on.
+    /// Restarts the rest timer, after which the value is confirmed.
     pub(crate) const fn unsettle(&mut self, now: Micros) {
         self.settled = false;
         self.changed_at = now;
     }
 
-    /// Others change the value from now on: another player, or the scene itself, the same for every player.
+    /// Records that another player now changes the value, or that the scene does so identically for
+    /// every player.
     pub(crate) const fn left_to_others(&mut self) {
         self.is_at_rest = false;
         self.guarded_frames = 0;
     }
 
-    /// A value was confirmed. Returns it if it has to be shown. A player who holds the node does not show own writes again,
-    /// since the node has moved on meanwhile.
+    /// Stores a confirmed value, and returns it if it must be applied. A player who holds the node
+    /// does not reapply their own writes, because the node has moved on since.
     pub(crate) fn committed(
         &mut self,
         value: EngineValue,
@@ -246,26 +252,26 @@ impl LiveProperty {
         Some(value)
     }
 
-    /// Physics has a newer value than what was confirmed.
+    /// Stores the version of a confirmed value that physics has already superseded.
     pub(crate) const fn confirmed_by_physics(&mut self, version: LogIndex) {
         self.version = version;
         self.is_at_rest = false;
         self.guarded_frames = 0;
     }
 
-    /// The node has another owner.
+    /// Handles an ownership change.
     pub(crate) const fn change_owner(&mut self, is_mine: bool) {
         self.settled = !is_mine;
         self.guarded_frames = 0;
     }
 
-    /// Streams the value once more, even if it does not change.
+    /// Streams the value again, even if it has not changed.
     pub(crate) fn resend(&mut self) {
         self.is_at_rest = false;
         self.seen = EngineValue::default();
     }
 
-    /// The property rests at a confirmed value.
+    /// Marks the property as resting at a confirmed value.
     pub(crate) fn rest_at(&mut self, value: EngineValue) {
         self.seen = value;
         self.is_at_rest = true;

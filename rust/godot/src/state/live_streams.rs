@@ -1,4 +1,4 @@
-//! What other players stream of live properties.
+//! Buffers the live values that other players stream.
 
 use std::collections::HashMap;
 
@@ -15,13 +15,13 @@ use crate::engine::property::PropertyTarget;
 
 /// One stream for each property that another player has changed since it was last confirmed.
 ///
-/// They are together in memory, apart from the nodes: a game receives and shows a thousand of them in each frame, and takes most of that
-/// time to fetch memory.
+/// The streams are stored contiguously, apart from the nodes. A game may receive and apply a
+/// thousand of them per frame, and that time is dominated by memory access.
 #[derive(Debug, Default)]
 pub(crate) struct LiveStreams {
     streams: Vec<LiveStream>,
     indices: HashMap<PropertyKey, usize>,
-    /// The number of streams that move a platform: most games have none.
+    /// The number of streams that move a platform. Most games have none.
     platforms: usize,
     budget: StreamBudget,
 }
@@ -31,17 +31,18 @@ pub(crate) struct LiveStream {
     at: PropertyKey,
     sender: PlayerId,
     target: PropertyTarget,
-    /// That of the target, which is elsewhere in memory.
+    /// A copy of the target's `spatial`, to avoid a cache miss.
     spatial: Option<InstanceId>,
     /// Whether it is the transform of a physics body.
     is_body: bool,
-    /// Whether it moves a platform, and is therefore played in physics ticks.
+    /// Whether the stream moves a platform, and is therefore played in physics ticks.
     moves_platform: bool,
     values: ValueStream,
 }
 
 impl LiveStreams {
-    /// Buffers the next value of a stream. Returns it if there is no such stream, or if it belongs to a body, which has to know of it.
+    /// Buffers the next value of a stream. Returns the value instead if the stream does not exist,
+    /// or if it belongs to a body, which must be notified.
     pub(crate) fn push(&mut self, at: PropertyKey, stamp: Micros, value: Value) -> Option<Value> {
         self.budget
             .charge(&value, &mut self.streams, |stream| &mut stream.values);
@@ -56,7 +57,7 @@ impl LiveStreams {
         }
     }
 
-    /// Buffers a value, which may be the first.
+    /// Buffers a value, creating the stream if necessary.
     pub(crate) fn begin(
         &mut self,
         at: PropertyKey,
@@ -82,7 +83,7 @@ impl LiveStreams {
         stream.values.push(stamp, value);
     }
 
-    /// All streams, to play them.
+    /// Iterates over all streams.
     pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = &mut LiveStream> {
         self.streams.iter_mut()
     }
@@ -94,7 +95,7 @@ impl LiveStreams {
         platforms.take(self.platforms)
     }
 
-    /// Forgets a stream. Returns its newest value, unless that has been shown.
+    /// Removes a stream. Returns its newest value, unless that has already been played.
     pub(crate) fn end(&mut self, at: PropertyKey) -> Option<Value> {
         let index = self.indices.remove(&at)?;
         let mut ended = self.streams.swap_remove(index);
@@ -105,7 +106,7 @@ impl LiveStreams {
         ended.values.end()
     }
 
-    /// Forgets the streams of a node that has so many properties.
+    /// Removes the streams of a node with `properties` properties.
     pub(crate) fn end_node(&mut self, node: NodeId, properties: usize) {
         for at in PropertyKey::all_of(node).take(properties) {
             self.end(at);
@@ -120,12 +121,14 @@ impl LiveStreams {
 }
 
 impl LiveStream {
-    /// What to show at a session time, which must not decrease; `None` once all has been shown.
+    /// The value at a playout time, which must not decrease. `None` once all values have been
+    /// played.
     pub(crate) fn play(&mut self, shown_at: Micros) -> Option<Value> {
         self.values.play(shown_at)
     }
 
-    /// The scene itself sets the value from now on, the same for every player.
+    /// Discards the buffered values, because the scene now sets the property identically for every
+    /// player.
     pub(crate) fn left_to_scene(&mut self) {
         self.values.end();
     }

@@ -1,8 +1,9 @@
-//! What this game knows of the session. Only the main thread uses it.
+//! This game's view of the session. Used only on the main thread.
 //!
-//! Each part of [`SessionState`] owns its data; what concerns several parts is a method of the whole. Nothing in here runs a
-//! script: whatever may do so (setting a property, adding a node, emitting a signal) is returned, to be done while nothing is
-//! borrowed, since a script may call right back into the session.
+//! Each part of [`SessionState`] owns its data, and operations that span several parts are methods
+//! of the whole. Nothing here runs a script, because a script may call back into the session. Work
+//! that may run one (setting a property, adding a node, emitting a signal) is returned to the
+//! caller, which performs it after releasing the borrow.
 
 mod clock;
 mod connection;

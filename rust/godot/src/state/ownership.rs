@@ -1,4 +1,4 @@
-//! Who owns a node, who simulates its body, and who may write it.
+//! Tracks a node's owner, the simulator of its body, and write access.
 
 use synced_protocol::{
     id::{ClientSeq, LogIndex, PlayerId},
@@ -11,15 +11,16 @@ use synced_protocol::{
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct NodeOwnership {
     owner: PlayerId,
-    /// This player's request for ownership without an answer. It counts as granted.
+    /// This player's pending ownership request. It counts as granted.
     requested: Option<ClientSeq>,
-    /// Who simulates a physics body that nobody owns.
+    /// The simulator of an unowned physics body.
     simulator: Simulator,
-    /// This player's claim to simulate the body, without an answer, and who does if it is granted. It counts as such.
+    /// This player's pending claim to simulate the body, and the resulting simulator. It counts as
+    /// granted.
     claimed: Option<(ClientSeq, Simulator)>,
 }
 
-/// What this player is in the session.
+/// This player's identity and privileges.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Myself<'a> {
     pub(crate) id: PlayerId,
@@ -28,21 +29,21 @@ pub(crate) struct Myself<'a> {
     pub(crate) roles: &'a [Role],
 }
 
-/// Who moves a physics body.
+/// The player who moves a physics body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum BodyRole {
-    /// This player, as its owner or since nobody owns it.
+    /// This player, as the owner or as the simulator of an unowned body.
     Own,
-    /// Another player, who owns it.
+    /// Another player, as the owner.
     Owned(PlayerId),
-    /// Another player, who simulates it while nobody owns it.
+    /// Another player, as the simulator of an unowned body.
     Simulated(PlayerId),
-    /// Nobody: it rests.
+    /// Nobody, because the body is at rest.
     Free,
 }
 
 impl BodyRole {
-    /// The other player who streams the body; [`PlayerId::SERVER`] is none.
+    /// The other player who streams the body, or [`PlayerId::SERVER`] if there is none.
     pub(crate) const fn sender(self) -> PlayerId {
         match self {
             Self::Owned(player) | Self::Simulated(player) => player,
@@ -61,7 +62,7 @@ impl NodeOwnership {
         }
     }
 
-    /// The confirmed owner; [`PlayerId::SERVER`] is nobody.
+    /// The confirmed owner, or [`PlayerId::SERVER`] if the node is unowned.
     pub(crate) const fn owner(&self) -> PlayerId {
         self.owner
     }
@@ -70,7 +71,7 @@ impl NodeOwnership {
         self.owner = owner;
     }
 
-    /// Who simulates the body while nobody owns it.
+    /// The body's simulator while it is unowned.
     pub(crate) fn simulator(&self) -> Simulator {
         self.claimed.map_or(self.simulator, |(_, claimed)| claimed)
     }
@@ -79,7 +80,7 @@ impl NodeOwnership {
         self.simulator = simulator;
     }
 
-    /// Who streams the node: its owner, or who simulates its body.
+    /// The player who streams the node: its owner, or else the simulator of its body.
     pub(crate) fn sender(&self) -> PlayerId {
         if self.owner == PlayerId::SERVER {
             self.simulator.player
@@ -101,12 +102,13 @@ impl NodeOwnership {
         }
     }
 
-    /// Whether the session has confirmed the player as the owner. Never true for nobody, even before this player has an id.
+    /// Whether `player` is the confirmed owner. Always false for an unowned node, even before this
+    /// player has an id.
     pub(crate) fn is_owned_by(&self, player: PlayerId) -> bool {
         player != PlayerId::SERVER && self.owner == player
     }
 
-    /// Whether this player controls the node: as its owner, or having requested it.
+    /// Whether this player owns the node or has requested it.
     pub(crate) fn is_held_by(&self, me: PlayerId) -> bool {
         self.is_owned_by(me) || self.requested.is_some()
     }
@@ -119,13 +121,13 @@ impl NodeOwnership {
         self.requested = Some(seq);
     }
 
-    /// This player has proposed to simulate the body.
+    /// Records this player's claim to simulate the body.
     pub(crate) fn claim(&mut self, seq: ClientSeq, claim: SimulationClaim, me: PlayerId) {
         let granted = claim.decide(self.simulator, me, LogIndex(u64::MAX));
         self.claimed = Some((seq, granted));
     }
 
-    /// The proposal `seq` has its answer.
+    /// Clears the request or claim that proposal `seq` made.
     pub(crate) fn resolve(&mut self, seq: ClientSeq) {
         self.requested.take_if(|requested| *requested == seq);
         self.claimed.take_if(|(claimed, _)| *claimed == seq);

@@ -1,4 +1,4 @@
-//! This player's proposals that the session has not answered yet, and the changes that they show already.
+//! This player's pending proposals and their optimistic changes.
 
 use std::collections::{HashMap, VecDeque, hash_map::Entry};
 
@@ -10,40 +10,43 @@ use synced_protocol::{
 
 use super::synced_property::PropertyKey;
 
-/// A change that a proposal shows before its answer. It is reverted if the proposal is rejected.
+/// A change that is applied before its proposal is decided. It is reverted if the proposal is
+/// rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum OptimisticChange {
     Property(PropertyKey),
-    /// A live property is confirmed where it rests.
+    /// Confirms the resting value of a live property.
     Settle(PropertyKey),
-    /// An effect has ended here, and its property is reset unless it has a newer value.
+    /// Resets the property of an effect that has ended locally, unless it has a newer value.
     EffectEnd(PropertyKey),
     Spawn(NodeId),
-    /// A node that every player's scene has is added to the session.
+    /// Adds a node that is part of every player's scene to the session.
     Declare(NodeId),
-    /// This player requests the ownership.
+    /// This player requests ownership.
     Ownership(NodeId),
-    /// This player gives the ownership to somebody else, or to nobody.
+    /// This player transfers or releases ownership.
     GiveAway(NodeId),
-    /// This player simulates a body that nobody owns.
+    /// This player claims the simulation of an unowned body.
     Simulate(NodeId, SimulationClaim),
-    /// A body is confirmed where it rests.
+    /// Confirms the resting pose of a body.
     Rest(NodeId),
     Reparent(NodeId),
     Despawn(NodeId),
-    /// The node was below one that the game has freed. The session may have it elsewhere by then.
+    /// The node was a descendant of one that the game freed. The session may have moved it
+    /// elsewhere.
     FreedBelow(NodeId),
-    /// The scene of a node has ended for this player, who hosts.
+    /// This player, the host, has unloaded the node's scene.
     EndScene(NodeId),
     Call(NodeId),
-    /// Other players receive a call of this method, which only the node's authority may call.
+    /// A call of an authority-only method that only other players receive.
     AuthorityCall(NodeId, Box<str>),
-    /// A step of a `SyncedTransaction`, which shows only once it is confirmed.
+    /// A step of a `SyncedTransaction`, which is applied only once it is confirmed.
     Step(NodeId),
 }
 
 impl OptimisticChange {
-    /// Whether the extension proposed it by itself: scripts are not told of the answer.
+    /// Whether the extension proposed the change on its own. Scripts are not notified of the
+    /// result.
     pub(crate) const fn is_automatic(&self) -> bool {
         let is_reset = matches!(self, Self::EndScene(NodeId::ROOT));
         let is_automatic = matches!(
@@ -77,7 +80,7 @@ impl OptimisticChange {
     }
 }
 
-/// A transaction, with the changes that it shows already.
+/// A transaction and its optimistic changes.
 #[derive(Debug, Default)]
 pub(crate) struct Proposal {
     pub transaction: Transaction,
@@ -92,7 +95,7 @@ impl Proposal {
         }
     }
 
-    /// Gives a node to another player, or to nobody.
+    /// Transfers a node to another player, or releases it.
     pub(crate) fn give(node: NodeId, to: PlayerId) -> Self {
         let transfer = Mutation::TransferOwnership { node, to };
         Self::new(transfer, OptimisticChange::GiveAway(node))
@@ -103,11 +106,11 @@ impl Proposal {
     }
 }
 
-/// Own proposals without an answer, in the order in which they will be answered.
+/// This player's pending proposals, in the order in which they will be decided.
 #[derive(Debug, Default)]
 pub(crate) struct PendingProposals {
     queue: VecDeque<(ClientSeq, Vec<OptimisticChange>)>,
-    /// The number of changes of each node in the queue. Most questions are about other nodes.
+    /// The number of queued changes per node, so that queries about other nodes skip the queue.
     counts: HashMap<NodeId, u32>,
 }
 
@@ -119,7 +122,7 @@ impl PendingProposals {
         self.queue.push_back((seq, changes));
     }
 
-    /// Takes out the changes of a proposal that has its answer.
+    /// Removes a decided proposal, and returns its changes.
     pub(crate) fn resolve(&mut self, seq: ClientSeq) -> Vec<OptimisticChange> {
         let index = self.queue.binary_search_by_key(&seq, |(seq, _)| *seq).ok();
         let resolved = index.and_then(|index| self.queue.remove(index));
@@ -135,12 +138,12 @@ impl PendingProposals {
         changes
     }
 
-    /// Whether a proposal without an answer changes the node.
+    /// Whether a pending proposal changes the node.
     pub(crate) fn has_node(&self, id: NodeId) -> bool {
         self.counts.contains_key(&id)
     }
 
-    /// Whether a proposal without an answer may change the node's owner.
+    /// Whether a pending proposal may change the node's owner.
     pub(crate) fn may_transfer(&self, id: NodeId) -> bool {
         use OptimisticChange::{GiveAway, Ownership, Step};
         self.any(id, |change| {
@@ -148,7 +151,7 @@ impl PendingProposals {
         })
     }
 
-    /// Whether a proposal without an answer writes the property.
+    /// Whether a pending proposal writes the property.
     pub(crate) fn has_write(&self, at: PropertyKey) -> bool {
         self.any(at.node, |change| match change {
             OptimisticChange::Property(written)
@@ -161,12 +164,12 @@ impl PendingProposals {
         })
     }
 
-    /// Whether a proposal without an answer makes this change.
+    /// Whether a pending proposal makes this change.
     pub(crate) fn has(&self, wanted: &OptimisticChange) -> bool {
         self.any(wanted.node(), |change| change == wanted)
     }
 
-    /// Takes out all proposals, and returns those whose sequence number the game was given.
+    /// Removes all proposals, and returns the sequence numbers that the game was given.
     pub(crate) fn take_all(&mut self) -> Vec<ClientSeq> {
         let is_given = |changes: &[OptimisticChange]| {
             let mut changes = changes.iter();

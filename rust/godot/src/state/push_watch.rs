@@ -1,23 +1,22 @@
-//! Detects the pushes of scripts, by comparing a body's velocities before and after the scripts
-//! run.
+//! Detects pushes by scripts, by comparing a body's velocities before and after the scripts run.
 
 use synced_client::physics::{LocalPushes, PushContext, Velocities};
 
 use crate::engine::rigid_body::RigidBody;
 
-/// What the velocities of a body are unless a script has changed them.
+/// A body's expected velocities if no script changes them.
 #[derive(Debug, Default, Clone, Copy, PartialEq)]
 pub(super) enum PushWatch {
     /// The body is not watched: it is new, frozen, owned, or simulated by this player.
     #[default]
     Off,
-    /// A physics step has run since they were read. The node has its result in the next tick.
+    /// A physics step has run since the last reading. The node gets its result in the next tick.
     Stepped,
     Known(Velocities),
 }
 
 impl PushWatch {
-    /// Accepts the present velocities: the extension itself may have set them.
+    /// Takes the current velocities as the baseline, since the extension itself may have set them.
     pub(super) fn begin(&mut self, body: &RigidBody) {
         *self = Self::Known(body.server_velocities());
     }
@@ -29,8 +28,8 @@ impl PushWatch {
         }
     }
 
-    /// Reports a change of the velocities since they were read. A physics step follows, unless
-    /// [`Self::begin`] is called before.
+    /// Reports any change in velocity since the last reading. Assumes that a physics step follows,
+    /// unless [`Self::begin`] is called first.
     pub(super) fn detect(
         &mut self,
         body: &RigidBody,

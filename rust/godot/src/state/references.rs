@@ -1,4 +1,4 @@
-//! Properties that refer to a node that is not in the scene here yet.
+//! Tracks properties that refer to nodes which are not in the local scene yet.
 
 use std::{collections::BTreeSet, ops::RangeInclusive};
 
@@ -12,9 +12,10 @@ use crate::engine::{directory::NodeDirectory, variant};
 
 const LAST_NODE: NodeId = NodeId(u64::MAX);
 
-/// References to missing nodes. A property is shown again once its node has entered the scene.
+/// References to missing nodes. A property is set again once the node it refers to enters the
+/// scene.
 ///
-/// Only the current values of existing nodes count, so the limits of the world bound it.
+/// Only the current values of existing nodes are tracked, so the world's limits bound the size.
 #[derive(Debug, Default)]
 pub(crate) struct NodeReferences {
     by_missing: BTreeSet<(NodeId, PropertyKey)>,
@@ -23,7 +24,7 @@ pub(crate) struct NodeReferences {
 }
 
 impl NodeReferences {
-    /// Remembers the missing nodes that a property's new value refers to, instead of those of its
+    /// Records the missing nodes that a property's new value refers to, replacing those of its
     /// previous value.
     pub(crate) fn add(&mut self, at: PropertyKey, value: &Value, directory: &NodeDirectory) {
         self.remove(at..=at);
@@ -38,7 +39,7 @@ impl NodeReferences {
         self.remove(key(node, 0)..=key(node, u8::MAX));
     }
 
-    /// A node has entered the scene.
+    /// Marks the references to a node that has entered the scene as resolved.
     pub(crate) fn resolve(&mut self, node: NodeId) {
         let all = (node, key(NodeId(0), 0))..=(node, key(LAST_NODE, u8::MAX));
         for (_, at) in self.by_missing.extract_if(all, |_| true) {
@@ -47,7 +48,7 @@ impl NodeReferences {
         }
     }
 
-    /// The properties whose node has entered the scene since the last call.
+    /// Takes the properties whose referenced node has entered the scene since the last call.
     pub(crate) fn take_resolved(&mut self) -> BTreeSet<PropertyKey> {
         std::mem::take(&mut self.resolved)
     }

@@ -1,4 +1,4 @@
-//! The session's nodes with their confirmed state, whether or not they are in the scene here.
+//! The session's nodes with their confirmed state, whether or not they are in the local scene.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -17,7 +17,7 @@ use super::synced_property::PropertyKey;
 #[derive(Debug)]
 pub(crate) struct ReplicatedNode {
     spawned: SpawnedNode,
-    /// False for an own spawn without an answer, whose state is the proposed one.
+    /// False for this player's pending spawn, which holds the proposed state.
     is_confirmed: bool,
 }
 
@@ -38,7 +38,7 @@ impl ReplicatedNode {
         self.is_confirmed
     }
 
-    /// The spawner and the number of its scene, if it is the root of a spawned scene.
+    /// The spawner and the scene index, if the node is the root of a spawned scene.
     pub(crate) const fn scene(&self) -> Option<(SpawnerId, u16)> {
         match self.spawned.spawn.origin {
             Origin::Scene { spawner, scene } => Some((spawner, scene)),
@@ -52,7 +52,7 @@ impl ReplicatedNode {
     }
 }
 
-/// The confirmed value of a property, to be replaced.
+/// A mutable reference to a property's confirmed value and version.
 #[derive(Debug)]
 pub(crate) struct ConfirmedValue<'a> {
     value: &'a mut Value,
@@ -60,7 +60,7 @@ pub(crate) struct ConfirmedValue<'a> {
 }
 
 impl ConfirmedValue<'_> {
-    /// Returns whether the value is another one than before.
+    /// Returns whether the value has changed.
     pub(crate) fn replace(self, value: Value, version: LogIndex) -> bool {
         let is_other = *self.value != value;
         *self.value = value;
@@ -73,9 +73,9 @@ impl ConfirmedValue<'_> {
 #[derive(Debug, Default)]
 pub(crate) struct ReplicatedNodes {
     nodes: HashMap<NodeId, ReplicatedNode>,
-    /// Each node behind its anchor, so that a subtree costs its own size and not the world's.
+    /// `(anchor, node)` pairs, so that walking a subtree does not scan the whole world.
     children: BTreeSet<(NodeId, NodeId)>,
-    /// Each root of a spawned scene behind its spawner.
+    /// `(spawner, root)` pairs of spawned scenes.
     spawned: BTreeSet<(SpawnerId, NodeId)>,
     log_index: LogIndex,
 }
@@ -110,7 +110,7 @@ impl ReplicatedNodes {
         self.insert(node);
     }
 
-    /// Adds an own spawn, which shows before its answer.
+    /// Adds this player's pending spawn.
     pub(crate) fn add_proposed(&mut self, spawn: Spawn) {
         let versions = vec![LogIndex::ZERO; spawn.properties.len()];
         let node = ReplicatedNode {
@@ -124,7 +124,7 @@ impl ReplicatedNodes {
         self.insert(node);
     }
 
-    /// Marks an own spawn as confirmed.
+    /// Marks this player's pending spawn as confirmed.
     pub(crate) fn confirm(&mut self, id: NodeId) {
         if let Some(node) = self.nodes.get_mut(&id) {
             node.is_confirmed = true;
@@ -185,12 +185,13 @@ impl ReplicatedNodes {
         })
     }
 
-    /// A node and all below it, parents first. The node itself is missing if the session lacks it.
+    /// A node and its descendants, parents first. The node itself is omitted if it is not in the
+    /// session.
     pub(crate) fn subtree(&self, top: NodeId) -> Vec<NodeId> {
         let mut nodes = vec![top];
         let mut next = 0;
         while let Some(&parent) = nodes.get(next) {
-            // An unconfirmed spawn could close a cycle, which would pass through the top.
+            // A pending spawn could create a cycle, which would pass through `top`.
             nodes.extend(values_of(&self.children, parent).filter(|child| *child != top));
             next += 1;
         }
@@ -205,7 +206,7 @@ impl ReplicatedNodes {
         values_of(&self.spawned, spawner)
     }
 
-    /// The path of a node's root as the session has it, escaped for a log.
+    /// The path of a node's root according to the session, escaped for logging.
     pub(crate) fn path(&self, id: NodeId) -> Option<String> {
         let anchor = |node: &&ReplicatedNode| self.get(node.spawn().parent.anchor);
         let chain = std::iter::successors(Some(self.get(id)?), anchor).take(MAX_TREE_DEPTH);
@@ -217,7 +218,7 @@ impl ReplicatedNodes {
     }
 }
 
-/// The nodes that an index has under a key.
+/// The nodes stored under `key` in an index.
 fn values_of<K: Ord + Copy>(index: &BTreeSet<(K, NodeId)>, key: K) -> impl Iterator<Item = NodeId> {
     let entries = index.range((key, NodeId(0))..=(key, NodeId(u64::MAX)));
     entries.map(|(_, node)| *node)

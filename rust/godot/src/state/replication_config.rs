@@ -1,4 +1,4 @@
-//! The settings of a `SyncedNode` from the inspector, as the protocol has them.
+//! A `SyncedNode`'s inspector settings, converted to protocol types.
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
@@ -9,14 +9,14 @@ use synced_protocol::{
 
 use crate::engine::{property_path::PropertyPath, rigid_body::RigidBody};
 
-/// The properties that have a body's position.
+/// The properties that include a body's position.
 const POSITIONS: [&str; 4] = [
     "transform",
     "global_transform",
     "position",
     "global_position",
 ];
-/// Those that have its rotation or motion alone.
+/// The properties that hold only a body's rotation or velocity.
 const ROTATIONS: [&str; 9] = [
     "rotation",
     "rotation_degrees",
@@ -39,7 +39,8 @@ pub(crate) struct ReplicationConfig {
 }
 
 impl ReplicationConfig {
-    /// The properties in the order that all machines use: confirmed ones first, each list as in the inspector.
+    /// The properties in the order that all machines use: confirmed before live, each in inspector
+    /// order.
     pub(crate) fn properties(
         confirmed: &PackedStringArray,
         live: &PackedStringArray,
@@ -62,7 +63,7 @@ impl ReplicationConfig {
         [lane(confirmed, Lane::Confirmed), live].concat()
     }
 
-    /// What is wrong with the list itself, whatever is in the scene.
+    /// Returns the errors in the list itself, independent of the scene.
     pub(crate) fn list_faults(properties: &[(String, Lane)]) -> Vec<String> {
         let mut faults = Vec::new();
         if properties.len() > MAX_PROPERTIES {
@@ -87,7 +88,7 @@ impl ReplicationConfig {
         faults
     }
 
-    /// What is set by two listed properties, since one is a part of the other.
+    /// Returns a warning for each listed property that is a component of a listed transform.
     pub(crate) fn list_overlaps(properties: &[(String, Lane)]) -> Vec<String> {
         const PARTS: [&str; 6] = [
             "position",
@@ -111,7 +112,8 @@ impl ReplicationConfig {
         overlaps.collect()
     }
 
-    /// The listed properties that physics writes on every machine, and that a shared body includes.
+    /// Returns a warning for each listed property that physics writes on every machine and that a
+    /// shared body already includes.
     pub(crate) fn list_body_state(properties: &[(String, Lane)]) -> Vec<String> {
         const STATE: [&str; 3] = ["sleeping", "linear_velocity", "angular_velocity"];
         let is_body = properties.iter().any(|(_, lane)| *lane == Lane::Body);

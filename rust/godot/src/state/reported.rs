@@ -9,19 +9,19 @@ use synced_protocol::id::{NodeId, SpawnerId};
 
 use super::synced_property::PropertyKey;
 
-/// The most messages that are remembered. Beyond that, each may appear again.
+/// The maximum number of remembered messages. Beyond it, messages may be repeated.
 const MESSAGES_MAX: usize = 4_096;
-/// The most errors in one session that data from the network causes.
+/// The maximum number of errors per session that are caused by data from the network.
 const REMOTE_ERRORS_MAX: usize = 64;
-/// The most paths of removed nodes that are kept for answers that arrive later.
+/// The maximum number of removed nodes' paths that are kept for late rejections.
 const FORMER_PATHS_MAX: usize = 256;
 
-/// An error that is reported once for each node.
+/// An error that is reported once per node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum NodeError {
     /// The body moves faster than the protocol allows.
     ImplausibleMotion,
-    /// This player's request for ownership was denied.
+    /// This player's ownership request was denied.
     DeniedRequest,
     /// This player may not despawn the node.
     RefusedDespawn,
@@ -29,21 +29,21 @@ pub(crate) enum NodeError {
     RefusedTeleport,
 }
 
-/// Errors that are reported once in a session, since they would come again every frame.
+/// Errors that are reported once per session, because they would otherwise recur every frame.
 #[derive(Debug, Default)]
 pub(crate) struct ReportedErrors {
     refused_properties: BTreeSet<PropertyKey>,
     node_errors: BTreeMap<NodeId, BTreeSet<NodeError>>,
     forbidden_spawners: BTreeSet<Option<SpawnerId>>,
     has_other_settings: bool,
-    /// The hashes of messages with their nodes.
+    /// The hashes of reported messages and their nodes.
     messages: HashSet<u64>,
     remote_errors: HashSet<u64>,
     former_paths: VecDeque<(NodeId, String)>,
 }
 
 impl ReportedErrors {
-    /// Returns whether this is the first time for a message, which `key` identifies.
+    /// Returns whether the message identified by `key` is new.
     pub(crate) fn message(&mut self, key: impl Hash) -> bool {
         if self.messages.len() == MESSAGES_MAX {
             self.messages.clear();
@@ -51,15 +51,15 @@ impl ReportedErrors {
         self.messages.insert(self.messages.hasher().hash_one(key))
     }
 
-    /// Counts an error that data from the network has caused. Returns how many more may follow, or
-    /// `None` if this one is not to be reported.
+    /// Counts an error caused by data from the network. Returns how many more may follow, or `None`
+    /// if this one must not be reported.
     pub(crate) fn remote_error(&mut self, key: impl Hash) -> Option<usize> {
         let remaining = REMOTE_ERRORS_MAX.checked_sub(self.remote_errors.len() + 1)?;
         let hash = self.remote_errors.hasher().hash_one(key);
         self.remote_errors.insert(hash).then_some(remaining)
     }
 
-    /// Returns whether this is the first time that the session has a node with other settings than
+    /// Returns whether this is the first mismatch between a node's settings in the session and in
     /// the scene.
     pub(crate) const fn other_settings(&mut self) -> bool {
         !std::mem::replace(&mut self.has_other_settings, true)
@@ -70,29 +70,30 @@ impl ReportedErrors {
         self.node_errors.entry(node).or_default().insert(error)
     }
 
-    /// Returns whether this is the first time that this player may not spawn with it.
+    /// Returns whether this is the first time that this player was denied access to the spawner.
     pub(crate) fn forbidden_spawner(&mut self, spawner: Option<SpawnerId>) -> bool {
         self.forbidden_spawners.insert(spawner)
     }
 
-    /// Returns whether this is the first time that a property, or a local write to it, is not sent.
+    /// Returns whether this is the first time that the property, or a local write to it, could not
+    /// be sent.
     pub(crate) fn refused_property(&mut self, at: PropertyKey) -> bool {
         self.refused_properties.insert(at)
     }
 
-    /// Keeps the path of a node that leaves the tree.
+    /// Remembers the path of a node that is leaving the tree.
     pub(crate) fn remember_path(&mut self, node: NodeId, path: String) {
         self.former_paths.truncate(FORMER_PATHS_MAX - 1);
         self.former_paths.push_front((node, path));
     }
 
-    /// The path that a node had when it last left the tree, if that was recently.
+    /// The path of a node that has recently left the tree.
     pub(crate) fn former_path(&self, node: NodeId) -> Option<&str> {
         let mut paths = self.former_paths.iter();
         paths.find_map(|(id, path)| (*id == node).then_some(path.as_str()))
     }
 
-    /// Releases the entries of a despawned node.
+    /// Removes the entries of a despawned node.
     pub(crate) fn forget(&mut self, node: NodeId) {
         self.node_errors.remove(&node);
         let properties = PropertyKey::range_of(node);

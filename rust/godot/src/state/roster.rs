@@ -8,17 +8,18 @@ use synced_protocol::{
     short_text::Role,
 };
 
-/// Who is in the session, and which servers there are.
+/// The session's players and servers.
 #[derive(Debug, Default)]
 pub(crate) struct SessionRoster {
     players: BTreeMap<PlayerId, PlayerEntry>,
-    /// The player in whose game the server runs, if any.
+    /// The host, if a player hosts the session.
     host: Option<PlayerId>,
     /// The player whose remote call is running; [`PlayerId::SERVER`] outside of a call.
     caller: PlayerId,
-    /// The server that this player is connected to; 0 for a single server, or none.
+    /// The server that this player is connected to. Zero for a standalone server or without a
+    /// connection.
     server: ServerId,
-    /// The likeliest next leader first; empty for a single server.
+    /// Ordered by likelihood of becoming the next leader. Empty for a standalone server.
     servers: Vec<ServerEntry>,
 }
 
@@ -27,7 +28,7 @@ impl SessionRoster {
         &self.players
     }
 
-    /// Returns whether the player was not known yet.
+    /// Returns whether the player is new.
     pub(crate) fn add_player(&mut self, player: PlayerEntry) -> bool {
         if player.hosts {
             self.host = Some(player.player);
@@ -35,7 +36,7 @@ impl SessionRoster {
         self.players.insert(player.player, player).is_none()
     }
 
-    /// What the player is in the session, as the signed token says.
+    /// The player's roles, from their signed token.
     pub(crate) fn roles(&self, player: PlayerId) -> &[Role] {
         let player = self.players.get(&player);
         player.map_or(&[], |player| &player.roles)
@@ -46,7 +47,7 @@ impl SessionRoster {
         self.host.is_some()
     }
 
-    /// Whether the server runs in this player's game.
+    /// Whether `player` is the host.
     pub(crate) fn is_host(&self, player: PlayerId) -> bool {
         self.host == Some(player)
     }
@@ -56,12 +57,12 @@ impl SessionRoster {
         self.caller
     }
 
-    /// Sets the player whose remote call is running, and returns the one before.
+    /// Sets the player whose remote call is running, and returns the previous one.
     pub(crate) const fn replace_caller(&mut self, caller: PlayerId) -> PlayerId {
         std::mem::replace(&mut self.caller, caller)
     }
 
-    /// All players in the order in which they simulate what nobody else does: the host first.
+    /// All players in the order in which they take over abandoned bodies, starting with the host.
     pub(crate) fn simulators(&self) -> impl Iterator<Item = PlayerId> + '_ {
         let host = self.host.filter(|host| self.players.contains_key(host));
         let others = self.players.keys().copied();
@@ -77,7 +78,7 @@ impl SessionRoster {
         self.server
     }
 
-    /// Returns the one before.
+    /// Returns the previous server.
     pub(crate) const fn set_server(&mut self, server: ServerId) -> ServerId {
         std::mem::replace(&mut self.server, server)
     }

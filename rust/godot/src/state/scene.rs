@@ -1,4 +1,4 @@
-//! The `SyncedNode`s and `SyncedSpawner`s in the scene tree of this game.
+//! The `SyncedNode`s and `SyncedSpawner`s in the local scene tree.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -18,18 +18,19 @@ use super::{
 };
 use crate::tracker::Tracker;
 
-/// Every synced node in the scene, whether or not the session knows it.
+/// Every synced node in the scene, whether or not it is in the session.
 #[derive(Debug, Default)]
 pub(crate) struct SceneNodes {
     nodes: HashMap<NodeId, SceneNode>,
     spawners: HashMap<SpawnerId, SpawnerHandle>,
-    /// Shared with the server of this game, if it has one.
+    /// Shared with this game's embedded server, if any.
     spawn_access: SpawnAccess,
-    /// The node that is being reparented. What leaves and enters the tree below it stays registered.
+    /// The node that is being reparented. Its descendants stay registered while they leave and
+    /// reenter the tree.
     moving: Option<Gd<Node>>,
-    /// Whether the scripts that run now do the same for every player.
+    /// Whether the currently running scripts run identically for every player.
     runs_shared_code: bool,
-    /// The nodes with a tracker: most have none.
+    /// The nodes with a tracker. Most nodes have none.
     tracked: Vec<NodeId>,
     /// The nodes with a shared body.
     bodies: BTreeSet<NodeId>,
@@ -40,12 +41,12 @@ pub(crate) struct SceneNodes {
     stale: StaleNodes,
 }
 
-/// The nodes whose binding or rights have changed since the change detection last looked.
+/// The nodes whose binding or permissions have changed since change detection last ran.
 #[derive(Debug, Default)]
 pub(crate) struct StaleNodes {
-    /// May have duplicates.
+    /// May contain duplicates.
     pub nodes: Vec<NodeId>,
-    /// Whether all nodes are stale, whatever the list has.
+    /// Whether all nodes are stale, regardless of the list.
     pub is_all: bool,
 }
 
@@ -83,7 +84,7 @@ impl SceneNodes {
         })
     }
 
-    /// Does something with each node that has a tracker.
+    /// Calls `f` for each node that has a tracker.
     pub(crate) fn for_each_tracker(&mut self, mut f: impl FnMut(&mut SceneNode)) {
         for id in &self.tracked {
             if let Some(node) = self.nodes.get_mut(id) {
@@ -114,7 +115,7 @@ impl SceneNodes {
         Some(node)
     }
 
-    /// The properties of a node that the session knows; else none.
+    /// The properties of a bound node. Empty for any other node.
     pub(crate) fn properties_mut(&mut self, id: NodeId) -> &mut [SyncedProperty] {
         let binding = self.nodes.get_mut(&id).and_then(SceneNode::binding_mut);
         binding.map_or(&mut [], |binding| binding.properties_mut())
@@ -135,33 +136,35 @@ impl SceneNodes {
             .is_some_and(LiveProperty::has_streamed)
     }
 
-    /// Grows when nodes come, go, are bound or change their owner: passes then list them again.
+    /// Increases when nodes are added, removed or bound, or change owner. Passes then rebuild their
+    /// lists.
     pub(crate) const fn generation(&self) -> u64 {
         self.generation
     }
 
-    /// A node has come, gone, been bound or changed its owner.
+    /// Records that a node was added, removed or bound, or has changed owner.
     pub(crate) fn changed(&mut self, id: NodeId) {
         self.generation += 1;
         self.recheck(id);
     }
 
-    /// All nodes have changed.
+    /// Marks all nodes as changed.
     pub(crate) const fn all_changed(&mut self) {
         self.generation += 1;
         self.stale.is_all = true;
     }
 
-    /// The node's properties have to be read again, even those that are usually skipped.
+    /// Schedules all of the node's properties to be read again, even those that are usually
+    /// skipped.
     pub(crate) fn recheck(&mut self, id: NodeId) {
-        // Without a session nothing empties the list.
+        // Without a session, the list is never drained.
         self.stale.is_all |= self.stale.nodes.len() > 4 * MAX_NODES;
         if !self.stale.is_all {
             self.stale.nodes.push(id);
         }
     }
 
-    /// Exchanges the stale nodes for an empty list, whose memory is used again.
+    /// Swaps the stale nodes with an empty list, to reuse its allocation.
     pub(crate) const fn swap_stale(&mut self, empty: &mut StaleNodes) {
         std::mem::swap(&mut self.stale, empty);
     }
@@ -177,13 +180,13 @@ impl SceneNodes {
         spawners.filter(|spawner| spawner.is_instance_valid())
     }
 
-    /// A spawner has entered the tree; these may spawn with it.
+    /// Registers a spawner that has entered the tree, with its access rule.
     pub(crate) fn add_spawner(&mut self, id: SpawnerId, spawner: SpawnerHandle, access: Access) {
         self.spawn_access.set(id.spawner, access);
         self.spawners.insert(id, spawner);
     }
 
-    /// Who may spawn with the spawners that this scene has, or has had.
+    /// The access rules of all current and former spawners in this scene.
     pub(crate) const fn spawn_access(&self) -> &SpawnAccess {
         &self.spawn_access
     }
@@ -192,7 +195,7 @@ impl SceneNodes {
         self.spawners.remove(&id);
     }
 
-    /// Whether the node or one above it is being reparented.
+    /// Whether the node or one of its ancestors is being reparented.
     pub(crate) fn is_moving(&self, node: &Gd<Node>) -> bool {
         let moving = self.moving.as_ref();
         let moving = moving.filter(|moving| moving.is_instance_valid());
@@ -208,7 +211,7 @@ impl SceneNodes {
         std::mem::replace(&mut self.runs_shared_code, is_shared)
     }
 
-    /// Sets the node that is being reparented, and returns the one before.
+    /// Sets the node that is being reparented, and returns the previous one.
     pub(crate) const fn set_moving(&mut self, node: Option<Gd<Node>>) -> Option<Gd<Node>> {
         std::mem::replace(&mut self.moving, node)
     }

@@ -1,4 +1,4 @@
-//! A `SyncedNode` in the scene tree of this game.
+//! A `SyncedNode` in the local scene tree.
 
 use godot::{
     classes::{Engine, Node},
@@ -22,39 +22,40 @@ pub(crate) struct SceneNode {
     node: NodeHandle,
     root: Gd<Node>,
     config: ReplicationConfig,
-    /// The root of the spawned scene that it is part of; `None` if every player's own scene has it.
+    /// The root of the spawned scene that contains the node. `None` if the node is part of every
+    /// player's scene.
     spawned_with: Option<NodeId>,
-    /// Where its root was below the tree's root in the beginning, if every player's own scene has it.
+    /// The root's original path below the tree's root, if the node is part of every player's scene.
     home: Option<String>,
     tracker: Option<Tracker>,
-    /// Present while the session knows the node.
+    /// Present while the node is bound to the session.
     binding: Option<NodeBinding>,
-    /// Whether this player wants what the owner streams.
+    /// Whether this player is subscribed to the owner's stream.
     receives_live: bool,
     /// Present if the root is a physics body whose transform is live.
     body: Option<SharedBody>,
 }
 
-/// What a node has while the session knows it.
+/// The state of a node that is bound to the session.
 #[derive(Debug)]
 pub(crate) struct NodeBinding {
     ownership: NodeOwnership,
     properties: Vec<SyncedProperty>,
-    /// The last teleport by this player, for the values that it streams.
+    /// The mark of this player's last teleport, attached to streamed values.
     mark: TeleportMark,
     /// Whether this player may have lost the node in this frame, after a script had written it.
     has_just_lost: bool,
-    /// The number of the frame of that teleport.
+    /// The frame number of the last teleport.
     teleported_in: Option<u64>,
 }
 
 impl NodeBinding {
-    /// Whether this player has teleported the node in the frame with this number.
+    /// Whether this player teleported the node in the given frame.
     pub(crate) fn was_teleported_in(&self, frame: u64) -> bool {
         self.teleported_in == Some(frame)
     }
 
-    /// Whether the commit at this log index has written a property of the confirmed lane.
+    /// Whether the commit at `version` wrote one of the node's confirmed properties.
     pub(crate) fn was_written_by(&self, version: LogIndex) -> bool {
         self.properties
             .iter()
@@ -93,7 +94,7 @@ impl NodeBinding {
 }
 
 impl SceneNode {
-    /// A node that the session does not know yet.
+    /// Creates an unbound node.
     pub(crate) fn new(
         node: NodeHandle,
         root: Gd<Node>,
@@ -166,7 +167,7 @@ impl SceneNode {
         self.binding.as_mut()
     }
 
-    /// The session knows the node now.
+    /// Binds the node to the session.
     pub(crate) fn bind(&mut self, ownership: NodeOwnership, properties: Vec<SyncedProperty>) {
         self.binding = Some(NodeBinding {
             ownership,
@@ -185,7 +186,7 @@ impl SceneNode {
         self.binding.as_ref().map(|binding| &binding.ownership)
     }
 
-    /// Whether this player controls the node: as its owner, or having requested it.
+    /// Whether this player owns the node or has requested it.
     pub(crate) fn is_held_by(&self, me: PlayerId) -> bool {
         self.ownership()
             .is_some_and(|ownership| ownership.is_held_by(me))
@@ -195,7 +196,7 @@ impl SceneNode {
         self.receives_live
     }
 
-    /// Begins or ends to show what the owner streams.
+    /// Starts or stops playing the owner's stream.
     pub(crate) fn set_receives_live(&mut self, wanted: bool) {
         self.receives_live = wanted;
         if let Some(tracker) = self.tracker.as_mut().filter(|_| !wanted) {
@@ -203,13 +204,14 @@ impl SceneNode {
         }
     }
 
-    /// The properties, if another player's live values are shown here.
+    /// The binding, if the node plays another player's live values.
     pub(crate) fn followed_mut(&mut self, me: PlayerId) -> Option<&mut NodeBinding> {
         let follows = self.receives_live && !self.is_held_by(me);
         self.binding.as_mut().filter(|_| follows)
     }
 
-    /// Gives the node's body back to physics if this player controls it, or no session does.
+    /// Returns the node's body to the physics simulation if this player controls it or the node is
+    /// unbound.
     pub(crate) fn apply_authority(&mut self, me: PlayerId) {
         let is_elsewhere = self.binding.is_some() && !self.is_held_by(me);
         if let Some(body) = self.living_body().filter(|_| !is_elsewhere) {
@@ -225,13 +227,13 @@ impl SceneNode {
         self.body.as_mut()
     }
 
-    /// The body, unless it was freed: it need not be above its `SyncedNode`.
+    /// The body, unless it was freed. The root is not necessarily an ancestor of its `SyncedNode`.
     fn living_body(&mut self) -> Option<&mut SharedBody> {
         let is_alive = |_: &&mut SharedBody| self.root.is_instance_valid();
         self.body.as_mut().filter(is_alive)
     }
 
-    /// Whether physics moves the body here at this moment.
+    /// Whether local physics is currently moving the body.
     pub(crate) fn is_body_awake(&self) -> bool {
         let body = self.body.as_ref().filter(|body| body.is_simulated());
         body.is_some_and(|body| self.root.is_instance_valid() && body.is_awake())
@@ -243,7 +245,7 @@ impl SceneNode {
         body.is_some_and(SharedBody::is_frozen_by_game)
     }
 
-    /// Something in this scene holds the body, which goes where that goes. Every player's scene has it.
+    /// Records that the body is in a holder that exists in every player's scene, and moves with it.
     pub(crate) fn body_seated(&mut self) {
         self.body.iter_mut().for_each(SharedBody::seated);
         let properties = self
@@ -257,7 +259,7 @@ impl SceneNode {
         }
     }
 
-    /// Nothing in this scene holds the body any more.
+    /// Records that no local node holds the body any more.
     pub(crate) fn body_let_go(&mut self, me: PlayerId) {
         let is_held_elsewhere = matches!(self.body_role(me), Some(BodyRole::Owned(_)));
         if let Some(body) = self.living_body() {
@@ -265,7 +267,7 @@ impl SceneNode {
         }
     }
 
-    /// The other players jump to the next values and samples that this player streams.
+    /// Makes the other players jump to the next values and samples that this player streams.
     pub(crate) fn teleported(&mut self) {
         if let Some(binding) = &mut self.binding {
             binding.mark = binding.mark.next();
@@ -275,7 +277,7 @@ impl SceneNode {
         self.tracker.iter().for_each(Tracker::teleported);
     }
 
-    /// Who moves the node's body.
+    /// The player who moves the node's body.
     pub(crate) fn body_role(&self, me: PlayerId) -> Option<BodyRole> {
         self.ownership().map(|ownership| ownership.body_role(me))
     }
@@ -286,7 +288,7 @@ impl SceneNode {
         u8::try_from(index).ok().map(PropertyId)
     }
 
-    /// The properties in the scene that are `wanted`.
+    /// The targets of the properties that match `wanted`.
     pub(crate) fn targets_where(
         &self,
         wanted: impl Fn(&SyncedProperty) -> bool,

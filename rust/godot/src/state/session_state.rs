@@ -35,15 +35,15 @@ use super::{
 };
 use crate::engine::{directory::NodeDirectory, raw::tick_length};
 
-/// The session as the main thread sees it, in the order in which a frame goes through the parts.
+/// The main thread's view of the session. The fields are in the order in which a frame uses them.
 #[derive(Debug, Default)]
 pub(crate) struct SessionState {
     connection: SessionConnection,
     roster: SessionRoster,
     clock: SessionClock,
-    /// The session's nodes, in the scene here or not.
+    /// The session's nodes, whether or not they are in the local scene.
     replicated: ReplicatedNodes,
-    /// The scene's nodes, in the session or not.
+    /// The local scene's nodes, whether or not they are in the session.
     scene: SceneNodes,
     streams: LiveStreams,
     /// Taken out while its properties are read, since a getter may call back into the session.
@@ -53,12 +53,12 @@ pub(crate) struct SessionState {
     references: NodeReferences,
     waiting: WaitingNodes,
     simulators: SimulatorActivity,
-    /// Own proposals without an answer.
+    /// This player's pending proposals.
     proposals: PendingProposals,
     reported: ReportedErrors,
     frame_stats: FrameStats,
     client_stats: Option<Box<ClientStats>>,
-    /// The frame in which the host has begun the world anew, and the scene was opened again.
+    /// The frame in which the session last reloaded the scene.
     reopened_at: Option<u64>,
 }
 
@@ -78,7 +78,7 @@ pub(crate) struct StateParts<'a> {
 }
 
 impl SessionState {
-    /// Session time begins as the system's time, so that it hardly jumps when a session starts.
+    /// Session time starts as system time, so that it barely jumps when a session starts.
     pub(crate) fn new() -> Self {
         let mut state = Self::default();
         state.clock_mut().set_estimate(ClockEstimate {
@@ -228,18 +228,19 @@ impl SessionState {
         self.clock.begin_frame(now);
     }
 
-    /// The scene is opened again.
+    /// Records that the scene is being reloaded.
     pub(crate) fn scene_reopened(&mut self) {
         self.reopened_at = Some(Engine::singleton().get_process_frames());
     }
 
-    /// Whether the scene is being opened again by the session, so that its scripts may start a session as in the beginning.
+    /// Whether the session is reloading the scene, whose scripts may then try to start a session
+    /// again.
     pub(crate) fn is_scene_reopened(&self) -> bool {
         let frame = Engine::singleton().get_process_frames();
         self.reopened_at.is_some_and(|at| frame <= at + 1)
     }
 
-    /// The session time that a node is shown at in this frame.
+    /// A node's playout time in this frame.
     pub(crate) fn shown_at(&self, node: &SceneNode) -> Micros {
         let me = self.connection.me();
         let sender = node.ownership().map(NodeOwnership::sender);
@@ -248,13 +249,13 @@ impl SessionState {
         followed.map_or(self.clock.now(), |sender| self.clock.shown_at(sender))
     }
 
-    /// The `SyncedNode` with this id, if it is in the scene here.
+    /// The `SyncedNode` with this id, if it is in the local scene.
     pub(crate) fn synced_node(&self, id: NodeId) -> Option<NodeHandle> {
         self.scene.alive(id).map(|node| node.handle().clone())
     }
 
-    /// Whether a player may call the node's `authority` methods: its owner, or the host while
-    /// nobody owns it. The server's mods always may.
+    /// Whether a player may call the node's `authority` methods. The owner may, or the host if the
+    /// node is unowned. The server's mods always may.
     pub(crate) fn is_authority(&self, node: NodeId, player: PlayerId) -> bool {
         let owner = self.replicated.get(node).map(|node| node.owner());
         player == PlayerId::SERVER
@@ -262,13 +263,14 @@ impl SessionState {
             || (owner == Some(PlayerId::SERVER) && self.roster.is_host(player))
     }
 
-    /// The spawner that a node's scene came from, if it is in the scene here.
+    /// The spawner that spawned a node's scene, if it is in the local scene.
     pub(crate) fn spawner_of(&self, id: NodeId) -> Option<SpawnerHandle> {
         let (spawner, _) = self.replicated.get(id)?.scene()?;
         self.scene.spawner(spawner).cloned()
     }
 
-    /// The spawner that was to add a scene which a script has added during a session, where it adds its scenes.
+    /// Finds the spawner that should have spawned a scene that a script added directly during a
+    /// session: one that lists the scene and has the same parent as its spawn path.
     pub(crate) fn spawner_for(&self, root: &Gd<Node>) -> Option<SpawnerHandle> {
         let scene = root.get_scene_file_path().to_string();
         if scene.is_empty() || root.get_owner().is_some() || !self.connection.is_joined() {
@@ -283,7 +285,7 @@ impl SessionState {
         spawner.cloned()
     }
 
-    /// A `SyncedNode` entered the tree.
+    /// Registers a `SyncedNode` that entered the tree.
     pub(crate) fn register(&mut self, id: NodeId, node: SceneNode) {
         self.directory
             .insert(id, node.handle().instance_id(), node.root());
@@ -292,13 +294,13 @@ impl SessionState {
         self.references.resolve(id);
     }
 
-    /// A `SyncedNode` left the tree. Returns whether it is this player's.
+    /// Unregisters a `SyncedNode` that left the tree. Returns whether this player owns it.
     pub(crate) fn unregister(&mut self, id: NodeId, instance: InstanceId) -> bool {
         let known = self.scene.get(id).map(SceneNode::handle);
         let Some(node) = known.filter(|node| node.instance_id_unchecked() == instance) else {
             return false;
         };
-        // A rejection may still name it: of a pending proposal, or of its despawn.
+        // The rejection of a pending proposal or of the despawn may still need the path.
         if node.is_inside_tree() && (self.proposals.has_node(id) || self.replicated.contains(id)) {
             self.reported.remember_path(id, node.get_path().to_string());
         }
@@ -310,7 +312,7 @@ impl SessionState {
             channel.forget_live(id);
             channel.detach_tracker(id);
             if !left.is_some_and(|left| left.receives_live()) {
-                // It may be wanted if it comes back.
+                // Resubscribe, in case the node returns.
                 channel.set_interest(id, true);
             }
         }
@@ -318,13 +320,14 @@ impl SessionState {
         replicated.is_some_and(|node| self.connection.is_mine(node.owner()))
     }
 
-    /// The nodes to bind.
+    /// Takes the nodes to bind, parents first.
     pub(crate) fn take_unbound(&mut self) -> Vec<NodeId> {
         let unbound = self.waiting.take_unbound();
         self.parents_first(unbound.into_iter().collect())
     }
 
-    /// Sorts nodes by their depth in the tree, since a parent is named by the synced node above it.
+    /// Sorts nodes by depth, because a parent is referenced relative to the nearest synced
+    /// ancestor.
     pub(crate) fn parents_first(&self, mut nodes: Vec<NodeId>) -> Vec<NodeId> {
         nodes.sort_by_cached_key(|id| {
             let node = self.scene.alive(*id);
@@ -333,7 +336,7 @@ impl SessionState {
         nodes
     }
 
-    /// Whether the session has the node, or will have it before this player's next proposal.
+    /// Whether the node is in the session, or will be before this player's next proposal.
     pub(crate) fn takes_proposals(&self, id: NodeId) -> bool {
         self.replicated.contains(id) || self.proposals.has(&OptimisticChange::Declare(id))
     }
@@ -363,7 +366,8 @@ impl SessionState {
         }
     }
 
-    /// Forgets nodes whose scene has ended for the host. Those that are still in this scene begin anew.
+    /// Forgets nodes whose scene the host has unloaded. Those still in the local scene are declared
+    /// again.
     pub(crate) fn end_scene(&mut self, nodes: &[NodeId]) {
         self.forget(nodes);
         let in_scene = nodes.iter().filter(|id| self.scene.contains(**id));
@@ -376,7 +380,8 @@ impl SessionState {
         }
     }
 
-    /// Adds to the session what nobody has added anew after its scene had ended for the host. To be called every other second.
+    /// Queues the nodes that nobody has declared again since the host unloaded their scene. Call
+    /// this about every two seconds.
     pub(crate) fn declare_ended(&mut self) {
         for id in self.waiting.take_overdue() {
             let node = self.scene.get(id);
@@ -386,7 +391,7 @@ impl SessionState {
         }
     }
 
-    /// Begins or ends to receive what a node's owner streams.
+    /// Subscribes to or unsubscribes from the stream of a node's owner.
     pub(crate) fn set_receives_live(&mut self, id: NodeId, wanted: bool) {
         self.end_streams(id);
         let Some(node) = self.scene.get_mut(id) else {
@@ -400,7 +405,7 @@ impl SessionState {
         }
     }
 
-    /// Forgets what another player streamed of a node.
+    /// Discards another player's streams for a node.
     fn end_streams(&mut self, id: NodeId) {
         if let Some(node) = self.scene.get(id) {
             self.streams.end_node(id, node.config().properties.len());
@@ -469,7 +474,7 @@ impl SessionState {
         Some(seq)
     }
 
-    /// A proposal has its answer. Returns the changes that it showed.
+    /// Removes a decided proposal. Returns its optimistic changes.
     pub(crate) fn resolve(&mut self, seq: ClientSeq) -> Vec<OptimisticChange> {
         let changes = self.proposals.resolve(seq);
         for change in &changes {
@@ -481,8 +486,8 @@ impl SessionState {
         changes
     }
 
-    /// Ends the session. Returns the roots of what was spawned in it, which are to be freed. What the scene itself has stays,
-    /// and belongs to this game alone.
+    /// Ends the session. Returns the roots of the spawned scenes, which the caller must free. The
+    /// scene's own nodes remain, under local control.
     pub(crate) fn end_session(&mut self) -> Vec<Gd<Node>> {
         let spawned = self
             .replicated

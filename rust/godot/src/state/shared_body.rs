@@ -1,4 +1,4 @@
-//! What this player knows of a physics body that all players share.
+//! This player's state for a physics body that all players share.
 
 use glam::Vec3;
 use godot::{classes::Node, prelude::*};
@@ -19,41 +19,42 @@ use synced_protocol::{
 use super::{ownership::BodyRole, push_watch::PushWatch};
 use crate::engine::rigid_body::RigidBody;
 
-/// A body that only this player has set in motion, which others do not confirm, returns after this
-/// time.
+/// A body that moves only locally, without confirmation from others, is reset after this time.
 const UNCONFIRMED: Micros = Micros::from_millis(500);
-/// After this time nobody else has seen the force that set it in motion.
+/// If a body has moved only locally for this long, no other player saw the force that moved it.
 const PUSHED: Micros = Micros::from_millis(200);
-/// In metres a second.
+/// The speed below which a body counts as slow, in meters per second.
 const SLOW: f32 = 0.5;
-/// Metres. If datagrams are lost while a body is thrown, it starts its flight behind the thrower's.
-/// Beyond this distance it jumps, since a smooth correction would last for the whole flight.
+/// In meters. If datagrams are lost during a throw, the body starts its flight behind the
+/// thrower's. Beyond this distance it jumps, because a smooth correction would last for the whole
+/// flight.
 const THROW_LAG_MAX: f32 = 0.1;
 /// A body that was in flight this recently cannot have come to rest yet.
 const IN_FLIGHT: Micros = Micros::from_millis(300);
-/// A body that others keep from its place is put there after so many attempts to go there smoothly.
+/// The number of smooth corrections after which a blocked body is moved directly to its confirmed
+/// pose.
 const ATTEMPTS_MAX: u32 = 2;
 
 /// A physics body that all players share.
 #[derive(Debug)]
 pub(crate) struct SharedBody {
     body: RigidBody,
-    /// The live property whose stream has the body's state.
+    /// The live property whose stream carries the body's state.
     property: PropertyId,
     role: BodyRole,
     is_vehicle: bool,
-    /// Frozen here, because another player holds it.
+    /// Whether the body is frozen locally because another player holds it.
     is_frozen_here: bool,
-    /// Whether something in this scene holds it, and moves it about.
+    /// Whether a local node holds and moves the body.
     is_taken: bool,
-    /// Whether physics moves it here, not a hand or a script.
+    /// Whether local physics moves the body, as opposed to a hand or a script.
     is_simulated: bool,
-    /// Whether it is in a place that every player's scene has, and goes where that goes.
+    /// Whether the body is in a holder that exists in every player's scene, and moves with it.
     is_seated: bool,
     received: ReceivedMotion,
-    /// Who sent what was received.
+    /// The sender of the received motion.
     sender: PlayerId,
-    /// How fast it was there, in metres a second.
+    /// The body's speed at the sender, in meters per second.
     sent_speed: f32,
     /// The session time of the newest received state, if the body was in flight then.
     flew_at: Option<Micros>,
@@ -61,59 +62,61 @@ pub(crate) struct SharedBody {
     rest: RestDetector,
     priority: SendPriority,
     resting: Resting,
-    /// When another player took it over, in local time.
+    /// The local time at which another player took the body over.
     lost_at: Micros,
     pushes: LocalPushes,
     watch: PushWatch,
-    /// Its state in the last tick in which physics could move it, to detect a move by a script.
+    /// The body's state in the last tick in which physics could move it. Used to detect moves by
+    /// scripts.
     last_state: Option<BodyState>,
-    /// Its last teleport since this player began to simulate it.
+    /// The body's last teleport since this player began to simulate it.
     mark: TeleportMark,
-    /// The offset by which it has to jump after this tick's update.
+    /// The offset by which the body must jump after this tick's update.
     jump: Option<BodyOffset>,
 }
 
-/// Whether the body lies where the session has confirmed it.
+/// Whether the body is at its confirmed pose.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Resting {
-    /// It is in motion.
+    /// The body is moving.
     No,
-    /// This player has proposed where it rests.
+    /// This player has proposed its resting pose.
     Proposed,
-    /// It has to be put there, and was tried so many times.
+    /// The body must be moved to its confirmed pose. Holds the number of attempts so far.
     Due(u32),
-    /// It lies there. Since then physics was awake for this long, and may have moved it a little,
-    /// here alone.
+    /// The body is at its confirmed pose. Holds how long it has been awake since, during which
+    /// local physics may have moved it slightly.
     Yes(Micros),
 }
 
-/// What a tick of a body leads to.
+/// The action that a body needs after a tick.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) enum BodyUpdate {
     None,
-    /// Send its state.
+    /// Send the body's state.
     Moves(BodyState),
-    /// Confirm where it rests.
+    /// Confirm the body's resting pose.
     Rests,
-    /// Put it where the session has confirmed it.
+    /// Move the body to its confirmed pose.
     Place,
-    /// No physics engine moves it like this: put it where the session has confirmed it.
+    /// The motion is physically implausible, so move the body to its confirmed pose.
     Implausible,
-    /// It moves, and nobody simulates it.
+    /// The body is moving, but nobody simulates it.
     Abandoned,
 }
 
-/// Where received motion stands in this tick.
+/// The inputs for updating a body in one tick.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Tick {
     /// Local time.
     pub now: Micros,
     pub length: Micros,
-    /// For how long physics has moved the bodies: less than `length` in slow motion, and zero while the game is paused.
+    /// The simulated time: less than `length` in slow motion, and zero while the game is paused.
     pub simulated: Micros,
-    /// Whether bodies at rest that physics keeps awake are put to sleep: all in the same tick, or they would wake each other.
+    /// Whether to put resting bodies to sleep that physics keeps awake. All must sleep in the same
+    /// tick, or they would wake each other.
     pub puts_to_sleep: bool,
-    /// The session time at which the player who moves the body is shown.
+    /// The playout time of the player who moves the body, in session time.
     pub shown_at: Micros,
     /// The last log entry that was applied.
     pub log_index: LogIndex,
@@ -122,7 +125,7 @@ pub(crate) struct Tick {
 }
 
 impl SharedBody {
-    /// `None` unless `root` is a body whose transform is live.
+    /// Returns `None` unless `root` is a body with a live transform.
     pub(crate) fn new(root: &Gd<Node>, properties: &[(String, Lane)]) -> Option<Self> {
         let property = properties.iter().position(|(_, lane)| *lane == Lane::Body);
         let body = RigidBody::of(root)?;
@@ -157,23 +160,23 @@ impl SharedBody {
         self.property
     }
 
-    /// Whether it is frozen because another player holds it.
+    /// Whether the body is frozen because another player holds it.
     pub(crate) const fn is_frozen_here(&self) -> bool {
         self.is_frozen_here
     }
 
-    /// Something in this scene holds the body from now on, and keeps it frozen.
+    /// Records that a local node now holds the body and keeps it frozen.
     pub(crate) const fn taken(&mut self) {
         self.is_taken = true;
         self.is_frozen_here = false;
     }
 
-    /// What holds the body is at the same place for every player.
+    /// Records that the body's holder is at the same position for every player.
     pub(crate) const fn seated(&mut self) {
         self.is_seated = true;
     }
 
-    /// Nothing in this scene holds the body any more.
+    /// Records that no local node holds the body any more.
     pub(crate) fn let_go(&mut self, is_held_elsewhere: bool) {
         self.is_taken = false;
         self.is_seated = false;
@@ -184,23 +187,23 @@ impl SharedBody {
         }
     }
 
-    /// Whether the scene itself moves the body here: by physics, whoever simulates it, or with the place that it is in. Else its
-    /// transform is synced like any live property.
+    /// Whether the local scene moves the body, either by physics (regardless of authority) or with
+    /// its holder. Otherwise its transform is synced like any live property.
     pub(crate) const fn is_simulated(&self) -> bool {
         self.is_simulated || self.is_seated
     }
 
-    /// Whether a script or a hand holds it at this moment.
+    /// Whether a script or a hand is currently holding the body.
     pub(crate) fn is_held_still(&self) -> bool {
         self.body.is_frozen()
     }
 
-    /// Whether a script has frozen it, to keep it where it is or to move it.
+    /// Whether a script has frozen the body, to keep it in place or to move it.
     pub(crate) fn is_frozen_by_game(&self) -> bool {
         !self.is_taken && self.body.is_freeze_enabled()
     }
 
-    /// Whether physics moves it, and this player decides how.
+    /// Whether physics moves the body and this player has authority over it.
     pub(crate) fn is_simulated_by_me(&self) -> bool {
         self.role == BodyRole::Own && self.is_simulated
     }
@@ -217,15 +220,15 @@ impl SharedBody {
         self.body.contacts(contacts);
     }
 
-    /// Whether a script has pushed it. A force, unlike an impulse, shows only in that the body
-    /// moves here alone, and not by a little.
+    /// Whether a script has pushed the body. Unlike an impulse, a force is only detectable as
+    /// significant motion that no other player sees.
     pub(crate) fn is_pushed_here(&self, now: Micros) -> bool {
         let is_forced = matches!(self.resting, Resting::Yes(awake) if awake >= PUSHED);
         self.pushes.is_recent(now)
             || (is_forced && self.body.node_velocities().linear.length() > SLOW)
     }
 
-    /// The game's scripts run next in this tick, and may push the body.
+    /// Starts watching for pushes, before the game's scripts run in this tick.
     pub(crate) fn watch_pushes(&mut self) {
         let is_unowned = matches!(self.role, BodyRole::Free | BodyRole::Simulated(_));
         // A vehicle's wheels apply impulses in every tick, which would look like a script's push.
@@ -236,25 +239,26 @@ impl SharedBody {
         }
     }
 
-    /// The physics ticks of a frame are over, and its scripts run next.
+    /// Called after a frame's physics ticks, before its scripts run.
     pub(crate) fn after_step(&mut self) {
         self.watch.after_step(&self.body);
     }
 
-    /// Scripts have run since the last look at the body.
+    /// Checks whether scripts have pushed the body since the last check.
     pub(crate) fn detect_push(&mut self, context: PushContext) {
         self.watch.detect(&self.body, &mut self.pushes, context);
     }
 
-    /// Returns since when this player pushes the body, if that now takes it from its simulator.
+    /// If this player's push now takes the body from its simulator, returns the log index at which
+    /// the push began.
     pub(crate) fn decide_push(&mut self, now: Micros) -> Option<LogIndex> {
         self.pushes.decide(now)
     }
 
-    /// The other players jump to the next state that this player sends.
+    /// Makes the other players jump to the next state that this player sends.
     pub(crate) const fn teleported(&mut self) {
         self.mark = self.mark.next();
-        // Else the same move would count twice.
+        // Otherwise the same move would count twice.
         self.last_state = None;
         self.resting = Resting::No;
     }
@@ -266,43 +270,44 @@ impl SharedBody {
         before.is_some_and(|before| !moved(before).is_unnoticed())
     }
 
-    /// Another player's jump was confirmed. The body stays there until that player's stream goes
-    /// on.
+    /// Handles another player's confirmed jump. The body stays in place until that player's stream
+    /// continues.
     pub(crate) fn jump_confirmed(&mut self) {
         self.received.jump_confirmed();
         self.correction.clear();
         self.resting = Resting::Due(ATTEMPTS_MAX);
     }
 
-    /// The mark for the states that this player sends.
+    /// The teleport mark for the states that this player sends.
     pub(crate) const fn mark(&self) -> TeleportMark {
         self.mark
     }
 
-    /// The offset by which the body has to jump after this tick's update.
+    /// Takes the offset by which the body must jump after this tick's update.
     pub(crate) const fn take_jump(&mut self) -> Option<BodyOffset> {
         self.jump.take()
     }
 
-    /// Whether it is nearly where it is for the player who simulates it. What flies is shown here a little later.
+    /// Whether the body is close to its position at the simulating player. Fast bodies lag behind
+    /// by the playout delay.
     pub(crate) fn is_up_to_date(&self) -> bool {
         self.sent_speed < SLOW
     }
 
-    /// Whether physics moves it here at this moment.
+    /// Whether local physics is currently moving the body.
     pub(crate) fn is_awake(&self) -> bool {
         self.is_simulated && !self.body.is_sleeping()
     }
 
-    /// Gives the body back to physics, if it was frozen here.
+    /// Returns the body to the physics simulation, if it was frozen locally.
     pub(crate) fn thaw(&mut self) {
         if std::mem::take(&mut self.is_frozen_here) {
             self.body.set_frozen(false);
         }
     }
 
-    /// The session has confirmed where the body is. What was streamed before is over. If this player proposed it, the body may have moved
-    /// on meanwhile.
+    /// Handles a confirmed pose, which supersedes earlier streamed states. If this player proposed
+    /// it, the body may have moved since.
     pub(crate) fn confirmed(&mut self, is_own_write: bool) {
         if !is_own_write {
             self.received.clear();
@@ -312,20 +317,20 @@ impl SharedBody {
         }
     }
 
-    /// Whether its owner streams its flight at this session time. A confirmed pose is then the one
-    /// from before a throw, which a retransmission has delayed.
+    /// Whether the body's owner is streaming its flight at session time `now`. If so, a confirmed
+    /// pose predates the throw, and was delayed by a retransmission.
     pub(crate) fn is_thrown(&self, now: Micros) -> bool {
         let is_flying = self.flew_at.is_some_and(|at| now.since(at) < IN_FLIGHT);
         is_flying && matches!(self.role, BodyRole::Owned(_))
     }
 
-    /// Where it rests was not confirmed: it is proposed again later.
+    /// Handles a rejected resting pose. It is proposed again later.
     pub(crate) const fn rest_refused(&mut self) {
         self.resting = Resting::No;
         self.rest.restart();
     }
 
-    /// Another player streams a state, or a transform if the body is held there.
+    /// Buffers another player's streamed state, or a transform if that player holds the body.
     pub(crate) fn received(&mut self, sender: PlayerId, stamp: Micros, motion: BodyMotion) {
         if std::mem::replace(&mut self.sender, sender) != sender {
             self.received = ReceivedMotion::default();
@@ -338,7 +343,7 @@ impl SharedBody {
         self.received.push(stamp, motion);
     }
 
-    /// A physics tick has passed.
+    /// Updates the body after a physics tick.
     pub(crate) fn tick(&mut self, role: BodyRole, tick: Tick) -> BodyUpdate {
         if self.is_seated {
             return BodyUpdate::None;
@@ -350,7 +355,8 @@ impl SharedBody {
         self.is_simulated = self.is_moved_in(tick);
         let is_resting = role != BodyRole::Own && matches!(self.resting, Resting::Yes(_));
         if was_simulated && !self.is_simulated && is_resting && self.is_stuck(tick) {
-            // Physics will not put it to sleep any more, which is when it gets its exact place and is kept there.
+            // Physics will no longer put the body to sleep, which is when it normally gets its
+            // exact pose.
             self.resting = Resting::Due(0);
         }
         self.detect_teleport(tick);
@@ -369,7 +375,7 @@ impl SharedBody {
         }
     }
 
-    /// A script that moves a simulated body teleports it, with or without a call of `teleport()`.
+    /// A script that moves a simulated body teleports it, whether or not it calls `teleport()`.
     fn detect_teleport(&mut self, tick: Tick) {
         if !self.is_simulated {
             self.last_state = None;
@@ -385,18 +391,19 @@ impl SharedBody {
         if is_discontinuous(&before, &state, tick.simulated) {
             self.mark = self.mark.next();
         }
-        // Godot Physics lets a body sleep on when a script moves it.
+        // Godot Physics does not wake a body when a script moves it.
         if self.body.is_sleeping() && !BodyOffset::between(&before, &state).is_unnoticed() {
             self.resting = Resting::No;
         }
     }
 
-    /// Whether physics moves it in this tick. Where it does not, somebody else has to simulate the body.
+    /// Whether physics moves the body in this tick. If not, another player has to simulate it.
     fn is_moved_in(&self, tick: Tick) -> bool {
         tick.simulated > Micros::ZERO && !self.body.is_frozen() && self.body.is_enabled()
     }
 
-    /// Whether the game has frozen it while nobody owns it, as an arrow that sticks where it hit. It rests there.
+    /// Whether the game has frozen the unowned body, like an arrow stuck in its target. This counts
+    /// as resting.
     fn is_stuck(&self, tick: Tick) -> bool {
         !tick.is_held
             && tick.simulated > Micros::ZERO
@@ -404,7 +411,8 @@ impl SharedBody {
             && self.body.is_enabled()
     }
 
-    /// Its owner keeps it where it was confirmed, maybe in the air, and streams nothing meanwhile.
+    /// Freezes the body. Its owner holds it at the confirmed pose, possibly in the air, and streams
+    /// nothing.
     fn hold_still(&mut self) {
         if self.is_simulated {
             self.body.set_frozen(true);
@@ -419,7 +427,7 @@ impl SharedBody {
             self.lost_at = now;
             self.mark = TeleportMark::default();
             if self.resting == Resting::Proposed {
-                // Another player took it before that was confirmed.
+                // Another player took the body before its rest was confirmed.
                 self.resting = Resting::No;
             }
         }
@@ -428,7 +436,7 @@ impl SharedBody {
             self.pushes.forget_stream();
             self.sent_speed = 0.0;
         }
-        // What the new one sent may have been received before this tick.
+        // States from the new sender may have arrived before this tick.
         if self.sender != role.sender() {
             self.received.clear();
         }
@@ -438,9 +446,9 @@ impl SharedBody {
                 self.resting = Resting::No;
                 self.rest.restart();
             }
-            // Its owner held it still, and has nothing to stream if it goes on resting there.
+            // The owner held the body still, and has nothing to stream if it stays at rest.
             BodyRole::Simulated(_) if self.resting != Resting::No => self.thaw(),
-            // Who held it has left.
+            // The player who held the body has left.
             BodyRole::Free => self.thaw(),
             BodyRole::Owned(_) | BodyRole::Simulated(_) => {}
         }
@@ -454,7 +462,7 @@ impl SharedBody {
         }
         let mut is_asleep = self.body.is_sleeping();
         if is_asleep && self.is_vehicle {
-            // Neither its engine nor a released brake would wake it.
+            // Neither the vehicle's engine nor releasing its brake would wake it.
             self.body.set_sleeping(false);
             is_asleep = false;
         }
@@ -472,7 +480,8 @@ impl SharedBody {
         }
         if !self.rest.is_at_rest(&state, tick.simulated) {
             self.resting = Resting::No;
-            // Asleep or not, until its rest is confirmed: who sends nothing counts as gone.
+            // Keep sending until the rest is confirmed, even if the body sleeps: a silent simulator
+            // counts as gone.
             return BodyUpdate::Moves(state);
         }
         match self.resting {
@@ -485,8 +494,8 @@ impl SharedBody {
         }
     }
 
-    /// The body lies where it was confirmed, or nearly so. Once physics has put it to sleep, it is put there exactly: before, that would
-    /// move what it lies on or carries.
+    /// Handles a body that is at or near its confirmed pose. It gets the exact pose once it sleeps.
+    /// Doing so earlier would move the bodies below and on top of it.
     fn settle(&mut self, is_asleep: bool, tick: Tick) -> BodyUpdate {
         if let Resting::Yes(awake) = &mut self.resting {
             *awake = *awake + tick.length;
@@ -498,7 +507,7 @@ impl SharedBody {
         BodyUpdate::Place
     }
 
-    /// Shows what another player streams. Returns whether there was anything to show.
+    /// Applies another player's stream. Returns whether there was anything to apply.
     fn follow(&mut self, tick: Tick) -> bool {
         let time_scale = tick.simulated.as_secs_f64() / tick.length.as_secs_f64();
         match self.received.take_until(tick.shown_at, time_scale) {
@@ -540,8 +549,8 @@ impl SharedBody {
         self.jump = self.is_simulated.then_some(offset);
     }
 
-    /// Gives the body another player's velocities. The node would notice only in the next tick that
-    /// this wakes it, and a sleeping body is set back to its confirmed pose meanwhile.
+    /// Applies another player's velocities and wakes the body. The node would not notice the
+    /// wake-up until the next tick, and would be reset to its confirmed pose in the meantime.
     fn set_in_motion(&mut self, there: &BodyState) {
         self.body.set_velocities(there);
         if self.is_simulated && self.body.is_sleeping() {
@@ -549,7 +558,7 @@ impl SharedBody {
         }
     }
 
-    /// A state that another player has simulated is due. Returns the body's state here.
+    /// Prepares to apply a state that another player has simulated. Returns the body's local state.
     fn begin_to_follow(&mut self, there: &BodyState, tick: Tick) -> BodyState {
         if self.is_frozen_here {
             self.thaw();
@@ -561,7 +570,7 @@ impl SharedBody {
         self.body.state()
     }
 
-    /// Moves the body a little toward where it should be. Returns whether there is nothing left to correct.
+    /// Moves the body one step toward its target. Returns whether the correction is complete.
     fn correct(&mut self, tick: Tick) -> bool {
         if !self.is_simulated {
             return true;
@@ -575,9 +584,9 @@ impl SharedBody {
         step.is_none()
     }
 
-    /// Nobody moves the body: it goes to where the session has confirmed it, and stays.
+    /// Handles a body that nobody moves: it goes to its confirmed pose and stays there.
     fn lie(&mut self, tick: Tick) -> BodyUpdate {
-        // Putting the body to sleep in its place would cancel a push.
+        // Putting the body to sleep at its confirmed pose would cancel a push.
         let is_pushed = self.role == BodyRole::Free && self.pushes.is_new(tick.now);
         let tick = Tick {
             puts_to_sleep: tick.puts_to_sleep && !is_pushed,
@@ -599,7 +608,8 @@ impl SharedBody {
                     Resting::Yes(_) if is_at_rest => {
                         return self.settle(self.body.is_sleeping() && !is_pushed, tick);
                     }
-                    // What it leans on may lie a little elsewhere here, so that it slides again and again.
+                    // The body's support may be in a slightly different position locally, so it
+                    // keeps sliding.
                     Resting::Yes(awake) if *awake >= UNCONFIRMED && tick.puts_to_sleep => {
                         *resting = Resting::Due(ATTEMPTS_MAX);
                         return BodyUpdate::Place;
@@ -620,8 +630,9 @@ impl SharedBody {
         self.body.clone()
     }
 
-    /// The confirmed transform was set while the body was in the state `before`. Returns whether it may stay there. Else it has to go back:
-    /// it gets there smoothly, or once physics has put it to sleep.
+    /// Called after the confirmed transform was set on a body that was in the state `before`.
+    /// Returns whether the body may stay there. If not, it is moved back, and reaches the pose by
+    /// smooth correction or once it sleeps.
     pub(crate) fn placed(&mut self, before: &BodyState, confirmed: &BodyState) -> bool {
         let Resting::Due(attempts) = self.resting else {
             return true;

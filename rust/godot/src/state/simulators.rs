@@ -1,14 +1,15 @@
-//! Whether the players who simulate bodies still send them.
+//! Tracks whether the players who simulate bodies are still sending updates.
 
 use std::collections::BTreeMap;
 
 use synced_protocol::{id::PlayerId, time::Micros};
 
-/// When each player was last heard of as a simulator, in local time.
+/// The local time of each player's last activity as a simulator.
 #[derive(Debug, Default)]
 pub(crate) struct SimulatorActivity {
     active_at: BTreeMap<PlayerId, Micros>,
-    /// When all that had arrived was last applied. A frame that takes long makes nobody silent.
+    /// When all received events were last applied. Measuring against this keeps a long frame from
+    /// making players look silent.
     applied_at: Micros,
 }
 
@@ -18,7 +19,7 @@ impl SimulatorActivity {
         self.active_at.insert(player, now);
     }
 
-    /// The player has left.
+    /// Removes a player who has left.
     pub(crate) fn remove(&mut self, player: PlayerId) {
         self.active_at.remove(&player);
     }
@@ -27,7 +28,7 @@ impl SimulatorActivity {
         self.applied_at = now;
     }
 
-    /// For how long a player has sent no body.
+    /// The time since the player last sent a body's state.
     pub(crate) fn silence(&self, player: PlayerId) -> Micros {
         let active_at = self.active_at.get(&player);
         active_at.map_or(Micros::ZERO, |active_at| self.applied_at.since(*active_at))

@@ -15,7 +15,7 @@ use crate::engine::{
     raw::EngineValue,
 };
 
-/// Names a property in the session.
+/// Identifies a property in the session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct PropertyKey {
     pub node: NodeId,
@@ -30,7 +30,7 @@ impl PropertyKey {
             .map(move |property| Self { node, property })
     }
 
-    /// The range that has all keys of a node.
+    /// The range of all keys of a node.
     pub(crate) fn range_of(node: NodeId) -> RangeInclusive<Self> {
         let key = |index| Self {
             node,
@@ -46,9 +46,11 @@ pub(crate) struct SyncedProperty {
     /// Whether it is the transform of a physics body.
     is_body: bool,
     state: PropertyState,
-    /// What the property read after it was last set: a setter may clamp a value, an angle may come back rounded.
+    /// The property's value after it was last set. A setter may clamp a value, and an angle may
+    /// come back rounded.
     read_back: Option<EngineValue>,
-    /// Since when it has had a local value that this player may not write, in local time.
+    /// The local time since which the property has had a local value that this player may not
+    /// write.
     diverged_at: Option<Micros>,
 }
 
@@ -80,7 +82,7 @@ impl SyncedProperty {
         }
     }
 
-    /// Whether every frame has to read it.
+    /// Whether the property must be read every frame.
     pub(crate) const fn is_watched(&self, may_write: bool, is_held: bool) -> bool {
         match &self.state {
             PropertyState::Confirmed(_) => may_write,
@@ -88,7 +90,8 @@ impl SyncedProperty {
         }
     }
 
-    /// Whether another player streams it, until it comes to rest. A body may be frozen by a script at any time.
+    /// Whether another player is streaming the property. Never true for a body, which a script may
+    /// freeze at any time.
     pub(crate) const fn is_moved_by_others(&self, is_held: bool) -> bool {
         match &self.state {
             PropertyState::Confirmed(_) => false,
@@ -96,7 +99,7 @@ impl SyncedProperty {
         }
     }
 
-    /// Whether the game has written a confirmed property, which reads `value` now.
+    /// Whether the game has written a confirmed property, given its current `value`.
     pub(crate) fn is_written(&self, value: &EngineValue) -> bool {
         match &self.state {
             PropertyState::Confirmed(slot) => {

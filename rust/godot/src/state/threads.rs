@@ -7,13 +7,13 @@ use synced_protocol::time::Micros;
 use synced_server_core::Server;
 use synced_transport::{ServerAddress, TransportStats, clock};
 
-/// How long the end of a game waits until its last message is sent.
+/// How long an exiting game waits for its last message to be sent.
 const LEAVE_TIME_MAX: Micros = Micros::from_millis(300);
 
-/// The threads of one session. Dropping it ends them without waiting.
+/// The threads of one session. Dropping this stops them without waiting.
 #[derive(Debug)]
 pub(crate) struct NetworkThreads {
-    /// The queues between the client's thread and the game.
+    /// The queues between the client thread and the main thread.
     channel: SessionChannel,
     client: synced_transport::DriverHandle<NetworkSession>,
     host: Option<HostedServer>,
@@ -57,7 +57,7 @@ impl NetworkThreads {
         &mut self.channel
     }
 
-    /// Whether the client's thread is gone and all of its events were read.
+    /// Whether the client thread has exited and all of its events have been read.
     pub(crate) fn is_cut_off(&self) -> bool {
         self.channel.is_abandoned() && !self.channel.has_events()
     }
@@ -66,7 +66,7 @@ impl NetworkThreads {
         self.host.is_some()
     }
 
-    /// The address for other players.
+    /// The address that other players connect to.
     pub(crate) fn invite(&self) -> &ServerAddress {
         self.host
             .as_ref()
@@ -77,7 +77,7 @@ impl NetworkThreads {
         self.client.stats()
     }
 
-    /// Asks the threads to end.
+    /// Asks the threads to stop.
     pub(crate) fn stop(&self) {
         self.client.stop();
         if let Some(host) = &self.host {
@@ -85,7 +85,7 @@ impl NetworkThreads {
         }
     }
 
-    /// Whether the threads have ended.
+    /// Whether the threads have exited.
     pub(crate) fn is_finished(&self) -> bool {
         self.client.is_finished()
             && self
@@ -94,7 +94,8 @@ impl NetworkThreads {
                 .is_none_or(|host| host.server.is_finished())
     }
 
-    /// Leaves the session, ends the threads and waits for them: first the client's, then the server's. For the end of the game only.
+    /// Leaves the session, then stops and joins the client thread and the server thread, in that
+    /// order. Only for use when the game exits.
     pub(crate) fn finish(mut self) {
         self.channel.leave();
         self.channel.flush();

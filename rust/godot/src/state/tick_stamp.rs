@@ -1,11 +1,11 @@
-//! Chooses the timestamp of a live value: that of the frame, or that of the last physics tick.
+//! Chooses a live value's timestamp: the time of the frame, or of the last physics tick.
 //!
-//! A property that changes in physics ticks advances by equal steps at unequal frame times. With
-//! the frame's timestamp, other players would see its speed vary.
+//! A property that changes in physics ticks advances in equal steps at unequal frame times. With
+//! frame timestamps, other players would see its speed vary.
 
 use synced_protocol::time::Micros;
 
-/// A property changes in ticks once it has paused in this many frames without a tick.
+/// A property counts as tick-driven once it has paused in this many frames without a tick.
 const PAUSES_MIN: u8 = 2;
 
 /// The local times of a frame.
@@ -16,7 +16,7 @@ pub(crate) struct FrameTime {
     pub tick: Option<Micros>,
 }
 
-/// Learns whether a property changes in physics ticks only.
+/// Detects whether a property changes only in physics ticks.
 #[derive(Debug, Default)]
 pub(crate) struct TickStamp {
     has_changed: bool,

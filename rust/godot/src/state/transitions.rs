@@ -11,34 +11,35 @@ use synced_protocol::{
 use super::handles::{NodeHandle, SpawnerHandle};
 use crate::engine::{cargo::Cargo, pose::GlobalPose};
 
-/// An instance of a scene that is not in the tree yet, with an id for each of its `SyncedNode`s.
+/// A scene instance that is not in the tree yet, with an id for each of its `SyncedNode`s.
 #[derive(Debug)]
 pub(crate) struct SceneInstance {
     pub root: Gd<Node>,
     pub owner: PlayerId,
-    /// The root's own comes first.
+    /// The root's `SyncedNode` comes first.
     pub nodes: Vec<(NodeId, NodeHandle)>,
 }
 
 impl SceneInstance {
-    /// Whether its root and the `SyncedNode` of that still exist.
+    /// Whether the root and its `SyncedNode` still exist.
     pub(crate) fn is_alive(&self) -> bool {
         let own = self.nodes.first();
         self.root.is_instance_valid() && own.is_some_and(|(_, own)| own.is_instance_valid())
     }
 }
 
-/// What was spawned and is in the tree. A scene may spawn others in its `_ready()`: they are proposed after it, since they may be below it.
+/// A spawned instance that is in the tree. Scenes that it spawns in its `_ready()` are proposed
+/// after it, because they may be its descendants.
 #[derive(Debug)]
 pub(crate) struct SpawnedInstance {
     pub spawner: SpawnerHandle,
     pub origin: Origin,
     pub instance: SceneInstance,
-    /// Properties of its root that are set once.
+    /// The spawn properties, which are set only once.
     pub initial: Vec<PropertySpec>,
 }
 
-/// The data that is needed to spawn an instance again.
+/// The data needed to spawn an instance again.
 #[derive(Debug, Clone)]
 pub(crate) struct PooledScene {
     pub id: NodeId,
@@ -47,11 +48,11 @@ pub(crate) struct PooledScene {
     /// The scene's index in the spawner's list.
     pub scene: u16,
     pub is_owned: bool,
-    /// The properties that were set once, by the first spawn.
+    /// The spawn properties of the original spawn.
     pub initial: Vec<PropertySpec>,
 }
 
-/// A pooled scene that is in the tree again and is not proposed yet.
+/// A pooled scene that is back in the tree but has not been proposed yet.
 #[derive(Debug)]
 pub(crate) struct ReturnedScene {
     pub pooled: PooledScene,
@@ -64,42 +65,41 @@ pub(crate) struct Departure {
     pub id: NodeId,
     pub node: InstanceId,
     pub root: Option<Gd<Node>>,
-    /// Where it was. If that left the tree, too, a whole level has ended.
+    /// The root's former parent. If it also left the tree, a whole level was unloaded.
     pub parent: Option<Gd<Node>>,
     pub path: String,
-    /// The path of its root, with a slash at the end.
+    /// The root's path, with a trailing slash.
     pub root_path: String,
-    /// Where its root was in the beginning, if every player's own scene has it.
+    /// The root's original path, if the node is part of every player's scene.
     pub home: Option<String>,
-    /// Whether every player's own scene has it, and this player controlled it.
+    /// Whether the node is a scene node that this player controlled.
     pub is_let_go: bool,
     pub may_write: bool,
-    /// Whether it is a node of the scene that only the host may despawn, and this player is a
-    /// guest.
+    /// Whether only the host may despawn this scene node, and this player is a guest.
     pub is_protected: bool,
-    /// Whether its root is that of a scene that a script has opened, such as a level.
+    /// Whether the root is the root of a scene that a script has loaded, such as a level.
     pub is_opened_scene: bool,
-    /// The number of its synced properties.
+    /// The number of synced properties.
     pub listed: usize,
-    /// Present for a node of the scene that the session has reparented.
+    /// Present for a scene node that the session has reparented.
     pub cargo: Option<Cargo>,
 }
 
-/// Where a node of the scene was in the beginning.
+/// The original location of a scene node.
 #[derive(Debug)]
 pub(crate) struct HomePlace {
     /// The path below the tree's root.
     pub path: String,
-    /// The scenes whose files may have it: the path of each one's root, and its file. The outermost comes first, since it may have changed what it takes
-    /// from the others.
+    /// The scenes whose files may contain the node, as root path and file. The outermost comes
+    /// first, because it may override the scenes that it instantiates.
     pub scenes: Vec<(String, String)>,
 }
 
 #[derive(Debug)]
 pub(crate) struct DetachedNode {
-    /// The global transform, until the node is bound and its local values can be assumed.
+    /// The global transform. Kept until the node is bound and its local values can be computed.
     pub pose: Option<GlobalPose>,
-    /// The confirmed values that the assumed ones replace.
+    /// The confirmed values that were replaced by assumed values.
     pub replaced: Vec<(PropertyId, Value, LogIndex)>,
     pub due_at: Micros,
     pub has_proposed: bool,

@@ -15,45 +15,46 @@ use super::transitions::{Departure, DetachedNode, HomePlace, ReturnedScene, Spaw
 pub(crate) struct WaitingNodes {
     /// `SyncedNode`s in the scene that the next binding pass tries to bind.
     unbound: BTreeSet<NodeId>,
-    /// Spawned nodes whose spawner or parent is not in the scene here yet.
+    /// Spawned nodes whose spawner or parent is not in the local scene yet.
     uninstantiated: BTreeSet<NodeId>,
     /// `SyncedNode`s in the scene whose parent in the session is not in the scene.
     parentless: BTreeSet<NodeId>,
     /// Despawned parts of spawned scenes, which are removed with their scene's root.
     postponed_parts: BTreeSet<NodeId>,
-    /// Nodes whose scene has ended here, while the session still has them.
+    /// Nodes whose scene was unloaded locally, but which are still in the session.
     ending: BTreeSet<NodeId>,
-    /// Nodes whose scene has ended for the host, but not here: the newer ones, and the older ones. If nobody adds them to the session anew,
-    /// this player does.
+    /// Nodes whose scene the host has unloaded but this player has not, as `[newer, older]`. If
+    /// nobody declares them again, this player does.
     ended: [Vec<NodeId>; 2],
-    /// Where the nodes of the scene belong that were despawned.
+    /// The original locations of despawned scene nodes.
     away: BTreeMap<NodeId, HomePlace>,
-    /// Those of them that may come back, by their paths.
+    /// The despawned scene nodes that are due to return, by path.
     returning: BTreeMap<String, HomePlace>,
-    /// What has left the tree since the last frame.
+    /// The nodes that have left the tree since the last frame.
     departed: Vec<Departure>,
-    /// What was spawned while a spawned scene entered the tree, which has to be proposed first.
+    /// Instances spawned while another spawned scene was entering the tree. That scene is proposed
+    /// first.
     spawned_within: Option<Vec<SpawnedInstance>>,
     /// Nodes that have left the tree and come back.
     moved: BTreeSet<NodeId>,
-    /// Nodes that were taken out of a carrier that the game has freed.
+    /// Nodes that were unloaded from a carrier that the game freed.
     unloaded: BTreeSet<NodeId>,
-    /// In a hosting game: the nodes of the scene that a guest has declared and that were not bound
-    /// here yet, each with the parent that it was declared below.
+    /// On the host: scene nodes that a guest has declared and that are not bound yet, each with its
+    /// declared parent.
     unchecked: BTreeMap<NodeId, ParentRef>,
-    /// Pooled scenes that are in the tree again, and have to be proposed.
+    /// Pooled scenes that are back in the tree and must be proposed.
     returned: Vec<ReturnedScene>,
-    /// Nodes that have lost their carrier, and wait for their new transform.
+    /// Nodes that have lost their carrier and are waiting for their new transform.
     detached: BTreeMap<NodeId, DetachedNode>,
 }
 
 impl WaitingNodes {
-    /// Whether nodes have left the tree or are about to come back, which the end of the frame sees to.
+    /// Whether departures or returns are pending. They are processed at the end of the frame.
     pub(crate) fn has_changes(&self) -> bool {
         !self.departed.is_empty() || !self.returning.is_empty()
     }
 
-    /// Has nodes of the scene come back that were despawned.
+    /// Schedules despawned scene nodes to be restored.
     pub(crate) fn bring_back(&mut self, nodes: &[NodeId]) {
         let places = nodes.iter().filter_map(|id| self.away.remove(id));
         let places = places.map(|place| (place.path.clone(), place));

@@ -1,4 +1,4 @@
-//! The synced properties of the scene in one flat list, for the change detection.
+//! The scene's synced properties in one flat list, for change detection.
 
 use std::{collections::HashMap, ops::Range};
 
@@ -11,10 +11,11 @@ use super::{
 };
 use crate::engine::property::PropertyTarget;
 
-/// The properties of all bound nodes, each node's next to each other.
+/// The properties of all bound nodes, grouped by node.
 ///
-/// Every frame walks through the list, so it is contiguous. A node that comes or goes costs only
-/// its own properties: a removed node leaves a gap until half of the list is gaps.
+/// The list is contiguous, because every frame iterates over it. Adding or removing a node touches
+/// only its own properties: a removed node leaves a gap, and the list is compacted once half of it
+/// is gaps.
 #[derive(Debug, Default)]
 pub(crate) struct WatchList {
     properties: Vec<WatchedProperty>,
@@ -31,13 +32,14 @@ pub(crate) struct WatchedProperty {
     pub at: PropertyKey,
     pub target: PropertyTarget,
     pub is_confirmed: bool,
-    /// Whether the next frame has to read it.
+    /// Whether the property must be read in the next frame.
     pub is_read: bool,
-    /// Whether a script could write it unnoticed: what others move is overwritten anyway.
+    /// Whether the property is polled round-robin for stray writes. Properties that others stream
+    /// are overwritten anyway.
     pub has_turns: bool,
 }
 
-/// Holds the list while nobody reads its properties.
+/// Holds the list while it is not in use.
 #[derive(Debug)]
 pub(crate) struct WatchListSlot(Option<Box<WatchList>>);
 
@@ -48,7 +50,8 @@ impl Default for WatchListSlot {
 }
 
 impl WatchListSlot {
-    /// The list, up to date with the scene. `None` in a getter that its present user has run.
+    /// Takes the list, updated to match the scene. Returns `None` if called from a getter while the
+    /// list is in use.
     pub(crate) fn take(&mut self, scene: &mut SceneNodes) -> Option<Box<WatchList>> {
         let mut list = self.0.take()?;
         list.update(scene);
@@ -115,7 +118,8 @@ impl WatchList {
         self.gaps += listed.len();
         for gap in listed {
             gap.at.node = NodeId::ROOT;
-            // Releasing thousands of targets at once, when the gaps are closed, takes milliseconds.
+            // Release the target now. Releasing thousands at once during compaction takes
+            // milliseconds.
             gap.target = self.off.get_or_insert_with(PropertyTarget::off).clone();
             (gap.is_read, gap.has_turns) = (false, false);
         }

@@ -1,4 +1,4 @@
-//! The source from which this player's samples are captured now.
+//! The source from which this player's samples are currently captured.
 
 use godot::{
     classes::{FileAccess, Node, Node3D},
@@ -19,33 +19,35 @@ use super::{
     xr_tracker::{RootPose, XrTrackerReader},
 };
 
-/// The present source of this player's samples, and who samples it.
+/// The current source of this player's samples, and the thread that samples it.
 #[derive(Debug, Default)]
 pub(super) enum ActiveSource {
-    /// None: the node is another player's, or in no session.
+    /// No source, because the node belongs to another player or is not in a session.
     #[default]
     Off,
-    /// The main thread takes a sample each frame: of Godot's tracker or, if allowed, of the root's own movement.
+    /// The main thread samples Godot's XR tracker once per frame or, if allowed, the root's own
+    /// movement.
     EachFrame {
         tracker: XrTrackerReader,
         may_follow_root: bool,
         writer: SampleWriter,
     },
-    /// The main thread takes a sample each frame of the node that shows the controller to this player.
+    /// The main thread samples the node that represents the controller for this player, once per
+    /// frame.
     Seen {
         tracker: XrTrackerReader,
         node: Gd<Node3D>,
         writer: SampleWriter,
     },
-    /// The main thread takes a sample for each event of a device.
+    /// The main thread takes one sample per input event.
     EachEvent(Box<DeviceHand>, SampleWriter),
-    /// A thread samples this controller alone.
+    /// A dedicated thread samples this controller.
     Thread(CaptureThread),
-    /// The thread on the OpenXR session samples it with all others.
+    /// The OpenXR sampling thread samples this controller along with the others.
     OpenXr(XrTrackerReader, OpenXrSubscription),
 }
 
-/// A source that was started, and the readers of its rings.
+/// A started source and the readers of its ring buffers.
 pub(super) struct StartedCapture {
     pub source: ActiveSource,
     pub network: TrackerFeed,
@@ -54,7 +56,7 @@ pub(super) struct StartedCapture {
 
 impl ActiveSource {
     /// # Errors
-    /// What is wrong with the trace.
+    /// Returns a message if the trace cannot be opened or the capture thread cannot be started.
     pub(super) fn start(
         target: TrackerTarget,
         source: &TrackerSource,
@@ -96,7 +98,7 @@ impl ActiveSource {
         })
     }
 
-    /// The node that shows the controller to this player, if that is sampled.
+    /// The node that represents the controller for this player, if it is the source.
     pub(super) const fn seen(&self) -> Option<&Gd<Node3D>> {
         match self {
             Self::Seen { node, .. } => Some(node),
@@ -104,7 +106,7 @@ impl ActiveSource {
         }
     }
 
-    /// Whether it has to be started again: it has ended, or there is a better source now.
+    /// Whether the source must be restarted, because it has ended or a better source is available.
     pub(super) fn is_outdated(&self) -> bool {
         match self {
             Self::OpenXr(_, subscription) => !subscription.is_alive(),
@@ -113,7 +115,7 @@ impl ActiveSource {
         }
     }
 
-    /// Once a frame: takes samples if no thread does. Returns where the root is to be moved.
+    /// Takes this frame's samples, unless a thread does. Returns the pose for the root.
     pub(super) fn frame(
         &mut self,
         root: &Gd<Node>,
@@ -175,7 +177,7 @@ impl ActiveSource {
         }
     }
 
-    /// Samples that were skipped by the thread for this controller alone.
+    /// The number of samples that this controller's dedicated thread has skipped.
     pub(super) fn skipped(&self) -> u64 {
         match self {
             Self::Thread(capture) => capture.skipped(),
@@ -183,7 +185,7 @@ impl ActiveSource {
         }
     }
 
-    /// The counters of the thread for this controller alone.
+    /// The counters of this controller's dedicated thread.
     pub(super) fn thread_report(&self) -> Option<serde_json::Value> {
         match self {
             Self::Thread(capture) => Some(capture.report()),
@@ -192,7 +194,8 @@ impl ActiveSource {
     }
 }
 
-/// Follows an XR tracker: at 1 kHz while the OpenXR session can be sampled, else once a frame.
+/// Follows an XR tracker: at 1 kHz while the OpenXR session can be sampled, otherwise once per
+/// frame.
 fn follow(tracker: XrTrackerReader, may_follow_root: bool) -> StartedCapture {
     if let Some(pose) = available_pose(&tracker) {
         let (writer, network, reader) = sample_rings();
@@ -217,7 +220,7 @@ fn follow(tracker: XrTrackerReader, may_follow_root: bool) -> StartedCapture {
     }
 }
 
-/// The pose that can be sampled on the OpenXR session, among those that the root can follow.
+/// The first of the root's candidate poses that can be sampled from the OpenXR session.
 fn available_pose(tracker: &XrTrackerReader) -> Option<HandPose> {
     let mut poses = tracker.hand_poses.iter().copied();
     poses.find(|pose| openxr::can_sample(tracker.target, *pose))

@@ -17,10 +17,10 @@ use synced_transport::clock;
 
 use super::{active_source::ActiveSource, device::DeviceEvent, xr_tracker::RootPose};
 
-/// What counts as the last samples: longer than the window of any throw.
+/// The time span of the recent samples. Longer than the velocity window of any throw.
 const RECENT: Micros = Micros::from_secs(1);
 
-/// The controller of one node: this player's while it is captured, else another player's.
+/// The controller of one node: this player's while capturing, otherwise another player's.
 #[derive(Debug)]
 pub(crate) struct Tracker {
     target: TrackerTarget,
@@ -29,9 +29,10 @@ pub(crate) struct Tracker {
     active: ActiveSource,
     /// Reads this player's samples while they are captured.
     reader: Option<SampleReader>,
-    /// This player's controller in local time while it is captured, else the owner's in session time.
+    /// This player's samples in local time while capturing, otherwise the owner's samples in
+    /// session time.
     history: ControllerHistory,
-    /// The sample that was shown last, of this player or another.
+    /// The most recently shown sample, local or remote.
     latest: InputFrame,
     /// Records this player's samples to a file.
     recording: Option<Recording>,
@@ -39,14 +40,14 @@ pub(crate) struct Tracker {
     is_streaming: bool,
 }
 
-/// What this player's samples are captured for.
+/// The purpose for which this player's samples are captured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum CaptureMode {
     /// Nothing is captured.
     Off,
-    /// To move the root here.
+    /// Samples only move the local root.
     Local,
-    /// To be sent to the session, too.
+    /// Samples are also sent to the session.
     Streamed,
 }
 
@@ -65,17 +66,17 @@ impl Tracker {
         }
     }
 
-    /// Which controller it is.
+    /// The controller that is tracked.
     pub(crate) const fn target(&self) -> TrackerTarget {
         self.target
     }
 
-    /// Whether it is held in a hand.
+    /// Whether the tracker is a hand.
     pub(crate) const fn is_hand(&self) -> bool {
         !matches!(self.target, TrackerTarget::Head)
     }
 
-    /// Whether it needs events of any device, and of the mouse.
+    /// Whether the source needs input events, and whether it needs mouse events in particular.
     pub(crate) const fn wants_events(&self) -> (bool, bool) {
         match &self.active {
             ActiveSource::EachEvent(hand, _) => (true, hand.is_mouse()),
@@ -83,12 +84,12 @@ impl Tracker {
         }
     }
 
-    /// The grip's axis, from 0 to 1.
+    /// The grip axis, from 0 to 1.
     pub(crate) const fn grip(&self) -> f32 {
         self.latest.controls.grip
     }
 
-    /// This player's last samples, the newest last.
+    /// This player's most recent samples, oldest first.
     pub(crate) fn recent(&self) -> impl Iterator<Item = &InputFrame> {
         self.history.recent(RECENT)
     }
@@ -105,8 +106,8 @@ impl Tracker {
         !matches!(self.active, ActiveSource::Off)
     }
 
-    /// Whether the capture has to be started again: its source has ended, or there is a better one now. `seen` is the node that
-    /// shows the controller to this player.
+    /// Whether capture must be restarted, because its source has ended or a better one is
+    /// available. `seen` is the node that represents the controller for this player.
     pub(crate) fn is_outdated(&self, seen: Option<&Gd<Node3D>>) -> bool {
         let is_auto = self.source == TrackerSource::Auto && self.is_capturing();
         let [followed, seen] =
@@ -115,10 +116,11 @@ impl Tracker {
         is_other || self.active.is_outdated()
     }
 
-    /// Starts to capture, or continues from another source. The returned feed has the samples, stamped in local time.
+    /// Starts capturing, or switches to another source. The returned feed delivers the samples,
+    /// stamped in local time.
     ///
     /// # Errors
-    /// What is wrong with the trace.
+    /// Returns a message if the trace cannot be opened or the capture thread cannot be started.
     pub(crate) fn start(
         &mut self,
         root: &Gd<Node>,
@@ -138,7 +140,7 @@ impl Tracker {
         })
     }
 
-    /// Makes this player's next sample a jump.
+    /// Marks this player's next sample as a jump.
     pub(crate) fn teleported(&self) {
         self.reader.iter().for_each(SampleReader::mark_jump);
     }
@@ -150,7 +152,8 @@ impl Tracker {
         self.history.clear();
     }
 
-    /// Once a frame: reads this player's samples. Returns where to move the root, unless it moves by itself.
+    /// Reads this player's samples, once per frame. Returns the pose for the root, unless the root
+    /// moves by itself.
     pub(crate) fn capture_frame(
         &mut self,
         root: &Gd<Node>,
@@ -165,18 +168,19 @@ impl Tracker {
         }
     }
 
-    /// The counters of this player's samples, with the tracker's name in Godot's `XRServer`. `None` while nothing is captured.
+    /// The tracker's name in Godot's `XRServer`, and its sample counters. `None` while not
+    /// capturing.
     pub(crate) fn report(&self) -> Option<(String, serde_json::Value)> {
         let report = self.reader.as_ref()?.report();
         Some((self.target.xr_name().to_owned(), report))
     }
 
-    /// The counters of the thread for this controller alone.
+    /// The counters of this controller's dedicated thread.
     pub(crate) fn thread_report(&self) -> Option<serde_json::Value> {
         self.active.thread_report()
     }
 
-    /// Starts to record this player's samples.
+    /// Starts recording this player's samples.
     pub(crate) fn record(&mut self, recording: Recording) {
         self.recording = Some(recording);
     }
@@ -186,21 +190,21 @@ impl Tracker {
         self.recording.as_mut()
     }
 
-    /// A recording whose file was closed since the last call.
+    /// Takes a recording whose file has been closed since the last call.
     pub(crate) fn take_recorded(&mut self) -> Option<FinishedRecording> {
         let recorded = self.recording.as_mut()?.poll()?;
         self.recording = None;
         Some(recorded)
     }
 
-    /// Forgets another player's samples: the node has another owner or another parent.
+    /// Discards another player's samples, after the node's owner or parent has changed.
     pub(crate) fn forget_remote(&mut self) {
         if !self.is_capturing() {
             self.history.clear();
         }
     }
 
-    /// Stores a sample of another player.
+    /// Stores another player's sample.
     pub(crate) fn received(&mut self, frame: InputFrame) {
         if !self.is_capturing() {
             self.history.insert(frame);
@@ -221,19 +225,19 @@ impl Tracker {
         }
     }
 
-    /// The other player's controller at a session time, which must never go back.
+    /// The pose of another player's controller at a playout time, which must not decrease.
     pub(crate) fn remote_at(&mut self, shown_at: Micros) -> Option<InputFrame> {
         self.latest = self.history.show(shown_at)?;
         Some(self.latest)
     }
 
-    /// Whether the controller jumped between the last call and a session time.
+    /// Whether the controller jumped between the previous call and the session time `shown_at`.
     pub(crate) fn take_jump(&mut self, shown_at: Micros, clock_offset_us: i64) -> bool {
         let until = self.sample_time(shown_at, clock_offset_us);
         self.history.take_jump(until)
     }
 
-    /// The controller at a session time; `None` before the oldest sample.
+    /// The controller's state at a session time. `None` before the oldest sample.
     pub(crate) fn sample_at(&self, at: Micros, clock_offset_us: i64) -> Option<InputFrame> {
         let frame = self
             .history
@@ -244,7 +248,7 @@ impl Tracker {
         })
     }
 
-    /// The samples from one session time to another, both included.
+    /// The samples between two session times, inclusive.
     pub(crate) fn range(
         &self,
         from: Micros,
@@ -259,7 +263,7 @@ impl Tracker {
         })
     }
 
-    /// The sample that was shown last.
+    /// The most recently shown sample.
     pub(crate) const fn latest(&self) -> &InputFrame {
         &self.latest
     }
@@ -282,14 +286,14 @@ impl Tracker {
             .then(|| SamplingRate::of(&self.history, clock::now()))
     }
 
-    /// How full the ring to the network thread is, from 0 to 1.
+    /// The fill level of the ring buffer to the network thread, from 0 to 1.
     pub(crate) fn ring_level(&self) -> f64 {
         self.reader
             .as_ref()
             .map_or(0.0, SampleReader::network_level)
     }
 
-    /// Samples that were skipped by the thread for this controller alone.
+    /// The number of samples that this controller's dedicated thread has skipped.
     pub(crate) fn skipped(&self) -> u64 {
         self.active.skipped()
     }
@@ -319,12 +323,12 @@ impl Tracker {
         }
     }
 
-    /// Converts a session time to the time of the stored samples.
+    /// Converts a session time to the time base of the stored samples.
     const fn sample_time(&self, at: Micros, clock_offset_us: i64) -> Micros {
         at.shifted(self.offset_us(clock_offset_us).saturating_neg())
     }
 
-    /// What to add to the times of the stored samples to get session time.
+    /// The offset from the stored samples' time base to session time.
     const fn offset_us(&self, clock_offset_us: i64) -> i64 {
         match self.active {
             ActiveSource::Off => 0,

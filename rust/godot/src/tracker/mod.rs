@@ -1,4 +1,5 @@
-//! Controllers that nodes follow: this player's are captured and streamed, other players' are played out.
+//! The controllers that nodes follow. This player's are captured and streamed, and other players'
+//! are played out.
 
 mod active_source;
 mod controller;
@@ -15,7 +16,7 @@ pub(crate) use synced_capture::{
 };
 pub(crate) use tracker_settings::TrackerSettings;
 
-/// Ends all capture threads for good. For the end of the game: the library must not be unloaded before.
+/// Stops and joins all capture threads. Must be called before the library is unloaded.
 pub(crate) fn shut_down() {
     openxr::close();
     synced_capture::join_all();

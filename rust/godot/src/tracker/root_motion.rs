@@ -12,13 +12,14 @@ use synced_protocol::{
 
 use crate::engine::math;
 
-/// No velocity is computed over longer pauses between two frames.
+/// No velocity is computed across a longer gap between frames.
 const MAX_PAUSE: Micros = Micros::from_millis(250);
 
-/// A node that physics moves stands still in frames without a physics step. That counts as rest only after this time.
+/// A node moved by physics stands still in frames without a physics step. This counts as rest only
+/// after this time.
 const MIN_REST: Micros = Micros::from_millis(30);
 
-/// Samples the root's transform. The velocity is the difference to the sample of the last frame.
+/// Samples the root's transform. The velocity is derived from the previous frame's sample.
 pub(crate) fn sample(root: &Gd<Node3D>, before: &InputFrame, now: Micros) -> InputFrame {
     // Other players keep their own scale, so a mirrored axis must not count as a rotation.
     let mirror = Basis::from_scale(root.get_scale().sign());
@@ -30,8 +31,8 @@ pub(crate) fn sample(root: &Gd<Node3D>, before: &InputFrame, now: Micros) -> Inp
     )
 }
 
-/// Samples a node that shows the controller, relative to the parent of the root that is to follow. `None` if the sample would say
-/// nothing new.
+/// Samples the node that represents the controller, relative to the parent of `root`. Returns
+/// `None` if the sample would add no information.
 pub(crate) fn sample_as_seen(
     root: &Gd<Node>,
     node: &Gd<Node3D>,

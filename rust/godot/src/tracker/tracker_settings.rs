@@ -1,4 +1,4 @@
-//! Checks a tracker's settings from the inspector.
+//! Validates a tracker's inspector settings.
 
 use godot::{
     classes::{FileAccess, Node},
@@ -8,7 +8,7 @@ use godot::{
 use synced_capture::TrackerTarget;
 use synced_protocol::input::Precision;
 
-/// Properties that move the root, as the tracker does already.
+/// Properties that move the root, and so conflict with the tracker.
 const TRANSFORM_PROPERTIES: [&str; 11] = [
     "transform",
     "position",
@@ -23,18 +23,18 @@ const TRANSFORM_PROPERTIES: [&str; 11] = [
     "global_basis",
 ];
 
-/// The tracker's settings as the inspector has them.
+/// A tracker's settings from the inspector.
 #[derive(Debug)]
 pub(crate) struct TrackerSettings<'a> {
     pub tracker: &'a str,
     /// Set if the samples come from a trace.
     pub trace_file: Option<&'a str>,
-    /// `None` if the number stands for no precision.
+    /// `None` if the inspector's value is not a valid precision.
     pub precision: Option<Precision>,
 }
 
 impl TrackerSettings<'_> {
-    /// What keeps the tracker from working. Empty without a tracker.
+    /// Returns the errors that keep the tracker from working. Empty if no tracker is set.
     pub(crate) fn faults(&self, root: &Gd<Node>) -> Vec<String> {
         if self.tracker.is_empty() {
             return Vec::new();
@@ -66,7 +66,7 @@ impl TrackerSettings<'_> {
         faults
     }
 
-    /// What works, but probably not as intended.
+    /// Returns warnings about settings that work, but are probably unintended.
     pub(crate) fn warnings<'b>(&self, properties: impl Iterator<Item = &'b str>) -> Vec<String> {
         if self.tracker.is_empty() {
             return self.idle();
@@ -93,7 +93,8 @@ impl TrackerSettings<'_> {
     }
 }
 
-/// Whether a file of the project is missing. Files in `user://` differ between machines, and are not checked.
+/// Whether a project file is missing. Files in `user://` differ between machines, and are not
+/// checked.
 fn is_missing(path: &str) -> bool {
     !path.is_empty() && !path.starts_with("user://") && !FileAccess::file_exists(path)
 }

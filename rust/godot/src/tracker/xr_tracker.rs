@@ -1,4 +1,4 @@
-//! Samples Godot's own XR trackers, which are updated once a frame.
+//! Samples Godot's own XR trackers, which are updated once per frame.
 
 use godot::{
     classes::{Node, XrCamera3D, XrNode3D, XrPositionalTracker, XrServer},
@@ -13,30 +13,30 @@ use synced_protocol::{
 use super::openxr;
 use crate::engine::math::{self, vec3};
 
-/// Pose names by preference: a hand's, then a head's.
+/// Pose names in order of preference: the first for hands, the second for the head.
 const POSES: [&str; 2] = ["grip", "default"];
-/// Where the root of a node is to be moved.
+/// The pose to apply to a node's root.
 #[derive(Debug)]
 pub(super) enum RootPose {
-    /// It stays where it is.
+    /// Leave the root where it is.
     Unchanged,
-    /// To the newest sample.
+    /// Move the root to the newest sample.
     Newest,
     At(InputFrame),
 }
 
-/// Reads the tracker that Godot's `XRServer` has for a controller.
+/// Reads a controller's tracker from Godot's `XRServer`.
 #[derive(Debug)]
 pub(super) struct XrTrackerReader {
     pub target: TrackerTarget,
     tracker: StringName,
-    /// The poses that the root can follow, by preference.
+    /// The poses that the root can follow, in order of preference.
     poses: Vec<StringName>,
-    /// Those that can be sampled at 1 kHz.
+    /// The subset of `poses` that can be sampled at 1 kHz.
     pub hand_poses: Vec<HandPose>,
     /// Whether the root follows its tracker by itself, as an `XRNode3D` does.
     moves_by_itself: bool,
-    /// `None` for a head: Godot warns if its inputs are read.
+    /// `None` for the head, because Godot prints a warning if its inputs are read.
     inputs: Option<Inputs>,
 }
 
@@ -50,7 +50,7 @@ struct Inputs {
 }
 
 impl XrTrackerReader {
-    /// A root that moves by itself has chosen its pose.
+    /// A root that follows its tracker by itself determines which pose is used.
     pub(super) fn new(target: TrackerTarget, root: &Gd<Node>) -> Self {
         let moving = root.clone().try_cast::<XrNode3D>().ok();
         let is_camera = root.clone().try_cast::<XrCamera3D>().is_ok();
@@ -69,13 +69,14 @@ impl XrTrackerReader {
         }
     }
 
-    /// Where to move the root if Godot's tracker is at `sample`, which is predicted for the display.
+    /// The pose for the root, given Godot's tracker `sample`, which is predicted for display time.
     pub(super) fn root_pose(&self, sample: Option<InputFrame>) -> RootPose {
         let sample = sample.filter(|_| !self.moves_by_itself);
         sample.map_or(RootPose::Unchanged, RootPose::At)
     }
 
-    /// The controller as Godot last got it from the XR runtime, relative to the root's parent. `None` while it is not tracked.
+    /// The controller's state as Godot last received it from the XR runtime, relative to the root's
+    /// parent. `None` while it is not tracked.
     pub(super) fn sample(&self, now: Micros) -> Option<InputFrame> {
         if openxr::is_lost() {
             return None;

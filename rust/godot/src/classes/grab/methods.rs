@@ -11,8 +11,9 @@ use crate::{
 
 #[godot_api(secondary)]
 impl SyncedGrab {
-    /// Puts the node into a hand of this player, at its present offset from the hand. If another hand holds it, it changes hands.
-    /// Returns `false` if the node was not grabbed. If another player owns it, [signal grab_denied] is emitted.
+    /// Attaches the node to one of this player's hands, at its current offset from the hand. If
+    /// another hand is holding it, it changes hands. Returns `false` if the node was not grabbed.
+    /// If another player owns it, [signal grab_denied] is emitted.
     #[func(gd_self)]
     fn grab(this: Gd<Self>, hand: Gd<SyncedNode>) -> bool {
         let begun = if hand.is_instance_valid() {
@@ -33,7 +34,7 @@ impl SyncedGrab {
         })
     }
 
-    /// Releases the node, and throws it. Does nothing if the node is not held.
+    /// Releases and throws the node. Does nothing if the node is not held.
     #[func(gd_self)]
     fn release(this: Gd<Self>) {
         grab::end(
@@ -43,13 +44,13 @@ impl SyncedGrab {
         );
     }
 
-    /// Returns `true` if a hand of this player holds the node.
+    /// Returns `true` if one of this player's hands is holding the node.
     #[func]
     fn is_held(&self) -> bool {
         self.get_holder().is_some()
     }
 
-    /// Returns the hand of this player that holds the node, or `null`.
+    /// Returns this player's hand that is holding the node, or `null`.
     #[func]
     fn get_holder(&self) -> Option<Gd<SyncedNode>> {
         let id = self.to_gd().instance_id();
@@ -59,7 +60,8 @@ impl SyncedGrab {
         })
     }
 
-    /// Returns `true` if nobody holds or moves the node as far as is known here, so that a grab is likely to be confirmed.
+    /// Returns `true` if, as far as this player knows, nobody is holding or moving the node, so a
+    /// grab is likely to be confirmed.
     #[func]
     fn can_grab(&self) -> bool {
         let is_free = self

@@ -13,52 +13,58 @@ use synced_protocol::{
 
 use super::node::SyncedNode;
 
-/// Lets the hands of this player hold and throw its parent node.
+/// Lets this player's hands hold and throw the parent node.
 ///
-/// Add it as a child of a [RigidBody3D], or any other [Node3D], next to the [SyncedNode] that synchronizes its `transform` on the
-/// live lane. Then call [method grab] with the [SyncedNode] of the hand, and [method release]; or enable [member auto_grab].
+/// Add it as a child of a [RigidBody3D] or any other [Node3D], next to the [SyncedNode] that has
+/// `transform` as a live property. Then call [method grab] with the hand's [SyncedNode], and later
+/// [method release]. Alternatively, enable [member auto_grab].
 ///
-/// A grabbed node is in the hand in the same frame, while the session is asked for its ownership. If two players grab one cup,
-/// exactly one gets it, and [signal grab_confirmed] is emitted there. For the other player [signal grab_denied] is emitted, and
-/// the cup returns by itself. A released body flies with the velocity that the hand really had. It is fitted over the hand's last
-/// samples, of which there are a thousand per second with a [member SyncedNode.tracker].
+/// A grabbed node follows the hand in the same frame, while ownership is requested from the
+/// session. If two players grab the same node, exactly one gets it and receives
+/// [signal grab_confirmed]. The other player receives [signal grab_denied], and the node is pulled
+/// out of their hand automatically. A released body keeps the hand's actual velocity, which is
+/// fitted to the hand's most recent samples. A [member SyncedNode.tracker] provides a thousand
+/// samples per second.
 ///
-/// All this works without a session, too: then every grab is confirmed at once.
+/// This node also works without a session, in which case every grab is confirmed immediately.
 #[derive(GodotClass)]
 #[class(tool, init, base = Node)]
 pub(crate) struct SyncedGrab {
-    /// The node to hold. One of its children has to be a [SyncedNode] whose root it is.
+    /// The node to hold. It must have a [SyncedNode] child that uses it as its root.
     #[export]
     #[init(val = NodePath::from(".."))]
     root_path: NodePath,
 
-    /// How much of the hand's last motion counts for a throw, in milliseconds.
+    /// The length of recent hand motion used to compute the velocity of a throw, in milliseconds.
     #[export(range = (5.0, 200.0, 1.0, suffix = "ms"))]
     #[init(val = 50.0)]
     velocity_window_msec: f64,
 
-    /// The factor by which the linear velocity of a throw is multiplied.
+    /// The multiplier for the linear velocity of a throw.
     #[export(range = (0.0, 4.0, 0.01, or_greater))]
     #[init(val = 1.0)]
     throw_scale: f64,
 
-    /// If `true`, this player owns the node after releasing it, too, and nobody else can grab it. Else it can be caught in flight: this
-    /// player goes on simulating it, until another one grabs or touches it.
+    /// If `true`, this player keeps ownership after releasing the node, and nobody else can grab
+    /// it. If `false`, the node can be caught in flight: this player keeps simulating it until
+    /// another player grabs or touches it.
     #[export]
     keep_ownership: bool,
 
-    /// If `true`, a hand of this player grabs the node when its grip closes within [member reach_m], and releases it when the grip
-    /// opens. Hands are nodes with [member SyncedNode.tracker] set to one.
+    /// If `true`, this player's hands grab the node when their grip closes within [member reach_m],
+    /// and release it when the grip opens. A hand is a node whose [member SyncedNode.tracker] is
+    /// `left_hand` or `right_hand`.
     #[export_group(name = "Auto Grab")]
     #[export]
     auto_grab: bool,
 
-    /// The maximum distance of the hand from the node's origin.
+    /// The maximum distance between the hand and the node's origin, in meters.
     #[export(range = (0.01, 2.0, 0.01, or_greater, suffix = "m"))]
     #[init(val = 0.15)]
     reach_m: f64,
 
-    /// The grip that grabs, from `0` to `1`. The node is released a quarter below that.
+    /// The grip value at which the node is grabbed, from `0` to `1`. The node is released when the
+    /// grip falls below three quarters of this value.
     #[export(range = (0.05, 1.0, 0.01))]
     #[init(val = 0.6)]
     grip_threshold: f64,
@@ -74,21 +80,24 @@ const NOT_THROWN: &str = "Throw scale has no effect: only a RigidBody3D is throw
 
 #[godot_api]
 impl SyncedGrab {
-    /// Emitted at once when a hand of this player takes the node, also from the other hand.
+    /// Emitted immediately when one of this player's hands takes the node, including from the other
+    /// hand.
     #[signal]
     pub(crate) fn grabbed(hand: Gd<SyncedNode>);
 
-    /// Emitted when the session confirms that the grabbed node belongs to this player, and to nobody else.
+    /// Emitted when the session confirms that this player owns the grabbed node.
     #[signal]
     pub(crate) fn grab_confirmed();
 
-    /// Emitted when the node belongs to another player, who was first or took it out of the hand. `owner_id` is `0` if the
-    /// session rejected the grab itself. The held node returns by itself.
+    /// Emitted when another player owns the node, because they grabbed it first or took it from
+    /// this player's hand. `owner_id` is `0` if the session rejected the grab for another reason.
+    /// The node leaves the hand automatically.
     #[signal]
     pub(crate) fn grab_denied(owner_id: i64);
 
-    /// Emitted when a hand releases the node, with the global velocity of the center of mass in meters per second and the angular
-    /// velocity in radians per second. A body already has them.
+    /// Emitted when a hand releases the node. `linear_velocity` is the global velocity of the
+    /// center of mass in meters per second, and `angular_velocity` is in radians per second. If the
+    /// node is a body, both have already been applied to it.
     #[signal]
     pub(crate) fn released(linear_velocity: Vector3, angular_velocity: Vector3);
 
@@ -106,7 +115,7 @@ impl SyncedGrab {
         Ok((root, synced))
     }
 
-    /// The window and the scale of a throw.
+    /// The velocity window and the velocity multiplier of a throw.
     pub(crate) fn throw(&self) -> (Micros, f32) {
         let window = self.velocity_window_msec.clamp(1.0, 1_000.0);
         (Micros((window * 1e3) as u64), self.throw_scale as f32)
@@ -120,7 +129,7 @@ impl SyncedGrab {
         self.grip_threshold as f32
     }
 
-    /// The reach of a hand whose grip has changed like this; `None` if the hand does not grab.
+    /// Returns the reach in meters if a grip change from `before` to `now` starts a grab.
     pub(crate) fn reach_of_grip(&self, before: f32, now: f32) -> Option<f32> {
         let threshold = self.grip_threshold();
         (self.auto_grab && before < threshold && threshold <= now).then_some(self.reach_m as f32)
@@ -152,7 +161,7 @@ impl SyncedGrab {
     }
 }
 
-/// Whether a property has the node's position.
+/// Whether a property includes the node's position.
 fn is_position(path: &str) -> bool {
     [
         "transform",

@@ -1,4 +1,4 @@
-//! `SyncedNode`: reports `duplicate()` and renames, which change the tree of one player only.
+//! `SyncedNode`: reports `duplicate()` and renames, which change only the local tree.
 
 use godot::{classes::Engine, prelude::*};
 
@@ -9,7 +9,7 @@ use crate::{classes::context, scene::report};
 const ORIGINAL: &str = "_synced_original";
 
 impl SyncedNode {
-    /// Marks the node as an original, and returns whether it was a copy of another one until now.
+    /// Marks the node as an original. Returns whether it was a copy of another node.
     pub(super) fn take_copy_mark(&mut self) -> bool {
         let this = self.to_gd();
         let marked = this.has_meta(ORIGINAL).then(|| this.get_meta(ORIGINAL));
@@ -18,7 +18,7 @@ impl SyncedNode {
         marked.is_some_and(|marked| marked != own)
     }
 
-    /// Reports a copy that enters the tree during a session, once for all nodes that came with it.
+    /// Reports a copy that enters the tree during a session, once for all nodes copied with it.
     pub(super) fn report_copy(&self) {
         let frame = Engine::singleton().get_process_frames();
         let is_reported = context::session().with(|state| {
@@ -32,7 +32,7 @@ impl SyncedNode {
         }
     }
 
-    /// The node or one of its ancestors has a new name.
+    /// Called when the node or one of its ancestors is renamed.
     pub(super) fn path_renamed(&mut self) {
         let Some((id, root)) = self.id.zip(self.get_root()) else {
             return;

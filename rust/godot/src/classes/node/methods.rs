@@ -14,21 +14,24 @@ use crate::{
 
 #[godot_api(secondary)]
 impl SyncedNode {
-    /// Requests the ownership of the node. It counts as granted until the answer, which is [signal ownership_changed] or
-    /// [signal ownership_denied]. If two players request it at once, exactly one gets it. Returns the proposal's sequence number,
+    /// Requests ownership of the node. The request is treated as granted until
+    /// [signal ownership_changed] or [signal ownership_denied] is emitted. If two players request
+    /// ownership at the same time, exactly one gets it. Returns the proposal's sequence number, or
     /// `0` without a session.
     #[func(gd_self)]
     fn request_ownership(this: Gd<Self>) -> i64 {
         propose::request_ownership(&context::session(), &handles::node(&this))
     }
 
-    /// Releases the ownership, so that nobody owns the node. Returns the proposal's sequence number, `0` without a session.
+    /// Releases ownership, leaving the node unowned. Returns the proposal's sequence number, or `0`
+    /// without a session.
     #[func(gd_self)]
     fn release_ownership(this: Gd<Self>) -> i64 {
         propose::release_ownership(&context::session(), &handles::node(&this))
     }
 
-    /// Gives the node to another player. Returns the proposal's sequence number, `0` without a session.
+    /// Transfers ownership to another player. Returns the proposal's sequence number, or `0`
+    /// without a session.
     #[func(gd_self)]
     fn give_ownership(this: Gd<Self>, player_id: i64) -> i64 {
         let Ok(player) = u32::try_from(player_id) else {
@@ -39,7 +42,8 @@ impl SyncedNode {
         propose::give_ownership(&context::session(), &handles::node(&this), PlayerId(player))
     }
 
-    /// Returns `true` if this player is the confirmed owner of the node. Without a session, every player owns everything.
+    /// Returns `true` if this player is the confirmed owner of the node. Without a session, always
+    /// returns `true`.
     #[func]
     fn is_owner(&self) -> bool {
         context::session().with(|state| match self.known_owner(state) {
@@ -48,8 +52,8 @@ impl SyncedNode {
         })
     }
 
-    /// Returns `true` if this player is the node's authority, as `@rpc("authority")` means it: its
-    /// confirmed owner, or the host while nobody owns it. Returns `true` without a session.
+    /// Returns `true` if this player is the node's authority in the sense of `@rpc("authority")`:
+    /// its confirmed owner, or the host if it has no owner. Returns `true` without a session.
     #[func]
     fn is_authority(&self) -> bool {
         let is_unowned = |state: &mut SessionState| {
@@ -58,7 +62,7 @@ impl SyncedNode {
         self.is_owner() || context::session().with(is_unowned)
     }
 
-    /// Returns the id of the player who owns the node, `0` for nobody.
+    /// Returns the id of the player who owns the node, or `0` if it has no owner.
     #[func]
     fn get_owner_id(&self) -> i64 {
         context::session()
@@ -66,15 +70,15 @@ impl SyncedNode {
             .map_or(0, |owner| i64::from(owner.0))
     }
 
-    /// Calls a method of the root's script for every player, once and in the order of the log.
-    /// Returns the proposal's sequence number. Returns `0` without a session, and `0` with an error
-    /// if the call is refused.
+    /// Calls a method of the root's script for every player, exactly once and in log order. Returns
+    /// the proposal's sequence number. Returns `0` without a session. If the call is refused,
+    /// prints an error and returns `0`.
     ///
-    /// The method has to be marked with `@rpc` (`[Rpc]` in C#). With `"authority"`, the default,
-    /// only the node's owner may call it, or the host while nobody owns the node. With `"any_peer"`
-    /// every player may, and [method SyncedSession.get_remote_sender_id] returns the caller. With
-    /// `"call_local"` the method also runs in the caller's game. The call is reliable whatever
-    /// transfer mode is set. Confirmed properties that were written before the call arrive before
+    /// The method must be marked with `@rpc` (`[Rpc]` in C#). With `"authority"`, the default, only
+    /// the node's owner may call it, or the host if the node has no owner. With `"any_peer"`, every
+    /// player may call it, and [method SyncedSession.get_remote_sender_id] returns the caller. With
+    /// `"call_local"`, the method also runs in the caller's game. The call is always reliable,
+    /// regardless of the transfer mode. Confirmed properties written before the call arrive before
     /// it.
     ///
     /// If `immediate` is `true`, the caller's game runs the method at once, even without a session
@@ -82,8 +86,9 @@ impl SyncedNode {
     /// ```gdscript
     /// $SyncedNode.call_synced("play_shot", [], true)
     /// ```
-    /// If the session rejects such a call, nobody else has called the method, and [signal write_rejected] tells this player: undo there what
-    /// it did.
+    /// If the session rejects an immediate call, no other player runs the method, and
+    /// [signal write_rejected] is emitted for this player. Use that signal to undo the method's
+    /// effects.
     #[func(gd_self)]
     fn call_synced(
         this: Gd<Self>,
@@ -100,9 +105,11 @@ impl SyncedNode {
         )
     }
 
-    /// Calls a method as [method call_synced] does, but only in the game of the player with this id, which may be this one. Who is
-    /// reconnecting calls it after that. The call passes through the other players' machines, so do not send secrets. Returns the
-    /// proposal's sequence number, `0` without a session, and `0` with an error if the player is not in the session.
+    /// Like [method call_synced], but calls the method only for the player with the given id, which
+    /// may be this player. A player who is reconnecting runs it after reconnecting. The call passes
+    /// through the other players' machines, so do not send secrets. Returns the proposal's sequence
+    /// number, or `0` without a session. If the player is not in the session, prints an error and
+    /// returns `0`.
     #[func(gd_self)]
     fn call_synced_to(
         this: Gd<Self>,
@@ -119,15 +126,15 @@ impl SyncedNode {
         )
     }
 
-    /// Reparents the root for every player, keeping its global transform. Shows at once. Returns the proposal's sequence number,
-    /// `0` without a session.
+    /// Reparents the root for every player, keeping its global transform. The change is applied
+    /// locally at once. Returns the proposal's sequence number, or `0` without a session.
     #[func(gd_self)]
     fn reparent_synced(this: Gd<Self>, new_parent: Gd<Node>) -> i64 {
         propose::reparent(&context::session(), &handles::node(&this), &new_parent)
     }
 
-    /// Makes the other players jump to the node's live values of this frame instead of moving there
-    /// smoothly. Call it after moving the root:
+    /// Makes the node jump to this frame's live values for other players, instead of interpolating
+    /// to them. Call it after moving the root:
     /// ```gdscript
     /// $SyncedNode.get_root().position = Vector3(0, 1, 0)
     /// $SyncedNode.teleport()
@@ -140,10 +147,10 @@ impl SyncedNode {
         teleport::teleport(&context::session(), &handles::node(&this));
     }
 
-    /// Removes the node and the nodes below it for every player. Nodes of the scene and other
-    /// players' nodes that were reparented below it move to its parent instead. A node of the scene
-    /// needs [member players_can_despawn], unless this player hosts. Returns the proposal's
-    /// sequence number, `0` without a session.
+    /// Removes the node and its descendants for every player. Scene nodes and other players' nodes
+    /// that were reparented below it are moved to its parent instead. Unless this player is the
+    /// host, despawning a scene node requires [member players_can_despawn]. Returns the proposal's
+    /// sequence number, or `0` without a session.
     #[func(gd_self)]
     fn despawn(this: Gd<Self>) -> i64 {
         propose::propose(
@@ -154,15 +161,17 @@ impl SyncedNode {
         )
     }
 
-    /// Returns `true` if a change that this player made to the node has no answer yet.
+    /// Returns `true` if one of this player's changes to the node has not been confirmed or
+    /// rejected yet.
     #[func]
     fn is_pending(&self) -> bool {
         let is_pending = |id| context::session().with(|state| state.proposals().has_node(id));
         self.id.is_some_and(is_pending)
     }
 
-    /// Returns the position in the log of the property's last confirmed change, for [method SyncedTransaction.require_version].
-    /// Returns `0` if the session does not know the property.
+    /// Returns the log position of the property's last confirmed change, for use with
+    /// [method SyncedTransaction.require_version]. Returns `0` if the property is not in the
+    /// session.
     #[func]
     fn get_property_version(&self, property: GString) -> i64 {
         let path = PropertyPath::parse(&property.to_string()).canonical();
@@ -177,7 +186,7 @@ impl SyncedNode {
             .unwrap_or(0)
     }
 
-    /// Returns the node's id, which is the same for every player; `0` outside the tree.
+    /// Returns the node's id, which is the same for every player. Returns `0` outside the tree.
     #[func]
     fn get_synced_id(&self) -> i64 {
         self.id.map_or(0, |id| id.0.cast_signed())

@@ -27,16 +27,17 @@ use crate::{
 
 /// Synchronizes properties of its parent node with all players in the session.
 ///
-/// Add it as a child of any node, choose properties in the inspector, and give each a lane. A *confirmed* property goes through
-/// the log of the leading server: every player sees the same changes in the same order, exactly once. A *live* property is
-/// streamed while its owner changes it. The newest value wins, and is confirmed where it comes to rest.
+/// Add it as a child of any node, select properties in the inspector, and assign each to a lane. A
+/// *confirmed* property goes through the server's log: every player sees the same changes in the
+/// same order, exactly once. A *live* property is streamed while its owner changes it. The newest
+/// value wins, and the final value is confirmed when the property comes to rest.
 ///
-/// With [member tracker] set, the node also streams the samples of that controller, and moves its root to the pose of the owner's
-/// controller. Games can compute hits and throws from the samples themselves: see [method sample_at] and
-/// [method get_trajectory].
+/// If [member tracker] is set, the node also streams that controller's samples, and moves its root
+/// to the pose of the owner's controller. Games can use the samples to compute hits and throws: see
+/// [method sample_at] and [method get_trajectory].
 ///
-/// Local changes show at once. If the session rejects one, the property returns to its confirmed value and
-/// [signal write_rejected] is emitted.
+/// Local changes take effect immediately. If the session rejects a change, the property reverts to
+/// its confirmed value and [signal write_rejected] is emitted.
 #[derive(GodotClass)]
 #[class(tool, init, base = Node)]
 pub(crate) struct SyncedNode {
@@ -45,9 +46,9 @@ pub(crate) struct SyncedNode {
     #[init(val = NodePath::from(".."))]
     root_path: NodePath,
 
-    /// Properties that go through the log, written as `property` or `Child/Path:property`. A part
-    /// of a property needs the node's path too, as in `.:rotation:y`. Script variables need no
-    /// `@export`.
+    /// Properties that go through the log, written as `property` or `Child/Path:property`. A
+    /// component of a property also needs the node's path, as in `.:rotation:y`. Script variables
+    /// do not need `@export`.
     #[export]
     confirmed_properties: PackedStringArray,
 
@@ -55,54 +56,57 @@ pub(crate) struct SyncedNode {
     #[export]
     live_properties: PackedStringArray,
 
-    /// How long a live property has to stay the same until its value is confirmed, in milliseconds.
+    /// How long a live property must stay unchanged before its value is confirmed, in milliseconds.
     #[export(range = (20.0, 5000.0, 1.0, or_greater, suffix = "ms"))]
     #[init(val = 250.0)]
     rest_time_msec: f64,
 
-    /// If `true`, this player receives what the node's owner streams: the controller and the live properties. If `false`, they are
-    /// not sent to this player, and the node moves only where it comes to rest. Disable it where nobody looks. It can be changed
-    /// at any time.
+    /// If `true`, this player receives the controller samples and live properties that the node's
+    /// owner streams. If `false`, they are not sent to this player, and the node is updated only
+    /// when it comes to rest. Disable it for nodes that the player cannot see, to save bandwidth.
+    /// It can be changed at any time.
     #[export]
     #[var(set = set_receive_live)]
     #[init(val = true)]
     receive_live: bool,
 
-    /// Who can set properties, reparent and despawn the node. See also
+    /// Determines who can set the node's properties, reparent it and despawn it. See also
     /// [member players_can_despawn].
     #[export_group(name = "Ownership")]
     #[export(enum = (Owner, Anyone, Server, Role))]
     #[var(get)]
     write_access: AccessValue,
 
-    /// Who can use [method call_synced]. The server checks this, and each receiver then checks the
-    /// method's `@rpc` annotation.
+    /// Determines who can use [method call_synced]. The server checks this, and each receiver then
+    /// checks the method's `@rpc` annotation.
     #[export(enum = (Owner, Anyone, Server, Role))]
     #[var(get)]
     #[init(val = AccessValue(access::ANYONE))]
     call_access: AccessValue,
 
-    /// When [method request_ownership] is granted: while nobody owns the node, always, only if the
-    /// owner gives it, or always to players with the [member required_role]. When Free also
-    /// requires that [member write_access] would let the player write the node.
+    /// Determines when [method request_ownership] succeeds. When Free: while the node has no owner,
+    /// provided that [member write_access] would let the player write it. Always: at any time. By
+    /// Owner: never, as only the owner can give the node away. Role: at any time, for players with
+    /// the [member required_role].
     #[export(enum = (WhenFree, Always, ByOwner, Role))]
     #[var(get)]
     ownership_transfer: TransferValue,
 
-    /// The role that a player needs where [member write_access], [member call_access] or [member ownership_transfer] is Role: see
-    /// [method SyncedSession.get_player_roles]. The player who hosts has every role.
+    /// The role that a player needs if [member write_access], [member call_access] or
+    /// [member ownership_transfer] is set to Role. The host has every role. See
+    /// [method SyncedSession.get_player_roles].
     #[export]
     required_role: GString,
 
-    /// If `true`, the node is despawned when its owner leaves the session. If `false`, nobody owns it then.
-    /// A node of the scene also needs [member players_can_despawn], unless its owner is the host.
+    /// If `true`, the node is despawned when its owner leaves the session. If `false`, it becomes
+    /// unowned. A scene node also needs [member players_can_despawn], unless its owner is the host.
     #[export]
     despawn_with_owner: bool,
 
-    /// If `true`, a player can despawn this node of the scene, such as a coin, if the player may
-    /// write it or could take it while nobody owns it. If `false`, only the host and the server
-    /// can. Nodes that a [SyncedSpawner] spawned ignore this property: write access is sufficient
-    /// to despawn them.
+    /// If `true`, a player can despawn this scene node (a coin, for example) if they have write
+    /// access, or could take ownership while it is unowned. If `false`, only the host and the
+    /// server can despawn it. Nodes spawned by a [SyncedSpawner] ignore this property: write access
+    /// is sufficient to despawn them.
     #[export]
     players_can_despawn: bool,
 
@@ -112,9 +116,10 @@ pub(crate) struct SyncedNode {
     #[export_group(name = "Tracker")]
     tracker: GString,
 
-    /// The source of the samples. Auto: the XR tracker if there is one, else the root's own movement. Xr: only the XR tracker,
-    /// at 1 kHz from an OpenXR session. Synthetic: a generated trajectory at 1 kHz. Trace: a recorded one. Gamepad and Mouse: a
-    /// hand in front of the camera, with a sample for each input event.
+    /// The source of the samples. Auto: the XR tracker if there is one, otherwise the root's own
+    /// movement. Xr: only the XR tracker, sampled at 1 kHz from an OpenXR session. Synthetic: a
+    /// generated trajectory at 1 kHz. Trace: a recorded trajectory. Gamepad and Mouse: a hand in
+    /// front of the camera, with one sample per input event.
     #[export(enum = (Auto, Xr, Synthetic, Trace, Gamepad, Mouse))]
     #[var(get)]
     tracker_source: SourceValue,
@@ -123,8 +128,9 @@ pub(crate) struct SyncedNode {
     #[export(file = "*.trace")]
     trace_file: GString,
 
-    /// The precision of the samples that are sent. Exact: 0.05 mm and 0.01°. Fine: 0.1 mm and 0.04°. Coarse: 1 mm and 0.2°, for
-    /// many players at once. A higher precision takes more bytes.
+    /// The precision of the samples that are sent. Exact: 0.05 mm and 0.01°. Fine: 0.1 mm and
+    /// 0.04°. Coarse: 1 mm and 0.2°, for sessions with many players. Higher precision uses more
+    /// bandwidth.
     #[export(enum = (Exact, Fine, Coarse))]
     #[var(get)]
     #[init(val = PrecisionValue(SyncedNode::PRECISION_FINE))]
@@ -132,15 +138,15 @@ pub(crate) struct SyncedNode {
 
     /// Set before the node enters the tree if it is part of a spawned scene.
     spawned: Option<SpawnedPart>,
-    /// Whether the session has despawned it, and it only waits to be freed.
+    /// Whether the session has despawned the node, which is now waiting to be freed.
     is_despawned: bool,
-    /// The id of a node that every player's scene has, and where its root was then.
+    /// For a node that is part of every player's scene: its id, and its root's original path.
     home: Option<(NodeId, String)>,
-    /// The parent that the root of such a node, or of a spawned scene, had then.
+    /// The original parent of the root, for a scene node or a spawned scene.
     home_parent: Option<InstanceId>,
-    /// Whether the session has moved the root away from that parent.
+    /// Whether the session has moved the root away from its original parent.
     is_carried: bool,
-    /// The name that the root had when it entered the tree, or was last renamed.
+    /// The root's name when it entered the tree or was last renamed.
     root_name: StringName,
     /// Present while the node is in the tree.
     id: Option<NodeId>,
@@ -149,11 +155,12 @@ pub(crate) struct SyncedNode {
 
 #[godot_api]
 impl SyncedNode {
-    /// Emitted for every player when the node's owner changes. `0` is nobody.
+    /// Emitted for every player when the node's owner changes. An id of `0` means no owner.
     #[signal]
     pub(crate) fn ownership_changed(from_player: i64, to_player: i64);
 
-    /// Emitted when a request of this player is denied. The node belongs to `owner_id`.
+    /// Emitted when this player's ownership request is denied. `owner_id` is the node's current
+    /// owner.
     #[signal]
     pub(crate) fn ownership_denied(owner_id: i64);
 
@@ -161,18 +168,19 @@ impl SyncedNode {
     #[signal]
     pub(crate) fn property_confirmed(property: GString);
 
-    /// Emitted when the session rejects a change that this player made to the node. The change is reverted.
+    /// Emitted when the session rejects a change that this player made to the node. The change is
+    /// reverted.
     #[signal]
     pub(crate) fn write_rejected(code: GString, message: GString);
 
-    /// Emitted when a recording has ended and its file is closed. `fault` is empty if the file has every sample from
-    /// [method start_recording] to [method stop_recording]. Else it says what ended the recording early, such as a full disk or
-    /// the maximum length of a trace.
+    /// Emitted when a recording has ended and its file is closed. `fault` is empty if the file
+    /// contains every sample from [method start_recording] to [method stop_recording]. Otherwise it
+    /// describes why the recording ended early, such as a full disk or the maximum trace length.
     #[signal]
     pub(crate) fn recording_stopped(path: GString, fault: GString);
 
-    /// Emitted for every player when the controller is elsewhere from one sample to the next without having moved there:
-    /// recentered, tracked again or teleported. Nothing is shown in between.
+    /// Emitted for every player when the controller's pose jumps between two samples, because it
+    /// was recentered or teleported, or tracking was regained. The jump is not interpolated.
     #[signal]
     pub(crate) fn tracker_jumped();
 
@@ -186,7 +194,7 @@ impl SyncedNode {
         self.base().get_node_or_null(&self.root_path)
     }
 
-    // Generated getters return `int`, which the help would show in place of the enum.
+    // Generated getters return `int`, which the editor help would show instead of the enum.
     #[func]
     fn get_write_access(&self) -> AccessValue {
         self.write_access
@@ -212,14 +220,15 @@ impl SyncedNode {
         self.tracker_precision
     }
 
-    // Here since the setter of a property has to be in this block.
+    // A property's setter must be in the primary `godot_api` block.
     #[func]
     fn set_receive_live(&mut self, wanted: bool) {
         self.receive_live = wanted;
         self.apply_receive_live();
     }
 
-    /// One that shares live properties of its parent, which belongs to whoever requests it first.
+    /// Creates a node that streams the given properties of its parent. The first player to request
+    /// it becomes its owner.
     pub(crate) fn for_live(properties: &[&str], players_can_despawn: bool) -> Gd<Self> {
         let mut node = Self::new_alloc();
         node.bind_mut().players_can_despawn = players_can_despawn;
@@ -228,7 +237,7 @@ impl SyncedNode {
         node
     }
 
-    /// One that shares a confirmed property of its parent, which anyone may change.
+    /// Creates a node that syncs one confirmed property of its parent, writable by every player.
     pub(crate) fn for_anyone(property: &str) -> Gd<Self> {
         let mut node = Self::new_alloc();
         node.set_name("SyncedNode");
@@ -242,7 +251,7 @@ impl SyncedNode {
         self.id
     }
 
-    /// Sets what the node has when it enters the tree as part of a spawned scene.
+    /// Assigns the node's identity before it enters the tree as part of a spawned scene.
     pub(crate) const fn assign(&mut self, spawned: SpawnedPart) {
         self.spawned = Some(spawned);
     }
@@ -292,7 +301,7 @@ impl SyncedNode {
         }
     }
 
-    /// What is wrong with the role, if one is needed.
+    /// Returns an error message if a role is required but `required_role` is invalid.
     fn role_fault(&self) -> Option<String> {
         let needs_role = [self.write_access.0, self.call_access.0].contains(&Self::ACCESS_ROLE)
             || self.ownership_transfer.0 == Self::TRANSFER_ROLE;
@@ -323,23 +332,23 @@ class_enums! {
             ACCESS_OWNER = access::OWNER,
             /// Every player.
             ACCESS_ANYONE = access::ANYONE,
-            /// The server, and the player who hosts it.
+            /// The server and the host.
             ACCESS_SERVER = access::SERVER,
-            /// Players with the [member required_role], and the player who hosts.
+            /// Players with the [member required_role], and the host.
             ACCESS_ROLE = access::ROLE,
         }
         Transfer as TransferValue {
-            /// Ownership is granted to whoever requests it while nobody owns the node.
+            /// Any player can request ownership while the node has no owner.
             TRANSFER_WHEN_FREE = 0,
-            /// Ownership is granted to whoever requests it.
+            /// Any player can request ownership at any time.
             TRANSFER_ALWAYS = 1,
-            /// Ownership changes only when the owner gives it.
+            /// Ownership changes only when the owner gives it away.
             TRANSFER_BY_OWNER = 2,
-            /// Ownership is granted to whoever requests it and has the [member required_role].
+            /// Any player with the [member required_role] can request ownership.
             TRANSFER_ROLE = 3,
         }
         Source as SourceValue {
-            /// The XR tracker if there is one, else the root's own movement.
+            /// The XR tracker if there is one, otherwise the root's own movement.
             SOURCE_AUTO = 0,
             /// The XR tracker.
             SOURCE_XR = 1,
@@ -347,11 +356,11 @@ class_enums! {
             SOURCE_SYNTHETIC = 2,
             /// A recorded trajectory.
             SOURCE_TRACE = 3,
-            /// A hand in front of the camera, moved by the gamepad's stick on its side. The trigger
-            /// and shoulder button of that side are its trigger and grip.
+            /// A hand in front of the camera, moved by the gamepad stick on the same side. The
+            /// trigger and shoulder button on that side act as its trigger and grip.
             SOURCE_GAMEPAD = 4,
-            /// A hand in front of the camera, moved by the mouse, and by its wheel forth and back.
-            /// The left button is its trigger, the right button its grip.
+            /// A hand in front of the camera, moved by the mouse. The wheel moves it forward and
+            /// back. The left button acts as its trigger, and the right button as its grip.
             SOURCE_MOUSE = 5,
         }
         Precision as PrecisionValue {

@@ -13,12 +13,14 @@ use crate::{
 
 #[godot_api(secondary)]
 impl SyncedNode {
-    /// Records every sample of this player's controller to a trace, which [member trace_file] can play. Replaces an existing file.
-    /// The game never waits for the disk. [signal recording_stopped] is emitted once the file is closed. A trace can hold ten
-    /// minutes at 1 kHz.
+    /// Records every sample of this player's controller to a trace file, which can be played back
+    /// with [member trace_file]. Overwrites an existing file. Writing never blocks the game.
+    /// [signal recording_stopped] is emitted once the file is closed. A trace can hold ten minutes
+    /// at 1 kHz.
     ///
-    /// Returns [constant ERR_UNCONFIGURED] without a [member tracker], [constant ERR_BUSY] while another recording of this node
-    /// is running or being written, and [constant ERR_FILE_CANT_WRITE] if the file cannot be created.
+    /// Returns [constant ERR_UNCONFIGURED] if no [member tracker] is set, [constant ERR_BUSY] if
+    /// another recording of this node is still running or being written, and
+    /// [constant ERR_FILE_CANT_WRITE] if the file cannot be created.
     #[func(gd_self)]
     fn start_recording(this: Gd<Self>, path: GString) -> Error {
         match this
@@ -47,7 +49,8 @@ impl SyncedNode {
         }
     }
 
-    /// Stops the recording. All samples until now are still written; [signal recording_stopped] is emitted then.
+    /// Stops the recording. The remaining samples are written, and then [signal recording_stopped]
+    /// is emitted.
     #[func]
     fn stop_recording(&self) {
         self.with_tracker(|tracker| {
@@ -57,7 +60,7 @@ impl SyncedNode {
         });
     }
 
-    /// Returns `true` while samples are recorded.
+    /// Returns `true` while samples are being recorded.
     #[func]
     fn is_recording(&self) -> bool {
         self.with_tracker(|tracker| {

@@ -20,7 +20,7 @@ use crate::{
 
 #[godot_api]
 impl INode for SyncedNode {
-    // Not `enter_tree` and `exit_tree`: a script's own would replace them.
+    // An attached script would override `enter_tree` and `exit_tree`, so use notifications.
     fn on_notification(&mut self, what: NodeNotification) {
         match what {
             NodeNotification::ENTER_TREE => self.entered_tree(),
@@ -76,7 +76,7 @@ impl SyncedNode {
         }
     }
 
-    /// Only what is freed while it is being reparented is still registered.
+    /// The node is still registered only if it is freed while being reparented.
     fn freed(&mut self) {
         if let Some(id) = self.id.take() {
             let this = self.to_gd();
@@ -84,7 +84,8 @@ impl SyncedNode {
         }
     }
 
-    /// Whether it leaves and enters the tree only because it or a node above it is being reparented.
+    /// Whether the node is leaving or entering the tree only because it or an ancestor is being
+    /// reparented.
     fn is_moving(&self) -> bool {
         let node = self.to_gd().upcast();
         self.id.is_some() && context::session().with(|state| state.scene().is_moving(&node))
@@ -141,8 +142,8 @@ impl SyncedNode {
         Ok(())
     }
 
-    /// The id of a node that every player's scene has, derived from its path when it first entered the tree. If the game itself
-    /// moves it, it stays the same node.
+    /// The id of a node that is part of every player's scene, derived from its path when it first
+    /// entered the tree. The id stays the same if the game moves the node.
     fn home_id(&mut self, root: &Gd<Node>) -> Result<NodeId, String> {
         let path = path_from_root(&self.base());
         if let Some((home, _)) = &self.home
@@ -162,7 +163,7 @@ impl SyncedNode {
         Ok(id)
     }
 
-    /// The controller to follow. Reports what is wrong with its settings, and then there is none.
+    /// Creates the tracker. Reports errors and returns `None` if its settings are invalid.
     fn create_tracker(&self, root: &Gd<Node>) -> Option<Tracker> {
         let (name, trace_file) = (self.tracker.to_string(), self.trace_file.to_string());
         let settings = self.tracker_settings(&name, &trace_file);
@@ -217,7 +218,7 @@ impl SyncedNode {
     }
 }
 
-/// Whether the root receives calls, or contains other synced nodes as a level does.
+/// Whether the root receives calls or, like a level, contains other synced nodes.
 fn is_useful_without_properties(root: &Gd<Node>) -> bool {
     let count = |class: &str| root.find_children_ex("*").type_(class).done().len();
     let calls = root.get_script().map(|script| script.get_rpc_config());

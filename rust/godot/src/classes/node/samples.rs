@@ -13,32 +13,37 @@ use crate::{
 
 #[godot_api(secondary)]
 impl SyncedNode {
-    /// Returns the buttons and axes of the owner's controller: `buttons` as bits, `trigger`, `grip`, and `stick` as a [Vector2].
-    /// Empty without a [member tracker].
+    /// Returns the buttons and axes of the owner's controller: `buttons` as a bit mask, `trigger`,
+    /// `grip`, and `stick` as a [Vector2]. Returns an empty dictionary if no [member tracker] is
+    /// set.
     #[func]
     fn get_controls(&self) -> VarDictionary {
         self.read_tracker(|_, _, tracker| Some(samples::controls(tracker.latest())))
             .unwrap_or_default()
     }
 
-    /// Returns the session time that the node is shown at in this frame, in microseconds since the Unix epoch. What another player
-    /// streams is shown slightly in the past, by the playout delay of that player. Nodes of this player and nodes without an
-    /// owner are shown at the present time. Increases from frame to frame and never goes back. Without a session, returns the time
-    /// of this frame.
+    /// Returns the session time at which the node is shown in this frame, in microseconds since the
+    /// Unix epoch. Nodes streamed by another player are shown slightly in the past, by that
+    /// player's playout delay. This player's nodes and unowned nodes are shown at the current time.
+    /// The value never decreases from one frame to the next. Without a session, returns the time of
+    /// this frame.
     #[func]
     fn get_shown_time_usec(&self) -> i64 {
         self.read_node(|state, node| Some(state.shown_at(node)))
             .map_or(0, |at| at.0.cast_signed())
     }
 
-    /// Returns the controller's sample at a session time in microseconds, as in [method SyncedSession.get_session_time_usec]. The
-    /// last two seconds are available, of this player's controller and of other players'. For other players, this is what was
-    /// measured at that time, at the full sampling rate, and not what a frame happened to show.
+    /// Returns the controller's sample at a session time in microseconds (see
+    /// [method SyncedSession.get_session_time_usec]). The last two seconds are available, both for
+    /// this player and for other players. For other players, the result is the pose measured at
+    /// that time at the full sampling rate, not the pose that was rendered.
     ///
-    /// The dictionary has `time_usec`; `transform`, relative to the root's parent; `linear_velocity` in meters per second;
-    /// `angular_velocity` as an axis times radians per second; `buttons`, `trigger`, `grip` and `stick` as in
-    /// [method get_controls]. Between two samples the pose is on the curve through both. After the newest sample the motion is
-    /// extrapolated for about 50 ms, then it stops. Empty for a time before the oldest sample, and without a [member tracker].
+    /// The dictionary contains `time_usec`; `transform`, relative to the root's parent;
+    /// `linear_velocity` in meters per second; `angular_velocity` as an axis scaled by radians per
+    /// second; and `buttons`, `trigger`, `grip` and `stick` as in [method get_controls]. The pose
+    /// is interpolated along a curve between samples. After the newest sample, the motion is
+    /// extrapolated for about 50 ms and then stops. The dictionary is empty if the time is before
+    /// the oldest sample, or if no [member tracker] is set.
     /// ```gdscript
     /// var hit := synced_node.sample_at(synced_node.get_shown_time_usec() - 20_000)
     /// if not hit.is_empty():
@@ -54,9 +59,9 @@ impl SyncedNode {
             .unwrap_or_default()
     }
 
-    /// Returns the controller's samples from one session time to another, both included. The last two seconds are available, of
-    /// another player as far as the samples have arrived. Without any samples, and without a [member tracker], the trajectory has
-    /// a size of `0`.
+    /// Returns the controller's samples between two session times, inclusive. The last two seconds
+    /// are available. For another player, only samples that have already arrived are included. The
+    /// trajectory is empty if there are no samples or no [member tracker] is set.
     #[func]
     fn get_trajectory(&self, from_usec: i64, to_usec: i64) -> Gd<SyncedTrajectory> {
         let [from, to] = [from_usec, to_usec].map(|usec| Micros(usec.max(0).cast_unsigned()));
@@ -67,8 +72,9 @@ impl SyncedNode {
         SyncedTrajectory::of(frames.unwrap_or_default())
     }
 
-    /// Returns the controller's aim pose relative to the root, where a pointing ray starts if the root is at the grip pose. Use it
-    /// as the [member Node3D.transform] of a child of the root. Returns [constant Transform3D.IDENTITY] while it is unknown.
+    /// Returns the controller's aim pose relative to the root. If the root is at the grip pose,
+    /// this is where a pointer ray starts. Use it as the [member Node3D.transform] of a child of
+    /// the root. Returns [constant Transform3D.IDENTITY] while the aim pose is unknown.
     #[func]
     fn get_aim(&self) -> Transform3D {
         self.read_tracker(|_, _, tracker| tracker.aim())
@@ -77,8 +83,9 @@ impl SyncedNode {
             })
     }
 
-    /// Returns the 26 joints of a tracked hand as shown, relative to the root's parent. They are in the order of OpenXR: palm,
-    /// wrist, then each finger from the thumb on, from its base to its tip. Empty while the hand is not tracked.
+    /// Returns the 26 joints of a tracked hand as currently shown, relative to the root's parent.
+    /// They are in OpenXR order: palm, wrist, then each finger from base to tip, starting with the
+    /// thumb. Returns an empty array while the hand is not tracked.
     #[func]
     fn get_hand_joints(&self) -> Array<Transform3D> {
         let joints = self.read_tracker(|state, node, tracker| {

@@ -14,7 +14,7 @@ class_enums! {
             STATE_CONNECTING = 1,
             /// In a session.
             STATE_JOINED = 2,
-            /// In a session whose connection is lost and being resumed.
+            /// In a session, but the connection was lost and is being resumed.
             STATE_RECONNECTING = 3,
         }
     }

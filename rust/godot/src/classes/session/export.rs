@@ -1,4 +1,4 @@
-//! `SyncedSession`: what the addon's script `editor/export_scene_rules.gd` asks it.
+//! `SyncedSession`: internal methods for the addon's `editor/export_scene_rules.gd`.
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::control::PROTOCOL_VERSION;
@@ -13,7 +13,7 @@ impl SyncedSession {
         i64::from(PROTOCOL_VERSION)
     }
 
-    /// Returns JSON.
+    /// Returns the scene's description as JSON.
     #[func(rename = _describe_scene)]
     fn describe_scene(root: Gd<Node>) -> GString {
         let described = serde_json::to_string(&scene_export::describe(&context::session(), &root));

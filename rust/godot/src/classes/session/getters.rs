@@ -1,4 +1,4 @@
-//! `SyncedSession`: what it knows of players, servers, time and itself.
+//! `SyncedSession`: getters for its state, players, servers and time.
 
 use godot::{
     classes::{Engine, Node},
@@ -29,12 +29,17 @@ impl SyncedSession {
         })
     }
 
-    /// Returns a code for why the connection was last lost or refused, to act on in [signal session_lost] and [signal session_failed],
-    /// which have the reason in prose: `host_left`, `server_stopping`, `timed_out`, `unreachable`, `untrusted`, `other_version` (of the game
-    /// or the addon), `full`, `name_too_long`, `expired` (this player was away too long), `superseded` (by another connection of this
-    /// player), `kicked` (by the server's operator, or for sending too much or reading too little), `banned` (by the operator, for a time)
-    /// or `failed`. A server that lets in only players with a signed token refuses others as `token_missing`, `token_expired`, `token_too_early`, `token_other_session`, `token_unknown_key` or `token_invalid`.
-    /// Empty while there is no fault.
+    /// Returns a code for why the connection was last lost or refused, or an empty string if there
+    /// was no error. Use it in handlers of [signal session_lost] and [signal session_failed], whose
+    /// own argument is a human-readable message.
+    ///
+    /// The codes are `host_left`, `server_stopping`, `timed_out`, `unreachable`, `untrusted`,
+    /// `other_version` (of the game or the addon), `full`, `name_too_long`, `expired` (this player
+    /// was disconnected for too long), `superseded` (by another connection of this player),
+    /// `kicked` (by the server's operator, or for sending too much or reading too slowly), `banned`
+    /// (temporarily, by the operator) and `failed`. A server that requires signed tokens can also
+    /// refuse a player with `token_missing`, `token_expired`, `token_too_early`,
+    /// `token_other_session`, `token_unknown_key` or `token_invalid`.
     #[func]
     fn get_fault(&self) -> GString {
         let state = self.state.borrow();
@@ -55,18 +60,17 @@ impl SyncedSession {
         state.connection().is_hosting()
     }
 
-    /// Returns this player's id in the session, `0` without a session.
+    /// Returns this player's id in the session, or `0` without a session.
     #[func]
     fn get_player_id(&self) -> i64 {
         let state = self.state.borrow();
         i64::from(state.connection().me().0)
     }
 
-    /// Returns the id of the player whose call is running, in a method that was called by
-    /// [method SyncedNode.call_synced]. The server names the caller, so a player cannot forge the
-    /// id.
+    /// Returns the caller's player id inside a method that was called by
+    /// [method SyncedNode.call_synced]. The server sets the id, so a player cannot forge it.
     ///
-    /// Returns `0` outside of such a call, after an `await`, and in a call by a mod.
+    /// Returns `0` outside such a call, after an `await`, and in calls made by a mod.
     #[func]
     fn get_remote_sender_id(&self) -> i64 {
         let state = self.state.borrow();
@@ -86,8 +90,8 @@ impl SyncedSession {
             .collect()
     }
 
-    /// Returns what a player is in the session, such as `admin`, as the player's signed token says: see the option `token` of
-    /// [method connect_to_server]. `0` stands for this player.
+    /// Returns a player's roles, such as `admin`, from the player's signed token (see the `token`
+    /// option of [method connect_to_server]). A `player_id` of `0` means this player.
     #[func]
     fn get_player_roles(&self, #[opt(default = 0)] player_id: i64) -> PackedStringArray {
         let state = self.state.borrow();
@@ -102,14 +106,15 @@ impl SyncedSession {
         roles.map(|role| GString::from(role.as_str())).collect()
     }
 
-    /// Returns the id of the server that this player is connected to. `0` without a session, and for a single server.
+    /// Returns the id of the server that this player is connected to. Returns `0` without a
+    /// session, and for a standalone server.
     #[func]
     fn get_server_id(&self) -> i64 {
         let state = self.state.borrow();
         i64::from(state.roster().server().0)
     }
 
-    /// Returns the session's servers as `host:port`, by server id. Empty for a single server.
+    /// Returns the session's servers as `host:port`, by server id. Empty for a standalone server.
     #[func]
     fn get_servers(&self) -> VarDictionary {
         let state = self.state.borrow();
@@ -129,19 +134,20 @@ impl SyncedSession {
         state.clock().round_trip().as_secs_f64() * 1e3
     }
 
-    /// Returns how far the session's clock is ahead of this process's, in microseconds.
+    /// Returns the offset of the session's clock from the local clock, in microseconds. A positive
+    /// value means that the session's clock is ahead.
     #[func]
     fn get_clock_offset_usec(&self) -> i64 {
         let state = self.state.borrow();
         state.clock().offset_us()
     }
 
-    /// Returns the present time of the leader's clock, in microseconds since the Unix epoch. Before
-    /// the first session it returns this system's time.
+    /// Returns the current time on the leader's clock, in microseconds since the Unix epoch. Before
+    /// the first session, returns the system time.
     ///
-    /// During a physics tick, as in [method Node._physics_process], it returns the time of that
-    /// tick instead. That time advances by even steps at any frame rate, so a platform that is
-    /// moved by it carries its cargo smoothly.
+    /// During a physics tick, as in [method Node._physics_process], returns the time of that tick
+    /// instead. Tick time advances in even steps at any frame rate, so a platform driven by it
+    /// carries bodies smoothly.
     #[func(gd_self)]
     fn get_session_time_usec(mut this: Gd<Self>) -> i64 {
         let engine = Engine::singleton();
@@ -155,7 +161,7 @@ impl SyncedSession {
             if let Some(time) = tick_time {
                 return time.0.cast_signed();
             }
-            // The ticks are measured in each frame, also in a game without a session.
+            // The drivers measure the ticks every frame, even without a session.
             driver::add_to_tree(&mut this);
         }
         let now = this
@@ -167,7 +173,8 @@ impl SyncedSession {
         now.0.cast_signed()
     }
 
-    /// Returns the URL that another game passes to [method connect_to_server] to join this session. Empty without a session.
+    /// Returns the URL that another game passes to [method connect_to_server] to join this session.
+    /// Empty without a session.
     #[func]
     fn get_invite_url(&self) -> GString {
         let state = self.state.borrow();
@@ -185,21 +192,25 @@ impl SyncedSession {
         node.map(|node| node.node().clone())
     }
 
-    /// Returns a hash of the session's part of the scene tree as it really is: its nodes, their parents, owners and properties. It is
-    /// equal for all players once everything is at rest.
+    /// Returns a hash of the synced part of the local scene tree: its nodes, and their parents,
+    /// owners and properties. The hash is the same for all players once everything is at rest.
     #[func(gd_self)]
     fn get_digest(this: Gd<Self>) -> i64 {
         let _ = this;
         digest::of_scene(&context::session()).cast_signed()
     }
 
-    /// Returns statistics of the session: `client`, `frame`, `capture` and `transport`. Times are in microseconds.
+    /// Returns the session's statistics, under the keys `client`, `frame`, `capture` and
+    /// `transport`. Times are in microseconds.
     ///
-    /// `capture` is about the thread that samples this player's controllers. Its `source` is `"openxr"` for the thread on the
-    /// OpenXR session, `"thread"` for that of a single controller, and `"frame"` if there is none. `hz` and `interval` are over the
-    /// last second. `ticks` and `skipped` count the deadlines that it met and missed, `failures` the times that the runtime refused,
-    /// and `processor_usec` is the thread's processor time. `trackers` has for each controller, by name, its `samples`, how many of
-    /// them repeat the pose before (`repeats`), how often tracking was lost (`losses`), and the level and overflows of its rings.
+    /// `capture` describes the thread that samples this player's controllers. Its `source` is
+    /// `"openxr"` for the OpenXR sampling thread, `"thread"` for a single controller's thread, and
+    /// `"frame"` if there is no thread. `hz` and `interval` cover the last second. `ticks` and
+    /// `skipped` count the deadlines met and missed, `failures` counts failed runtime calls, and
+    /// `processor_usec` is the thread's CPU time. `trackers` has an entry for each controller, by
+    /// name, with its number of `samples`, the samples that repeat the previous pose (`repeats`),
+    /// how often tracking was lost (`losses`), and the fill level and overflows of its ring
+    /// buffers.
     #[func]
     fn get_stats(&self) -> VarDictionary {
         statistics::dictionary(&self.state.borrow())

@@ -36,24 +36,30 @@ const HOST_OPTIONS: [&str; 6] = [
     "reconnect_msec",
     "mods",
 ];
-/// How long a game that hosts keeps a player whose connection is lost.
+/// How long a hosting game keeps a disconnected player in the session.
 const RECONNECT_MSEC: u64 = 10_000;
 
 #[godot_api(secondary)]
 impl SyncedSession {
-    /// Joins the server at `url`: `synced://host:port`, with `#sha256=...` appended to accept only that certificate.
+    /// Joins the server at `url`, which has the form `synced://host:port`. Append `#sha256=...` to
+    /// accept only the certificate with that fingerprint.
     ///
-    /// If a session has several servers, `synced://a.example:4870,b.example:4870#sha256=...` names some or all of them, and the
-    /// fingerprint is that of the authority that signed their certificates. Any server that answers is enough: it knows the others.
+    /// For a cluster, list some or all of its servers, as in
+    /// `synced://a.example:4870,b.example:4870#sha256=...`, and use the fingerprint of the
+    /// certificate authority that signed their certificates. One reachable server is enough,
+    /// because it provides the addresses of the others.
     ///
-    /// Options: `player_name`; `token`: says who this player is, for a server that lets in only players with a signed token;
-    /// `fingerprint` or `ca_file` for the certificate (without either, a server on this machine is
-    /// trusted, and any other needs a certificate that the system trusts); `timeout_msec` (`5000`); `retry` (`false`): whether to
-    /// try again, with growing pauses, while there is no server; `reconnect_msec`: how long to try after the connection was lost
-    /// (`60000`, and `1500` where the server runs in a player's game, which nobody starts again); `mods`: the mods that the server
-    /// runs, as for [method host]: what they will reject or change is shown in the next frame, and not only when the server has answered.
+    /// Options: `player_name`; `token`: identifies this player to a server that requires signed
+    /// tokens; `fingerprint` or `ca_file`: the certificate to trust (without either, a server on
+    /// this machine is trusted, and any other server needs a certificate that the system trusts);
+    /// `timeout_msec` (`5000`); `retry` (`false`): whether to keep trying, with increasing delays,
+    /// while the server is unreachable; `reconnect_msec`: how long to try to reconnect after losing
+    /// the connection (`60000`, or `1500` if a player hosts the session, because a host is not
+    /// restarted); `mods`: the mods that the server runs, as in [method host], so that their
+    /// rejections and changes are predicted in the next frame instead of after a round trip.
     ///
-    /// Returns [constant OK] at once if the attempt has begun. [signal session_joined] or [signal session_failed] follows.
+    /// Returns [constant OK] immediately if the attempt has started. [signal session_joined] or
+    /// [signal session_failed] is emitted later.
     #[func(gd_self)]
     fn connect_to_server(
         this: Gd<Self>,
@@ -88,14 +94,18 @@ impl SyncedSession {
         })
     }
 
-    /// Runs a server inside this game and joins it. Others can join over the network with [method get_invite_url].
+    /// Runs a server inside this game and joins it. Others can join over the network with
+    /// [method get_invite_url].
     ///
-    /// Options: `player_name`; `port` (`4870`, `0` for any); `address` (`"127.0.0.1"` for this machine only, `"0.0.0.0"` for
-    /// everyone); `players_max` (`64`); `reconnect_msec` (`10000`): how long a player whose connection is lost stays in the session, with all
-    /// that the player owns. Others come back within that time only if they try as long: see [method connect_to_server]; `mods`: the game's
-    /// rules, as paths of files that [code]synced mod build[/code] has compiled, like `["res://rules.elf"]`.
+    /// Options: `player_name`; `port` (`4870`, or `0` for any free port); `address` (`"127.0.0.1"`
+    /// for this machine only, `"0.0.0.0"` for all interfaces); `players_max` (`64`);
+    /// `reconnect_msec` (`10000`): how long a disconnected player stays in the session and keeps
+    /// their nodes (guests must also keep trying for that long: see [method connect_to_server]);
+    /// `mods`: the game's rules, as paths of files compiled by [code]synced mod build[/code], such
+    /// as `["res://rules.elf"]`.
     ///
-    /// Returns [constant ERR_ALREADY_IN_USE] if the port is taken, and emits nothing then.
+    /// Returns [constant ERR_ALREADY_IN_USE] if the port is in use. No signal is emitted in that
+    /// case.
     #[func(gd_self)]
     fn host(
         this: Gd<Self>,
@@ -112,14 +122,17 @@ impl SyncedSession {
         })
     }
 
-    /// Hosts a session, or joins the one that another game hosts on this machine already. To try a game out, let every instance call
-    /// it: the first one hosts. [method is_hosting] tells which one that is. The options are those of [method host].
+    /// Hosts a session, or joins the session that another game already hosts on this machine. To
+    /// test a game, call this in every instance: the first one becomes the host. Use
+    /// [method is_hosting] to find out which one that is. The options are the same as for
+    /// [method host].
     /// ```gdscript
     /// func _ready() -> void:
     ///     SyncedSession.quick_start()
     /// ```
-    /// Returns [constant OK] at once if the attempt has begun. [signal session_joined] or [signal session_failed] follows. In a session
-    /// already, this player stays there; a scene that was opened since is told by [signal session_joined], too.
+    /// Returns [constant OK] immediately if the attempt has started. [signal session_joined] or
+    /// [signal session_failed] is emitted later. If this player is already in a session, they stay
+    /// in it, and [signal session_joined] is emitted again if the scene has changed since.
     #[func(gd_self)]
     fn quick_start(
         this: Gd<Self>,
@@ -143,16 +156,17 @@ impl SyncedSession {
         lifecycle::show_joined(&context::session());
     }
 
-    /// Begins the world anew for every player, for a rematch: what was spawned is gone, and every player's current scene is opened again, so
-    /// that all in it is as it was in the beginning, what was despawned, too. The players stay in the session. Only the player who hosts can do
-    /// this.
+    /// Resets the world for every player, for example for a rematch. All spawned nodes are removed,
+    /// and every player's current scene is reloaded, which restores its initial state, including
+    /// despawned nodes. The players stay in the session. Only the host can call this method.
     /// ```gdscript
     /// func _on_rematch_pressed() -> void:
     ///     SyncedSession.reset_world()
     /// ```
-    /// If the scene starts the session in its [code]_ready()[/code], players stay in this one, and [signal session_joined] follows again. What is
-    /// outside of the current scene, such as an autoload, stays as the host has it. Returns the proposal's sequence number, `0` with an
-    /// error for who does not host.
+    /// If the scene starts the session in its [code]_ready()[/code], the players stay in the
+    /// current session, and [signal session_joined] is emitted again. Nodes outside the current
+    /// scene, such as autoloads, keep the host's state. Returns the proposal's sequence number. If
+    /// this player is not the host, prints an error and returns `0`.
     #[func(gd_self)]
     fn reset_world(_this: Gd<Self>) -> i64 {
         written::flush(&context::session(), None);
@@ -174,8 +188,8 @@ impl SyncedSession {
         }
     }
 
-    /// Leaves the session. Spawned nodes are removed from the scene, and nodes of the scene itself stay. [signal session_left]
-    /// follows.
+    /// Leaves the session. Spawned nodes are removed, and the scene's own nodes remain.
+    /// [signal session_left] is emitted afterwards.
     #[func(gd_self)]
     fn leave(_this: Gd<Self>) {
         written::flush(&context::session(), None);
@@ -189,7 +203,7 @@ impl SyncedSession {
 }
 
 impl SyncedSession {
-    /// The game ends: leaves the session properly, and waits for its threads.
+    /// Leaves the session cleanly when the game exits, and joins its threads.
     pub(crate) fn shut_down(mut this: Gd<Self>) {
         monitors::remove();
         disconnect_all(&mut this);
@@ -201,7 +215,7 @@ impl SyncedSession {
         features.xr_tools.with(std::mem::take);
         let mut state = context::session().with(std::mem::take);
         let connection = std::mem::take(state.connection_mut());
-        // Ends the capture threads, which are waited for next.
+        // Stops the capture threads, which are joined next.
         drop(state);
         tracker::shut_down();
         connection.finish();
@@ -231,7 +245,8 @@ fn host_options(options: &Options, state: &SessionState) -> Result<HostOptions, 
     })
 }
 
-/// A script's lambdas must not outlive the script's language, as the singleton does.
+/// Disconnects all signals. The singleton outlives the script languages, but scripts' lambdas must
+/// not.
 fn disconnect_all(this: &mut Gd<SyncedSession>) {
     for signal in this.get_signal_list().iter_shared() {
         let Some(name) = signal.get("name") else {

@@ -21,8 +21,8 @@ impl SyncedSession {
     /// each direction; `outage_msec` (`0`): the length of a repeating outage;
     /// `outage_interval_msec` (`10000`): how long the network works before each of these outages.
     ///
-    /// The conditions have no effect while this game hosts, since its server is in the same
-    /// process. Set them in the guests.
+    /// The conditions have no effect on the host, because its server runs in the same process. Set
+    /// them on the guests.
     ///
     /// Until this method is called, debug builds use the project settings in
     /// `synced_node/network_conditions`. Release builds ignore these settings.

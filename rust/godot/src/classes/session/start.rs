@@ -20,7 +20,8 @@ use crate::{
 };
 
 impl SyncedSession {
-    /// Starts a session by what `start` makes of the settings. `method` is named in errors.
+    /// Starts a session by calling `start` with the validated settings. `method` is the name used
+    /// in error messages.
     pub(super) fn begin(
         mut this: Gd<Self>,
         method: &str,
@@ -116,7 +117,7 @@ impl SyncedSession {
     }
 }
 
-/// Which certificates to accept.
+/// Reads from the options which certificates to trust.
 pub(super) fn trust(options: &Options) -> Result<Trust, String> {
     let (pin, roots) = (
         options.text("fingerprint", "")?,
@@ -133,7 +134,7 @@ pub(super) fn trust(options: &Options) -> Result<Trust, String> {
     }
 }
 
-/// Where a hosting game stores its certificate.
+/// The directory in which a hosting game stores its certificate.
 pub(super) fn identity_dir() -> PathBuf {
     absolute_path("user://synced_node")
 }

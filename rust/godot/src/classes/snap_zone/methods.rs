@@ -1,4 +1,4 @@
-//! Puts into a snap zone what the session says.
+//! Applies the session's state to a snap zone.
 
 use godot::{classes::Node3D, prelude::*};
 
@@ -8,7 +8,7 @@ use crate::{classes::context, features::xr_tools};
 impl SyncedSnapZone {
     pub(super) fn seat(&mut self, snapped: Option<Gd<Node3D>>) {
         let zone = self.base().get_parent();
-        // Scripts may ask for the property meanwhile.
+        // Allows scripts to read the property during the call.
         let _this = self.base_mut();
         if let Some(zone) = zone {
             xr_tools::seat(

@@ -1,10 +1,10 @@
-//! What is in a snap zone of XR Tools, for every player.
+//! Synchronizes the content of an XR Tools snap zone.
 
 mod methods;
 
 use godot::{classes::Node3D, prelude::*};
 
-/// A child of an `XRToolsSnapZone`, with a property for the session: the pickable in the zone.
+/// A child of an `XRToolsSnapZone` that exposes the zone's pickable as a synced property.
 #[derive(GodotClass)]
 #[class(internal, init, base = Node)]
 pub(crate) struct SyncedSnapZone {
@@ -23,19 +23,19 @@ impl SyncedSnapZone {
             .cloned()
     }
 
-    /// The session says what is in the zone.
+    /// Applies the zone's content as received from the session.
     #[func]
     fn set_snapped(&mut self, snapped: Option<Gd<Node3D>>) {
         self.snapped.clone_from(&snapped);
         self.seat(snapped);
     }
 
-    /// Tells the session what is in the zone here.
+    /// Stores the zone's local content, which change detection then proposes.
     pub(crate) fn announce(&mut self, snapped: Option<Gd<Node3D>>) {
         self.snapped = snapped;
     }
 
-    /// Whether the session has a pickable in the zone.
+    /// Whether the synced property refers to `pickable`.
     pub(crate) fn holds(&self, pickable: &Gd<Node3D>) -> bool {
         let snapped = self.snapped.as_ref();
         snapped.is_some_and(|snapped| {

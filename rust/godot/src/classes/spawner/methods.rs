@@ -20,14 +20,14 @@ use crate::{
 
 #[godot_api(secondary)]
 impl SyncedSpawner {
-    /// Spawns a scene of the list for every player. Returns its instance, which is in the tree at
-    /// once, or `null` without a session or if the scene cannot be spawned. The instance belongs to
-    /// this player if `owned` is `true`, else to nobody.
+    /// Spawns one of the [member spawnable_scenes] for every player. Returns the instance, which is
+    /// added to the tree immediately. Returns `null` without a session, or if the scene cannot be
+    /// spawned. If `owned` is `true`, this player owns the instance; otherwise it is unowned.
     ///
-    /// `properties` are set for every player before the instance enters the tree. The keys can be
+    /// `properties` are set for every player before the instance enters the tree. Valid keys are
     /// the scene's synced properties, the exported variables of its root's script, its root's
-    /// transform (`position`, `rotation` and so on), and the [member spawn_properties]. Another key
-    /// is ignored with an error.
+    /// transform (`position`, `rotation` and so on), and the [member spawn_properties]. Any other
+    /// key is ignored, and prints an error.
     #[func(gd_self)]
     fn spawn(
         this: Gd<Self>,
@@ -45,8 +45,9 @@ impl SyncedSpawner {
         living(&this, &format!("spawn(\"{scene_path}\")"), spawned)
     }
 
-    /// Spawns what [member spawn_function] builds from `data`, for every player. The data is sent once, and can be anything that a synced
-    /// property can hold. Otherwise as [method spawn].
+    /// Spawns the node that [member spawn_function] builds from `data`, for every player. The data
+    /// is sent once, and can be of any type that a synced property supports. Otherwise behaves like
+    /// [method spawn].
     #[func(gd_self)]
     fn spawn_custom(
         this: Gd<Self>,
@@ -60,8 +61,9 @@ impl SyncedSpawner {
         )
     }
 
-    /// Despawns all that this spawner has spawned, for every player: for a new round, or a new level. The player who hosts can do that;
-    /// other players despawn what they own.
+    /// Despawns this spawner's scenes for every player, for example before a new round or level. On
+    /// the host, this despawns all of them. On other players, it despawns only the scenes that the
+    /// player owns.
     #[func(gd_self)]
     fn despawn_all(this: Gd<Self>) {
         let Some(spawner) = this.bind().id else {
@@ -86,7 +88,7 @@ impl SyncedSpawner {
     #[func(gd_self, rename = _instantiate_waiting)]
     fn instantiate_waiting(this: Gd<Self>) {
         let (id, is_spawned) = (this.bind().id, this.bind().spawned.is_some());
-        // A scene that is opened again has lost what was spawned in it.
+        // A reloaded scene has lost the nodes that were spawned in it.
         let missing = context::session()
             .with(|state| id.map(|id| tree::missing_of(state, id)).unwrap_or_default());
         if is_spawned && missing.is_empty() {
@@ -132,7 +134,8 @@ impl SyncedSpawner {
         }
     }
 
-    /// Whether it leaves and enters the tree only because a node above it is being reparented.
+    /// Whether the spawner is leaving or entering the tree only because an ancestor is being
+    /// reparented.
     fn is_moving(&self) -> bool {
         let node = self.to_gd().upcast();
         self.id.is_some() && context::session().with(|state| state.scene().is_moving(&node))
@@ -141,7 +144,7 @@ impl SyncedSpawner {
 
 #[godot_api]
 impl INode for SyncedSpawner {
-    // Not `enter_tree` and `exit_tree`: a script's own would replace them.
+    // An attached script would override `enter_tree` and `exit_tree`, so use notifications.
     fn on_notification(&mut self, what: NodeNotification) {
         match what {
             NodeNotification::ENTER_TREE => self.entered_tree(),
@@ -175,7 +178,7 @@ impl INode for SyncedSpawner {
     }
 }
 
-/// What was spawned, unless a script has freed it since. Reports why nothing was.
+/// Returns the spawned instance, unless a script has already freed it. Reports a failed spawn.
 fn living(
     spawner: &Gd<SyncedSpawner>,
     call: &str,

@@ -21,8 +21,8 @@ use crate::engine::{
 
 /// Spawns scenes for every player in the session, including those who join later.
 ///
-/// List the scenes that can be spawned; the list has to be the same for all players. A spawnable scene has a [SyncedNode] whose
-/// root is the scene's root.
+/// Add the scenes to [member spawnable_scenes]. The list must be the same for all players. Each
+/// scene needs a [SyncedNode] whose root is the scene's root.
 #[derive(GodotClass)]
 #[class(tool, init, base = Node)]
 pub(crate) struct SyncedSpawner {
@@ -31,7 +31,7 @@ pub(crate) struct SyncedSpawner {
     #[var(hint = TYPE_STRING, hint_string = "4/13:*.tscn,*.scn")]
     spawnable_scenes: PackedStringArray,
 
-    /// Further properties that [method spawn] may set, such as `linear_velocity` or
+    /// Additional properties that [method spawn] may set, such as `linear_velocity` or
     /// `Child/Path:property`.
     ///
     /// A spawn may always set the scene's synced properties, the exported variables of its root's
@@ -40,29 +40,31 @@ pub(crate) struct SyncedSpawner {
     #[export]
     spawn_properties: PackedStringArray,
 
-    /// The node that spawned scenes are added to as children.
+    /// The parent node of spawned scenes.
     #[export]
     #[init(val = NodePath::from(".."))]
     spawn_path: NodePath,
 
-    /// Who can spawn with this spawner: every player, only the player who hosts and the server, or players with the [member required_role]. One
-    /// of [constant SyncedNode.ACCESS_ANYONE], [constant SyncedNode.ACCESS_SERVER] and [constant SyncedNode.ACCESS_ROLE], as this player's
-    /// scene has it when the spawner enters the tree. The scene of the player who hosts counts; a dedicated server has to be given the rules
-    /// of the scenes. Others who spawn are rejected: what they have spawned is taken away again, and [signal SyncedSession.mutation_rejected]
-    /// says why.
+    /// Determines who can use this spawner: every player ([constant SyncedNode.ACCESS_ANYONE]),
+    /// only the host and the server ([constant SyncedNode.ACCESS_SERVER]), or players with the
+    /// [member required_role] ([constant SyncedNode.ACCESS_ROLE]). The value is read when the
+    /// spawner enters the tree. In a hosted session, the value in the host's scene applies. A
+    /// dedicated server needs the exported scene rules. A spawn without access is rejected: the
+    /// instance is removed, and [signal SyncedSession.mutation_rejected] gives the reason.
     #[export(enum = (Anyone = 1, Server = 2, Role = 3))]
     #[var(get)]
     #[init(val = AccessValue(access::ANYONE))]
     spawn_access: AccessValue,
 
-    /// The role that a player needs where [member spawn_access] is Role: see [method SyncedSession.get_player_roles]. The player who hosts has
-    /// every role.
+    /// The role that a player needs if [member spawn_access] is set to Role. The host has every
+    /// role. See [method SyncedSession.get_player_roles].
     #[export]
     required_role: GString,
 
-    /// The function that [method spawn_custom] calls for every player, also for those who join later. It is given the data, and returns a new
-    /// node with a [SyncedNode] as its child. It has to build the same for everyone, with a name for each node that has a [SyncedNode] of
-    /// its own. Set it in [code]_ready()[/code] at the latest.
+    /// The function that [method spawn_custom] calls for every player, including late joiners. It
+    /// receives the data, and must return a new node with a [SyncedNode] child. It must build the
+    /// same nodes for every player, and name each node that has its own [SyncedNode]. Set it no
+    /// later than in [code]_ready()[/code].
     /// ```gdscript
     /// func _ready() -> void:
     ///     $SyncedSpawner.spawn_function = build_wall
@@ -77,7 +79,7 @@ pub(crate) struct SyncedSpawner {
     #[init(val = Callable::invalid())]
     spawn_function: Callable,
 
-    /// Scenes that were spawned, by their index in the list. They stay loaded.
+    /// A cache of the scenes that have been spawned, by list index.
     loaded: HashMap<u16, Gd<PackedScene>>,
     /// Set before the spawner enters the tree if it is part of a spawned scene.
     spawned: Option<SpawnerId>,
@@ -88,11 +90,11 @@ pub(crate) struct SyncedSpawner {
 
 #[godot_api]
 impl SyncedSpawner {
-    /// Emitted for every player when a scene of this spawner has entered the tree.
+    /// Emitted for every player when a scene spawned by this spawner has entered the tree.
     #[signal]
     pub(crate) fn spawned(node: Gd<Node>);
 
-    /// Emitted for every player when a scene of this spawner is about to be freed.
+    /// Emitted for every player when a scene spawned by this spawner is about to be freed.
     #[signal]
     pub(crate) fn despawned(node: Gd<Node>);
 
@@ -100,28 +102,28 @@ impl SyncedSpawner {
         self.id
     }
 
-    /// Sets the id that it has as part of a spawned scene.
+    /// Assigns the spawner's id as part of a spawned scene.
     pub(crate) const fn assign(&mut self, id: SpawnerId) {
         self.spawned = Some(id);
     }
 
-    /// The id that it has as part of a spawned scene, also outside of the tree.
+    /// The spawner's id as part of a spawned scene. Also available outside the tree.
     pub(crate) const fn assigned_id(&self) -> Option<SpawnerId> {
         self.spawned
     }
 
-    // Generated getters return `int`, which the help would show in place of the enum.
+    // Generated getters return `int`, which the editor help would show instead of the enum.
     #[func]
     fn get_spawn_access(&self) -> AccessValue {
         self.spawn_access
     }
 
-    /// Who may spawn with it.
+    /// The access rule for spawning.
     pub(crate) fn access(&self) -> Access {
         access(self.spawn_access.0, &self.required_role)
     }
 
-    /// What is wrong with the role, if one is needed.
+    /// Returns an error message if a role is required but `required_role` is invalid.
     fn role_fault(&self) -> Option<String> {
         let needs_role = self.spawn_access.0 == access::ROLE;
         needs_role
@@ -134,7 +136,7 @@ impl SyncedSpawner {
         self.base().get_node_or_null(&self.spawn_path)
     }
 
-    /// The scene at an index of the list.
+    /// Loads the scene at a list index.
     pub(crate) fn load_scene(this: &Gd<Self>, index: u16) -> Result<Gd<PackedScene>, SceneFault> {
         let path = {
             let spawner = this.bind();
@@ -152,7 +154,7 @@ impl SyncedSpawner {
         Ok(scene)
     }
 
-    /// Builds a node that is not in the tree yet; runs a script.
+    /// Calls `spawn_function`, which must return a node that is not in the tree yet. Runs a script.
     pub(crate) fn call_function(this: &Gd<Self>, data: &Variant) -> Result<Gd<Node>, SceneFault> {
         let function = this.bind().spawn_function.clone();
         if !function.is_valid() {
@@ -171,13 +173,13 @@ impl SyncedSpawner {
         listed.any(|listed| PropertyPath::parse(&listed.to_string()).canonical() == path)
     }
 
-    /// The files of the scenes in its list.
+    /// The file paths of the spawnable scenes.
     pub(crate) fn listed_scenes(&self) -> Vec<String> {
         let listed = self.spawnable_scenes.as_slice().iter();
         listed.map(|path| file_of(&path.to_string())).collect()
     }
 
-    /// The file of the scene at an index of the list.
+    /// The file path of the scene at a list index.
     pub(crate) fn listed_scene(&self, index: u16) -> String {
         let listed = self.spawnable_scenes.get(usize::from(index));
         listed.map_or_else(String::new, |path| file_of(&path.to_string()))
@@ -194,7 +196,7 @@ fn is_same_scene(listed: &str, path: &str) -> bool {
     listed == path || file_of(listed) == file_of(path)
 }
 
-/// The inspector may list a scene by its unique id.
+/// Resolves a `uid://` path, which the inspector may store instead of a file path.
 fn file_of(path: &str) -> String {
     let uid = ResourceUid::singleton();
     if path.starts_with("uid://") {

@@ -1,4 +1,4 @@
-//! `SyncedXRTools`: entering and leaving the tree, and the hands that others see.
+//! `SyncedXRTools`: entering and leaving the tree, and spawning the hands that other players see.
 
 use godot::{
     classes::{Node, notify::NodeNotification},
@@ -17,8 +17,8 @@ use crate::{
 
 #[godot_api(secondary)]
 impl SyncedXrTools {
-    /// Returns the node that shows a controller to this player: of `left_hand` and `right_hand` the hand of XR Tools, of `head` the
-    /// camera. Returns `null` if there is none.
+    /// Returns the node that represents a tracker for this player: the XR Tools hand for
+    /// `left_hand` and `right_hand`, or the camera for `head`. Returns `null` if there is none.
     #[func]
     fn get_seen_node(&self, tracker: StringName) -> Option<Gd<Node3D>> {
         let target = TrackerTarget::parse(&tracker.to_string())?;
@@ -27,7 +27,7 @@ impl SyncedXrTools {
             .with(|tools| tools.hands().get(target).cloned())
     }
 
-    // It takes no borrow, since this node itself adds others.
+    // Does not borrow `self`, because this node itself adds nodes.
     #[func(gd_self, rename = _on_node_added)]
     fn node_added(this: Gd<Self>, node: Gd<Node>) {
         xr_tools::share(
@@ -82,7 +82,7 @@ impl SyncedXrTools {
 
 #[godot_api]
 impl INode for SyncedXrTools {
-    // Not `enter_tree` and `exit_tree`: a script's own would replace them.
+    // An attached script would override `enter_tree` and `exit_tree`, so use notifications.
     fn on_notification(&mut self, what: NodeNotification) {
         if godot::init::is_editor_hint() {
             return;

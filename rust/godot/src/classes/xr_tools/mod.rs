@@ -10,29 +10,35 @@ use synced_protocol::id::{NodeId, PlayerId};
 
 use super::spawner::SyncedSpawner;
 
-/// Shares what players do with Godot XR Tools.
+/// Synchronizes Godot XR Tools interactions between players.
 ///
-/// Add it anywhere to the main scene. Then every [code]XRToolsPickable[/code], [code]XRToolsSnapZone[/code] and
-/// [code]XRToolsInteractableHandle[/code] in the tree is shared, those that enter it later too, and each player's hands are shown to
-/// the others as that player sees them: a hand that leans on a table, not the controller below it. Nothing else has to be set up.
+/// Add it anywhere in the main scene. It synchronizes every [code]XRToolsPickable[/code],
+/// [code]XRToolsSnapZone[/code] and [code]XRToolsInteractableHandle[/code] in the tree, including
+/// those added later. Each player's hands are shown to the others as that player sees them: a hand
+/// resting on a table stays on the table, even if the controller is below it. No further setup is
+/// needed.
 ///
-/// What one player holds, nobody else can pick up. If two players take it at once, exactly one gets it, the other's hand lets go, and
-/// [signal pickup_denied] is emitted there. What is released flies on and can be caught. What is put into a snap zone is in it for
-/// everyone; what is in a zone that moves with a player, like a belt's, belongs to that player.
+/// An object held by one player cannot be picked up by another. If two players pick it up at the
+/// same time, exactly one gets it. The other player's hand drops it, and [signal pickup_denied] is
+/// emitted for that player. A released object keeps flying and can be caught. An object placed in a
+/// snap zone is snapped for every player. If the zone moves with a player, as on a belt, that
+/// player owns the object.
 ///
-/// Each pickable gets a [SyncedNode] named [code]SyncedNode[/code] for its [code]transform[/code], unless it has one. Add one
-/// yourself to share more of it, or to choose who can take it.
+/// Each pickable gets a [SyncedNode] named [code]SyncedNode[/code] for its [code]transform[/code],
+/// unless it already has one. Add your own to synchronize more properties, or to control who can
+/// take the pickable.
 #[derive(GodotClass)]
 #[class(tool, init, base = Node, rename = SyncedXRTools)]
 pub(crate) struct SyncedXrTools {
-    /// If `true`, other players see the hands of this player. Disable it before joining if the game spawns avatars with hands: nodes
-    /// with [member SyncedNode.tracker] set and [member SyncedNode.tracker_source] at Auto are where this player sees them, too.
+    /// If `true`, other players see this player's hands. Disable it before joining if the game
+    /// spawns its own avatars with hands. Nodes that have a [member SyncedNode.tracker] and a
+    /// [member SyncedNode.tracker_source] of Auto also follow the hands as this player sees them.
     #[export]
     #[init(val = true)]
     show_hands: bool,
 
     spawner: Option<Gd<SyncedSpawner>>,
-    /// Whose hands were spawned last.
+    /// The player id for which the hands were last spawned.
     shown_for: PlayerId,
     shown: Option<NodeId>,
     base: Base<Node>,
@@ -40,8 +46,8 @@ pub(crate) struct SyncedXrTools {
 
 #[godot_api]
 impl SyncedXrTools {
-    /// Emitted when a hand of this player has to let go of a pickable, since it belongs to another player, `owner_id`. It is `0` if
-    /// the session rejected the request itself.
+    /// Emitted when this player's hand has to drop a pickable because another player, `owner_id`,
+    /// owns it. `owner_id` is `0` if the session rejected the request for another reason.
     #[signal]
     pub(crate) fn pickup_denied(pickable: Gd<Node3D>, owner_id: i64);
 

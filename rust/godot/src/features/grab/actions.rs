@@ -1,4 +1,4 @@
-//! Beginning and ending a hold.
+//! Starts and ends holds.
 
 use godot::prelude::*;
 use synced_protocol::input::InputFrame;
@@ -28,10 +28,11 @@ pub(crate) fn left(session: &SessionHandle, grabs: &Shared<Grabs>, grab: Instanc
     session.with(|state| state.scene_mut().set_handles_denials(are_used));
 }
 
-/// Puts a node into a hand. Returns false if another player owns the node and the session would refuse it.
+/// Puts a node into a hand. Returns false if another player owns the node and the session would
+/// refuse it.
 ///
 /// # Errors
-/// What the game has done wrong.
+/// Returns a message if the hand or the node cannot be used for a grab.
 pub(crate) fn begin(
     session: &SessionHandle,
     grabs: &Shared<Grabs>,
@@ -82,7 +83,7 @@ fn take(session: &SessionHandle, grabs: &Shared<Grabs>, mut hold: Hold, state: H
     }
 }
 
-/// Releases a node, and throws it. Does nothing unless it is held.
+/// Releases and throws a node. Does nothing unless it is held.
 pub(crate) fn end(session: &SessionHandle, grabs: &Shared<Grabs>, grab: &GrabHandle) {
     let Some(hold) = grabs.with(|grabs| grabs.remove(grab)) else {
         return;
@@ -96,7 +97,7 @@ pub(crate) fn end(session: &SessionHandle, grabs: &Shared<Grabs>, grab: &GrabHan
     release(session, &hold, throw);
 }
 
-/// The hand's last samples, the newest last.
+/// The hand's most recent samples, oldest first.
 fn samples(session: &SessionHandle, hold: &Hold) -> Vec<InputFrame> {
     session
         .with(|state| {
@@ -111,7 +112,7 @@ fn samples(session: &SessionHandle, hold: &Hold) -> Vec<InputFrame> {
         .unwrap_or_default()
 }
 
-/// Hands the body back to physics, with the velocity of the throw.
+/// Returns the body to the physics simulation, with the velocity of the throw.
 pub(super) fn release(session: &SessionHandle, hold: &Hold, throw: Throw) {
     if !hold.has_root() {
         return;
@@ -123,7 +124,7 @@ pub(super) fn release(session: &SessionHandle, hold: &Hold, throw: Throw) {
         body.set_angular_velocity(throw.angular);
     }
     release_ownership(session, hold);
-    // The synced properties were read meanwhile, and a getter may free anything.
+    // Releasing ownership reads the synced properties, and a getter may free any node.
     if hold.grab().is_instance_valid() {
         hold.grab().emit(
             "released",
@@ -146,7 +147,7 @@ fn release_ownership(session: &SessionHandle, hold: &Hold) {
     }
 }
 
-/// The node is another player's: resets the body to what it was before the hold.
+/// Restores the body's state from before the hold, because another player owns the node.
 pub(super) fn revert(session: &SessionHandle, hold: &Hold) {
     hold.keep_body(false);
     let Some(id) = hold.synced().class().id() else {

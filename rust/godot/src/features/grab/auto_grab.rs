@@ -1,4 +1,4 @@
-//! Grabs and releases by a hand's grip: `SyncedGrab.auto_grab`.
+//! Implements `SyncedGrab.auto_grab`: grabs and releases nodes according to a hand's grip.
 
 use godot::{classes::Node3D, prelude::*};
 use synced_protocol::id::NodeId;
@@ -9,13 +9,13 @@ use crate::{
     state::{NodeHandle, SessionHandle, SessionState, Shared},
 };
 
-/// A hand releases at this part of the grip that grabs, so that it does not flutter.
+/// The release threshold as a fraction of the grab threshold. The hysteresis prevents flickering.
 const RELEASE_SHARE: f32 = 0.75;
 
-/// The pass, with the lists that it reuses.
+/// The auto-grab pass and its reusable buffers.
 #[derive(Debug, Default)]
 pub(super) struct AutoGrab {
-    /// The grip of each hand of this player, from 0 to 1.
+    /// The grip of each of this player's hands, from 0 to 1.
     grips: Vec<(NodeId, f32)>,
     grips_before: Vec<(NodeId, f32)>,
     hands: Vec<GrippingHand>,
@@ -23,7 +23,7 @@ pub(super) struct AutoGrab {
     released: Vec<GrabHandle>,
 }
 
-/// A hand of this player.
+/// One of this player's hands.
 #[derive(Debug)]
 struct GrippingHand {
     id: NodeId,
@@ -39,7 +39,7 @@ impl AutoGrab {
             session.with(|state| self.read_grips(state));
             self.decide(&grabs.borrow());
         }
-        // Each may run a script, which may free the next ones.
+        // Each call may run a script, which may free the remaining nodes.
         let released = self
             .released
             .drain(..)
@@ -67,7 +67,7 @@ impl AutoGrab {
                 continue;
             };
             let grip = tracker.grip();
-            // A new hand whose grip is closed has not just closed it.
+            // A hand that appears with its grip already closed does not grab.
             let grip_before = self
                 .grips_before
                 .iter()

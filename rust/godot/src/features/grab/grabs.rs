@@ -1,4 +1,4 @@
-//! The `SyncedGrab`s in the scene, and those that are held.
+//! Tracks the `SyncedGrab`s in the scene and the active holds.
 
 use godot::prelude::*;
 use synced_protocol::{id::PlayerId, time::Micros};
@@ -17,31 +17,31 @@ pub(crate) struct Grabs {
     holds: Vec<Hold>,
     /// Reused while the holds are checked.
     checked: Vec<Hold>,
-    /// Released before the session has answered the request for ownership.
+    /// Nodes that were released while their ownership request was still pending.
     unanswered: Vec<(GrabHandle, NodeHandle)>,
 }
 
-/// What a hold's present ownership leads to.
+/// The action that a hold's current ownership status requires.
 #[derive(Debug)]
 pub(super) enum HoldUpdate {
-    /// The ownership was lost to nobody: request it again.
+    /// The node became unowned, so request it again.
     Request(NodeHandle),
     Confirm(GrabHandle),
     /// Another player owns the node.
     Lose(Box<Hold>, PlayerId),
-    /// As [`Lose`](Self::Lose), after the release.
+    /// Like [`Lose`](Self::Lose), but the node has already been released.
     Deny(GrabHandle, PlayerId),
     /// The hand or the held node is gone.
     Drop(Box<Hold>),
 }
 
 impl Grabs {
-    /// Whether there is something to grab, which others may hold.
+    /// Whether the scene has any `SyncedGrab`.
     pub(crate) const fn are_used(&self) -> bool {
         !self.in_scene.is_empty()
     }
 
-    /// A `SyncedGrab` entered the tree.
+    /// Registers a `SyncedGrab` that entered the tree.
     pub(crate) fn entered(&mut self, grab: GrabHandle) {
         self.in_scene.push(grab);
     }
@@ -51,14 +51,15 @@ impl Grabs {
             .retain(|other| other.instance_id_unchecked() != grab);
     }
 
-    /// The hand that holds a node, which may be freed.
+    /// The hand that holds a node. The hand may have been freed.
     pub(crate) fn holder(&self, grab: InstanceId) -> Option<&NodeHandle> {
         let mut holds = self.holds.iter();
         let hold = holds.find(|hold| hold.grab().instance_id_unchecked() == grab);
         hold.map(Hold::hand)
     }
 
-    /// Passes a held node to another hand. Returns whether it is another one; `None` if the node is not held.
+    /// Moves a held node to the hand of `to`. Returns whether the hand changed, or `None` if the
+    /// node is not held.
     pub(super) fn change_hand(&mut self, to: &Hold) -> Option<bool> {
         let mut holds = self.holds.iter_mut();
         let hold = holds.find(|hold| hold.grab().is_same(to.grab()))?;

@@ -1,4 +1,4 @@
-//! A node in a hand of this player.
+//! A node held by one of this player's hands.
 
 use godot::{
     classes::{Node3D, RigidBody3D},
@@ -12,10 +12,10 @@ use crate::{
     state::NodeHandle,
 };
 
-/// What the session has answered to the request for the held node.
+/// The status of the ownership request for the held node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum HoldState {
-    /// Nothing yet.
+    /// The request is pending.
     Requested,
     /// This player owns the node.
     Confirmed,
@@ -24,7 +24,7 @@ pub(super) enum HoldState {
 #[derive(Debug)]
 pub(crate) struct Hold {
     grab: GrabHandle,
-    /// The `SyncedNode` of what is held.
+    /// The held node's `SyncedNode`.
     synced: NodeHandle,
     root: Gd<Node3D>,
     hand: NodeHandle,
@@ -32,7 +32,7 @@ pub(crate) struct Hold {
     /// The root's transform relative to the hand.
     offset: Transform3D,
     state: HoldState,
-    /// Whether the hand's grip began it, and will end it.
+    /// Whether auto-grab started the hold, and will end it.
     is_automatic: bool,
     hand_history: MotionHistory,
     parent_history: MotionHistory,
@@ -40,7 +40,7 @@ pub(crate) struct Hold {
 
 impl Hold {
     /// # Errors
-    /// What the game has done wrong.
+    /// Returns a message if the hand or the node is freed, misconfigured or outside the tree.
     pub(super) fn new(
         grab: &GrabHandle,
         hand: &NodeHandle,
@@ -151,7 +151,8 @@ impl Hold {
         })
     }
 
-    /// Keeps the scale that a script or an animation has given to the root: a hand only moves it.
+    /// Adopts any scale that a script or an animation has applied to the root, because a hand only
+    /// moves and rotates it.
     fn adopt_scale(&mut self) {
         let held = self.offset.basis.get_scale();
         let present = self.root.get_global_transform().basis.get_scale();
@@ -163,15 +164,15 @@ impl Hold {
         }
     }
 
-    /// Records where the hand is, for a throw.
+    /// Records the hand's pose, for computing a throw.
     fn record(&mut self, now: Micros) {
         let (hand, parent) = (self.hand_transform(), self.parent_transform());
         self.hand_history.record(now, &hand);
         self.parent_history.record(now, &parent);
     }
 
-    /// Keeps the body where the hand puts it, or gives it back to the game. The property `freeze` stays as it is: where it is synced, the body
-    /// would hang in the air for everyone once this player is gone.
+    /// Freezes or unfreezes the body without changing its `freeze` property. If that property were
+    /// synced, the body would hang in the air for everyone after this player disconnects.
     pub(crate) fn keep_body(&self, is_kept: bool) {
         if let Some(mut body) = RigidBody::of(&self.root.clone().upcast()) {
             body.set_frozen(is_kept);

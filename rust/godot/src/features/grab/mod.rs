@@ -1,7 +1,8 @@
-//! Nodes in the hands of this player: `SyncedGrab`.
+//! Implements `SyncedGrab`: nodes held by this player's hands.
 //!
-//! A hold begins at once, before the session has confirmed the ownership. Once a frame, after the hands have moved,
-//! [`GrabPass`] follows the answers of the session and puts what is held where its hand is.
+//! A hold starts immediately, before the session has confirmed ownership. Once per frame, after the
+//! hands have moved, [`GrabPass`] processes the session's responses and moves held nodes to their
+//! hands.
 
 mod actions;
 mod auto_grab;

@@ -1,4 +1,4 @@
-//! The transforms of a node in the last frames, to compute its velocity.
+//! A node's transforms over recent frames, for computing its velocity.
 
 use std::collections::VecDeque;
 
@@ -8,12 +8,12 @@ use synced_protocol::{input::InputFrame, time::Micros};
 
 use crate::engine::math;
 
-/// Frames that are kept: longer than the window of a throw, at 240 frames a second.
+/// The number of frames kept. Covers the velocity window of a throw at 240 fps.
 const FRAMES: usize = 64;
-/// Faster motion is a teleport, which throws nothing.
+/// Faster motion is treated as a teleport, and adds no velocity to a throw.
 const PLAUSIBLE_METERS_PER_SEC: f32 = 20.0;
 
-/// The last global transforms of one node.
+/// The most recent global transforms of one node.
 #[derive(Debug, Default)]
 pub(crate) struct MotionHistory {
     frames: VecDeque<InputFrame>,
@@ -36,7 +36,8 @@ impl MotionHistory {
         });
     }
 
-    /// The node's velocity, fitted over at least two frames, however long they took. Zero after a jump.
+    /// The node's velocity, fitted to at least two frames regardless of their duration. Zero after
+    /// a jump.
     pub(crate) fn motion(&self, window: Micros) -> FittedVelocity {
         let mut times = self.frames.iter().rev().map(|frame| frame.sampled_at);
         let step = times
@@ -67,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn two_frames_are_enough_however_long_they_took() {
+    fn two_frames_of_any_length_give_a_velocity() {
         let motion = history(200, &[0.0, 0.1, 0.3]).motion(Micros::from_millis(50));
         assert!((motion.linear.x - 1.0).abs() < 1e-4, "{motion:?}");
         assert_eq!(

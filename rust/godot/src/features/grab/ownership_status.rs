@@ -1,22 +1,22 @@
-//! What the ownership of a node means for a hold.
+//! Classifies a node's ownership for grabbing.
 
 use synced_protocol::{id::PlayerId, mutation::Transfer};
 
 use crate::state::{NodeHandle, OptimisticChange, SessionHandle, SessionState};
 
-/// Who has a node, as seen by this player.
+/// A node's ownership, as seen by this player.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OwnershipStatus {
-    /// This player, or there is no session.
+    /// This player owns the node, or there is no session.
     Mine,
-    /// This player has requested it and has no answer yet.
+    /// This player's ownership request is pending.
     Requested,
-    /// This player, who has proposed to give it away.
+    /// This player owns the node, but has proposed giving it away.
     GivenAway,
-    /// Nobody.
+    /// The node is unowned.
     Free,
     Theirs(PlayerId),
-    /// The session does not know the node, or not yet.
+    /// The node is not in the session, or not yet.
     Unknown,
 }
 
@@ -49,7 +49,8 @@ impl OwnershipStatus {
     }
 }
 
-/// Whether a grab is likely to be confirmed: nobody else has the node, and this player has not requested it.
+/// Whether a grab is likely to be confirmed: the node is available, and this player has no pending
+/// request for it.
 pub(crate) fn is_free(session: &SessionHandle, synced: &NodeHandle) -> bool {
     match session.with(|state| OwnershipStatus::of(state, synced)) {
         OwnershipStatus::Mine | OwnershipStatus::GivenAway | OwnershipStatus::Free => true,
@@ -58,12 +59,12 @@ pub(crate) fn is_free(session: &SessionHandle, synced: &NodeHandle) -> bool {
     }
 }
 
-/// Whether everyone who requests the node gets it, even from another player.
+/// Whether any player can take the node, even from its current owner.
 pub(super) fn is_transferable(synced: &NodeHandle) -> bool {
     synced.class().config().policy.transfer == Transfer::Always
 }
 
-/// As [`is_transferable`], for a node that is in the scene.
+/// Like [`is_transferable`], for a node that is in the scene.
 pub(crate) fn can_be_taken(state: &SessionState, synced: &NodeHandle) -> bool {
     let node = synced.class().id().and_then(|id| state.scene().get(id));
     node.is_some_and(|node| node.config().policy.transfer == Transfer::Always)

@@ -1,4 +1,4 @@
-//! Updates everything that is held, once a frame.
+//! Updates all held nodes once per frame.
 
 use godot::{classes::Node3D, prelude::*};
 use synced_transport::clock;
@@ -15,7 +15,7 @@ use crate::{
     state::{SessionHandle, Shared},
 };
 
-/// The pass, with the lists that it reuses.
+/// The grab pass and its reusable buffers.
 #[derive(Debug, Default)]
 pub(crate) struct GrabPass {
     auto_grab: AutoGrab,
@@ -24,7 +24,7 @@ pub(crate) struct GrabPass {
 }
 
 impl GrabPass {
-    /// Begins and ends holds by grip, follows the session's answers, and moves held nodes to their hands.
+    /// Runs auto-grab, processes the session's responses, and moves held nodes to their hands.
     pub(crate) fn run(&mut self, session: &SessionHandle, grabs: &Shared<Grabs>) {
         self.auto_grab.run(session, grabs);
         session.with(|state| grabs.with(|grabs| grabs.check_holds(state, &mut self.updates)));
@@ -41,7 +41,7 @@ impl GrabPass {
     }
 }
 
-/// May run scripts, and so may have the update before.
+/// May run scripts. An earlier update may have done so too, so each node is checked first.
 fn apply(session: &SessionHandle, update: HoldUpdate) {
     match update {
         HoldUpdate::Request(synced) if synced.is_instance_valid() => {

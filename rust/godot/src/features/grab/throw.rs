@@ -13,14 +13,14 @@ use crate::engine::math::{unscaled, vec3, vector3};
 /// The velocity of a released body, in global coordinates.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Throw {
-    /// Of its centre of mass, in metres a second.
+    /// The velocity of the center of mass, in meters per second.
     pub linear: Vector3,
-    /// In radians a second.
+    /// In radians per second.
     pub angular: Vector3,
 }
 
-/// The throw of a hold that ends now. `samples` are the hand's last, in the space of its parent; without any, the last frames
-/// are used.
+/// Computes the throw for a hold that ends now. `samples` are the hand's most recent samples, in
+/// its parent's space. If there are none, the recent frames are used.
 pub(crate) fn of(hold: &Hold, samples: &[InputFrame], window: Micros, scale: f32) -> Throw {
     let hand = hold.hand_transform().origin;
     let motion = match fit_velocity(samples, window) {
@@ -35,7 +35,7 @@ pub(crate) fn of(hold: &Hold, samples: &[InputFrame], window: Micros, scale: f32
     }
 }
 
-/// A hand's motion in global coordinates: its parent may walk and turn meanwhile.
+/// Converts a hand's velocity to global coordinates, adding the motion of its parent.
 fn with_parent_motion(hold: &Hold, own: FittedVelocity, window: Micros) -> FittedVelocity {
     let parent_motion = hold.parent_history().motion(window);
     let parent = hold.parent_transform();
@@ -48,7 +48,7 @@ fn with_parent_motion(hold: &Hold, own: FittedVelocity, window: Micros) -> Fitte
     }
 }
 
-/// In global coordinates. A node that is no body has its origin as its centre of mass.
+/// The center of mass in global coordinates, or the origin if the node is not a body.
 fn centre_of_mass(root: &Gd<Node3D>) -> Vector3 {
     let transform = root.get_global_transform();
     let body = root.clone().try_cast::<RigidBody3D>().ok();

@@ -1,11 +1,11 @@
-//! The shared bodies of the scene, and the detection of pushes on all of them.
+//! Lists the scene's shared bodies, and detects pushes on them.
 
 use synced_client::physics::PushContext;
 use synced_protocol::{id::NodeId, time::Micros};
 
 use crate::state::{BodyRole, NodeOwnership, SessionState, SharedBody};
 
-/// A copy of the ids of the shared bodies, so that a pass can change the scene's nodes.
+/// A copy of the shared bodies' ids, so that a pass can modify the scene's nodes while iterating.
 #[derive(Debug, Default)]
 pub(crate) struct BodyList {
     generation: Option<u64>,
@@ -17,7 +17,7 @@ impl BodyList {
         &self.ids
     }
 
-    /// Lists the bodies again if nodes came or went. Returns whether they did.
+    /// Rebuilds the list if nodes were added or removed. Returns whether it did.
     pub(super) fn update(&mut self, state: &SessionState) -> bool {
         let generation = Some(state.scene().generation());
         if self.generation == generation {
@@ -29,7 +29,7 @@ impl BodyList {
         true
     }
 
-    /// Detects which bodies the game's scripts have pushed, at a local time.
+    /// Detects which bodies the game's scripts have pushed. `now` is local time.
     pub(crate) fn detect_pushes(&mut self, state: &mut SessionState, now: Micros) {
         self.update(state);
         let (me, log_index) = (state.connection().me(), state.replicated().log_index());
@@ -44,7 +44,7 @@ impl BodyList {
         });
     }
 
-    /// Calls `visit` with each listed body that still exists and that the session knows.
+    /// Calls `visit` for each listed body that still exists and is bound.
     pub(super) fn for_each(
         &self,
         state: &mut SessionState,

@@ -1,6 +1,7 @@
-//! Physics bodies that all players share: who simulates which, and how the others follow.
+//! Physics bodies shared by all players: one player simulates each body, and the others follow.
 //!
-//! [`PhysicsPass`] runs in each physics tick, before the game's scripts. What it decides is in `synced_client::physics`.
+//! [`PhysicsPass`] runs in each physics tick, before the game's scripts. The decision logic is in
+//! `synced_client::physics`.
 
 mod body_list;
 mod pass;

@@ -20,33 +20,35 @@ use crate::{
     },
 };
 
-/// So often, bodies at rest are put to sleep if physics does not do it, as for a vehicle on its springs.
+/// The interval at which resting bodies are put to sleep if physics keeps them awake, like a
+/// vehicle on its suspension.
 const SLEEP_INTERVAL: Micros = Micros::from_secs(1);
 
-/// The pass, with the lists that it reuses.
+/// The physics pass and its reusable buffers.
 #[derive(Debug, Default)]
 pub(crate) struct PhysicsPass {
-    /// When bodies at rest are put to sleep next, in local time.
+    /// The local time at which resting bodies are next put to sleep.
     sleep_at: Micros,
     clock: TickClock,
     bodies: BodyList,
     touch: TouchDetector,
-    /// The moving bodies of this player, with their live property.
+    /// This player's moving bodies, each with its live property.
     moving: SendQueue<(NodeId, PropertyId)>,
-    /// Bodies that this player simulates from now on.
+    /// Bodies that this player starts to simulate.
     claims: Vec<(NodeId, SimulationClaim)>,
-    /// Own bodies that have come to rest.
+    /// This player's bodies that have come to rest.
     rested: Vec<NodeId>,
-    /// Bodies that have to be put where the session has confirmed them.
+    /// Bodies that must be moved to their confirmed pose.
     misplaced: Vec<NodeId>,
-    /// Those of them that moved as no body does.
+    /// The misplaced bodies whose motion was implausible.
     implausible: Vec<NodeId>,
     /// Bodies that jump instead of being corrected smoothly.
     jumps: Vec<(RigidBody, BodyOffset)>,
 }
 
 impl PhysicsPass {
-    /// Runs before the game's scripts, after the engine has moved the bodies for `delta` seconds: none while the game is paused.
+    /// Runs before the game's scripts, after the engine has simulated `delta` seconds. `delta` is
+    /// zero while the game is paused.
     pub(crate) fn run(&mut self, session: &SessionHandle, delta: f64) {
         let simulated = Micros((delta * 1e6) as u64);
         let length = tick_length();
@@ -174,10 +176,10 @@ impl PhysicsPass {
         }
     }
 
-    /// Takes what this player touches, and what was abandoned.
+    /// Claims the bodies that this player touches, and abandoned bodies.
     fn claim(&mut self, state: &mut SessionState, now: Micros) {
         self.touch.claim(state, now, &mut self.claims);
-        // Of several reasons the strongest counts.
+        // If a body has several claims, keep the strongest.
         self.claims.sort_unstable();
         self.claims.dedup_by_key(|(id, _)| *id);
         self.claims
@@ -199,7 +201,7 @@ impl PhysicsPass {
     }
 }
 
-/// Whether a body would stay in the air if the player who moves it is gone.
+/// Whether a body would hang in the air if the player who moves it disconnected.
 fn is_deserted(body: &SharedBody) -> bool {
     body.is_frozen_here() || body.is_awake()
 }

@@ -1,4 +1,4 @@
-//! Confirms where bodies rest, and puts them there.
+//! Confirms the resting poses of bodies, and moves the bodies to them.
 
 use synced_protocol::{
     id::{NodeId, PropertyId},
@@ -20,10 +20,11 @@ use crate::{
     },
 };
 
-/// So many bodies are confirmed at once. If one of them has moved on, all are proposed again.
+/// The number of bodies confirmed in one transaction. If one of them has moved again, all are
+/// proposed again.
 const BODIES_PER_TRANSACTION: usize = 16;
 
-/// Proposes the present transforms of bodies that have come to rest.
+/// Proposes the current transforms of bodies that have come to rest.
 pub(super) fn confirm(session: &SessionHandle, rested: &mut Vec<NodeId>) {
     for bodies in rested.chunks(BODIES_PER_TRANSACTION) {
         let steps = bodies
@@ -63,7 +64,7 @@ fn transform_of(session: &SessionHandle, node: NodeId) -> Option<Mutation> {
     Some(Mutation::SetProperties { node, properties })
 }
 
-/// The properties that place a body.
+/// The properties that hold a body's pose.
 fn targets(session: &SessionHandle, node: NodeId) -> Vec<(PropertyId, PropertyTarget)> {
     session.with(|state| {
         let node = state.scene().get(node);
@@ -72,7 +73,8 @@ fn targets(session: &SessionHandle, node: NodeId) -> Vec<(PropertyId, PropertyTa
     })
 }
 
-/// Puts a body where the session has confirmed it, exactly. If it is far off, it goes there smoothly in the next ticks.
+/// Moves a body to its exact confirmed pose. If it is far from that pose, it is corrected smoothly
+/// over the next ticks.
 pub(super) fn place(session: &SessionHandle, id: NodeId) {
     let found = session.with(|state| {
         let body = state.scene().alive(id)?.body()?.engine_body();
@@ -108,7 +110,7 @@ pub(super) fn place(session: &SessionHandle, id: NodeId) {
     });
 }
 
-/// Sets a body's transform while the physics server is not told, since it would give it back rounded.
+/// Sets a body's transform without notifying the physics server, which would write it back rounded.
 fn set_exactly<'a>(
     body: &mut RigidBody,
     writes: impl Iterator<Item = (&'a PropertyWrite, &'a EngineValue)>,

@@ -1,4 +1,4 @@
-//! Finds the bodies that this player touches, so that he simulates them.
+//! Finds the bodies that this player touches, in order to claim their simulation.
 
 use std::collections::HashMap;
 
@@ -14,33 +14,34 @@ use synced_protocol::{
 
 use crate::state::{BodyRole, SessionState, SharedBody};
 
-/// Where two players touch one body, it does not change hands more often.
+/// The minimum interval between handovers when two players touch the same body.
 const RECLAIM_INTERVAL: Micros = Micros::from_millis(500);
-/// Who touches nothing for so long comes later than all others when he touches something again.
+/// After this long without a touch, a player's next touch starts a new series, which counts as
+/// newer than all others.
 const SERIES_PAUSE: Micros = Micros::from_secs(2);
 
-/// What touched other players' bodies in the last tick.
+/// Collects the contacts of other players' bodies in the last tick.
 #[derive(Debug, Default)]
 pub(super) struct TouchDetector {
     touched: Vec<TouchedBody>,
     colliders: Vec<InstanceId>,
-    /// Colliders that were seen before.
+    /// A cache of classified colliders.
     known: HashMap<InstanceId, Collider>,
     series: TouchSeries,
 }
 
-/// A body that this player does not simulate, and that something touches.
+/// A body that has contacts and that this player does not simulate.
 #[derive(Debug)]
 struct TouchedBody {
     id: NodeId,
-    /// Where its colliders end.
+    /// The end of this body's range in `colliders`.
     end: usize,
     simulator: Simulator,
-    /// Whether who touches it by another body simulates both.
+    /// Whether contact with one of this player's bodies may claim this body too.
     joins: bool,
 }
 
-/// Touches without a long pause.
+/// A series of touches without a long pause.
 #[derive(Debug, Default)]
 struct TouchSeries {
     since: LogIndex,
@@ -49,7 +50,7 @@ struct TouchSeries {
 
 #[derive(Debug, Clone, Copy)]
 enum Collider {
-    /// A synced node, or a part of one.
+    /// A synced node or one of its descendants.
     Synced(NodeId),
     /// This player's own hand or character, which is not synced itself.
     Own,
@@ -58,7 +59,7 @@ enum Collider {
 }
 
 impl TouchSeries {
-    /// This player touches something. Returns the last log entry before he began to.
+    /// Records a touch by this player. Returns the last log index before the series began.
     fn touch(&mut self, now: Micros, log_index: LogIndex) -> LogIndex {
         if now.since(self.last) > SERIES_PAUSE {
             self.since = log_index;
@@ -69,7 +70,7 @@ impl TouchSeries {
 }
 
 impl TouchDetector {
-    /// Nodes came or went.
+    /// Clears the collider cache, after nodes were added or removed.
     pub(super) fn forget(&mut self) {
         self.known.clear();
     }
@@ -79,7 +80,7 @@ impl TouchDetector {
         self.colliders.clear();
     }
 
-    /// Adds a body that somebody else simulates, or nobody.
+    /// Adds a body that this player does not simulate.
     pub(super) fn add(
         &mut self,
         id: NodeId,
@@ -95,7 +96,7 @@ impl TouchDetector {
         body.contacts(&mut self.colliders);
         let end = self.colliders.len();
         if end > begin {
-            // Else it would be set back for everyone.
+            // Claiming a body that lags locally would move it back for everyone.
             let joins = has_moved && body.is_up_to_date();
             self.touched.push(TouchedBody {
                 id,
@@ -106,7 +107,7 @@ impl TouchDetector {
         }
     }
 
-    /// Appends the bodies that this player takes, since he touches them.
+    /// Appends a claim for each body that this player touches.
     pub(super) fn claim(
         &mut self,
         state: &SessionState,
@@ -140,15 +141,15 @@ impl TouchDetector {
     }
 }
 
-/// What touches a body. The greatest counts.
+/// The kinds of contact with a body, in ascending order of priority.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Touch {
     None,
     /// A body that this player simulates.
     ByBody(Simulator),
-    /// The player who simulates the body, himself.
+    /// The player who simulates the body.
     BySimulator,
-    /// This player: his hand, or what he holds.
+    /// This player's hand, or a node that this player holds.
     ByMe,
 }
 

@@ -1,41 +1,42 @@
-//! Decides what a pickable needs from the session, by what holds it here.
+//! Decides which session operation a pickable needs, based on its local holder.
 
 use synced_protocol::id::PlayerId;
 
 use crate::features::grab::OwnershipStatus;
 
-/// What holds a pickable on this machine.
+/// The local holder of a pickable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Holder {
     Nothing,
-    /// A hand of this player, or a snap zone that moves with the player.
+    /// One of this player's hands, or a snap zone that moves with this player.
     Player,
-    /// A snap zone that every player has.
+    /// A snap zone that exists in every player's scene.
     SnapZone {
-        /// Whether the session knows.
+        /// Whether the session knows that the pickable is in the zone.
         is_known: bool,
-        /// Whether the pickable has come to its place in the zone.
+        /// Whether the pickable has reached its final pose in the zone.
         is_seated: bool,
     },
 }
 
-/// What to do about a pickable.
+/// The next action for a pickable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Step {
-    /// Look at it again in the next frame.
+    /// Check again in the next frame.
     Wait,
-    /// Nothing more, until XR Tools says that something has changed.
+    /// Do nothing until XR Tools signals a change.
     Done,
     Request,
-    /// Tell the session what is in the snap zone.
+    /// Send the snap zone's content to the session.
     Announce,
-    /// Release the ownership.
+    /// Release ownership.
     Release,
-    /// Let go of it: it is this player's, or nobody's if the session refused the request itself.
+    /// Drop the pickable, which the given player owns. The id is zero if the session refused the
+    /// request for another reason.
     Deny(PlayerId),
 }
 
-/// How far this player has come with the ownership of a pickable.
+/// The progress of this player's ownership request for a pickable.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum Claim {
     #[default]
@@ -45,7 +46,8 @@ pub(super) enum Claim {
 }
 
 impl Claim {
-    /// The next step. `can_be_taken` tells whether a request takes the pickable from another player, too.
+    /// Returns the next state and step. `can_be_taken` is whether a request also succeeds while
+    /// another player owns the pickable.
     pub(super) fn next(
         self,
         holder: Holder,
@@ -97,7 +99,7 @@ mod tests {
     };
     const OTHER: OwnershipStatus = OwnershipStatus::Theirs(PlayerId(7));
 
-    /// The steps for a pickable that is free at first, while holder and ownership change.
+    /// The steps for an initially free pickable, as its holder and ownership change.
     fn steps(seen: &[(Holder, OwnershipStatus)]) -> Vec<Step> {
         let mut claim = Claim::None;
         let mut steps = Vec::new();
@@ -110,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_hand_takes_is_requested_once_and_released_when_it_lets_go() {
+    fn a_pickable_is_requested_on_pickup_and_released_on_drop() {
         let held = [
             (Holder::Player, OwnershipStatus::Free),
             (Holder::Player, OwnershipStatus::Requested),
@@ -129,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hand_lets_go_of_what_is_another_players() {
+    fn a_hand_drops_a_pickable_that_another_player_owns() {
         let (requested, free) = (OwnershipStatus::Requested, OwnershipStatus::Free);
         let player = Holder::Player;
         assert_eq!(steps(&[(player, OTHER)]), [Step::Deny(PlayerId(7))]);
@@ -144,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_held_when_a_session_begins_is_requested() {
+    fn a_pickable_held_at_session_start_is_requested() {
         let held = [
             (Holder::Player, OwnershipStatus::Mine),
             (Holder::Player, OwnershipStatus::Unknown),
@@ -154,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn what_snaps_is_announced_while_it_is_owned_and_free_once_it_is_in_its_place() {
+    fn a_snapped_pickable_is_announced_then_released_once_seated() {
         let known = |is_seated| Holder::SnapZone {
             is_known: true,
             is_seated,
@@ -171,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn what_another_player_has_put_into_a_zone_stays_there() {
+    fn a_pickable_snapped_by_another_player_stays_in_its_zone() {
         let known = Holder::SnapZone {
             is_known: true,
             is_seated: false,

@@ -1,4 +1,4 @@
-//! Recognizes the nodes of XR Tools, and whether its version has what is needed.
+//! Recognizes XR Tools nodes, and checks that the installed version has the required API.
 
 use godot::{
     classes::{Node, ProjectSettings, XrCamera3D},
@@ -7,20 +7,20 @@ use godot::{
 
 use super::script;
 
-/// What a node is to this extension.
+/// The role of an XR Tools node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum XrClass {
     Pickable,
     SnapZone,
-    /// Moves with a handle: a lever, a door, a slider.
+    /// A node that is moved by a handle, such as a lever, a door or a slider.
     Driven,
     /// A hand's pickup function.
     Pickup,
-    /// Shows a hand, or the view of the player.
+    /// A node that represents the player's hand or view.
     Seen,
 }
 
-/// The classes of XR Tools, the first that fits counts, with what is used of each.
+/// The XR Tools classes, each with the signals and methods that are required. The first match wins.
 const CLASSES: [(&str, XrClass, &[&str], &[&str]); 6] = [
     (
         "XRToolsPickable",
@@ -47,16 +47,17 @@ const CLASSES: [(&str, XrClass, &[&str], &[&str]); 6] = [
 
 pub(super) const DRIVEN: &str = "XRToolsInteractableHandleDriven";
 
-/// What every node of XR Tools can be asked.
+/// The method that every XR Tools node has.
 const IS_XR_CLASS: &str = "is_xr_class";
 
 const NOT_THERE: &str = "Godot XR Tools is not in this project: there is nothing to share.";
 
 impl XrClass {
-    /// Most nodes of a scene are none of these, and have no script or one without `is_xr_class()`.
+    /// Classifies a node. Most nodes yield `None`, because they have no script or no
+    /// `is_xr_class()` method.
     ///
     /// # Errors
-    /// What this version of XR Tools lacks.
+    /// Returns a message if the installed version of XR Tools lacks a required signal or method.
     pub(super) fn of(node: &Gd<Node>) -> Result<Option<Self>, String> {
         if node.get_script().is_none() {
             let is_camera = node.clone().try_cast::<XrCamera3D>().is_ok();
@@ -81,12 +82,12 @@ impl XrClass {
     }
 }
 
-/// Whether a node is of a class of XR Tools, or derived from it.
+/// Whether a node is an instance of an XR Tools class or of a subclass.
 pub(super) fn is_xr_class(node: &Gd<Node>, name: &str) -> bool {
     node.has_method(IS_XR_CLASS) && script::call(node, IS_XR_CLASS, vslice![name]).booleanize()
 }
 
-/// The nearest node above that `is_wanted`.
+/// The nearest ancestor that matches `is_wanted`.
 pub(super) fn ancestor(node: &Gd<Node>, is_wanted: impl Fn(&Gd<Node>) -> bool) -> Option<Gd<Node>> {
     let mut above = node.get_parent();
     while let Some(node) = above.take_if(|node| !is_wanted(node)) {
@@ -95,12 +96,13 @@ pub(super) fn ancestor(node: &Gd<Node>, is_wanted: impl Fn(&Gd<Node>) -> bool) -
     above
 }
 
-/// Whether a node moves with the player. Every player has one of these at the same path, but not at the same place.
+/// Whether a node moves with the player. Such a node has the same path for every player, but a
+/// different position.
 pub(super) fn is_worn(node: &Gd<Node>) -> bool {
     ancestor(node, |above| above.is_class("XROrigin3D")).is_some()
 }
 
-/// What is wrong with the project, for the scene tree of the editor.
+/// The editor's configuration warning if XR Tools is not installed.
 pub(crate) fn warning() -> Option<&'static str> {
     let classes = ProjectSettings::singleton().get_global_class_list();
     let name = "XRToolsPickable".to_variant();

@@ -1,4 +1,4 @@
-//! The hands and the view that this player sees.
+//! The nodes that represent this player's hands and view.
 
 use godot::{
     classes::{Node, Node3D, XrNode3D},
@@ -8,7 +8,8 @@ use godot::{
 use super::classes::{ancestor, is_xr_class};
 use crate::tracker::TrackerTarget;
 
-/// What the player sees of each controller. A hand that leans on a table is not where its controller is.
+/// The node that the player sees for each controller. A hand resting on a table is not at its
+/// controller's position.
 #[derive(Debug, Default)]
 pub(crate) struct VisibleHands(Vec<VisibleHand>);
 
@@ -16,12 +17,12 @@ pub(crate) struct VisibleHands(Vec<VisibleHand>);
 struct VisibleHand {
     target: TrackerTarget,
     node: Gd<Node3D>,
-    /// Of several hands at one controller the highest counts.
+    /// If a controller has several hands, the one with the highest rank is used.
     rank: u8,
 }
 
 impl VisibleHands {
-    /// The node that shows a controller to this player.
+    /// The node that represents a controller for this player.
     pub(crate) fn get(&self, target: TrackerTarget) -> Option<&Gd<Node3D>> {
         let hands = self.0.iter().filter(|hand| hand.target == target);
         let shown =
@@ -29,7 +30,7 @@ impl VisibleHands {
         shown.max_by_key(|hand| hand.rank).map(|hand| &hand.node)
     }
 
-    /// Whether there is a hand that others can be shown.
+    /// Whether there is a hand to show to other players.
     pub(crate) fn has_hand(&self) -> bool {
         let hands = [TrackerTarget::LeftHand, TrackerTarget::RightHand];
         hands.into_iter().any(|hand| self.get(hand).is_some())
@@ -47,7 +48,7 @@ impl VisibleHands {
     }
 }
 
-/// The controller that a node shows. `None` for the hands of other players.
+/// The controller that a node represents. `None` for other players' hands.
 fn controller_of(node: &Gd<Node3D>) -> Option<TrackerTarget> {
     let node = node.clone().upcast::<Node>();
     if node.is_class("XRCamera3D") {
@@ -58,7 +59,8 @@ fn controller_of(node: &Gd<Node3D>) -> Option<TrackerTarget> {
     TrackerTarget::parse(&controller.get_tracker().to_string())
 }
 
-/// A hand that collides is seen rather than a ghost at its controller; its mesh follows grab points besides.
+/// A collision hand ranks above a ghost hand at the controller. Its mesh ranks highest, because it
+/// also follows grab points.
 fn rank(node: &Gd<Node3D>) -> u8 {
     const COLLIDING: &str = "XRToolsCollisionHand";
     let node = node.clone().upcast::<Node>();

@@ -1,7 +1,8 @@
-//! What the player does with Godot XR Tools: `SyncedXRTools`.
+//! Implements `SyncedXRTools`: synchronizes the player's interactions with Godot XR Tools.
 //!
-//! XR Tools is written in GDScript, so its nodes are called by name. Its signals only mark what has changed. Once a frame, after the
-//! game's scripts, [`XrToolsPass`] looks at what holds each marked pickable, and at what the session says to that.
+//! XR Tools is written in GDScript, so its methods are called by name. Its signals only mark
+//! pickables as changed. Once per frame, after the game's scripts, [`XrToolsPass`] compares each
+//! marked pickable's holder with its ownership in the session.
 
 mod claim;
 mod classes;

@@ -1,4 +1,4 @@
-//! Looks at the pickables that hands and snap zones have taken or released, once a frame.
+//! Processes the pickables that hands and snap zones have taken or released, once per frame.
 
 use godot::prelude::*;
 
@@ -10,16 +10,16 @@ use crate::{
     state::{SessionHandle, Shared},
 };
 
-/// The scene with the hands that others see.
+/// The scene with the hands that other players see.
 pub(crate) const HANDS: &str = "res://addons/synced_node/xr_tools/hands.tscn";
 
-/// The pass, with the lists that it reuses.
+/// The XR Tools pass and its reusable buffers.
 #[derive(Debug, Default)]
 pub(crate) struct XrToolsPass {
     marked: Vec<InstanceId>,
     /// Pickables that another player has taken or released.
     locked: Vec<(InstanceId, bool)>,
-    /// The generation of the scene and the number of pickables for which these were locked.
+    /// The scene generation and the number of pickables when the locks were last updated.
     seen: Option<(u64, usize)>,
 }
 
@@ -38,7 +38,7 @@ impl XrToolsPass {
         tools.with(|tools| tools.set_joined(is_joined));
     }
 
-    /// What another player has cannot be picked up here.
+    /// Locks pickables that another player owns, so that they cannot be picked up locally.
     fn lock_taken(&mut self, session: &SessionHandle, tools: &Shared<XrTools>) {
         session.with(|state| {
             let seen = (state.scene().generation(), tools.borrow().pickables().len());
@@ -60,7 +60,7 @@ impl XrToolsPass {
     }
 }
 
-/// Changes a pickable while nothing is borrowed, since that may run scripts.
+/// Modifies a pickable while the state is not borrowed, because that may run scripts.
 fn update<R>(
     tools: &Shared<XrTools>,
     id: InstanceId,

@@ -1,4 +1,4 @@
-//! An `XRToolsPickable` in the scene, and whether this player has it.
+//! An `XRToolsPickable` in the scene, and this player's claim on it.
 
 use godot::{
     builtin::math::ApproxEq,
@@ -16,14 +16,15 @@ use crate::{features::grab::OwnershipStatus, state::NodeHandle};
 #[derive(Debug, Clone)]
 pub(super) struct Pickable {
     node: Gd<Node3D>,
-    /// Who owns it has the pickable.
+    /// The node whose owner holds the pickable.
     synced: NodeHandle,
     claim: Claim,
-    /// Whether nothing held it in the last frame.
+    /// Whether the pickable had no holder in the last frame.
     was_loose: bool,
-    /// Where it was last relative to its snap zone, and in which physics frame.
+    /// A physics frame number, and the pickable's transform relative to its snap zone in that
+    /// frame.
     place: Option<(u64, Transform3D)>,
-    /// What the game has set `enabled` to, while another player has the pickable.
+    /// The game's value of `enabled`, saved while another player owns the pickable.
     enabled_before: Option<bool>,
 }
 
@@ -73,7 +74,7 @@ impl Pickable {
         self.place = None;
     }
 
-    /// Whether it no longer moves relative to its snap zone.
+    /// Whether the pickable has stopped moving relative to its snap zone.
     pub(super) fn is_seated(&mut self, zone: &Gd<Node3D>) -> bool {
         let frame = Engine::singleton().get_physics_frames();
         let place = zone.get_global_transform().affine_inverse() * self.node.get_global_transform();
@@ -88,7 +89,8 @@ impl Pickable {
         self.enabled_before.is_some()
     }
 
-    /// Disables the pickable while another player has it: no hand and no snap zone takes it, and none highlights it.
+    /// Disables the pickable while another player owns it, so that hands and snap zones neither
+    /// take nor highlight it.
     pub(super) fn lock(&mut self, is_locked: bool) {
         match (is_locked, self.enabled_before) {
             (true, None) => {

@@ -1,4 +1,4 @@
-//! Follows what hands and snap zones do with pickables.
+//! Reacts to hands and snap zones picking up and dropping pickables.
 
 use godot::{
     classes::{Node, Node3D, RigidBody3D},
@@ -18,7 +18,7 @@ use crate::{
     state::{SceneNode, SessionHandle, Shared, SharedBody},
 };
 
-/// Takes the step that is due. Returns whether another will follow.
+/// Performs the next step. Returns whether another step will follow.
 pub(super) fn follow(
     session: &SessionHandle,
     tools: &Shared<XrTools>,
@@ -28,7 +28,7 @@ pub(super) fn follow(
     let by = by.try_to::<Gd<Node3D>>().ok();
     let was_loose = pickable.replace_loose(by.is_none());
     if by.is_none() && !was_loose {
-        // A snap zone takes it at the end of the frame in which it was dropped.
+        // A snap zone takes a pickable at the end of the frame in which it was dropped.
         return true;
     }
     if !pickable.is_alive() {
@@ -80,7 +80,7 @@ fn announce(tools: &Shared<XrTools>, pickable: &Pickable, zone: Option<Gd<Node3D
     }
 }
 
-/// The pickable is another player's: whatever holds it here lets go.
+/// Makes the local holder drop a pickable that this player could not get.
 fn deny(tools: &Shared<XrTools>, pickable: &mut Pickable, owner: PlayerId, by: Option<Gd<Node3D>>) {
     pickable.lock(owner != PlayerId::SERVER);
     let is_zone = |by: &Gd<Node3D>| by.has_method("has_snapped_object");
@@ -106,7 +106,7 @@ fn deny(tools: &Shared<XrTools>, pickable: &mut Pickable, owner: PlayerId, by: O
     }
 }
 
-/// XR Tools has picked something up: it holds and freezes the body from now on.
+/// Handles XR Tools picking up a pickable. XR Tools now holds and freezes the body.
 pub(super) fn picked_up(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Gd<Node3D>) {
     tools.with(|tools| tools.mark(pickable.instance_id_unchecked()));
     with_node(session, tools, pickable, |node| {
@@ -114,7 +114,7 @@ pub(super) fn picked_up(session: &SessionHandle, tools: &Shared<XrTools>, pickab
     });
 }
 
-/// XR Tools has let go of something, and has unfrozen it.
+/// Handles XR Tools dropping and unfreezing a pickable.
 pub(super) fn dropped(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Gd<Node3D>) {
     tools.with(|tools| tools.mark(pickable.instance_id()));
     let_go(session, tools, pickable);
@@ -126,7 +126,7 @@ fn let_go(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Gd<Node3D
     with_node(session, tools, pickable, |node| node.body_let_go(me));
 }
 
-/// Changes the synced node of a pickable, unless one of them was freed.
+/// Calls `f` with a pickable's synced node, unless either has been freed.
 fn with_node<R>(
     session: &SessionHandle,
     tools: &Shared<XrTools>,
@@ -141,8 +141,8 @@ fn with_node<R>(
     session.with(|state| state.scene_mut().get_mut(id).map(f))
 }
 
-/// A hand or a snap zone says that it holds something. If it does not, since that was disabled meanwhile, it has to let go, or it
-/// takes nothing else.
+/// Verifies a holder's `has_picked_up` signal. If the pickable was disabled in the meantime, the
+/// holder must drop it, or it could never pick up anything else.
 pub(super) fn check_hold(tools: &Shared<XrTools>, by: &Gd<Node>, pickable: &Gd<Node3D>) {
     let is_shared = tools.borrow().pickable(pickable.instance_id()).is_some();
     if is_shared && !script::call(pickable, "is_picked_up", &[]).booleanize() {

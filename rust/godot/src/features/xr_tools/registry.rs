@@ -1,4 +1,4 @@
-//! The nodes of XR Tools in the scene.
+//! Tracks the XR Tools nodes in the scene.
 
 use std::collections::{HashMap, HashSet};
 
@@ -10,46 +10,46 @@ use super::{
     pickable::Pickable,
 };
 
-/// What of XR Tools is shared.
+/// The XR Tools nodes that are synchronized.
 #[derive(Debug, Default)]
 pub(crate) struct XrTools {
-    /// The `SyncedXRTools` in the tree.
+    /// The `SyncedXRTools` nodes in the tree.
     nodes: Vec<XrToolsHandle>,
     hands: VisibleHands,
     pickables: HashMap<InstanceId, Pickable>,
     snap_zones: Vec<SnapZone>,
-    /// The hands and snap zones that are listened to.
+    /// The hands and snap zones whose signals are connected.
     holders: HashSet<InstanceId>,
-    /// Pickables that the next pass has to look at.
+    /// Pickables that the next pass must check.
     marked: Vec<InstanceId>,
     /// Whether this player was in a session when the last pass ran.
     was_joined: bool,
 }
 
-/// A snap zone that every player has.
+/// A snap zone that exists in every player's scene.
 #[derive(Debug)]
 struct SnapZone {
     zone: InstanceId,
-    /// Tells the session what is in it.
+    /// Synchronizes the zone's content.
     synced: SnapZoneHandle,
 }
 
 impl XrTools {
-    /// XR Tools has done something with a pickable.
+    /// Marks a pickable for the next pass.
     pub(super) fn mark(&mut self, pickable: InstanceId) {
         if !self.marked.contains(&pickable) {
             self.marked.push(pickable);
         }
     }
 
-    /// The shared snap zone that `holder` is.
+    /// The `SyncedSnapZone` of `holder`, if `holder` is a shared snap zone.
     pub(super) fn snap_zone(&self, holder: InstanceId) -> Option<SnapZoneHandle> {
         let mut zones = self.snap_zones.iter();
         let zone = zones.find(|zone| zone.zone == holder)?;
         zone.synced.is_instance_valid().then(|| zone.synced.clone())
     }
 
-    /// A pickable was taken out of the snap zone that the session has it in.
+    /// Clears the synced content of the snap zone that a pickable was taken from.
     pub(super) fn left_snap_zone(&self, pickable: &Gd<Node3D>) {
         let zones = self.snap_zones.iter().map(|zone| &zone.synced);
         for zone in zones.filter(|zone| zone.is_instance_valid()) {
@@ -59,7 +59,7 @@ impl XrTools {
         }
     }
 
-    /// Forgets what was freed.
+    /// Removes the entries of freed nodes.
     pub(super) fn forget_freed(&mut self) {
         self.pickables.retain(|_, pickable| pickable.is_alive());
         self.snap_zones

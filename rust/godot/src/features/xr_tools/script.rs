@@ -1,4 +1,5 @@
-//! Calls the scripts of XR Tools by name. Each of these calls may free any node, so a freed one has no effect, and gives null.
+//! Calls XR Tools scripts by name. Any such call may free any node, so a call on a freed node does
+//! nothing and returns null.
 
 use godot::prelude::*;
 

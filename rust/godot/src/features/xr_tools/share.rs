@@ -1,4 +1,4 @@
-//! Shares the nodes of XR Tools as they enter the scene.
+//! Sets up synchronization for XR Tools nodes as they enter the scene.
 
 use godot::{
     classes::{Node, Node3D},
@@ -19,14 +19,14 @@ use crate::{
     state::{NodeHandle, SessionHandle, Shared},
 };
 
-/// The properties that say where a handle has moved a node.
+/// The properties that hold the position of a handle-driven node.
 const DRIVEN_PROPERTIES: [&str; 4] = [
     "hinge_position",
     "slider_position",
     "joystick_x_position",
     "joystick_y_position",
 ];
-/// Properties that have a body's place. Any of them on the live lane will do.
+/// The properties that include a body's position. One of them must be live.
 const PLACE_PROPERTIES: [&str; 4] = [
     "transform",
     "global_transform",
@@ -34,7 +34,7 @@ const PLACE_PROPERTIES: [&str; 4] = [
     "global_position",
 ];
 
-/// Shares what is in the tree below a node. What enters later is shared by [`share`].
+/// Shares a node and its current descendants. Nodes that enter later are shared by [`share`].
 pub(crate) fn share_all(
     session: &SessionHandle,
     tools: &Shared<XrTools>,
@@ -44,7 +44,7 @@ pub(crate) fn share_all(
     if !top.is_instance_valid() || !top.is_inside_tree() {
         return;
     }
-    // First, since sharing a node adds others, which may run scripts.
+    // List the children first, because sharing a node adds others, which may run scripts.
     let children: Vec<_> = top.get_children().iter_shared().collect();
     share(session, tools, owner, top);
     for child in &children {
@@ -52,7 +52,7 @@ pub(crate) fn share_all(
     }
 }
 
-/// Shares a node, if it is one of XR Tools that is not shared yet.
+/// Shares a node, if it is an XR Tools node that is not shared yet.
 pub(crate) fn share(
     session: &SessionHandle,
     tools: &Shared<XrTools>,
@@ -76,7 +76,7 @@ pub(crate) fn share(
         XrClass::Pickable if !is_worn(node) => share_pickable(session, tools, owner, spatial),
         XrClass::SnapZone if !is_worn(node) => share_snap_zone(session, tools, owner, spatial),
         XrClass::SnapZone => share_holder(session, tools, node),
-        // Before its handle enters the tree: then no child could be added here.
+        // Do this before its handle enters the tree, when no child could be added to this node.
         XrClass::Driven if !is_worn(node) => _ = synced_driven(session, owner, node),
         XrClass::Pickable | XrClass::Driven => {}
     }
@@ -113,7 +113,7 @@ fn share_pickable(
     }
 }
 
-/// Whether the node is a part of a spawned scene, so that players may despawn it like the other
+/// Whether the node is part of a spawned scene, so that players may despawn it like the other
 /// parts.
 fn is_in_spawned_scene(session: &SessionHandle, node: &Gd<Node>) -> bool {
     session.with(|state| {
@@ -122,7 +122,7 @@ fn is_in_spawned_scene(session: &SessionHandle, node: &Gd<Node>) -> bool {
     })
 }
 
-/// The `SyncedNode` that shares what a handle moves.
+/// The `SyncedNode` for a handle-driven node.
 fn synced_driven(
     session: &SessionHandle,
     owner: &dyn XrToolsClass,
@@ -133,8 +133,8 @@ fn synced_driven(
     synced_node(session, owner, driven, &there, &there)
 }
 
-/// The `SyncedNode` that shares a node by one of the `accepted` properties. If the game's author has given it none, it gets one for
-/// those that are `wanted`.
+/// Finds the node's `SyncedNode`, which must stream one of the `accepted` properties. If the node
+/// has none, adds one that streams the `wanted` properties.
 fn synced_node(
     session: &SessionHandle,
     owner: &dyn XrToolsClass,
@@ -171,7 +171,7 @@ fn share_snap_zone(
 ) {
     let id = zone.instance_id();
     let node = zone.clone().upcast::<Node>();
-    // XRToolsSnapPath makes zones while the game runs, one for each thing in it, with a name of the engine.
+    // XRToolsSnapPath creates a zone for each object at run time, with an engine-generated name.
     let is_everywhere = !node.get_path().to_string().contains('@');
     let is_known = tools.with(|tools| tools.snap_zone(id).is_some());
     if is_known || !is_everywhere {
@@ -198,7 +198,7 @@ fn add_to(parent: &Gd<Node>, child: &Gd<Node>) {
         .done();
 }
 
-/// A hand or a snap zone. It may enter the tree more than once.
+/// Connects the signals of a hand or a snap zone, which may enter the tree more than once.
 fn share_holder(session: &SessionHandle, tools: &Shared<XrTools>, holder: &Gd<Node>) {
     let id = holder.instance_id();
     if !tools.with(|tools| tools.add_holder(id)) {
@@ -219,7 +219,8 @@ fn share_holder(session: &SessionHandle, tools: &Shared<XrTools>, holder: &Gd<No
     drop_when_freed(holder);
 }
 
-/// XR Tools itself leaves in the air what a freed hand or snap zone has held.
+/// Makes a hand or snap zone drop its object when it is freed. XR Tools would leave the object in
+/// the air.
 fn drop_when_freed(holder: &Gd<Node>) {
     let leaving = holder.clone();
     let callable = Callable::from_fn("tree_exiting", move |_: &[&Variant]| {

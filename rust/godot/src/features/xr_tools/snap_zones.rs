@@ -1,4 +1,4 @@
-//! Puts into the snap zones what the session has in them.
+//! Applies the session's snap zone contents to the scene.
 
 use godot::{
     classes::{Node, Node3D},
@@ -8,14 +8,14 @@ use godot::{
 use super::{pickables, registry::XrTools, script};
 use crate::state::{SessionHandle, Shared};
 
-/// Makes a zone hold what the session says, as if a hand had put it there or taken it out.
+/// Makes a zone hold `wanted`, as if a hand had put it there or taken the previous object out.
 pub(crate) fn seat(
     session: &SessionHandle,
     tools: &Shared<XrTools>,
     zone: &Gd<Node>,
     wanted: Option<Gd<Node3D>>,
 ) {
-    // The session knows better than the scene what is in it at first.
+    // The session's content overrides the scene's initial object.
     script::set(zone, "initial_object", &NodePath::default().to_variant());
     let held = script::get(zone, "picked_up_object").try_to::<Gd<Node3D>>();
     let held = held.ok();
@@ -24,7 +24,8 @@ pub(crate) fn seat(
         return;
     }
     if let Some(held) = held {
-        // Nobody here has dropped it: nothing that waits for that, like this very zone, may take it now.
+        // This is not a local drop, so nothing that waits for one, including this zone, may take
+        // the object.
         pickables::quietly(session, tools, &held, || {
             _ = script::call(zone, "drop_object", &[])
         });
@@ -35,7 +36,7 @@ pub(crate) fn seat(
             _ = script::call(&pickable, "drop", &[])
         });
     }
-    // It is locked here while another player owns it.
+    // The pickable is locked locally while another player owns it.
     let is_enabled = script::get(&pickable, "enabled");
     script::set(&pickable, "enabled", &true.to_variant());
     if pickable.is_instance_valid() {
@@ -47,7 +48,7 @@ pub(crate) fn seat(
     }
 }
 
-/// What was in the zone before this player joined makes no sound.
+/// Stops the snap sound for objects that were in the zone before this player joined.
 fn silence(zone: &Gd<Node>) {
     let zone = Some(zone).filter(|zone| zone.is_instance_valid());
     if let Some(sound) = zone.and_then(|zone| zone.get_node_or_null("AudioStreamPlayer3D")) {

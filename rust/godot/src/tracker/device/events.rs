@@ -1,4 +1,4 @@
-//! Collects the engine's input events of mouse and gamepads.
+//! Collects the engine's mouse and gamepad input events.
 
 use std::{cell::RefCell, rc::Rc};
 
@@ -12,16 +12,17 @@ use godot::{
     prelude::*,
 };
 
-/// The maximum of events in a frame: what a mouse reports at 8 kHz in a tenth of a second. The oldest are dropped.
+/// The maximum number of events per frame, enough for 100 ms of an 8 kHz mouse. Beyond it, the
+/// oldest events are dropped.
 const EVENTS_MAX: usize = 800;
 
-/// One event of a mouse or gamepad.
+/// A mouse or gamepad event.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) enum DeviceEvent {
-    /// In pixels, down and to the right.
+    /// In pixels. Positive is right and down.
     MouseMoved(Vec2),
     MouseButton(MouseButton, bool),
-    /// -1 to 1, down and to the right; 0 to 1 for a trigger.
+    /// From -1 to 1, where positive is right or down. From 0 to 1 for a trigger.
     PadAxis(JoyAxis, f32),
     PadButton(JoyButton, bool),
 }
@@ -56,19 +57,19 @@ impl DeviceEvent {
     }
 }
 
-/// The events since the last frame, while a hand needs them.
+/// The events since the last frame. Collected only while a hand needs them.
 #[derive(Debug, Default)]
 pub(crate) struct DeviceEvents {
     /// Shared with the listener.
     queue: Rc<RefCell<Vec<DeviceEvent>>>,
-    /// The game's window, and the listener to its input.
+    /// The game's window and the callable connected to its input.
     listener: Option<(Gd<Window>, Callable)>,
-    /// Whether the game accumulated input events before the mouse became a hand.
+    /// The game's input accumulation setting from before the mouse was used as a hand.
     was_accumulated: Option<bool>,
 }
 
 impl DeviceEvents {
-    /// Begins or ends to listen to all devices, and to every single movement of the mouse.
+    /// Starts or stops listening to all devices, and to individual mouse movements.
     pub(crate) fn listen(&mut self, is_wanted: bool, is_mouse_wanted: bool) {
         if is_wanted != self.listener.is_some() {
             self.connect(is_wanted);
@@ -78,7 +79,7 @@ impl DeviceEvents {
         }
     }
 
-    /// Takes out the events since the last call, in order.
+    /// Takes the events since the last call, in order.
     pub(crate) fn take(&mut self, events: &mut Vec<DeviceEvent>) {
         events.clear();
         std::mem::swap(&mut *self.queue.borrow_mut(), events);
@@ -104,7 +105,7 @@ impl DeviceEvents {
         }
     }
 
-    /// Accumulated, all movements of the mouse within a frame are one event.
+    /// Disables input accumulation, which merges all mouse movements in a frame into one event.
     fn split_movements(&mut self, is_wanted: bool) {
         let mut input = Input::singleton();
         if is_wanted {

@@ -1,4 +1,4 @@
-//! Moves a hand by one half of a gamepad.
+//! Moves a hand with one half of a gamepad.
 
 use glam::{Quat, Vec2, Vec3};
 use godot::global::{JoyAxis, JoyButton};
@@ -7,14 +7,15 @@ use synced_protocol::input::Controls;
 
 use super::{Device, DeviceEvent, Side, pointing};
 
-/// Where the hand is while its stick rests.
+/// The hand's position while its stick is centered.
 const REST: Vec3 = Vec3::new(0.2, -0.2, -0.5);
-/// How far the stick moves it to either side, and up and down.
+/// How far the stick can move the hand horizontally and vertically.
 const REACH_METERS: Vec2 = Vec2::new(0.3, 0.25);
-/// A smaller deflection of the stick counts as none.
+/// Smaller stick deflections are ignored.
 const DEAD_ZONE: f32 = 0.12;
 
-/// The stick of the hand's side moves it. The trigger of that side is its trigger, the shoulder button its grip.
+/// The stick on the hand's side moves the hand. The trigger on that side acts as its trigger, and
+/// the shoulder button as its grip.
 #[derive(Debug, Clone)]
 pub(super) struct Gamepad {
     side: Side,
@@ -41,7 +42,7 @@ impl Gamepad {
         if axis == x {
             self.stick.x = value.clamp(-1.0, 1.0);
         } else if axis == y {
-            // The stick's axis points down, the hand's up.
+            // The stick's y axis points down, and the hand's points up.
             self.stick.y = (-value).clamp(-1.0, 1.0);
         } else if axis == trigger {
             self.trigger = value.clamp(0.0, 1.0);
@@ -73,7 +74,7 @@ impl Gamepad {
     }
 }
 
-/// The bit of the hand's button that a gamepad's button stands for.
+/// The hand's button bit that a gamepad button maps to.
 fn bit_of(side: Side, button: JoyButton) -> Option<u16> {
     let of_side = match side {
         Side::Left => [
@@ -148,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stick_rests_within_its_dead_zone() {
+    fn stick_deflection_within_the_dead_zone_is_ignored() {
         let mut left = Gamepad::new(Side::Left);
         left.take(DeviceEvent::PadAxis(JoyAxis::LEFT_X, 0.11));
         assert_eq!(left.controls(), Controls::default());
@@ -156,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn shoulder_and_trigger_are_grip_and_trigger() {
+    fn shoulder_button_and_trigger_map_to_grip_and_trigger() {
         let mut right = Gamepad::new(Side::Right);
         right.take(DeviceEvent::PadButton(JoyButton::RIGHT_SHOULDER, true));
         right.take(DeviceEvent::PadAxis(JoyAxis::TRIGGER_RIGHT, 0.95));

@@ -1,4 +1,4 @@
-//! Makes samples of a hand that a device moves.
+//! Generates samples for a hand that is moved by an input device.
 
 use std::collections::VecDeque;
 
@@ -7,14 +7,14 @@ use synced_protocol::{input::InputFrame, time::Micros};
 
 use super::{Device, DeviceEvent, Side, Viewer, gamepad::Gamepad, mouse::Mouse};
 
-/// The velocity is fitted over this time, since a device moves in steps.
+/// The window over which velocity is fitted, because a device moves in discrete steps.
 const VELOCITY_WINDOW: Micros = Micros::from_millis(30);
-/// More than the samples of that time, of a device that reports at 1 kHz.
+/// Enough to cover the velocity window for a device that reports at 1 kHz.
 const SAMPLES_MAX: usize = 64;
-/// A frame that took longer counts as this long.
+/// Longer frames are clamped to this duration.
 const FRAME_MAX: Micros = Micros::from_millis(250);
 
-/// A hand that a device moves.
+/// A hand that is moved by an input device.
 #[derive(Debug)]
 pub(crate) struct DeviceHand {
     device: AnyDevice,
@@ -36,7 +36,7 @@ impl DeviceHand {
         Self::new(AnyDevice::Gamepad(Gamepad::new(side)))
     }
 
-    /// Whether the mouse moves it.
+    /// Whether the device is the mouse.
     pub(crate) const fn is_mouse(&self) -> bool {
         matches!(self.device, AnyDevice::Mouse(_))
     }
@@ -48,7 +48,8 @@ impl DeviceHand {
         }
     }
 
-    /// Makes the samples of a frame that ends now: one for each event of this hand, or a single one without any.
+    /// Generates the samples for a frame that ends at `now`: one per event for this hand, or a
+    /// single sample if there are no events.
     pub(crate) fn frame(
         &mut self,
         events: &[DeviceEvent],
@@ -69,7 +70,7 @@ impl DeviceHand {
         self.sample(viewer, now).into_iter().for_each(each);
     }
 
-    /// Samples the hand, unless there is a sample of that time already.
+    /// Samples the hand, unless a sample with that timestamp already exists.
     fn sample(&mut self, viewer: Viewer, at: Micros) -> Option<InputFrame> {
         if self.newest_at().is_some_and(|newest| newest >= at) {
             return None;
@@ -93,7 +94,7 @@ impl DeviceHand {
         Some(frame)
     }
 
-    /// How many of the events are for this hand.
+    /// The number of events that apply to this hand.
     fn count(&self, events: &[DeviceEvent]) -> u64 {
         let mut device = self.device.clone();
         let concerned = events.iter().filter(|event| device.get().take(**event));
@@ -146,7 +147,7 @@ mod tests {
                 .map(|sample| sample.sampled_at.0 / 1_000)
                 .collect();
             assert_eq!(times, (now - 15..=now).collect::<Vec<_>>());
-            // 2 mm each millisecond, to the left.
+            // 2 mm per millisecond, to the left.
             let off = samples[15].linear_velocity.distance(-2.0 * Vec3::X);
             assert!(
                 number < 3 || off < 0.05,
@@ -166,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn the_events_of_a_long_frame_are_at_its_end() {
+    fn events_of_a_long_frame_are_stamped_near_its_end() {
         let mut hand = DeviceHand::mouse(Side::Right);
         frame(&mut hand, &[], 1_000);
         let samples = frame(&mut hand, &[MOVED], 9_000);
@@ -198,7 +199,7 @@ mod tests {
         hand.frame(&[], viewer, Micros::from_millis(1_000), |sample| {
             at = sample.position
         });
-        // To the left is where the viewer looks now.
+        // The viewer now faces left.
         assert!(at.abs_diff_eq(Vec3::new(-0.5, 1.4, -0.2), 1e-6), "{at}");
     }
 }

@@ -1,7 +1,7 @@
-//! Moves a hand by mouse or gamepad, with a sample for each input event.
+//! Moves a hand with the mouse or a gamepad, producing one sample per input event.
 //!
-//! At the beginning of a frame Godot delivers the events since the last one, without their times. A moving device reports at a
-//! steady rate, so the events are spread evenly over the frame.
+//! At the start of a frame, Godot delivers the events since the previous frame, without timestamps.
+//! A moving device reports at a steady rate, so the events are spread evenly over the frame.
 
 mod events;
 mod gamepad;
@@ -16,7 +16,7 @@ pub(crate) use viewer::Viewer;
 use glam::{Quat, Vec3};
 use synced_protocol::input::Controls;
 
-/// Which hand a device moves.
+/// The hand that a device moves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Side {
     Left,
@@ -35,7 +35,7 @@ impl Side {
 
 /// A device that moves a hand in front of a viewer, who looks along -Z.
 trait Device {
-    /// Applies an event. Returns whether it was for this hand.
+    /// Applies an event. Returns whether it affected this hand.
     fn take(&mut self, event: DeviceEvent) -> bool;
 
     /// The hand's position and orientation relative to the viewer.
@@ -44,7 +44,8 @@ trait Device {
     fn controls(&self) -> Controls;
 }
 
-/// The orientation of a hand that points away from the viewer: further to the side the further it is there.
+/// The orientation of a hand that points away from the viewer, turned outward in proportion to its
+/// offset.
 fn pointing(offset: Vec3) -> Quat {
     Quat::from_rotation_y(-offset.x) * Quat::from_rotation_x(offset.y)
 }

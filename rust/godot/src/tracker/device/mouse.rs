@@ -1,4 +1,4 @@
-//! Moves a hand by the mouse.
+//! Moves a hand with the mouse.
 
 use glam::{Quat, Vec2, Vec3};
 use godot::global::MouseButton;
@@ -8,18 +8,18 @@ use synced_protocol::input::Controls;
 use super::{Device, DeviceEvent, Side, pointing};
 
 const METERS_PER_PIXEL: f32 = 0.001;
-/// How far the hand moves to either side, and up and down.
+/// How far the hand can move horizontally and vertically.
 const REACH_METERS: Vec2 = Vec2::new(0.4, 0.3);
-/// The distance from the viewer, and its range, which the wheel changes.
+/// The initial distance from the viewer, and the range within which the wheel changes it.
 const DEPTH_METERS: f32 = 0.5;
 const DEPTH_METERS_MIN: f32 = 0.25;
 const DEPTH_METERS_MAX: f32 = 0.8;
 const METERS_PER_NOTCH: f32 = 0.05;
-/// Where the hand is at first.
+/// The hand's initial position.
 const REST: Vec2 = Vec2::new(0.15, -0.15);
 
-/// The mouse moves the hand, the wheel moves it forth and back. The left button is the trigger, the right one the grip, and the
-/// middle one the click of the stick.
+/// The mouse moves the hand, and the wheel moves it forward and back. The left button acts as the
+/// trigger, the right button as the grip, and the middle button as the stick click.
 #[derive(Debug, Clone)]
 pub(super) struct Mouse {
     offset: Vec2,
@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn a_thousand_pixels_are_a_metre_within_reach() {
+    fn mouse_moves_one_millimeter_per_pixel_within_its_reach() {
         let mut mouse = Mouse::new(Side::Right);
         assert_eq!(mouse.pose().0, Vec3::new(0.15, -0.15, -0.5));
         assert!(moved(&mut mouse, 100.0, -50.0).abs_diff_eq(Vec3::new(0.25, -0.1, -0.5), 1e-6));
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn the_wheel_moves_the_hand_forth_up_to_its_limit() {
+    fn the_wheel_moves_the_hand_forward_up_to_its_limit() {
         let mut mouse = Mouse::new(Side::Right);
         for _ in 0..20 {
             assert!(mouse.take(DeviceEvent::MouseButton(MouseButton::WHEEL_UP, true)));
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn the_buttons_are_trigger_and_grip() {
+    fn mouse_buttons_map_to_trigger_and_grip() {
         let mut mouse = Mouse::new(Side::Right);
         mouse.take(DeviceEvent::MouseButton(MouseButton::RIGHT, true));
         let Controls {

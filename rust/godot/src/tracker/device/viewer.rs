@@ -1,4 +1,4 @@
-//! The camera in front of which a device's hand moves.
+//! The camera in front of which a device-driven hand moves.
 
 use glam::{Quat, Vec3};
 use godot::{classes::Node3D, prelude::*};
@@ -6,7 +6,7 @@ use synced_protocol::input::Pose;
 
 use crate::engine::math;
 
-/// The eyes of a standing person.
+/// The eye position of a standing person.
 const STANDING: Transform3D = Transform3D::new(Basis::IDENTITY, Vector3::new(0.0, 1.6, 0.0));
 
 /// The viewer's pose relative to the parent of the hand's root.
@@ -17,7 +17,7 @@ pub(crate) struct Viewer {
 }
 
 impl Viewer {
-    /// The camera of the viewport that the hand's root is in. Without one, a person who stands at the origin.
+    /// Uses the camera of the root's viewport, or a person standing at the origin if there is none.
     pub(crate) fn of(root: &Gd<Node3D>) -> Self {
         let viewport = root.get_viewport();
         let camera = viewport.and_then(|viewport| viewport.get_camera_3d());

@@ -1,5 +1,5 @@
-//! Starts and stops the sampling, on the main thread: it runs while Godot's session can be sampled, and ends before anything that
-//! it uses is destroyed.
+//! Starts and stops sampling, on the main thread. Sampling runs while Godot's session can be
+//! sampled, and stops before any resource that it uses is destroyed.
 //!
 //! ```text
 //! actions synced ----> [ready] -- first subscription --> [thread runs]
@@ -7,8 +7,8 @@
 //!    |                    +------ stop (join, free spaces) <--+-- trackers removed, session stopping, lost, destroyed
 //!    +-- new session <-- [latched: the runtime failed]
 //! ```
-//! Godot frees its actions in `OpenXRInterface.uninitialize()` without notifying extensions. But it removes its trackers before:
-//! the sampling stops then.
+//! Godot frees its actions in `OpenXRInterface.uninitialize()` without notifying extensions. It
+//! removes its trackers first, so sampling stops at that point.
 
 use std::cell::RefCell;
 
@@ -33,24 +33,24 @@ pub(super) fn with<R>(f: impl FnOnce(&mut CaptureManager) -> R) -> R {
     MANAGER.with_borrow_mut(f)
 }
 
-/// What is signalled to the game.
+/// An event to signal to the game.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum CaptureEvent {
     Started,
     Lost(String),
 }
 
-/// The sampling of Godot's OpenXR session.
+/// Manages the sampling of Godot's OpenXR session.
 #[derive(Default)]
 pub(super) struct CaptureManager {
     api: Option<Gd<OpenXrApiExtension>>,
-    /// Whether a tracker needs it. Nothing is created in the runtime before.
+    /// Whether a tracker has asked for sampling. Nothing is created in the runtime until then.
     is_wanted: bool,
     /// Whether this session cannot be sampled. Cleared by the next session.
     is_latched: bool,
-    /// Whether the runtime is gone without Godot having noticed, whose trackers stand still then.
+    /// Whether the runtime was lost without Godot noticing. Godot's trackers freeze in that case.
     is_lost: bool,
-    /// Whether the game is ending.
+    /// Whether the game is exiting.
     is_closed: bool,
     session: Option<SampledSession>,
     last_id: u64,
@@ -64,7 +64,7 @@ impl CaptureManager {
         self.is_lost = false;
     }
 
-    /// Once a frame while the session runs, after Godot has synced its actions.
+    /// Called once per frame while the session runs, after Godot has synced its actions.
     pub(super) fn synced(&mut self, api: Gd<OpenXrApiExtension>, enabled: Enabled) {
         let api = self.api.insert(api);
         match &mut self.session {
@@ -88,7 +88,7 @@ impl CaptureManager {
         }
     }
 
-    /// Waits for the thread, and destroys what was created in the session.
+    /// Joins the thread, and destroys the session's resources.
     pub(super) fn stop(&mut self, reason: &str) {
         self.api = None;
         let was_running = self
@@ -100,14 +100,14 @@ impl CaptureManager {
         }
     }
 
-    /// Stops for good.
+    /// Stops sampling permanently.
     pub(super) fn close(&mut self) {
         self.is_closed = true;
         self.stop("the game ends");
         self.events.clear();
     }
 
-    /// Once a frame: handles the end of the thread, which may have found the runtime gone.
+    /// Checks once per frame whether the thread has exited, which it does if the runtime is lost.
     pub(super) fn check_thread(&mut self) {
         if let Some(Err(fault)) = self.session.as_mut().map(SampledSession::check_thread) {
             self.is_latched = true;
@@ -132,7 +132,7 @@ impl CaptureManager {
             .is_some_and(|session| !session.is_full() && session.has_pose(target, pose))
     }
 
-    /// Starts to sample a controller. Returns its id, or `None` if it cannot be sampled.
+    /// Starts sampling a controller. Returns its id, or `None` if it cannot be sampled.
     pub(super) fn add(
         &mut self,
         target: TrackerTarget,
@@ -202,8 +202,8 @@ fn open_session(api: &Gd<OpenXrApiExtension>, enabled: Enabled) -> Result<Sample
             api.action_get_handle(action)
         },
     };
-    // SAFETY: the handles and addresses belong to Godot's running session, and `CaptureManager::stop`
-    // drops the result before Godot destroys that session or its actions.
+    // SAFETY: the handles and addresses belong to Godot's running session, and
+    // `CaptureManager::stop` drops the result before Godot destroys that session or its actions.
     unsafe { SampledSession::new(&runtime, enabled) }
 }
 

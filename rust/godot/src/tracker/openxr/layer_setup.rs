@@ -12,8 +12,8 @@ use godot::{classes::ProjectSettings, obj::Singleton, prelude::*};
 use serde_json::json;
 use synced_capture::openxr::LAYER_NAME;
 
-/// Whether buttons and axes are sampled at 1 kHz, too. This takes another call of the runtime for each sample, and the capture
-/// thread syncs actions between Godot's own syncs.
+/// The setting that enables 1 kHz sampling of buttons and axes. This costs an additional runtime
+/// call per sample, and makes the capture thread sync actions between Godot's own syncs.
 const SETTING: &str = "synced_node/openxr/actions_at_1khz";
 
 /// Adds the setting to the project settings.
@@ -27,7 +27,8 @@ pub(crate) fn add_setting() {
     settings.set_restart_if_changed(SETTING, true);
 }
 
-/// Has to be called before Godot creates its OpenXR instance. If it fails, buttons and axes are sampled at Godot's own rate.
+/// Must be called before Godot creates its OpenXR instance. If it fails, buttons and axes are
+/// sampled at the frame rate.
 pub(super) fn set_up() {
     let wanted = ProjectSettings::singleton().get_setting(SETTING);
     if !wanted.try_to::<bool>().unwrap_or(false) {
@@ -51,7 +52,8 @@ fn install() -> io::Result<()> {
     let folder = PathBuf::from(folder.to_string());
     fs::create_dir_all(&folder)?;
     fs::write(folder.join("layer.json"), manifest(&library))?;
-    // SAFETY: Godot is starting, and reads these on this thread. Its other threads do not read the environment.
+    // SAFETY: Godot is still starting, and reads these variables on this thread. Its other threads
+    // do not read the environment.
     unsafe {
         prepend("XR_API_LAYER_PATH", folder.as_os_str().to_owned());
         prepend("XR_ENABLE_API_LAYERS", LAYER_NAME.into());
@@ -74,17 +76,17 @@ fn manifest(library: &Path) -> String {
 }
 
 /// # Safety
-/// No other thread may read the environment meanwhile.
+/// No other thread may read the environment during the call.
 unsafe fn prepend(name: &str, mut value: OsString) {
     if let Some(given) = std::env::var_os(name).filter(|given| !given.is_empty()) {
         value.push(if cfg!(windows) { ";" } else { ":" });
         value.push(given);
     }
-    // SAFETY: the caller guarantees it.
+    // SAFETY: the caller guarantees exclusive access to the environment.
     unsafe { std::env::set_var(name, value) };
 }
 
-/// The file of this library.
+/// The path of this shared library.
 #[cfg(unix)]
 fn own_path() -> Option<PathBuf> {
     use std::{ffi::CStr, os::unix::ffi::OsStringExt};

@@ -1,4 +1,4 @@
-//! Samples controllers at 1 kHz, on the OpenXR session that Godot itself has opened.
+//! Samples controllers at 1 kHz, using the OpenXR session that Godot has opened.
 //!
 //! ```text
 //! Godot's OpenXR module -> wrapper -> capture_manager -> synced_capture::openxr::SampledSession
@@ -16,16 +16,16 @@ pub(crate) use capture_manager::CaptureEvent;
 pub(crate) use layer_setup::add_setting;
 pub(crate) use wrapper::register;
 
-/// A controller that is sampled until this is dropped.
+/// Keeps a controller sampled until it is dropped.
 #[derive(Debug)]
 pub(crate) struct OpenXrSubscription {
     id: u64,
-    /// As last sent to the thread.
+    /// The controls last sent to the thread.
     controls: Controls,
 }
 
 impl OpenXrSubscription {
-    /// Starts to sample a controller into its rings.
+    /// Starts sampling a controller into its ring buffers.
     pub(crate) fn new(
         target: TrackerTarget,
         pose: HandPose,
@@ -38,7 +38,7 @@ impl OpenXrSubscription {
         })
     }
 
-    /// Whether it is still sampled. It is not once the session is gone.
+    /// Whether the controller is still sampled. False once the session has ended.
     pub(crate) fn is_alive(&self) -> bool {
         capture_manager::with(|manager| manager.has(self.id))
     }
@@ -64,12 +64,12 @@ pub(crate) fn can_sample(target: TrackerTarget, pose: HandPose) -> bool {
     capture_manager::with(|manager| manager.can_sample(target, pose))
 }
 
-/// Whether the runtime is gone without Godot having noticed, whose trackers stand still then.
+/// Whether the runtime was lost without Godot noticing. Godot's trackers freeze in that case.
 pub(crate) fn is_lost() -> bool {
     capture_manager::with(|manager| manager.is_lost())
 }
 
-/// Has to be called once a frame. Returns what has happened to the sampling since.
+/// Returns the capture events since the last call. Must be called once per frame.
 pub(crate) fn take_events() -> Vec<CaptureEvent> {
     capture_manager::with(|manager| {
         manager.check_thread();
@@ -77,7 +77,7 @@ pub(crate) fn take_events() -> Vec<CaptureEvent> {
     })
 }
 
-/// Ends all sampling for good, and waits for the threads.
+/// Stops all sampling permanently, and joins the threads.
 pub(crate) fn close() {
     capture_manager::with(capture_manager::CaptureManager::close);
 }
@@ -87,7 +87,7 @@ pub(crate) fn report() -> Option<serde_json::Value> {
     capture_manager::with(|manager| manager.report())
 }
 
-/// Samples that the running thread has skipped.
+/// The number of samples that the running thread has skipped.
 pub(crate) fn skipped() -> u64 {
     capture_manager::with(|manager| manager.skipped())
 }

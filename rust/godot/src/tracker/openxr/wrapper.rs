@@ -15,23 +15,24 @@ use synced_capture::{
 use super::{capture_manager, layer_setup};
 
 const HANDS_EXTENSION: &str = "XR_EXT_hand_tracking";
-/// The project setting by which Godot itself requests hand tracking.
+/// The project setting that makes Godot request hand tracking.
 const HANDS_SETTING: &str = "xr/openxr/extensions/hand_tracking";
 
-/// Godot writes whether the instance has the extension to these.
+/// Godot sets these flags if the instance has the corresponding extension.
 static HAS_TIME: AtomicBool = AtomicBool::new(false);
 static HAS_HANDS: AtomicBool = AtomicBool::new(false);
 
-/// Follows the session that Godot opens. Freed by Godot.
+/// Tracks the lifecycle of Godot's OpenXR session. Godot frees this object.
 #[derive(GodotClass)]
 #[class(tool, init, internal, base = OpenXrExtensionWrapper)]
 pub(crate) struct SyncedOpenXrExtension {
     base: Base<OpenXrExtensionWrapper>,
 }
 
-/// Registers the wrapper. Has to be done before Godot creates its OpenXR instance, and so before there are servers.
+/// Registers the wrapper. Must be called before Godot creates its OpenXR instance, and therefore
+/// before its servers exist.
 pub(crate) fn register() {
-    // An untyped call: in a debug build the checks of a typed one use Godot's ClassDB, which is not there yet.
+    // Use an untyped call: in debug builds, a typed call checks ClassDB, which does not exist yet.
     let wrapper = SyncedOpenXrExtension::new_alloc().to_variant();
     wrapper.call("register_extension_wrapper", &[]);
 }
@@ -79,7 +80,8 @@ impl IOpenXrExtensionWrapper for SyncedOpenXrExtension {
         capture_manager::with(capture_manager::CaptureManager::session_created);
     }
 
-    // Not when the session is created: that may be while Godot starts, before there are servers.
+    // Session creation is too early for this: it may happen during startup, before Godot's servers
+    // exist.
     fn on_state_ready(&mut self) {
         let server = XrServer::singleton();
         self.listen(
