@@ -53,7 +53,7 @@ static func property_of(path: String) -> String:
 static func problem(synced: SyncedNode, path: String) -> String:
 	var root := root_of(synced)
 	if root == null:
-		return "Root Path leads to no node."
+		return "Root Path does not point to a node."
 	var node := node_of(root, path)
 	var found := _find_property(root, path)
 	if not found.is_empty():

@@ -124,7 +124,7 @@ func _show_note(text: String) -> void:
 func _on_add_pressed() -> void:
 	var root := PropertyCheck.root_of(_edited())
 	if root == null:
-		_show_note("Root Path leads to no node.")
+		_show_note("Root Path does not point to a node.")
 	else:
 		menu.start(root, add_button)
 

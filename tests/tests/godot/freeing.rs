@@ -22,7 +22,7 @@ fn a_node_freed_while_others_change_it_causes_no_other_error() -> Outcome {
     ann.run("synced(\"Cup1\").reparent_synced(world.get_node(\"Left\")); thing(\"Board\").label = \"done\"")?;
     ben.until("thing(\"Board\").label == \"done\" and not has_thing(\"Cup1\")")?;
     ann.until("act(\"Mover\").is_done and is_settled()")?;
-    ben.quit_expecting(&["it was freed, but only here"])?;
+    ben.quit_expecting(&["the node was freed only locally"])?;
     session.end([ann])
 }
 

@@ -7,7 +7,7 @@
 use synced_tests::{Outcome, game_session::GameSession, player::Player};
 
 const TRAP: &str = "\"res://things/trap.tscn\"";
-const FREED: &str = "a script has freed it";
+const FREED: &str = "a script freed the instance";
 const FREE_SYNCED_NODE: &str = "trap.synced.free()";
 const FREE_STAGE: &str = "stage.free()";
 const FREE_SPAWNER: &str = "stage.get_node(\"SyncedSpawner\").free()";
@@ -136,8 +136,8 @@ fn a_getter_can_free_nodes_that_change_owner_or_parent() -> Outcome {
     let [ann, ben] = players;
     let expected = [
         "the new parent was freed",
-        "it was moved in the tree",
-        "It stays below its present parent",
+        "the node was reparented only locally",
+        "The node keeps its current parent",
     ];
     ann.quit_expecting(&expected)?;
     session.end([ben])

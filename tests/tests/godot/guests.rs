@@ -58,7 +58,7 @@ spawner().spawn("res://things/thing.tscn", {label = "forged"})"#,
         player.until(r#"one("honest") != null and one("forged") == null"#)?;
     }
     guest.quit()?;
-    host.quit_expecting(&["a guest has spawned it with other ownership settings"])?;
+    host.quit_expecting(&["a client spawned it with ownership settings that differ"])?;
     session.end([])
 }
 
@@ -91,7 +91,7 @@ cup.synced.reparent_synced(shelf); cup.synced.call_synced("ring"); cup.label = "
     host.run(add_shelf)?;
     host.until(r#"is_below("cup", world.get_node("Shelf"))"#)?;
     guest.quit()?;
-    host.quit_expecting(&["It stays below its present parent"])?;
+    host.quit_expecting(&["The node keeps its current parent"])?;
     session.end([])
 }
 

@@ -131,7 +131,7 @@ player.add_child(world)",
     let mut both = [ann, ben];
     wait_for_same_tree(&mut both)?;
     let warning =
-        "/SyncedNode: what this scene sets as write_access and despawn_with_owner has no effect";
+        "/SyncedNode: this scene's settings for write_access and despawn_with_owner have no effect";
     assert_eq!(both.each_ref().map(|it| it.count_in_log(warning)), [0, 1]);
     session.end(both)
 }

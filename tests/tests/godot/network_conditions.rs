@@ -63,8 +63,8 @@ fn a_session_is_lost_in_an_outage_and_resumes_after_it() -> Outcome {
     }
     assert!(ann.get::<bool>("SyncedSession.get_network_conditions().jitter_msec == 2.5")?);
     ann.quit_expecting(&[
-        "there is no option \"latency\"",
-        "\"loss_percent\" has to be a number from 0 to 100",
+        "unknown option \"latency\"",
+        "\"loss_percent\" must be a number from 0 to 100",
         "duration_msec is -1",
     ])?;
     session.end([ben])

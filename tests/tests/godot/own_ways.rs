@@ -24,7 +24,7 @@ fn a_scene_node_is_freed_for_everyone_unless_another_player_owns_it() -> Outcome
     for player in [ann, late] {
         player.quit()?;
     }
-    ben.quit_expecting(&["Cup3/SyncedNode: it was freed, but only here"])?;
+    ben.quit_expecting(&["Cup3/SyncedNode: the node was freed only locally"])?;
     session.end([])
 }
 
@@ -107,7 +107,9 @@ fn moving_a_live_node_without_owning_it_is_reported_and_reverted() -> Outcome {
     let [mut ann, ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("await seconds(0.5); thing(\"Cup1\").position = Vector3(5, 5, 5)")?;
     ann.until("thing(\"Cup1\").position != Vector3(5, 5, 5)")?;
-    ann.quit_expecting(&["only the node's owner moves it. Call request_ownership() first"])?;
+    ann.quit_expecting(&[
+        "only the node's owner may change a live property. Call request_ownership() first",
+    ])?;
     session.end([ben])
 }
 
@@ -156,23 +158,23 @@ fn each_change_of_the_tree_that_stays_local_gives_one_error() -> Outcome {
     let errors = [
         (
             "world.get_node(\"Left\").add_child(world.get_node(\"Room1\").duplicate(), true)",
-            "Left/Room1/Lamp/SyncedNode: it is a copy",
+            "Left/Room1/Lamp/SyncedNode: the node was copied",
         ),
         (
             "thing(\"Cup1\").name = \"Mug\"",
-            "Mug/SyncedNode: its root was renamed",
+            "Mug/SyncedNode: the root was renamed",
         ),
         (
             "var it := thing(\"Cup2\"); world.remove_child(it); await seconds(0.1); it.free()",
-            "Cup2/SyncedNode: it was removed from the tree",
+            "Cup2/SyncedNode: the node was removed from the tree",
         ),
         (
             "var it := thing(\"Named\"); world.remove_child(it); await seconds(0.1); it.free()",
-            "Named/SyncedNode: it was removed from the tree",
+            "Named/SyncedNode: the node was removed from the tree",
         ),
         (
             "var it := thing(\"Cup3\"); var other := scripted(Node3D.new(), \"extends Node3D\\nvar color\\nvar label\\nvar value\"); other.name = it.name; it.replace_by(other); it.free()",
-            "Cup3/SyncedNode: its root was replaced",
+            "Cup3/SyncedNode: the root was replaced",
         ),
     ];
     for (change, _) in errors {

@@ -46,7 +46,7 @@ fn a_full_disk_ends_a_recording_with_a_signal() -> Outcome {
     assert_eq!(path, "/dev/full");
     assert!(fault.contains("No space left"), "{fault}");
     assert!(!ann.get::<bool>("hand().synced.is_recording()")?);
-    ann.quit_expecting(&["is not complete"])?;
+    ann.quit_expecting(&["is incomplete"])?;
     session.end([])
 }
 

@@ -92,10 +92,7 @@ fn an_unsupported_value_is_rejected_with_a_reason_and_undone() -> Outcome {
     let mut both = [ann, ben];
     wait_for_same_tree(&mut both)?;
     let [ann, ben] = both;
-    ann.quit_expecting(&[
-        "was changed here but is not synced",
-        "an argument is refused",
-    ])?;
+    ann.quit_expecting(&["was changed locally but is not synced", "invalid argument"])?;
     session.end([ben])
 }
 

@@ -24,8 +24,7 @@ const CHANGED_VAULT: &str = "var vault: Node = load(\"res://things/vault.tscn\")
     vault.get_node(\"Bell/SyncedNode\").write_access = SyncedNode.ACCESS_SERVER
     vault.get_node(\"Mint\").spawn_access = SyncedNode.ACCESS_ANYONE
     player.add_child(vault)";
-const MINTING_REFUSED: &str =
-    "SyncedSpawner at /root/Player/Vault/Mint: what was spawned is taken away again";
+const MINTING_REFUSED: &str = "SyncedSpawner at /root/Player/Vault/Mint: the spawn was rejected, and the instance was removed";
 const VAULT: &str = "player.add_child(load(\"res://things/vault.tscn\").instantiate())";
 
 #[test]

@@ -107,8 +107,8 @@ fn a_spawn_function_builds_the_node_for_everyone_including_late_joiners() -> Out
     wait_for_same_tree(&mut all)?;
     let [ann, ben, late] = all;
     ann.quit_expecting(&[
-        "spawn_custom: what spawn_function returned has no SyncedNode whose root is the topmost node",
-        "spawn_custom: the data is refused",
+        "spawn_custom: the node returned by spawn_function has no SyncedNode for its root node",
+        "spawn_custom: invalid data",
     ])?;
     session.end([ben, late])
 }

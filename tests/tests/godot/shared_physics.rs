@@ -309,7 +309,9 @@ for frame in 60:
     )?;
     ben.until("journal.of(synced(\"Ball\"), \"write_rejected\").size() > 0 and thing(\"Ball\").position.y < 0.2")?;
     assert!(ann.get::<bool>("thing(\"Ball\").position.y < 0.2")?);
-    ben.quit_expecting(&["only the node's owner moves it. Call request_ownership() first"])?;
+    ben.quit_expecting(&[
+        "only the node's owner may change a live property. Call request_ownership() first",
+    ])?;
     session.end([ann])
 }
 

@@ -30,7 +30,7 @@ fn a_session_does_not_begin_with_stream_settings_out_of_bounds() -> Outcome {
             "playout_delay_min_msec",
             "201.0",
             "10.0",
-            "lower the one or raise the other",
+            "lower the minimum or raise the maximum",
         ),
     ];
     for (setting, wrong, right, _) in attempts {
@@ -65,10 +65,10 @@ fn a_wrong_tracker_setting_is_reported_and_the_node_is_still_synced() -> Outcome
         assert!(ann.get::<bool>(&format!("{synced}.get_controls().is_empty()"))?);
     }
     ann.quit_expecting(&[
-        "/World/Foot/SyncedNode: there is no tracker \"left_foot\": choose left_hand, right_hand or head, or leave it empty. The tracker is off.",
-        "/World/Flat/SyncedNode: a tracker moves a Node3D, but the root \"Flat\" is a Node2D: choose another root, or leave the tracker empty. The tracker is off.",
-        "/World/Untraced/SyncedNode: the tracker's source is a trace, but no trace file is set: choose one, or another source. The tracker is off.",
-        "/World/Vague/SyncedNode: there is no such tracker_precision: choose PRECISION_EXACT, PRECISION_FINE or PRECISION_COARSE. The tracker is off.",
+        "/World/Foot/SyncedNode: unknown tracker \"left_foot\": choose left_hand, right_hand or head, or leave it empty. The tracker is disabled.",
+        "/World/Flat/SyncedNode: a tracker moves a Node3D, but the root \"Flat\" is a Node2D: choose another root, or leave the tracker empty. The tracker is disabled.",
+        "/World/Untraced/SyncedNode: the tracker's source is a trace, but no trace file is set: choose a file or another source. The tracker is disabled.",
+        "/World/Vague/SyncedNode: invalid tracker_precision: choose PRECISION_EXACT, PRECISION_FINE or PRECISION_COARSE. The tracker is disabled.",
         "/World/Lost/SyncedNode: trace \"res://none.trace\"",
     ])?;
     ben.quit()?;

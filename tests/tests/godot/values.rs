@@ -99,10 +99,10 @@ fn a_value_of_another_type_or_an_infinite_one_does_not_reach_the_engine() -> Out
     ann.run(&format!("{it}.position = Vector3.UP; {it}.count = 2.0"))?;
     ben.until(&format!("{it}.position == Vector3.UP and {it}.count == 2"))?;
     ben.quit_expecting(&[
-        "\"scale\" keeps its value, since it cannot take a number that is not finite",
-        "\"visible\" keeps its value",
-        "\"count\" keeps its value",
-        "\"position\" keeps its value",
+        "\"scale\" was not set, because it does not accept a number that is not finite",
+        "\"visible\" was not set",
+        "\"count\" was not set",
+        "\"position\" was not set",
     ])?;
     session.end([ann])
 }

@@ -26,7 +26,7 @@ pub(crate) fn access(number: i64, required_role: &GString) -> Access {
 pub(crate) fn role_fault(required_role: &GString) -> Option<String> {
     let role = required_role.to_string();
     if role.is_empty() {
-        let fault = "Players need a role, and Required Role is empty: write which one.";
+        let fault = "Required Role is empty. Enter the role that players need.";
         return Some(fault.to_owned());
     }
     (role.len() > MAX_ROLE_BYTES)

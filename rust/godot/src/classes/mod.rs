@@ -1,7 +1,8 @@
 //! The classes that this extension adds to Godot.
 //!
-//! Each class is declared in its `mod.rs`. Its methods are in the neighboring files, and call into
-//! the other modules of this crate.
+//! Each class is declared in its `mod.rs`, and its methods are in the neighboring files. They get
+//! the session from `context`, and pass it to the lower layers. Those layers do not import the
+//! classes, and use the traits that `handles` implements instead.
 
 mod access;
 mod change_type;

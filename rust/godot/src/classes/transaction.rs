@@ -36,7 +36,7 @@ pub(crate) struct SyncedTransaction {
 }
 
 /// The engine passes a freed object through if a script's typed variable still refers to it.
-const FREED: &str = "A node that was passed is freed already.";
+const FREED: &str = "A node that was passed has already been freed.";
 
 #[godot_api]
 impl SyncedTransaction {
@@ -51,7 +51,9 @@ impl SyncedTransaction {
     fn require_owner(&mut self, node: Gd<SyncedNode>, player_id: i64) -> Gd<Self> {
         match player(player_id) {
             Some(owner) => self.guard(&node, |node| Guard::OwnerIs { node, owner }),
-            None => self.fail(format!("require_owner: {player_id} is no player id")),
+            None => self.fail(format!(
+                "require_owner: {player_id} is not a valid player id"
+            )),
         }
     }
 
@@ -102,7 +104,9 @@ impl SyncedTransaction {
     fn transfer_ownership(&mut self, node: Gd<SyncedNode>, player_id: i64) -> Gd<Self> {
         match player(player_id) {
             Some(to) => self.step(&node, |node| Mutation::TransferOwnership { node, to }),
-            None => self.fail(format!("transfer_ownership: {player_id} is no player id")),
+            None => self.fail(format!(
+                "transfer_ownership: {player_id} is not a valid player id"
+            )),
         }
     }
 
@@ -146,7 +150,7 @@ impl SyncedTransaction {
                 receivers: Receivers::Everyone,
             }),
             Err(fault) => self.fail(format!(
-                "call_method(\"{method}\"): an argument is refused: {fault}"
+                "call_method(\"{method}\"): invalid argument: {fault}"
             )),
         }
     }
@@ -162,7 +166,7 @@ impl SyncedTransaction {
         }
         if proposal.transaction.steps.is_empty() {
             godot_error!(
-                "SyncedTransaction.commit: nothing was sent, since there is nothing to change"
+                "SyncedTransaction.commit: nothing was sent, because the transaction has no changes"
             );
             return 0;
         }
@@ -222,7 +226,7 @@ impl SyncedTransaction {
         }
         let name = node.get_name();
         self.fail(format!(
-            "{method}: \"{property}\" is no synced property of {name}"
+            "{method}: \"{property}\" is not a synced property of {name}"
         ))
     }
 }

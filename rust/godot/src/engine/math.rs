@@ -43,12 +43,12 @@ pub(crate) fn rotation(basis: Basis) -> Quat {
 }
 
 /// Rotates a basis, keeping its scale. A zero scale becomes one, because physics engines reject it.
-pub(crate) fn turned(basis: Basis, by: Quat) -> Basis {
-    let turn = transform(Vec3::ZERO, by).basis;
+pub(crate) fn rotated(basis: Basis, by: Quat) -> Basis {
+    let rotation = transform(Vec3::ZERO, by).basis;
     if basis.determinant() == 0.0 {
-        return turn;
+        return rotation;
     }
-    turn * basis
+    rotation * basis
 }
 
 /// A transform without its scale.
@@ -62,11 +62,11 @@ mod tests {
 
     #[test]
     fn rotation_ignores_the_scale() {
-        let turned = Quat::from_rotation_y(0.7);
-        let basis = transform(Vec3::ZERO, turned).basis;
+        let rotated = Quat::from_rotation_y(0.7);
+        let basis = transform(Vec3::ZERO, rotated).basis;
         for size in [1.0, 1e-3, 1e3] {
             let scaled = basis.scaled(Vector3::new(size, 2.0 * size, size));
-            assert!(rotation(scaled).angle_between(turned) < 1e-3, "{size}");
+            assert!(rotation(scaled).angle_between(rotated) < 1e-3, "{size}");
         }
         assert_eq!(rotation(basis.scaled(Vector3::ZERO)), Quat::IDENTITY);
     }

@@ -188,11 +188,11 @@ pub(crate) fn is_connected(node: InstanceId, signal: &StringName) -> bool {
 /// intercept it.
 pub(crate) fn is_plain_node_3d(node: &Gd<Node>) -> bool {
     let classes = ClassDb::singleton();
-    let is_of_engine = || {
+    let is_engine_class = || {
         let kind = classes.class_get_api_type(&node.get_class().to_string());
         kind == ApiType::CORE
     };
-    node.is_class("Node3D") && !node.has_method("_set") && is_of_engine()
+    node.is_class("Node3D") && !node.has_method("_set") && is_engine_class()
 }
 
 /// The real time between two physics ticks, which `Engine.time_scale` does not change.
@@ -261,7 +261,10 @@ fn find_method(class: &str, method: &str, hash: i64) -> sys::ClassMethodBind {
     let found = unsafe {
         (interface().classdb_get_method_bind)(class.string_sys(), method.string_sys(), hash)
     };
-    assert!(!found.is_null(), "gdext found it when it was loaded");
+    assert!(
+        !found.is_null(),
+        "the engine lacks a method that gdext requires"
+    );
     sys::ClassMethodBind(found)
 }
 

@@ -12,7 +12,7 @@ use synced_client::physics::{BodyOffset, Velocities};
 use synced_protocol::value::BodyState;
 
 use super::{
-    math::{pose, turned, vec3, vector3},
+    math::{pose, rotated, vec3, vector3},
     physics_interpolation,
 };
 
@@ -249,10 +249,10 @@ impl RigidBody {
     /// Changes the node's transform without notifying the physics server. May run scripts, which
     /// may free the body.
     pub(crate) fn without_physics(&mut self, change: impl FnOnce()) {
-        let mut notify = |is_told| match self {
+        let mut notify = |is_enabled| match self {
             _ if !self.is_alive() => {}
-            Self::Flat(body, ..) => body.set_notify_transform(is_told),
-            Self::Solid(body, ..) => body.set_notify_transform(is_told),
+            Self::Flat(body, ..) => body.set_notify_transform(is_enabled),
+            Self::Solid(body, ..) => body.set_notify_transform(is_enabled),
         };
         notify(false);
         change();
@@ -312,7 +312,7 @@ fn shifted_flat(body: &Gd<RigidBody2D>, offset: &BodyOffset) -> Transform2D {
 fn shifted_solid(body: &Gd<RigidBody3D>, offset: &BodyOffset) -> Transform3D {
     let before = body.get_global_transform();
     let origin = vec3(before.origin) + offset.distance;
-    Transform3D::new(turned(before.basis, offset.rotation), vector3(origin))
+    Transform3D::new(rotated(before.basis, offset.rotation), vector3(origin))
 }
 
 fn flat_velocities(linear: Vector2, angular: f32) -> Velocities {

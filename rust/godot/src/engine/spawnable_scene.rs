@@ -24,22 +24,22 @@ impl fmt::Display for SceneFault {
         match self {
             Self::NotListed(number) => write!(
                 f,
-                "scene {number} of the session is not in spawnable_scenes: is this the same version of the game?"
+                "spawnable_scenes has no scene at index {number}. Check that all players run the same version of the game"
             ),
             Self::NotFound(path) => write!(f, "scene \"{path}\" cannot be loaded"),
-            Self::NotAScene(path) => write!(f, "\"{path}\" is no scene"),
+            Self::NotAScene(path) => write!(f, "\"{path}\" is not a scene"),
             Self::NoFunction => f.write_str(
-                "spawn_function is not set: every player has to set it, in _ready() at the latest",
+                "spawn_function is not set: every player must set it, no later than in _ready()",
             ),
             Self::NoNode => {
-                f.write_str("spawn_function has to return a new node that is not in the tree")
+                f.write_str("spawn_function must return a new node that is not in the tree")
             }
             Self::NoSyncedRoot(described) => write!(
                 f,
-                "{described} has no SyncedNode whose root is the topmost node: add one as its child"
+                "{described} has no SyncedNode for its root node: add a SyncedNode as a child of the root"
             ),
             Self::Freed => f.write_str(
-                "a script has freed it, its SyncedNode or its parent while it was spawned",
+                "a script freed the instance, its SyncedNode or its parent during the spawn",
             ),
         }
     }

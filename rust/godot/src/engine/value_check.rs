@@ -65,7 +65,7 @@ impl ValueCheck {
         } else if kind != self.usual && !self.converts(kind) {
             format!("a value of type {kind:?}")
         } else if is_container && !self.accepts_items(value) {
-            "an item of another type".to_owned()
+            "an element of the wrong type".to_owned()
         } else {
             return true;
         };
@@ -91,7 +91,7 @@ impl ValueCheck {
             format!("{} (outside the tree)", self.node.get_name())
         };
         godot_error!(
-            "{} at {path}: property \"{}\" keeps its value, since it cannot take {fault}. Check the type of the value, and that all players run the same version of the game",
+            "{} at {path}: property \"{}\" was not set, because it does not accept {fault}. Check the type of the value, and that all players run the same version of the game",
             self.node.get_class(),
             self.property
         );

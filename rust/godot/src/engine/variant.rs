@@ -48,14 +48,17 @@ impl fmt::Display for Unsupported {
             ),
             Self::NotANumber => write!(
                 f,
-                "it contains a NaN, or a transform with a number beyond {:e}",
+                "the value contains NaN, or a transform with a component above {:e}",
                 Value::TRANSFORM_MAX
             ),
-            Self::TooDeep => write!(f, "its arrays nest deeper than {MAX_VALUE_DEPTH}"),
-            Self::TooLarge => write!(f, "it is larger than {MAX_VALUE_BYTES} bytes"),
+            Self::TooDeep => write!(
+                f,
+                "the value is nested more than {MAX_VALUE_DEPTH} levels deep"
+            ),
+            Self::TooLarge => write!(f, "the value is larger than {MAX_VALUE_BYTES} bytes"),
             Self::TooManyItems => write!(
                 f,
-                "its items take more than {MAX_VALUE_MEMORY_BYTES} bytes of memory; use a packed array, or split it"
+                "the value's elements use more than {MAX_VALUE_MEMORY_BYTES} bytes of memory. Use a packed array, or split the value"
             ),
         }
     }

@@ -41,7 +41,7 @@ impl TrackingPass {
             self.capture(state);
         });
         for (id, fault) in self.faults.drain(..) {
-            report::error_at(session, id, &format!("{fault}. The tracker is off."));
+            report::error_at(session, id, &format!("{fault}. The tracker is disabled."));
         }
         playout::move_nodes(&mut self.moved);
         playout::emit_jumps(&mut self.jumped);
@@ -51,13 +51,13 @@ impl TrackingPass {
     }
 
     fn switch(&mut self, state: &mut SessionState, tools: &XrTools) {
-        let (me, is_alone) = (state.connection().me(), !state.connection().is_joined());
+        let (me, is_offline) = (state.connection().me(), !state.connection().is_joined());
         let switched = state.scene().trackers().filter_map(|(id, node, tracker)| {
             let wanted = match node.ownership() {
                 _ if !node.is_alive() => CaptureMode::Off,
                 Some(ownership) if ownership.is_owned_by(me) => CaptureMode::Streamed,
                 // Spawned nodes, including other players', outlive their session by one frame.
-                None if is_alone && node.spawned_with().is_none() => CaptureMode::Local,
+                None if is_offline && node.spawned_with().is_none() => CaptureMode::Local,
                 _ => CaptureMode::Off,
             };
             let is_switched = tracker.mode() != wanted;
@@ -135,7 +135,7 @@ fn report_recording(node: &NodeHandle, recorded: &FinishedRecording) {
         ],
     );
     if !fault.is_empty() {
-        let message = format!("the recording \"{path}\" is not complete: {fault}");
+        let message = format!("the recording \"{path}\" is incomplete: {fault}");
         report::error(node, &message);
     }
 }

@@ -79,7 +79,7 @@ pub(super) fn rejected(session: &SessionHandle, seq: ClientSeq, reason: Rejectio
                 .node_error(node, NodeError::RefusedDespawn)
         })
     {
-        let message = "it was not despawned: by default only the host can despawn a node of the scene. Enable players_can_despawn to let other players do so";
+        let message = "the node was not despawned: by default only the host can despawn a node of the scene. Enable players_can_despawn to let other players do so";
         report::error_at(session, node, message);
     }
     for change in &changes {
@@ -123,7 +123,7 @@ fn describe(session: &SessionHandle, reason: Rejection, nodes: &[NodeId]) -> Str
 /// Reports a rejected spawn. Missing access is reported once per spawner, because a script may keep
 /// retrying.
 fn report_refused_spawn(session: &SessionHandle, node: NodeId, reason: Rejection, described: &str) {
-    let message = format!("what was spawned is taken away again: {described}");
+    let message = format!("the spawn was rejected, and the instance was removed: {described}");
     let is_forbidden = matches!(
         reason,
         Rejection::RoleMissing { .. } | Rejection::ServerOnly(_)
@@ -159,7 +159,7 @@ pub(super) fn unknown(session: &SessionHandle, seq: ClientSeq) {
             change => revert(session, &change, seq),
         }
     }
-    session.emit("mutation_rejected", &[seq.0.cast_signed().to_variant(), "unknown".to_variant(), "it was decided while the connection was lost, and nobody can say how: look at what is there".to_variant()]);
+    session.emit("mutation_rejected", &[seq.0.cast_signed().to_variant(), "unknown".to_variant(), "the result was lost with the connection. Check the current state to see whether the change was applied".to_variant()]);
 }
 
 fn declare_rejected(session: &SessionHandle, node: NodeId, reason: Rejection) {
@@ -180,7 +180,7 @@ fn declare_rejected(session: &SessionHandle, node: NodeId, reason: Rejection) {
         reason => {
             session.with(|state| state.forget(&[node]));
             let message = format!(
-                "the session does not take the node: {}",
+                "the server rejected the node: {}",
                 describe(session, reason, &[])
             );
             report::error_at(session, node, &message);

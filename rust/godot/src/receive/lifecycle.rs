@@ -49,7 +49,7 @@ pub(super) fn server_changed(session: &SessionHandle, server: ServerId) {
 pub(super) fn changes_skipped(session: &SessionHandle) {
     if !session.has_listeners("changes_skipped") {
         godot_warn!(
-            "SyncedSession: more has happened while this player was away than the server keeps. Nodes and properties are up to date, but calls of that time are missed. Connect changes_skipped if the game has to know"
+            "SyncedSession: this client missed more changes while disconnected than the server buffers. Nodes and properties are up to date, but the RPCs from that time are lost. Connect changes_skipped to handle this"
         );
     }
     session.emit("changes_skipped", &[]);
@@ -63,7 +63,7 @@ pub(super) fn reconnecting(session: &SessionHandle, attempt: u32, reason: &Close
             &[GString::from(&reason.to_string()).to_variant()],
         );
     } else {
-        godot_print!("SyncedSession: try {attempt} failed, trying again: {reason}");
+        godot_print!("SyncedSession: connection attempt {attempt} failed, retrying: {reason}");
     }
 }
 
@@ -81,7 +81,7 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
             &[
                 seq.0.cast_signed().to_variant(),
                 "session_ended".to_variant(),
-                "the session ended before it was decided".to_variant(),
+                "the session ended before the server confirmed or rejected the change".to_variant(),
             ],
         );
     }
@@ -92,7 +92,7 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
             let reason = describe(reason);
             if !session.has_listeners("session_failed") {
                 godot_warn!(
-                    "SyncedSession: there is no session: {reason}. Connect session_failed to tell the player"
+                    "SyncedSession: the session failed: {reason}. Connect session_failed to notify the player"
                 );
             }
             let reason = GString::from(&reason);
@@ -170,7 +170,7 @@ fn describe(reason: &EndReason) -> String {
         EndReason::Refused(refusal) => format!("refused: {refusal}"),
         EndReason::Closed(reason) => reason.to_string(),
         EndReason::Expired => {
-            "the session could not be resumed: this player was away too long".to_owned()
+            "the session could not be resumed: this player was disconnected for too long".to_owned()
         }
     }
 }

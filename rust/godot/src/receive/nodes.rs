@@ -142,9 +142,7 @@ pub(super) fn reset_world(session: &SessionHandle) {
         session.with(SessionState::scene_reopened);
         let outcome = scene_tree.reload_current_scene();
         if outcome != Error::OK {
-            godot_error!(
-                "SyncedSession.reset_world: the scene cannot be opened again: {outcome:?}"
-            );
+            godot_error!("SyncedSession.reset_world: cannot reload the scene: {outcome:?}");
         }
     }
 }

@@ -30,7 +30,7 @@ impl fmt::Display for CallRefusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Unmarked => {
-                "the root's script has no such method that is marked as an RPC. Add @rpc(\"authority\", \"call_local\") or @rpc(\"any_peer\", \"call_local\") above the method ([Rpc] in C#)"
+                "the root's script has no method of this name that is marked as an RPC. Add @rpc(\"authority\", \"call_local\") or @rpc(\"any_peer\", \"call_local\") above the method ([Rpc] in C#)"
             }
             Self::NotAuthority => {
                 "only the node's authority may call this method: its owner, or the host while nobody owns it. Call request_ownership() first, or add \"any_peer\" to the method's @rpc"

@@ -146,7 +146,7 @@ fn bind(session: &SessionHandle, id: NodeId) {
     }
     declaration::warn_of_other_settings(session, id);
     if session.with(|state| state.waiting_mut().take_moved(id)) && is_elsewhere(session, id) {
-        let message = "it was moved in the tree without the session, which sets it back. Use reparent_synced() instead of reparent()";
+        let message = "the node was reparented only locally, so it is moved back. Use reparent_synced() instead of reparent()";
         report::error_at(session, id, message);
     }
     if is_own_proposal || instantiate::follow_parent(session, id) {
@@ -225,7 +225,7 @@ fn waits_for_parent(session: &SessionHandle, id: NodeId) -> bool {
     };
     if !is_unloaded {
         let message = format!(
-            "its parent in the session, \"{path}\", is not in this scene. It stays below its present parent until that node exists"
+            "the replicated parent \"{path}\" is not in this scene. The node keeps its current parent until that parent exists"
         );
         report::remote_error(session, id, &message);
     }
@@ -250,11 +250,13 @@ fn confirmed_values(
         None => specs,
     };
     let theirs = synced.iter().map(|spec| (spec.path.as_str(), spec.lane));
-    if !theirs.eq(ours.map(|(path, lane)| (path.as_str(), *lane))) {
+    if !theirs.eq(ours.clone().map(|(path, lane)| (path.as_str(), *lane))) {
         let theirs: Vec<_> = synced.iter().map(|spec| spec.path.as_str()).collect();
+        let ours: Vec<_> = ours.map(|(path, _)| path.as_str()).collect();
         return Err(format!(
-            "the session syncs [{}] here, which is not what this scene lists: is it the same version of the game?",
-            theirs.join(", ").escape_debug()
+            "property list mismatch: the server has [{}], this scene has [{}]. Check that all players run the same version of the game",
+            theirs.join(", ").escape_debug(),
+            ours.join(", ")
         ));
     }
     let mut values = Vec::with_capacity(synced.len());
@@ -316,7 +318,7 @@ fn declare(session: &SessionHandle, id: NodeId) {
 
 /// Declares the nodes outside the current scene again, right after this player's world reset, so
 /// that scripts can keep calling their methods.
-pub(crate) fn declare_anew(session: &SessionHandle) {
+pub(crate) fn redeclare(session: &SessionHandle) {
     let scene = hierarchy::tree_root()
         .and_then(|root| root.get_tree_or_null())
         .and_then(|tree| tree.get_current_scene());

@@ -177,9 +177,8 @@ pub(crate) fn predicted(
     state.scene_mut().property_mut(at)?.predicted(value, seq)
 }
 
-/// This player's own write of a confirmed property was decided; what was confirmed came before by
-/// [`confirm_value`]. Returns what to show instead of it: the server's rules may have changed the
-/// value.
+/// Ends this player's pending write of a confirmed property, after [`confirm_value`] has applied
+/// the result. Returns the value to show if the server's rules have changed it.
 pub(crate) fn own_write_decided(
     state: &mut SessionState,
     at: PropertyKey,

@@ -77,7 +77,7 @@ pub(crate) fn warn_of_other_settings(session: &SessionHandle, id: NodeId) {
     let names = settings.into_iter().filter(|(_, differs)| *differs);
     let names: Vec<_> = names.map(|(name, _)| name).collect();
     let message = format!(
-        "what this scene sets as {} has no effect: a node keeps the settings with which it came into the session's world. To change them, begin a new world: restart the server, with another folder if it keeps its world",
+        "this scene's settings for {} have no effect: a node keeps the settings that it had when it was added to the world. To change them, restart the server with a new world (use another folder if the server saves its world)",
         names.join(" and ")
     );
     report::warning(&node, &message);

@@ -181,13 +181,13 @@ fn order(departure: &Departure) -> (&str, bool) {
 }
 
 fn cause(session: &SessionHandle, departure: &Departure) -> DepartureCause {
-    let is_there = |node: &Gd<Node>| node.is_instance_valid() && node.is_inside_tree();
+    let is_in_tree = |node: &Gd<Node>| node.is_instance_valid() && node.is_inside_tree();
     let is_back = |state: &mut SessionState| {
         let known = state.scene().get(departure.id);
         known.is_some_and(|known| known.handle().instance_id_unchecked() == departure.node)
     };
     // The children of the tree's root are whole scenes.
-    let is_level = |parent: &Gd<Node>| !is_there(parent) || parent.get_parent().is_none();
+    let is_level = |parent: &Gd<Node>| !is_in_tree(parent) || parent.get_parent().is_none();
     if session.with(is_back) {
         DepartureCause::Moved
     } else if departure.parent.as_ref().is_none_or(is_level) {
@@ -198,7 +198,7 @@ fn cause(session: &SessionHandle, departure: &Departure) -> DepartureCause {
         .is_none_or(|root| !root.is_instance_valid() || root.is_queued_for_deletion())
     {
         DepartureCause::Freed
-    } else if !departure.root.as_ref().is_some_and(is_there) {
+    } else if !departure.root.as_ref().is_some_and(is_in_tree) {
         DepartureCause::Removed
     } else {
         DepartureCause::Other
@@ -228,7 +228,7 @@ fn moved(session: &SessionHandle, departure: &Departure) {
     // The former root may have been freed.
     let former = departure.root.as_ref().map(Gd::instance_id_unchecked);
     if root.is_some_and(|root| Some(root.instance_id()) != former) {
-        let message = "its root was replaced, but only here: other players keep the old one. To replace a node for everyone, despawn it and spawn another";
+        let message = "the root was replaced only locally: other players keep the old root. To replace a node for everyone, despawn it and spawn another";
         report::error_in(&departure.path, message);
     }
 }
@@ -242,7 +242,7 @@ fn report_removal(departure: &Departure) {
     } else {
         "Call request_ownership() first, or choose another write_access"
     };
-    let message = format!("it was removed from the tree, but only here. {advice}");
+    let message = format!("the node was removed from the tree only locally. {advice}");
     report::error_in(&departure.path, &message);
 }
 
@@ -269,14 +269,15 @@ fn despawn<'a>(
     }
     if session.with(|state| state.replicated().contains(departure.id)) {
         let advice = match (departure.is_protected, departure.may_write) {
-            (true, true) => "It is a node of the scene: enable players_can_despawn",
+            (true, true) => "The node is part of the scene file: enable players_can_despawn",
             (true, false) => {
-                "It is a node of the scene: enable players_can_despawn, and call request_ownership() first or choose another write_access"
+                "The node is part of the scene file: enable players_can_despawn, and call request_ownership() first or choose another write_access"
             }
             (false, _) => "Call request_ownership() first, or choose another write_access",
         };
-        let message =
-            format!("it was freed, but only here, since this player may not despawn it. {advice}");
+        let message = format!(
+            "the node was freed only locally, because this player may not despawn it. {advice}"
+        );
         report::error_in(&departure.path, &message);
     }
     Vec::new()
@@ -307,7 +308,7 @@ fn keep_pooled<'a>(
             if is_kept {
                 pool::keep(session, id, &root, departure.listed);
             } else {
-                // It is instantiated again if the session detaches it.
+                // The scene is instantiated again if the server detaches it.
                 root.queue_free();
             }
         }

@@ -44,7 +44,7 @@ pub(crate) fn create(
         Blueprint::Function(data) => {
             let data = session.with(|state| variant::to_variant(data, state.directory()));
             let root = spawner.class().call_function(&data)?;
-            let described = "what spawn_function returned".to_owned();
+            let described = "the node returned by spawn_function".to_owned();
             (root, String::new(), described)
         }
     };

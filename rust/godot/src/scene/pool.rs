@@ -92,7 +92,7 @@ fn renew(session: &SessionHandle, mut pooled: PooledScene) {
         &file(&pooled),
     );
     if was_kept {
-        let message = "it is freed: the session did not despawn it at remove_child(), and has added another instance since";
+        let message = "the pooled instance is freed: the server rejected its despawn after remove_child(), and a new instance has replaced it";
         report::error(&pooled.root, message);
         pooled.root.queue_free();
         return;
@@ -120,7 +120,7 @@ pub(crate) fn take_returned(
             continue;
         };
         if !pooled.root.is_inside_tree() {
-            // It was taken out again within the frame.
+            // The scene was removed again within the frame.
             await_return(session, PooledScene { id, ..pooled });
             continue;
         }

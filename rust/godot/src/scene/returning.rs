@@ -10,7 +10,7 @@ use synced_protocol::id::NodeId;
 
 use crate::{
     engine::{hierarchy, transplant::Transplant},
-    state::{HomePlace, SessionHandle, SessionState},
+    state::{HomeLocation, SessionHandle, SessionState},
 };
 
 /// Temporary scene instances outside the tree, by file. Restored nodes are taken from them.
@@ -28,8 +28,8 @@ pub(crate) fn remember(session: &SessionHandle, id: NodeId, home: String) {
         (!file.is_empty()).then(|| (home[..end].to_owned(), file))
     });
     let scenes = scenes.collect();
-    let place = HomePlace { path: home, scenes };
-    session.with(|state| state.waiting_mut().remember_home(id, place));
+    let location = HomeLocation { path: home, scenes };
+    session.with(|state| state.waiting_mut().remember_home(id, location));
 }
 
 /// Restores the nodes that are due to return. Runs once per frame.
@@ -40,15 +40,15 @@ pub(crate) fn run(session: &SessionHandle) {
     };
     let mut instances = SceneInstances::new();
     // Parents come first.
-    for (path, place) in returning {
+    for (path, location) in returning {
         match tree_root.get_node_or_null(&path) {
             // The node was despawned in this frame.
             Some(node) if node.is_queued_for_deletion() => {
-                session.with(|state| state.waiting_mut().postpone_return(path, place));
+                session.with(|state| state.waiting_mut().postpone_return(path, location));
             }
             // The node returned with an ancestor, or its scene was reloaded.
             Some(_) => {}
-            None => fill(session, &place, &tree_root, &mut instances),
+            None => fill(session, &location, &tree_root, &mut instances),
         }
     }
     for instance in instances.into_values().flatten() {
@@ -58,11 +58,14 @@ pub(crate) fn run(session: &SessionHandle) {
 
 fn fill(
     session: &SessionHandle,
-    place: &HomePlace,
+    location: &HomeLocation,
     tree_root: &Gd<Node>,
     instances: &mut SceneInstances,
 ) {
-    let (parent, name) = place.path.rsplit_once('/').unwrap_or(("", &place.path));
+    let (parent, name) = location
+        .path
+        .rsplit_once('/')
+        .unwrap_or(("", &location.path));
     let parent = if parent.is_empty() {
         Some(tree_root.clone())
     } else {
@@ -70,12 +73,12 @@ fn fill(
     };
     // If the scene is no longer loaded, the node returns when the scene is loaded again.
     let Some(mut parent) = parent else { return };
-    let mut scenes = place.scenes.iter();
-    let found = scenes.find_map(|(scene, file)| take(place, tree_root, instances, scene, file));
+    let mut scenes = location.scenes.iter();
+    let found = scenes.find_map(|(scene, file)| take(location, tree_root, instances, scene, file));
     let Some((mut node, index)) = found else {
         godot_warn!(
-            "SyncedSession: {} may come back, but no scene file has it: it does when the game's scripts add it again",
-            place.path
+            "SyncedSession: cannot restore {}, because no scene file contains it. The node is synced again when a script adds it",
+            location.path
         );
         return;
     };
@@ -88,8 +91,8 @@ fn fill(
     if is_opened {
         open(&node);
     }
-    let is_there = |node: &Gd<Node>| node.get_parent().as_ref() == Some(&parent);
-    if let Some(index) = index.filter(|_| node.is_instance_valid() && is_there(&node)) {
+    let is_child = |node: &Gd<Node>| node.get_parent().as_ref() == Some(&parent);
+    if let Some(index) = index.filter(|_| node.is_instance_valid() && is_child(&node)) {
         let last = parent.get_child_count() - 1;
         parent.move_child(&node, index.min(last));
     }
@@ -98,7 +101,7 @@ fn fill(
 /// Takes the node out of a scene instance that contains it. Also returns its child index, unless
 /// the node is the scene's root.
 fn take(
-    place: &HomePlace,
+    location: &HomeLocation,
     tree_root: &Gd<Node>,
     instances: &mut SceneInstances,
     scene: &str,
@@ -107,7 +110,7 @@ fn take(
     let instance = instances
         .entry(file.to_owned())
         .or_insert_with(|| instantiate_file(file));
-    let Some(within) = place.path[scene.len()..].strip_prefix('/') else {
+    let Some(within) = location.path[scene.len()..].strip_prefix('/') else {
         return Some((instance.take()?, None));
     };
     let source = instance.as_ref()?;

@@ -28,11 +28,11 @@ fn is_transform(root: &Gd<Node>, path: &str) -> bool {
         "Control"
     };
     // A script may declare a variable with such a name if the class lacks the property.
-    let is_of_class = || {
+    let is_class_property = || {
         let getter = ClassDb::singleton().class_get_property_getter(class, path);
         root.is_class(class) && !getter.is_empty()
     };
-    pose::is_part(path) && is_of_class()
+    pose::is_part(path) && is_class_property()
 }
 
 fn is_listed(spawner: &SpawnerHandle, path: &str) -> bool {

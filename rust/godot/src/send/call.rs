@@ -101,7 +101,7 @@ impl OutgoingCall {
         let rpc = rpc.ok()?;
         let arguments = session.with(|state| variant::to_values(args, state.directory()));
         let arguments = arguments.inspect_err(|fault| {
-            let message = format!("{api}(\"{method}\"): an argument is refused: {fault}");
+            let message = format!("{api}(\"{method}\"): invalid argument: {fault}");
             report::error(node, &message);
         });
         Some(Self {

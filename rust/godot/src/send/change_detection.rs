@@ -461,7 +461,7 @@ fn report_refused(session: &SessionHandle, refused: RefusedWrite) {
         ),
         WriteRefusal::NotOwned => (
             "not_owner",
-            "it is live, and only the node's owner moves it. Call request_ownership() first".to_owned(),
+            "only the node's owner may change a live property. Call request_ownership() first".to_owned(),
         ),
         WriteRefusal::Unsupported(fault) => (fault.code(), fault.to_string()),
     };
@@ -488,7 +488,8 @@ fn report_once(session: &SessionHandle, at: PropertyKey, reason: &str) {
         Some(path.clone())
     });
     if let Some(path) = path {
-        let message = format!("property \"{path}\" was changed here but is not synced: {reason}");
+        let message =
+            format!("property \"{path}\" was changed locally but is not synced: {reason}");
         report::error_at(session, at.node, &message);
     }
 }

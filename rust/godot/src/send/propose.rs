@@ -161,7 +161,7 @@ fn reparent_fault(
         // The engine passes a freed object through if a script's typed variable still refers to it.
         Some("the new parent was freed")
     } else if root == new_parent || root.is_ancestor_of(new_parent) {
-        Some("a node cannot hang below itself")
+        Some("a node cannot become its own descendant")
     } else if node.class().spawned_with().is_none() && hierarchy::is_top_level(root) {
         Some("the current scene and autoloads cannot be reparented")
     } else if !new_parent.is_inside_tree() {

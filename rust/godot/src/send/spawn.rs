@@ -48,12 +48,12 @@ impl fmt::Display for SpawnFault {
                 f.write_str("there is no session. Wait for SyncedSession.session_joined.")
             }
             Self::NotListed => f.write_str("the scene is not in spawnable_scenes"),
-            Self::NoParent => f.write_str("spawn_path leads to no node"),
+            Self::NoParent => f.write_str("spawn_path does not point to a node"),
             Self::NoSpawner => f.write_str("its SyncedSpawner is no longer in the tree"),
             Self::Scene(fault) => fault.fmt(f),
-            Self::Data(fault) => write!(f, "the data is refused: {fault}"),
+            Self::Data(fault) => write!(f, "invalid data: {fault}"),
             Self::Unreadable => {
-                f.write_str("a SyncedNode of it cannot be synced (see the error above)")
+                f.write_str("one of the scene's SyncedNodes cannot be synced (see the error above)")
             }
         }
     }
@@ -119,17 +119,17 @@ fn add(
     scene: u16,
     initial: Vec<PropertySpec>,
 ) -> Result<Gd<Node>, SpawnFault> {
-    let place = if spawner.is_instance_valid() {
+    let destination = if spawner.is_instance_valid() {
         let spawner = spawner.class();
-        let place = spawner.id().zip(spawner.spawn_parent());
-        place.ok_or(SpawnFault::NoParent)
+        let destination = spawner.id().zip(spawner.spawn_parent());
+        destination.ok_or(SpawnFault::NoParent)
     } else {
         Err(SpawnFault::Scene(SceneFault::Freed))
     };
-    if place.is_err() {
+    if destination.is_err() {
         instance::free(&instance);
     }
-    let (spawner_id, mut parent) = place?;
+    let (spawner_id, mut parent) = destination?;
     // Scripts may free both when the scene enters the tree.
     let (root, spawner) = (instance.root.clone(), spawner.clone());
     let outer = session.with(|state| state.waiting_mut().replace_nested_spawns(Some(Vec::new())));
@@ -158,7 +158,7 @@ pub(crate) fn propose_returned(session: &SessionHandle) {
     pool::take_returned(session, |spawner, instance, scene, initial| {
         let root = instance.root.clone();
         if let Err(fault) = propose_added(session, spawner, instance, scene, initial) {
-            report::error(&root, &format!("it is not spawned again: {fault}"));
+            report::error(&root, &format!("cannot respawn the pooled scene: {fault}"));
         }
     });
 }

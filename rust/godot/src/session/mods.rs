@@ -57,7 +57,7 @@ fn load(path: &str) -> Result<Mod, String> {
     if file.is_empty() {
         let fault = FileAccess::get_open_error();
         return Err(format!(
-            "the mod \"{path}\" cannot be read ({fault:?}): is it there, and among the non-resource files that are exported?"
+            "the mod \"{path}\" cannot be read ({fault:?}): check that the file exists and is included in the export's non-resource files"
         ));
     }
     Mod::load(file.as_slice()).map_err(|fault| format!("the mod \"{path}\": {fault}"))

@@ -1,4 +1,4 @@
-//! The threads of a session: the client thread, and the server thread if this game hosts.
+//! Starts the client thread, and the server thread if this game hosts.
 
 use std::{
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
@@ -124,7 +124,7 @@ pub(crate) fn host(
     Ok(threads.with_server(server, invite))
 }
 
-/// As [`host`], or joins who has the port already.
+/// Like [`host`], but joins the existing server if the port is in use.
 pub(crate) fn host_or_join(
     options: HostOptions,
     identity_dir: &Path,
@@ -175,7 +175,7 @@ fn random<const N: usize>() -> Result<[u8; N], StartFault> {
     match getrandom::fill(&mut bytes) {
         Ok(()) => Ok(bytes),
         Err(error) => Err(StartFault::Other(format!(
-            "the operating system gives no random bytes: {error}"
+            "cannot get random bytes from the operating system: {error}"
         ))),
     }
 }

@@ -16,7 +16,7 @@ impl<'a> Options<'a> {
             let key = key.stringify().to_string();
             if !known.contains(&key.as_str()) {
                 return Err(format!(
-                    "there is no option \"{key}\"; there are {}",
+                    "unknown option \"{key}\". Valid options: {}",
                     known.join(", ")
                 ));
             }
@@ -33,7 +33,7 @@ impl<'a> Options<'a> {
             None => Ok(default.to_owned()),
             Some(value) => match value.get_type() {
                 VariantType::STRING | VariantType::STRING_NAME => Ok(value.stringify().to_string()),
-                _ => Err(format!("option \"{key}\" has to be a String")),
+                _ => Err(format!("option \"{key}\" must be a String")),
             },
         }
     }
@@ -53,14 +53,14 @@ impl<'a> Options<'a> {
             let texts = value.try_to::<PackedStringArray>().ok()?;
             Some(texts.as_slice().iter().map(GString::to_string).collect())
         });
-        texts.ok_or_else(|| format!("option \"{key}\" has to be an Array of Strings"))
+        texts.ok_or_else(|| format!("option \"{key}\" must be an Array of Strings"))
     }
 
     pub(crate) fn boolean(&self, key: &str, default: bool) -> Result<bool, String> {
         self.value(key).map_or(Ok(default), |value| {
             value
                 .try_to()
-                .map_err(|_| format!("option \"{key}\" has to be a bool"))
+                .map_err(|_| format!("option \"{key}\" must be a bool"))
         })
     }
 
@@ -81,7 +81,7 @@ impl<'a> Options<'a> {
             .filter(|number| range.contains(number))
             .ok_or_else(|| {
                 format!(
-                    "option \"{key}\" has to be an int from {} to {}",
+                    "option \"{key}\" must be an int from {} to {}",
                     range.start(),
                     range.end()
                 )
@@ -104,7 +104,7 @@ impl<'a> Options<'a> {
             .filter(|number| range.contains(number))
             .ok_or_else(|| {
                 format!(
-                    "option \"{key}\" has to be a number from {} to {}",
+                    "option \"{key}\" must be a number from {} to {}",
                     range.start(),
                     range.end()
                 )

@@ -45,7 +45,7 @@ pub(crate) fn print_new() {
     let lines = std::mem::take(&mut *LINES.lock().unwrap_or_else(PoisonError::into_inner));
     for Line { is_warning, text } in lines {
         if is_warning {
-            godot_warn!("SyncedSession: the server of this game: {text}");
+            godot_warn!("SyncedSession: hosted server: {text}");
         } else {
             godot_print!("{text}");
         }

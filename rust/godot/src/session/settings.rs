@@ -90,7 +90,7 @@ impl StreamProperties {
         let delay_max = msec("playout_delay_max_msec", most, allowed)?;
         if delay_min > delay_max {
             return Err(format!(
-                "playout_delay_min_msec ({least}) is more than playout_delay_max_msec ({most}): lower the one or raise the other"
+                "playout_delay_min_msec ({least}) is greater than playout_delay_max_msec ({most}): lower the minimum or raise the maximum"
             ));
         }
         Ok(PlayoutConfig {
@@ -198,7 +198,7 @@ mod tests {
             change(&mut given);
             given.check().unwrap_err()
         };
-        let told = [
+        let messages = [
             fault(|given| given.batch_interval_msec = 0.99),
             fault(|given| given.batch_interval_msec = 50.01),
             fault(|given| given.tracker_redundancy = -1),
@@ -210,7 +210,7 @@ mod tests {
             fault(|given| given.playout_delay_min_msec = 201.0),
         ];
         assert_eq!(
-            told,
+            messages,
             [
                 "batch_interval_msec is 0.99: choose 1 to 50 milliseconds",
                 "batch_interval_msec is 50.01: choose 1 to 50 milliseconds",
@@ -220,7 +220,7 @@ mod tests {
                 "playout_delay_min_msec is -1: choose 0 to 500 milliseconds",
                 "playout_delay_max_msec is 500.5: choose 0 to 500 milliseconds",
                 "playout_delay_max_msec is NaN: choose 0 to 500 milliseconds",
-                "playout_delay_min_msec (201) is more than playout_delay_max_msec (200): lower the one or raise the other",
+                "playout_delay_min_msec (201) is greater than playout_delay_max_msec (200): lower the minimum or raise the maximum",
             ]
         );
     }

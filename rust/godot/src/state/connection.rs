@@ -35,7 +35,7 @@ pub(crate) struct SessionConnection {
     retired: Vec<NetworkThreads>,
     me: PlayerId,
     last_spawn_counter: u32,
-    /// The scene that was open when the game was last told of the session.
+    /// The current scene when `session_joined` was last emitted.
     notified_scene: Option<Option<InstanceId>>,
     /// Why the connection was last lost or refused. Empty if there was no error.
     fault: &'static str,

@@ -1,9 +1,9 @@
 //! This game's view of the session. Used only on the main thread.
 //!
-//! Each part of [`SessionState`] owns its data, and operations that span several parts are methods
-//! of the whole. Nothing here runs a script, because a script may call back into the session. Work
-//! that may run one (setting a property, adding a node, emitting a signal) is returned to the
-//! caller, which performs it after releasing the borrow.
+//! Each part of [`SessionState`] owns its data and changes it only through its own methods. Nothing
+//! here runs a script, because a script may call back into the session. Work that may run one
+//! (setting a property, adding a node, emitting a signal) is returned to the caller, which performs
+//! it after releasing the borrow.
 
 mod clock;
 mod connection;
@@ -55,6 +55,7 @@ pub(crate) use synced_property::{PropertyKey, PropertyState, SyncedProperty};
 pub(crate) use threads::NetworkThreads;
 pub(crate) use tick_stamp::FrameTime;
 pub(crate) use transitions::{
-    Departure, DetachedNode, HomePlace, PooledScene, ReturnedScene, SceneInstance, SpawnedInstance,
+    Departure, DetachedNode, HomeLocation, PooledScene, ReturnedScene, SceneInstance,
+    SpawnedInstance,
 };
 pub(crate) use watch_list::{WatchList, WatchedProperty};

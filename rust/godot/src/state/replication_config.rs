@@ -56,9 +56,9 @@ impl ReplicationConfig {
         let mut live = lane(live, Lane::Live);
         let is_body = root.is_some_and(|root| RigidBody::of(root).is_some());
         if is_body && live.iter().any(|(path, _)| POSITIONS.contains(&&**path)) {
-            let places = |path: &str| POSITIONS.contains(&path) || ROTATIONS.contains(&path);
-            let placing = live.iter_mut().filter(|(path, _)| places(path));
-            placing.for_each(|(_, lane)| *lane = Lane::Body);
+            let is_body_state = |path: &str| POSITIONS.contains(&path) || ROTATIONS.contains(&path);
+            let body_state = live.iter_mut().filter(|(path, _)| is_body_state(path));
+            body_state.for_each(|(_, lane)| *lane = Lane::Body);
         }
         [lane(confirmed, Lane::Confirmed), live].concat()
     }
@@ -68,7 +68,7 @@ impl ReplicationConfig {
         let mut faults = Vec::new();
         if properties.len() > MAX_PROPERTIES {
             faults.push(format!(
-                "{} properties are synced, at most {MAX_PROPERTIES} can be",
+                "{} properties are listed, but at most {MAX_PROPERTIES} can be synced",
                 properties.len()
             ));
         }
@@ -106,7 +106,7 @@ impl ReplicationConfig {
                 part.is_some_and(|part| PARTS.contains(&part))
             };
             paths().filter(is_part).map(move |part| {
-                format!("\"{node}transform\" has \"{part}\" in it: remove one of them, or both set it in turns.")
+                format!("\"{node}transform\" already includes \"{part}\". Remove one of them, or they will overwrite each other.")
             })
         });
         overlaps.collect()
@@ -121,7 +121,7 @@ impl ReplicationConfig {
         let state = listed.filter(|path| is_body && STATE.contains(path));
         let warning = |path| {
             format!(
-                "Remove \"{path}\": a body with a live transform shares it already, and a second copy can stop the body in flight."
+                "Remove \"{path}\": a body with a live transform already replicates it, and a second copy can stop the body in flight."
             )
         };
         state.map(warning).collect()

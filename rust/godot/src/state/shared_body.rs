@@ -519,21 +519,21 @@ impl SharedBody {
                 }
                 self.is_simulated = false;
             }
-            Some(BodyMotion::Simulated(there)) => {
+            Some(BodyMotion::Simulated(remote)) => {
                 let was_held = self.is_frozen_here;
-                let here = self.begin_to_follow(&there, tick);
-                let offset = BodyOffset::between(&here, &there);
+                let local = self.begin_to_follow(&remote, tick);
+                let offset = BodyOffset::between(&local, &remote);
                 if was_held && self.is_simulated && offset.distance.length() > THROW_LAG_MAX {
-                    self.jump_to(&there, offset);
-                } else if !self.pushes.is_undecided() && !nearly_rests_alike(&here, &there) {
-                    self.correction.aim(&here, &there);
-                    self.set_in_motion(&there);
+                    self.jump_to(&remote, offset);
+                } else if !self.pushes.is_undecided() && !nearly_rests_alike(&local, &remote) {
+                    self.correction.aim(&local, &remote);
+                    self.set_in_motion(&remote);
                 }
             }
-            Some(BodyMotion::Teleported(there)) => {
-                let here = self.begin_to_follow(&there, tick);
-                self.jump_to(&there, BodyOffset::between(&here, &there));
-                self.last_state = Some(there);
+            Some(BodyMotion::Teleported(remote)) => {
+                let local = self.begin_to_follow(&remote, tick);
+                self.jump_to(&remote, BodyOffset::between(&local, &remote));
+                self.last_state = Some(remote);
             }
             None if self.resting != Resting::No && self.received.is_empty() => return false,
             None => {}
@@ -543,30 +543,30 @@ impl SharedBody {
     }
 
     /// Moves the body to a received state without smoothing.
-    fn jump_to(&mut self, there: &BodyState, offset: BodyOffset) {
+    fn jump_to(&mut self, remote: &BodyState, offset: BodyOffset) {
         self.correction.clear();
-        self.set_in_motion(there);
+        self.set_in_motion(remote);
         self.jump = self.is_simulated.then_some(offset);
     }
 
     /// Applies another player's velocities and wakes the body. The node would not notice the
     /// wake-up until the next tick, and would be reset to its confirmed pose in the meantime.
-    fn set_in_motion(&mut self, there: &BodyState) {
-        self.body.set_velocities(there);
+    fn set_in_motion(&mut self, remote: &BodyState) {
+        self.body.set_velocities(remote);
         if self.is_simulated && self.body.is_sleeping() {
             self.body.set_sleeping(false);
         }
     }
 
     /// Prepares to apply a state that another player has simulated. Returns the body's local state.
-    fn begin_to_follow(&mut self, there: &BodyState, tick: Tick) -> BodyState {
+    fn begin_to_follow(&mut self, remote: &BodyState, tick: Tick) -> BodyState {
         if self.is_frozen_here {
             self.thaw();
             self.is_simulated = self.is_moved_in(tick);
         }
         self.resting = Resting::No;
-        self.sent_speed = Vec3::from(there.linear_velocity).length();
-        self.pushes.shown(tick.now, there);
+        self.sent_speed = Vec3::from(remote.linear_velocity).length();
+        self.pushes.shown(tick.now, remote);
         self.body.state()
     }
 

@@ -87,7 +87,7 @@ pub(crate) struct Departure {
 
 /// The original location of a scene node.
 #[derive(Debug)]
-pub(crate) struct HomePlace {
+pub(crate) struct HomeLocation {
     /// The path below the tree's root.
     pub path: String,
     /// The scenes whose files may contain the node, as root path and file. The outermost comes

@@ -8,7 +8,7 @@ use std::{
 
 use synced_protocol::{id::NodeId, mutation::ParentRef};
 
-use super::transitions::{Departure, DetachedNode, HomePlace, ReturnedScene, SpawnedInstance};
+use super::transitions::{Departure, DetachedNode, HomeLocation, ReturnedScene, SpawnedInstance};
 
 /// Nodes for which the scene or the session is not ready yet.
 #[derive(Debug, Default)]
@@ -27,9 +27,9 @@ pub(crate) struct WaitingNodes {
     /// nobody declares them again, this player does.
     ended: [Vec<NodeId>; 2],
     /// The original locations of despawned scene nodes.
-    away: BTreeMap<NodeId, HomePlace>,
+    away: BTreeMap<NodeId, HomeLocation>,
     /// The despawned scene nodes that are due to return, by path.
-    returning: BTreeMap<String, HomePlace>,
+    returning: BTreeMap<String, HomeLocation>,
     /// The nodes that have left the tree since the last frame.
     departed: Vec<Departure>,
     /// Instances spawned while another spawned scene was entering the tree. That scene is proposed
@@ -56,9 +56,9 @@ impl WaitingNodes {
 
     /// Schedules despawned scene nodes to be restored.
     pub(crate) fn bring_back(&mut self, nodes: &[NodeId]) {
-        let places = nodes.iter().filter_map(|id| self.away.remove(id));
-        let places = places.map(|place| (place.path.clone(), place));
-        self.returning.extend(places);
+        let locations = nodes.iter().filter_map(|id| self.away.remove(id));
+        let locations = locations.map(|location| (location.path.clone(), location));
+        self.returning.extend(locations);
     }
 
     /// Schedules a node for the next binding pass.
@@ -135,8 +135,8 @@ impl WaitingNodes {
         mem::replace(older, mem::take(newer))
     }
 
-    pub(crate) fn remember_home(&mut self, id: NodeId, place: HomePlace) {
-        self.away.insert(id, place);
+    pub(crate) fn remember_home(&mut self, id: NodeId, location: HomeLocation) {
+        self.away.insert(id, location);
     }
 
     /// Whether this client has seen the despawn of a node of the scene.
@@ -150,12 +150,12 @@ impl WaitingNodes {
         self.returning.clear();
     }
 
-    pub(crate) fn take_returning(&mut self) -> BTreeMap<String, HomePlace> {
+    pub(crate) fn take_returning(&mut self) -> BTreeMap<String, HomeLocation> {
         mem::take(&mut self.returning)
     }
 
-    pub(crate) fn postpone_return(&mut self, path: String, place: HomePlace) {
-        self.returning.insert(path, place);
+    pub(crate) fn postpone_return(&mut self, path: String, location: HomeLocation) {
+        self.returning.insert(path, location);
     }
 
     pub(crate) fn add_departure(&mut self, departure: Departure) {

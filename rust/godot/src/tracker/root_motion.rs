@@ -68,6 +68,9 @@ fn velocities(before: &InputFrame, position: Vec3, orientation: Quat, now: Micro
         return (Vec3::ZERO, Vec3::ZERO);
     }
     let seconds = elapsed.as_secs_f64() as f32;
-    let turn = (orientation * before.orientation.inverse()).to_scaled_axis();
-    ((position - before.position) / seconds, turn / seconds)
+    let rotation_step = (orientation * before.orientation.inverse()).to_scaled_axis();
+    (
+        (position - before.position) / seconds,
+        rotation_step / seconds,
+    )
 }

@@ -42,7 +42,7 @@ impl TrackerSettings<'_> {
         let mut faults = Vec::new();
         if TrackerTarget::parse(self.tracker).is_none() {
             faults.push(format!(
-                "there is no tracker \"{}\": choose left_hand, right_hand or head, or leave it empty",
+                "unknown tracker \"{}\": choose left_hand, right_hand or head, or leave it empty",
                 self.tracker
             ));
         }
@@ -55,12 +55,12 @@ impl TrackerSettings<'_> {
         }
         if self.precision.is_none() {
             faults.push(
-                "there is no such tracker_precision: choose PRECISION_EXACT, PRECISION_FINE or PRECISION_COARSE".to_owned(),
+                "invalid tracker_precision: choose PRECISION_EXACT, PRECISION_FINE or PRECISION_COARSE".to_owned(),
             );
         }
         if self.trace_file == Some("") {
             faults.push(
-                "the tracker's source is a trace, but no trace file is set: choose one, or another source".to_owned(),
+                "the tracker's source is a trace, but no trace file is set: choose a file or another source".to_owned(),
             );
         }
         faults
@@ -72,7 +72,9 @@ impl TrackerSettings<'_> {
             return self.idle();
         }
         let lost = self.trace_file.filter(|path| is_missing(path)).map(|path| {
-            format!("There is no trace file \"{path}\": choose another, or record one.")
+            format!(
+                "The trace file \"{path}\" does not exist. Choose another file, or record a trace."
+            )
         });
         let moving = properties.filter(|path| {
             let first = path.split(':').next().unwrap_or_default();
@@ -80,14 +82,14 @@ impl TrackerSettings<'_> {
         });
         let moved_twice = moving
             .map(|path| {
-                format!("The tracker moves the root already: take \"{path}\" off the list, or leave the tracker empty.")
+                format!("The tracker already moves the root. Remove \"{path}\" from the list, or leave the tracker empty.")
             });
         moved_twice.chain(lost).collect()
     }
 
     fn idle(&self) -> Vec<String> {
         self.trace_file
-            .map(|_| "The tracker's source is set, but no tracker is: choose which controller the trace is.".to_owned())
+            .map(|_| "The tracker's source is a trace, but Tracker is empty. Choose the controller that the trace belongs to.".to_owned())
             .into_iter()
             .collect()
     }

@@ -91,14 +91,14 @@ impl XrTrackerReader {
             orientation,
         } = math::pose(pose.get_adjusted_transform());
         // Godot adjusts only the transform.
-        let turn = math::pose(server.get_reference_frame()).orientation;
+        let rotation = math::pose(server.get_reference_frame()).orientation;
         let scale = server.get_world_scale() as f32;
         Some(InputFrame {
             sampled_at: now,
             position,
             orientation,
-            linear_velocity: turn * vec3(pose.get_linear_velocity()) * scale,
-            angular_velocity: turn * vec3(pose.get_angular_velocity()),
+            linear_velocity: rotation * vec3(pose.get_linear_velocity()) * scale,
+            angular_velocity: rotation * vec3(pose.get_angular_velocity()),
             controls: self
                 .inputs
                 .as_ref()

@@ -12,7 +12,7 @@ func before_each() -> void:
 
 func test_an_invalid_root_path_is_warned_of() -> void:
 	node.root_path = ^"../Nowhere"
-	await check_warns(node, "Root path \"../Nowhere\" leads to no node")
+	await check_warns(node, "Root path \"../Nowhere\" does not point to a node")
 
 
 func test_a_property_that_does_not_exist_is_warned_of() -> void:
@@ -64,7 +64,7 @@ func test_a_role_that_is_needed_and_not_named_is_warned_of() -> void:
 
 func test_a_tracker_that_does_not_exist_is_warned_of() -> void:
 	node.tracker = "left_foot"
-	await check_warns(node, "there is no tracker \"left_foot\": choose left_hand, right_hand or head")
+	await check_warns(node, "unknown tracker \"left_foot\": choose left_hand, right_hand or head")
 
 
 func test_a_tracker_without_a_node3d_root_is_warned_of() -> void:
@@ -78,17 +78,17 @@ func test_a_tracker_without_a_node3d_root_is_warned_of() -> void:
 func test_a_trace_that_is_not_set_or_not_there_is_warned_of() -> void:
 	node.tracker = "head"
 	node.tracker_source = SyncedNode.SOURCE_TRACE
-	await check_warns(node, "no trace file is set: choose one, or another source")
+	await check_warns(node, "no trace file is set: choose a file or another source")
 	node.trace_file = "res://none.trace"
-	await check_warns(node, "There is no trace file \"res://none.trace\"")
+	await check_warns(node, "The trace file \"res://none.trace\" does not exist")
 
 
 func test_a_trace_without_a_tracker_is_warned_of() -> void:
 	node.tracker_source = SyncedNode.SOURCE_TRACE
-	await check_warns(node, "choose which controller the trace is")
+	await check_warns(node, "Choose the controller that the trace belongs to")
 
 
 func test_a_property_that_the_tracker_moves_itself_is_warned_of() -> void:
 	node.tracker = "head"
 	node.live_properties = ["transform"]
-	await check_warns(node, "take \"transform\" off the list")
+	await check_warns(node, "Remove \"transform\" from the list")

@@ -24,7 +24,7 @@ func test_an_unsupported_type_is_reported_by_name() -> void:
 func test_a_path_to_a_missing_node_is_reported() -> void:
 	check_equal(PropertyCheck.problem(node, "Gone:visible"), "The node does not exist.", "node")
 	node.root_path = ^"../Nowhere"
-	check_equal(PropertyCheck.problem(node, "visible"), "Root Path leads to no node.", "root")
+	check_equal(PropertyCheck.problem(node, "visible"), "Root Path does not point to a node.", "root")
 
 
 func test_a_path_is_written_relative_to_the_root() -> void:

@@ -72,11 +72,10 @@ pub(crate) struct SyncedGrab {
     base: Base<Node>,
 }
 
-const NOT_STREAMED: &str = "The SyncedNode beside it does not sync transform on the live lane: others would not see the \
-    node move.";
+const NOT_STREAMED: &str = "The sibling SyncedNode does not have transform in live_properties, so other players will not see the node move.";
 const REFUSED: &str =
-    "The SyncedNode beside it gives its ownership by owner alone: a grab would be refused.";
-const NOT_THROWN: &str = "Throw scale has no effect: only a RigidBody3D is thrown.";
+    "The sibling SyncedNode has ownership_transfer set to By Owner, so a grab will be denied.";
+const NOT_THROWN: &str = "Throw scale has no effect: only a RigidBody3D can be thrown.";
 
 #[godot_api]
 impl SyncedGrab {
@@ -111,7 +110,7 @@ impl SyncedGrab {
             .filter_map(|child| child.try_cast::<SyncedNode>().ok())
             .find(|synced| synced.bind().get_root().as_ref() == Some(&root_node));
         let synced =
-            synced.ok_or_else(|| format!("{} has no SyncedNode as a child", root.get_name()))?;
+            synced.ok_or_else(|| format!("{} has no SyncedNode child", root.get_name()))?;
         Ok((root, synced))
     }
 
@@ -137,10 +136,10 @@ impl SyncedGrab {
 
     fn root(&self) -> Result<Gd<Node3D>, String> {
         let root = self.base().get_node_or_null(&self.root_path);
-        let root =
-            root.ok_or_else(|| format!("Root path \"{}\" leads to no node", self.root_path))?;
+        let root = root
+            .ok_or_else(|| format!("Root path \"{}\" does not point to a node", self.root_path))?;
         root.try_cast()
-            .map_err(|root| format!("{} is no Node3D", root.get_name()))
+            .map_err(|root| format!("{} is not a Node3D", root.get_name()))
     }
 
     fn warnings(&self) -> Vec<String> {

@@ -27,7 +27,7 @@ impl SyncedNode {
                 && state.reported_mut().message(("copy", frame))
         });
         if is_reported {
-            let message = "it is a copy made by duplicate(), so it is synced only if every player adds one of this name here. To add it for everyone, list its scene in a SyncedSpawner and call spawn()";
+            let message = "the node was copied with duplicate(), so it is synced only if every player adds a copy at the same path. To add it for everyone, list its scene in a SyncedSpawner and call spawn()";
             report::error(&self.to_gd(), message);
         }
     }
@@ -50,7 +50,7 @@ impl SyncedNode {
             });
         if is_local {
             let message = format!(
-                "its root was renamed, but only here: other players still call it \"{former}\". Add \"name\" to confirmed_properties, or rename it in code that every player runs, such as a synced call"
+                "the root was renamed only locally: other players still call it \"{former}\". Add \"name\" to confirmed_properties, or rename it in code that every player runs, such as a synced call"
             );
             report::error(&self.to_gd(), &message);
         }

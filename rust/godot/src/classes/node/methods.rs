@@ -35,7 +35,7 @@ impl SyncedNode {
     #[func(gd_self)]
     fn give_ownership(this: Gd<Self>, player_id: i64) -> i64 {
         let Ok(player) = u32::try_from(player_id) else {
-            let message = format!("give_ownership: {player_id} is no player id");
+            let message = format!("give_ownership: {player_id} is not a valid player id");
             report::error(&this, &message);
             return 0;
         };

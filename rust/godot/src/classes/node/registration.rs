@@ -94,7 +94,7 @@ impl SyncedNode {
     fn register(&mut self) -> Result<(), String> {
         let root = self
             .get_root()
-            .ok_or_else(|| format!("root_path \"{}\" leads to no node", self.root_path))?;
+            .ok_or_else(|| format!("root_path \"{}\" does not point to a node", self.root_path))?;
         let config = self.config();
         if let Some(fault) = ReplicationConfig::list_faults(&config.properties).pop() {
             return Err(fault);
@@ -117,7 +117,7 @@ impl SyncedNode {
             && let Some(spawner) = context::session().with(|state| state.spawner_for(&root))
         {
             let message = format!(
-                "its scene was added by add_child(), so it is synced only if every player adds one of this name here. To add it for everyone, call spawn() of the SyncedSpawner at {}",
+                "the scene was added with add_child(), so it is synced only if every player adds it at the same path. To add it for everyone, call spawn() of the SyncedSpawner at {}",
                 spawner.get_path()
             );
             report::error(&self.to_gd(), &message);
@@ -153,7 +153,7 @@ impl SyncedNode {
         }
         if path.contains('@') {
             return Err(format!(
-                "\"{path}\" holds a name that the engine made up, which is another one on every machine. Give the nodes names, or spawn them with a SyncedSpawner"
+                "\"{path}\" contains an auto-generated name, which differs between machines. Name the nodes, or spawn them with a SyncedSpawner"
             ));
         }
         let id = NodeId::derived(NodeId::ROOT, &path);
@@ -169,7 +169,7 @@ impl SyncedNode {
         let settings = self.tracker_settings(&name, &trace_file);
         let faults = settings.faults(root);
         for fault in &faults {
-            report::error(&self.to_gd(), &format!("{fault}. The tracker is off."));
+            report::error(&self.to_gd(), &format!("{fault}. The tracker is disabled."));
         }
         let target = TrackerTarget::parse(&name).filter(|_| faults.is_empty())?;
         let source =
@@ -180,7 +180,7 @@ impl SyncedNode {
     fn warnings(&self) -> Vec<String> {
         let Some(root) = self.get_root() else {
             return vec![format!(
-                "Root path \"{}\" leads to no node. Choose the node to sync.",
+                "Root path \"{}\" does not point to a node. Choose the node to sync.",
                 self.root_path
             )];
         };
@@ -212,7 +212,7 @@ impl SyncedNode {
         warnings.extend(tracker.warnings(properties.iter().map(|(path, _)| path.as_str())));
         let is_device = [Self::SOURCE_GAMEPAD, Self::SOURCE_MOUSE].contains(&self.tracker_source.0);
         if is_device && self.tracker == "head" {
-            warnings.push("Mouse and gamepad move hands: choose left_hand or right_hand as the tracker, or another source.".to_owned());
+            warnings.push("A mouse or gamepad can only move a hand. Choose left_hand or right_hand as the tracker, or another source.".to_owned());
         }
         warnings
     }

@@ -176,12 +176,12 @@ impl SyncedSession {
         });
         match sequence.flatten() {
             Some(sequence) => {
-                binding::declare_anew(&context::session());
+                binding::redeclare(&context::session());
                 sequence.0.cast_signed()
             }
             None => {
                 godot_error!(
-                    "SyncedSession.reset_world: only the player who hosts the session can do this, and once it is joined"
+                    "SyncedSession.reset_world: only the host can reset the world, and only after session_joined"
                 );
                 0
             }
@@ -231,7 +231,7 @@ fn host_options(options: &Options, state: &SessionState) -> Result<HostOptions, 
     let address = options.text("address", "127.0.0.1")?;
     let ip: IpAddr = address
         .parse()
-        .map_err(|_| format!("address \"{address}\" is no IP address"))?;
+        .map_err(|_| format!("address \"{address}\" is not an IP address"))?;
     Ok(HostOptions {
         listen: (ip, port).into(),
         resume_grace: Micros::from_millis(options.integer(

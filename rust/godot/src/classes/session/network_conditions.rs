@@ -66,7 +66,7 @@ impl SyncedSession {
         }
         if self.state.borrow().connection().is_hosting() {
             godot_warn!(
-                "SyncedSession.simulate_outage: this game hosts, so it has no network connection to the server. Call it in a guest."
+                "SyncedSession.simulate_outage: this game is the host, so it has no network connection to the server. Call this method on a client."
             );
             return Error::ERR_UNAVAILABLE;
         }

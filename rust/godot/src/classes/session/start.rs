@@ -36,7 +36,7 @@ impl SyncedSession {
         }
         if !is_offline {
             godot_error!(
-                "SyncedSession.{method}: there is a session already. Call leave() and wait for session_left first."
+                "SyncedSession.{method}: a session is already running. Call leave() and wait for session_left first."
             );
             return Error::ERR_ALREADY_EXISTS;
         }
@@ -44,9 +44,13 @@ impl SyncedSession {
         match started {
             Ok((threads, streams)) => {
                 if is_quick && threads.is_hosting() {
-                    godot_print!("SyncedSession: this game hosts; others on this machine join it");
+                    godot_print!(
+                        "SyncedSession: hosting a session. Other instances on this machine will join it"
+                    );
                 } else if is_quick {
-                    godot_print!("SyncedSession: joining the game that hosts on this machine");
+                    godot_print!(
+                        "SyncedSession: joining the session that is hosted on this machine"
+                    );
                 }
                 driver::add_to_tree(&mut this);
                 context::session().with(|state| {
@@ -130,7 +134,7 @@ pub(super) fn trust(options: &Options) -> Result<Trust, String> {
             .map(Trust::Fingerprint)
             .map_err(|fault| format!("fingerprint: {fault}")),
         ("", roots) => Ok(Trust::Roots(absolute_path(roots))),
-        _ => Err("fingerprint and ca_file cannot be given both".to_owned()),
+        _ => Err("fingerprint and ca_file cannot both be set".to_owned()),
     }
 }
 

@@ -170,7 +170,7 @@ impl INode for SyncedSpawner {
         }
         if self.spawn_parent().is_none() {
             warnings.push(&format!(
-                "Spawn path \"{}\" leads to no node.",
+                "Spawn path \"{}\" does not point to a node.",
                 self.spawn_path
             ));
         }

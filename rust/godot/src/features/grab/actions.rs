@@ -45,7 +45,7 @@ pub(crate) fn begin(
         session.with(|state| OwnershipStatus::of(state, hand)),
         OwnershipStatus::Theirs(_) | OwnershipStatus::Free
     ) {
-        return Err("the hand is not this player's".to_owned());
+        return Err("this player does not own the hand".to_owned());
     }
     match grabs.with(|grabs| grabs.change_hand(&hold)) {
         Some(true) => grab.emit("grabbed", &[hand.to_variant()]),
@@ -57,7 +57,7 @@ pub(crate) fn begin(
 
 fn begin_new(session: &SessionHandle, grabs: &Shared<Grabs>, hold: Hold) -> Result<bool, String> {
     match session.with(|state| OwnershipStatus::of(state, hold.synced())) {
-        OwnershipStatus::Unknown => return Err("the session does not know the node yet".to_owned()),
+        OwnershipStatus::Unknown => return Err("the node is not in the session yet".to_owned()),
         OwnershipStatus::Theirs(owner) if !is_transferable(hold.synced()) => {
             hold.grab()
                 .emit("grab_denied", &[i64::from(owner.0).to_variant()]);

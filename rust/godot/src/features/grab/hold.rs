@@ -49,7 +49,7 @@ impl Hold {
         let (root, synced) = grab.class().parts()?;
         let hand_root = hand.class().get_root();
         let hand_root = hand_root.and_then(|root| root.try_cast::<Node3D>().ok());
-        let hand_root = hand_root.ok_or("the hand's root is no Node3D")?;
+        let hand_root = hand_root.ok_or("the hand's root is not a Node3D")?;
         if !root.is_inside_tree() || !hand_root.is_inside_tree() {
             return Err("the hand or the node is outside the tree".to_owned());
         }
@@ -126,16 +126,16 @@ impl Hold {
     }
 
     pub(crate) fn is_alive(&self) -> bool {
-        let is_hand_there = self.hand.is_instance_valid() && self.hand_root.is_instance_valid();
-        is_hand_there && self.hand_root.is_inside_tree() && self.has_root()
+        let is_hand_valid = self.hand.is_instance_valid() && self.hand_root.is_instance_valid();
+        is_hand_valid && self.hand_root.is_inside_tree() && self.has_root()
     }
 
     /// Whether the held node still exists, even if its hand does not.
     pub(crate) fn has_root(&self) -> bool {
-        let is_there = self.grab.is_instance_valid()
+        let is_valid = self.grab.is_instance_valid()
             && self.synced.is_instance_valid()
             && self.root.is_instance_valid();
-        is_there && self.root.is_inside_tree()
+        is_valid && self.root.is_inside_tree()
     }
 
     /// The hand's global transform, without its scale.

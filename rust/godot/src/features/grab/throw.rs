@@ -40,11 +40,11 @@ fn with_parent_motion(hold: &Hold, own: FittedVelocity, window: Micros) -> Fitte
     let parent_motion = hold.parent_history().motion(window);
     let parent = hold.parent_transform();
     let lever = vec3(hold.hand_transform().origin - parent.origin);
-    let turn = unscaled(parent).basis;
+    let rotation = unscaled(parent).basis;
     let linear = vec3(parent.basis * vector3(own.linear));
     FittedVelocity {
         linear: linear + parent_motion.linear + parent_motion.angular.cross(lever),
-        angular: vec3(turn * vector3(own.angular)) + parent_motion.angular,
+        angular: vec3(rotation * vector3(own.angular)) + parent_motion.angular,
     }
 }
 

@@ -80,7 +80,7 @@ impl PhysicsPass {
                 continue;
             }
             let message = format!(
-                "it moved faster than {} units a second, or by a number that is none: it is back where it rested last. Look for what sets its velocity, or applies a force",
+                "the body moved faster than {} units per second, or its state is not finite, so it was reset to its last resting position. Check the code that sets its velocity or applies forces",
                 BodyState::SPEED_MAX
             );
             report::error_at(session, id, &message);

@@ -84,7 +84,7 @@ pub(super) fn place(session: &SessionHandle, id: NodeId) {
         return;
     };
     let before = body.state();
-    let there: Vec<_> = writes.iter().map(|(_, write)| write.target.get()).collect();
+    let previous: Vec<_> = writes.iter().map(|(_, write)| write.target.get()).collect();
     set_exactly(
         &mut body,
         writes.iter().map(|(_, write)| (write, &write.value)),
@@ -98,7 +98,10 @@ pub(super) fn place(session: &SessionHandle, id: NodeId) {
         node.is_some_and(|body| body.placed(&before, &confirmed))
     });
     if !stays {
-        set_exactly(&mut body, writes.iter().map(|(_, write)| write).zip(&there));
+        set_exactly(
+            &mut body,
+            writes.iter().map(|(_, write)| write).zip(&previous),
+        );
         return;
     }
     body.sleep_here();

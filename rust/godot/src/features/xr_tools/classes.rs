@@ -50,7 +50,8 @@ pub(super) const DRIVEN: &str = "XRToolsInteractableHandleDriven";
 /// The method that every XR Tools node has.
 const IS_XR_CLASS: &str = "is_xr_class";
 
-const NOT_THERE: &str = "Godot XR Tools is not in this project: there is nothing to share.";
+const NOT_INSTALLED: &str =
+    "Godot XR Tools is not installed in this project, so this node has no effect.";
 
 impl XrClass {
     /// Classifies a node. Most nodes yield `None`, because they have no script or no
@@ -76,7 +77,7 @@ impl XrClass {
         match signal.or(method) {
             None => Ok(Some(*class)),
             Some(lacking) => Err(format!(
-                "this version of XR Tools has no {name}.{lacking}, so this is not shared: use XR Tools 4.3 or newer"
+                "this version of XR Tools has no {name}.{lacking}, so this node is not synced. Use XR Tools 4.3 or newer"
             )),
         }
     }
@@ -106,8 +107,8 @@ pub(super) fn is_worn(node: &Gd<Node>) -> bool {
 pub(crate) fn warning() -> Option<&'static str> {
     let classes = ProjectSettings::singleton().get_global_class_list();
     let name = "XRToolsPickable".to_variant();
-    let is_there = classes
+    let is_installed = classes
         .iter_shared()
         .any(|class| class.get("class") == Some(name.clone()));
-    (!is_there).then_some(NOT_THERE)
+    (!is_installed).then_some(NOT_INSTALLED)
 }

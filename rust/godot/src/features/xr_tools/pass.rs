@@ -97,6 +97,6 @@ fn spawn_hands(session: &SessionHandle, tools: &Shared<XrTools>) {
                 node.class().set_shown_hands(shown);
             }
         }
-        Err(fault) => report::error(&node, &format!("the hands are not shown: {fault}")),
+        Err(fault) => report::error(&node, &format!("cannot spawn the hands: {fault}")),
     }
 }

@@ -23,7 +23,7 @@ pub(super) struct Pickable {
     was_loose: bool,
     /// A physics frame number, and the pickable's transform relative to its snap zone in that
     /// frame.
-    place: Option<(u64, Transform3D)>,
+    zone_offset: Option<(u64, Transform3D)>,
     /// The game's value of `enabled`, saved while another player owns the pickable.
     enabled_before: Option<bool>,
 }
@@ -35,7 +35,7 @@ impl Pickable {
             synced,
             claim: Claim::None,
             was_loose: false,
-            place: None,
+            zone_offset: None,
             enabled_before: None,
         }
     }
@@ -71,18 +71,22 @@ impl Pickable {
 
     /// The holder is not a snap zone, so the transform relative to a zone no longer applies.
     pub(super) const fn unseat(&mut self) {
-        self.place = None;
+        self.zone_offset = None;
     }
 
     /// Whether the pickable has stopped moving relative to its snap zone.
     pub(super) fn is_seated(&mut self, zone: &Gd<Node3D>) -> bool {
         let frame = Engine::singleton().get_physics_frames();
-        let place = zone.get_global_transform().affine_inverse() * self.node.get_global_transform();
-        if self.place.is_some_and(|(seen_in, _)| seen_in == frame) {
+        let zone_offset =
+            zone.get_global_transform().affine_inverse() * self.node.get_global_transform();
+        if self
+            .zone_offset
+            .is_some_and(|(seen_in, _)| seen_in == frame)
+        {
             return false;
         }
-        let before = self.place.replace((frame, place));
-        before.is_some_and(|(_, before)| before.approx_eq(&place))
+        let before = self.zone_offset.replace((frame, zone_offset));
+        before.is_some_and(|(_, before)| before.approx_eq(&zone_offset))
     }
 
     pub(super) const fn is_locked(&self) -> bool {

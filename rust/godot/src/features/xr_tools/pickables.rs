@@ -150,7 +150,7 @@ pub(super) fn check_hold(tools: &Shared<XrTools>, by: &Gd<Node>, pickable: &Gd<N
     }
 }
 
-/// Lets go of a pickable by `release` without its signals.
+/// Drops a pickable by calling `release` with the pickable's signals blocked.
 pub(super) fn quietly(
     session: &SessionHandle,
     tools: &Shared<XrTools>,

@@ -27,7 +27,7 @@ const DRIVEN_PROPERTIES: [&str; 4] = [
     "joystick_y_position",
 ];
 /// The properties that include a body's position. One of them must be live.
-const PLACE_PROPERTIES: [&str; 4] = [
+const POSE_PROPERTIES: [&str; 4] = [
     "transform",
     "global_transform",
     "position",
@@ -99,8 +99,8 @@ fn share_pickable(
             session,
             owner,
             &node,
-            &PLACE_PROPERTIES[..1],
-            &PLACE_PROPERTIES,
+            &POSE_PROPERTIES[..1],
+            &POSE_PROPERTIES,
         ),
     };
     let synced = synced.filter(|synced| synced.is_instance_valid() && node.is_instance_valid());
@@ -129,8 +129,8 @@ fn synced_driven(
     driven: &Gd<Node>,
 ) -> Option<NodeHandle> {
     let has = |name: &&str| !script::get(driven, name).is_nil();
-    let there: Vec<_> = DRIVEN_PROPERTIES.into_iter().filter(has).collect();
-    synced_node(session, owner, driven, &there, &there)
+    let present: Vec<_> = DRIVEN_PROPERTIES.into_iter().filter(has).collect();
+    synced_node(session, owner, driven, &present, &present)
 }
 
 /// Finds the node's `SyncedNode`, which must stream one of the `accepted` properties. If the node
@@ -156,7 +156,7 @@ fn synced_node(
         return Some(authored);
     }
     let message = format!(
-        "others do not see where this is, so XR Tools cannot share it: add \"{}\" to live_properties",
+        "the pose of this XR Tools node is not replicated: add \"{}\" to live_properties",
         wanted.join("\" and \"")
     );
     report::error(&authored, &message);

@@ -34,7 +34,7 @@ impl Gamepad {
         }
     }
 
-    fn turn(&mut self, axis: JoyAxis, value: f32) -> bool {
+    fn move_axis(&mut self, axis: JoyAxis, value: f32) -> bool {
         let [x, y, trigger] = match self.side {
             Side::Left => [JoyAxis::LEFT_X, JoyAxis::LEFT_Y, JoyAxis::TRIGGER_LEFT],
             Side::Right => [JoyAxis::RIGHT_X, JoyAxis::RIGHT_Y, JoyAxis::TRIGGER_RIGHT],
@@ -106,7 +106,7 @@ fn bit_of(side: Side, button: JoyButton) -> Option<u16> {
 impl Device for Gamepad {
     fn take(&mut self, event: DeviceEvent) -> bool {
         match event {
-            DeviceEvent::PadAxis(axis, value) => self.turn(axis, value),
+            DeviceEvent::PadAxis(axis, value) => self.move_axis(axis, value),
             DeviceEvent::PadButton(button, is_pressed) => self.press(button, is_pressed),
             DeviceEvent::MouseMoved(_) | DeviceEvent::MouseButton(..) => false,
         }

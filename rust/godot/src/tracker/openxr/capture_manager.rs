@@ -103,7 +103,7 @@ impl CaptureManager {
     /// Stops sampling permanently.
     pub(super) fn close(&mut self) {
         self.is_closed = true;
-        self.stop("the game ends");
+        self.stop("the game is shutting down");
         self.events.clear();
     }
 

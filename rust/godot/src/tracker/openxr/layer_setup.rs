@@ -36,7 +36,7 @@ pub(super) fn set_up() {
     }
     if cfg!(target_os = "android") {
         godot_warn!(
-            "Buttons and axes are not sampled at 1 kHz: Android's OpenXR loader takes no layer from a game."
+            "Buttons and axes are not sampled at 1 kHz: Android's OpenXR loader does not load API layers from a game."
         );
         return;
     }
@@ -46,8 +46,8 @@ pub(super) fn set_up() {
 }
 
 fn install() -> io::Result<()> {
-    let library =
-        own_path().ok_or_else(|| io::Error::other("the library's own place is not known"))?;
+    let library = own_path()
+        .ok_or_else(|| io::Error::other("cannot determine the path of the extension's library"))?;
     let folder = ProjectSettings::singleton().globalize_path("user://synced_node/openxr");
     let folder = PathBuf::from(folder.to_string());
     fs::create_dir_all(&folder)?;
@@ -69,7 +69,7 @@ fn manifest(library: &Path) -> String {
             "library_path": library,
             "api_version": "1.0",
             "implementation_version": "1",
-            "description": "Repeats the syncing of actions, for buttons and axes at 1 kHz",
+            "description": "Repeats xrSyncActions to sample buttons and axes at 1 kHz",
         },
     })
     .to_string()

@@ -114,7 +114,7 @@ impl IOpenXrExtensionWrapper for SyncedOpenXrExtension {
     }
 
     fn on_state_exiting(&mut self) {
-        capture_manager::with(|manager| manager.stop("the OpenXR session is over"));
+        capture_manager::with(|manager| manager.stop("the OpenXR session has ended"));
     }
 
     fn on_session_destroyed(&mut self) {
