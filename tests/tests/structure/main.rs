@@ -5,6 +5,7 @@
 mod comments;
 mod cycles;
 mod dependencies;
+mod layers;
 mod logic;
 mod modules;
 mod ownership;
