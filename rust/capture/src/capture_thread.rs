@@ -1,4 +1,4 @@
-//! A thread that samples a source within this process at 1 kHz.
+//! A thread that samples an in-process source at 1 kHz.
 
 use std::{
     sync::{
@@ -17,17 +17,17 @@ use super::{
     rings::SampleWriter,
 };
 
-/// Something that can be sampled on a thread of its own. It uses no object of the engine.
+/// A source that can be sampled on its own thread. It must not use engine objects.
 pub trait SampleSource: Send + 'static {
-    /// Calls `each` with every new sample up to `elapsed`, which is the time since the start, as are the samples' own times. Returns
-    /// false once there are no more.
+    /// Calls `each` for every new sample up to `elapsed`. Both `elapsed` and the samples'
+    /// timestamps are relative to the start. Returns false once the source is exhausted.
     fn samples(&mut self, elapsed: Micros, each: &mut dyn FnMut(InputFrame)) -> bool;
 }
 
-/// Threads that were told to stop and may still be running.
+/// Threads that were asked to stop and may still be running.
 static STOPPING: Mutex<Vec<JoinHandle<()>>> = Mutex::new(Vec::new());
 
-/// Waits for all threads that were told to stop. For the end of the game: the library must not be unloaded before.
+/// Joins all threads that were asked to stop. Must be called before the library is unloaded.
 pub fn join_all() {
     let stopping = std::mem::take(&mut *stopping());
     for thread in stopping {
@@ -39,7 +39,7 @@ fn stopping() -> MutexGuard<'static, Vec<JoinHandle<()>>> {
     STOPPING.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Leaves a thread that was told to stop to [`join_all`].
+/// Hands a stopping thread over to [`join_all`].
 pub(crate) fn join_later(thread: JoinHandle<()>) {
     let mut stopping = stopping();
     for ended in stopping.extract_if(.., |thread| thread.is_finished()) {
@@ -48,7 +48,7 @@ pub(crate) fn join_later(thread: JoinHandle<()>) {
     stopping.push(thread);
 }
 
-/// The running thread. Dropping it stops the thread without waiting.
+/// A handle to the running thread. Dropping it stops the thread without waiting.
 #[derive(Debug)]
 pub struct CaptureThread {
     stop: Arc<AtomicBool>,
@@ -57,7 +57,7 @@ pub struct CaptureThread {
 }
 
 impl CaptureThread {
-    /// Samples `source` into its rings until this is dropped.
+    /// Samples `source` into `writer` until the handle is dropped.
     pub fn start(source: impl SampleSource, writer: SampleWriter) -> Result<Self, String> {
         let stop = Arc::new(AtomicBool::new(false));
         let counters = Arc::new(PaceCounters::default());
@@ -68,8 +68,7 @@ impl CaptureThread {
         let thread = thread::Builder::new()
             .name("synced-capture".to_owned())
             .spawn(body);
-        let thread =
-            thread.map_err(|error| format!("the capture thread cannot be started: {error}"))?;
+        let thread = thread.map_err(|error| format!("cannot start the capture thread: {error}"))?;
         Ok(Self {
             stop,
             meter: PaceMeter::new(counters),

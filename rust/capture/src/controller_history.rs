@@ -1,4 +1,4 @@
-//! The last seconds of a controller, of this player or another.
+//! The last few seconds of a local or remote controller's samples.
 
 use synced_client::playout::{PoseSmoother, Trajectory};
 use synced_protocol::{
@@ -8,9 +8,10 @@ use synced_protocol::{
 
 use super::joints::JointsBuffer;
 
-/// One controller's samples of the last two seconds, with its aim pose and joints.
+/// One controller's samples from the last two seconds, with its aim pose and joints.
 ///
-/// Times are local while this player's own controller is captured, else session time.
+/// Timestamps are in local time while this player's controller is captured, otherwise in session
+/// time.
 #[derive(Debug, Default)]
 pub struct ControllerHistory {
     trajectory: Trajectory,
@@ -18,12 +19,12 @@ pub struct ControllerHistory {
     joints: JointsBuffer,
     /// The aim pose, relative to the grip pose.
     aim: Option<Pose>,
-    /// The time up to which jumps were returned.
+    /// The time up to which jumps have been reported.
     jumps_until: Micros,
 }
 
 impl ControllerHistory {
-    /// Adds a sample, which may be late.
+    /// Adds a sample, which may arrive out of order.
     pub fn insert(&mut self, frame: InputFrame) {
         self.trajectory.insert(frame);
     }
@@ -38,7 +39,7 @@ impl ControllerHistory {
         self.aim = Some(aim);
     }
 
-    /// Forgets everything: the node has another owner or another parent.
+    /// Discards all samples, after the node's owner or parent has changed.
     pub fn clear(&mut self) {
         self.trajectory.clear();
         self.smoother.clear();
@@ -47,12 +48,12 @@ impl ControllerHistory {
         self.jumps_until = Micros::ZERO;
     }
 
-    /// The pose to show at a time, which must never go back.
+    /// The pose to show at a time, which must not decrease.
     pub fn show(&mut self, at: Micros) -> Option<InputFrame> {
         self.smoother.show(&self.trajectory, at)
     }
 
-    /// Whether the controller jumped between the last call and a time.
+    /// Whether the controller jumped between the previous call and `until`.
     pub fn take_jump(&mut self, until: Micros) -> bool {
         let Some(newest) = self.trajectory.newest() else {
             return false;
@@ -63,7 +64,7 @@ impl ControllerHistory {
         after < until && after > Micros::ZERO && self.trajectory.jumped(after, until)
     }
 
-    /// The controller at a time; `None` before the oldest sample.
+    /// The controller's state at a time. `None` before the oldest sample.
     pub fn sample_at(&self, at: Micros) -> Option<InputFrame> {
         let oldest = self.trajectory.oldest()?;
         (at >= oldest.sampled_at)
@@ -75,12 +76,12 @@ impl ControllerHistory {
             })
     }
 
-    /// The samples from one time to another, both included.
+    /// The samples between two times, inclusive.
     pub fn range(&self, from: Micros, to: Micros) -> impl Iterator<Item = &InputFrame> {
         self.trajectory.range(from, to)
     }
 
-    /// The samples of the last `window`, the newest last.
+    /// The samples of the last `window`, oldest first.
     pub fn recent(&self, window: Micros) -> impl Iterator<Item = &InputFrame> {
         let newest = self
             .trajectory
@@ -94,7 +95,7 @@ impl ControllerHistory {
         self.aim
     }
 
-    /// The hand's joints at a time.
+    /// The history of the hand's joints.
     pub const fn joints(&self) -> &JointsBuffer {
         &self.joints
     }

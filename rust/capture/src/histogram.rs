@@ -1,23 +1,23 @@
-//! A lock-free histogram of times, counted by one thread and read by any other.
+//! A lock-free histogram of durations, written by one thread and readable by any other.
 
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 use synced_protocol::{latency::LatencySummary, time::Micros};
 
-/// Buckets for each doubling. A time is precise to 3 %.
+/// The number of buckets per doubling, which gives a precision of 3 %.
 const STEPS: usize = 1 << STEPS_LOG2;
 const STEPS_LOG2: u32 = 5;
-/// Times from here on, in microseconds, share the last bucket: half a second.
+/// Durations from 2^19 microseconds (about half a second) share the last bucket.
 const MAX_LOG2: u32 = 19;
 const BUCKETS: usize = STEPS * (MAX_LOG2 - STEPS_LOG2 + 1) as usize;
 
-/// How often each time was recorded.
+/// Counts recorded durations.
 #[derive(Debug)]
 pub(crate) struct AtomicHistogram {
     buckets: Box<[AtomicU32; BUCKETS]>,
 }
 
-/// The counts of a histogram at some moment.
+/// A copy of a histogram's counts.
 #[derive(Debug, Clone)]
 pub(crate) struct HistogramSnapshot(Box<[u32; BUCKETS]>);
 
@@ -36,7 +36,7 @@ impl Default for HistogramSnapshot {
 }
 
 impl AtomicHistogram {
-    /// Counts one time.
+    /// Records one duration.
     pub(crate) fn record(&self, span: Micros) {
         self.buckets[bucket(span)].fetch_add(1, Relaxed);
     }
@@ -49,7 +49,7 @@ impl AtomicHistogram {
 }
 
 impl HistogramSnapshot {
-    /// What was counted since `earlier`.
+    /// The counts added since `earlier`.
     pub(crate) fn since(&self, earlier: &Self) -> Self {
         Self(Box::new(std::array::from_fn(|bucket| {
             self.0[bucket].wrapping_sub(earlier.0[bucket])
@@ -74,7 +74,7 @@ impl HistogramSnapshot {
             .sum()
     }
 
-    /// The time that `rank` of the recorded times do not exceed; zero if there are none.
+    /// The `rank`-th shortest recorded duration, or zero if there are none.
     fn quantile(&self, rank: u64) -> u64 {
         let mut seen = 0;
         let found = self.0.iter().position(|count| {
@@ -85,14 +85,14 @@ impl HistogramSnapshot {
     }
 }
 
-/// The first buckets are one microsecond wide. After them there are [`STEPS`] for each doubling.
+/// The first buckets are one microsecond wide. After them there are [`STEPS`] buckets per doubling.
 fn bucket(span: Micros) -> usize {
     let us = span.0.min((1 << MAX_LOG2) - 1);
     let doublings = us.checked_ilog2().unwrap_or(0).saturating_sub(STEPS_LOG2);
     STEPS * doublings as usize + (us >> doublings) as usize
 }
 
-/// The longest time that is counted in a bucket.
+/// The longest duration that falls into a bucket.
 const fn upper_end(bucket: usize) -> u64 {
     let doublings = (bucket / STEPS).saturating_sub(1);
     let step = bucket - STEPS * doublings;
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_time_is_precise_to_four_percent() {
+    fn every_duration_is_precise_to_four_percent() {
         for us in (0..2_000).chain((2_000..(1 << MAX_LOG2)).step_by(97)) {
             let found = upper_end(bucket(Micros(us)));
             assert!(
@@ -115,13 +115,13 @@ mod tests {
     }
 
     #[test]
-    fn a_time_past_the_end_is_counted_in_the_last_bucket() {
+    fn a_duration_above_the_range_falls_into_the_last_bucket() {
         assert_eq!(bucket(Micros(u64::MAX)), BUCKETS - 1);
         assert_eq!(upper_end(BUCKETS - 1), (1 << MAX_LOG2) - 1);
     }
 
     #[test]
-    fn a_summary_is_of_what_was_counted_since() {
+    fn a_snapshot_difference_covers_only_later_records() {
         let histogram = AtomicHistogram::default();
         histogram.record(Micros(400_000));
         let earlier = histogram.snapshot();

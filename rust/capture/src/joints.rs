@@ -7,7 +7,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-/// Measurements that are buffered: at 60 a second, longer than any playout delay.
+/// The number of buffered measurements. At 60 Hz this covers any playout delay.
 const MEASUREMENTS: usize = 16;
 /// Measurements further apart than this are not interpolated.
 const SPAN_MAX: Micros = Micros::from_millis(200);
@@ -15,12 +15,13 @@ const SPAN_MAX: Micros = Micros::from_millis(200);
 /// The latest measurements of one hand's joints.
 #[derive(Debug, Default)]
 pub struct JointsBuffer {
-    /// In order of time, without duplicates. Allocated with the first one, since most controllers have no joints.
+    /// In chronological order, without duplicates. Allocated on first use, because most controllers
+    /// have no joints.
     measured: VecDeque<HandJoints>,
 }
 
 impl JointsBuffer {
-    /// Adds a measurement. It is dropped if it is not newer than the newest.
+    /// Adds a measurement, unless it is older than or as old as the newest one.
     pub(crate) fn insert(&mut self, hand: &HandJoints) {
         let is_late = |newest: &HandJoints| newest.sampled_at >= hand.sampled_at;
         if self.measured.back().is_some_and(is_late) {
@@ -38,7 +39,8 @@ impl JointsBuffer {
         self.measured.clear();
     }
 
-    /// The joints at a time: interpolated between two measurements, else the nearest one. `None` without any.
+    /// The joints at a time, interpolated between two measurements or else taken from the nearest
+    /// one. `None` if there are no measurements.
     pub fn sample_at(&self, at: Micros) -> Option<[Pose; JOINTS]> {
         let after = self.measured.partition_point(|hand| hand.sampled_at <= at);
         let Some(before) = after.checked_sub(1) else {

@@ -1,14 +1,15 @@
-//! The system's monotonic clock, by which captures are paced, and its conversion to local time.
+//! The system's monotonic clock, which paces capture, and its conversion to local time.
 
 use std::ops::{Add, Sub};
 
 use synced_protocol::time::Micros;
 use synced_transport::clock;
 
-/// How often the two clocks are read, to find the pair that is closest together.
+/// The number of times both clocks are read, to find the closest pair of readings.
 const READINGS: usize = 16;
 
-/// Nanoseconds of the system's monotonic clock: on Unix that of POSIX, as OpenXR requires it.
+/// Nanoseconds on the system's monotonic clock. On Unix this is `CLOCK_MONOTONIC`, as OpenXR
+/// requires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Nanos(pub u64);
 
@@ -30,7 +31,7 @@ impl Add for Nanos {
     }
 }
 
-/// Zero if `earlier` is later.
+/// Saturates at zero.
 impl Sub for Nanos {
     type Output = Self;
 
@@ -53,7 +54,7 @@ pub(crate) fn now() -> Nanos {
     Nanos(u64::try_from(elapsed.as_nanos()).unwrap_or(u64::MAX))
 }
 
-/// The processor time of this thread so far; zero if the system does not tell.
+/// The CPU time used by this thread so far, or zero if the system does not report it.
 pub(crate) fn thread_time() -> Nanos {
     #[cfg(unix)]
     {
@@ -64,7 +65,7 @@ pub(crate) fn thread_time() -> Nanos {
     Nanos(0)
 }
 
-/// Sleeps until a moment, or a little less if a signal comes.
+/// Sleeps until `moment`. A signal may end the sleep early.
 #[cfg(any(target_os = "linux", target_os = "android"))]
 pub(crate) fn sleep_until(moment: Nanos) {
     let moment = rustix::thread::Timespec {
@@ -79,10 +80,11 @@ pub(crate) fn sleep_until(moment: Nanos) {
     std::thread::sleep(std::time::Duration::from_nanos((moment - now()).0));
 }
 
-/// Converts moments to local time. Both clocks run at the same rate, and only have different origins.
+/// Converts monotonic time to local time. Both clocks run at the same rate and differ only in their
+/// origin.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct LocalClock {
-    /// The moment at which local time is zero. Negative if that is before the clock's own zero.
+    /// The monotonic time at which local time is zero. May be negative.
     origin: i64,
 }
 
@@ -113,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_moment_has_the_local_time_that_the_clock_shows() {
+    fn monotonic_time_converts_to_local_time() {
         let timeline = LocalClock::read();
         for _ in 0..1_000 {
             let before = clock::now();
@@ -128,14 +130,14 @@ mod tests {
     }
 
     #[test]
-    fn sleeping_does_not_end_before_the_moment() {
+    fn sleep_does_not_end_before_its_deadline() {
         let moment = now() + Nanos(2_000_000);
         sleep_until(moment);
         assert!(now() >= moment);
     }
 
     #[test]
-    fn a_moment_before_the_origin_is_the_origin() {
+    fn a_time_before_the_origin_converts_to_zero() {
         let timeline = LocalClock { origin: 5_000_000 };
         assert_eq!(timeline.local(Nanos(4_000_000)), Micros::ZERO);
         assert_eq!(timeline.local(Nanos(5_001_000)), Micros(1));

@@ -1,4 +1,4 @@
-//! Measures the pace of capture threads, for monitors and statistics.
+//! Measures the tick rate of capture threads, for monitors and statistics.
 
 use std::sync::{Arc, atomic::Ordering::Relaxed};
 
@@ -11,10 +11,10 @@ use super::{
     pacing::PaceCounters,
 };
 
-/// The present pace is measured over about this long.
+/// The approximate window over which the current rate is measured.
 const WINDOW: Micros = Micros::from_secs(1);
 
-/// The pace of a capture thread over the last second and since it began.
+/// A capture thread's tick rate, over the last second and since it started.
 #[derive(Debug)]
 pub(crate) struct PaceMeter {
     counters: Arc<PaceCounters>,
@@ -22,7 +22,7 @@ pub(crate) struct PaceMeter {
     recent: Pace,
 }
 
-/// The counters at some moment.
+/// A snapshot of the counters.
 #[derive(Debug, Default)]
 struct CounterReading {
     at: Option<Nanos>,
@@ -30,12 +30,12 @@ struct CounterReading {
     intervals: HistogramSnapshot,
 }
 
-/// The pace of a thread over some time.
+/// A thread's tick rate over one window.
 #[derive(Debug, Default)]
 struct Pace {
-    /// Ticks a second.
+    /// Ticks per second.
     hz: f64,
-    /// From one tick to the next.
+    /// The intervals between ticks.
     interval: LatencySummary,
 }
 
@@ -48,33 +48,33 @@ impl PaceMeter {
         }
     }
 
-    /// Has to be called once a frame.
+    /// Must be called once per frame.
     pub(crate) fn update(&mut self) {
         let now = monotonic_clock::now();
         let since = self.earlier.at.map(|at| (now - at).as_micros());
         if since.is_some_and(|since| since < WINDOW) {
             return;
         }
-        let moment = CounterReading {
+        let reading = CounterReading {
             at: Some(now),
             ticks: self.counters.ticks.load(Relaxed),
             intervals: self.counters.intervals.snapshot(),
         };
         if let Some(since) = since {
             self.recent = Pace {
-                hz: (moment.ticks - self.earlier.ticks) as f64 / since.as_secs_f64(),
-                interval: moment.intervals.since(&self.earlier.intervals).summary(),
+                hz: (reading.ticks - self.earlier.ticks) as f64 / since.as_secs_f64(),
+                interval: reading.intervals.since(&self.earlier.intervals).summary(),
             };
         }
-        self.earlier = moment;
+        self.earlier = reading;
     }
 
-    /// Samples that were skipped since the thread started.
+    /// The number of samples skipped since the thread started.
     pub(crate) fn skipped(&self) -> u64 {
         self.counters.skipped.load(Relaxed)
     }
 
-    /// The statistics. `source` says what the thread samples.
+    /// Returns the statistics. `source` names the thread's sample source.
     pub(crate) fn report(&self, source: &str) -> Value {
         let counters = &*self.counters;
         json!({

@@ -1,4 +1,5 @@
-//! Paces a thread by absolute deadlines: a late tick does not shift the next ones, and missed ones are skipped and counted.
+//! Paces a thread with absolute deadlines. A late tick does not shift later deadlines, and missed
+//! deadlines are skipped and counted.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
@@ -9,13 +10,13 @@ use super::{
     monotonic_clock::{self, Nanos},
 };
 
-/// The time from one sample to the next.
+/// The interval between samples.
 pub(crate) const INTERVAL: Micros = Micros(1_000);
 
-/// The thread's processor time is read once in this many ticks.
-const TICKS_A_READING: u64 = 64;
+/// The thread's CPU time is read once in this many ticks.
+const TICKS_PER_READING: u64 = 64;
 
-/// A sequence of moments, one interval apart.
+/// A sequence of deadlines, one interval apart.
 #[derive(Debug)]
 struct Deadlines {
     interval: Nanos,
@@ -23,7 +24,7 @@ struct Deadlines {
 }
 
 impl Deadlines {
-    /// The first deadline that is still ahead, and how many have passed unused before it.
+    /// Returns the next future deadline, and the number of deadlines missed before it.
     fn advance(&mut self, now: Nanos) -> (Nanos, u64) {
         let missed = (now - self.next).0 / self.interval.0;
         self.next = self.next + Nanos(self.interval.0 * (missed + 1));
@@ -38,11 +39,11 @@ pub(crate) struct PaceCounters {
     pub ticks: AtomicU64,
     /// Deadlines that were missed.
     pub skipped: AtomicU64,
-    /// Times from one tick to the next.
+    /// The intervals between ticks.
     pub intervals: AtomicHistogram,
-    /// Times that the work of a tick took.
+    /// The durations of each tick's work.
     pub work: AtomicHistogram,
-    /// The thread's processor time in microseconds, as last read.
+    /// The thread's CPU time in microseconds, as last read.
     pub spent_us: AtomicU64,
 }
 
@@ -54,7 +55,7 @@ pub(crate) struct Pacer {
 }
 
 impl Pacer {
-    /// The first tick is now.
+    /// Starts with a tick at the current time.
     pub(crate) fn start() -> Self {
         let now = monotonic_clock::now();
         Self {
@@ -66,18 +67,18 @@ impl Pacer {
         }
     }
 
-    /// When the present tick began.
+    /// The start of the current tick.
     pub(crate) const fn woken(&self) -> Nanos {
         self.woken
     }
 
-    /// The work of the present tick is done: sleeps until the next deadline.
+    /// Ends the current tick, and sleeps until the next deadline.
     pub(crate) fn wait(&mut self, counters: &PaceCounters) {
         let done = monotonic_clock::now();
         let (deadline, missed) = self.deadlines.advance(done);
         counters.work.record((done - self.woken).as_micros());
         let ticks = counters.ticks.fetch_add(1, Relaxed);
-        if ticks.is_multiple_of(TICKS_A_READING) {
+        if ticks.is_multiple_of(TICKS_PER_READING) {
             let spent = monotonic_clock::thread_time().as_micros();
             counters.spent_us.store(spent.0, Relaxed);
         }

@@ -11,11 +11,12 @@ use serde_json::{Value, json};
 use synced_client::TrackerFeed;
 use synced_protocol::input::{HandJoints, InputFrame, Pose, Precision};
 
-/// The capacity of the ring to the network thread: a quarter of a second at 1 kHz.
+/// The capacity of the ring buffer to the network thread: a quarter of a second at 1 kHz.
 const NETWORK_SAMPLES: usize = 256;
-/// The capacity of the ring to the main thread, which reads once a frame: a frame may take four seconds.
+/// The capacity of the ring buffer to the main thread, which reads once per frame. Allows for a
+/// frame of four seconds.
 const HISTORY_SAMPLES: usize = 4_096;
-/// The capacity of the rings for aim poses and joints, which are rare.
+/// The capacity of the ring buffers for aim poses and joints, which are infrequent.
 const RARE: usize = 16;
 
 /// The counters of one controller. Any thread may read them.
@@ -23,13 +24,14 @@ const RARE: usize = 16;
 struct RingCounters {
     /// Samples taken.
     samples: AtomicU64,
-    /// Samples with the same pose as the one before: the controller rests, or the runtime has nothing newer.
+    /// Samples with the same pose as the previous one, because the controller is still or the
+    /// runtime has no newer data.
     repeats: AtomicU64,
-    /// Samples that were dropped since the ring to the network thread was full.
+    /// Samples dropped because the ring buffer to the network thread was full.
     network_overflows: AtomicU64,
-    /// Samples that were dropped since the ring to the main thread was full.
+    /// Samples dropped because the ring buffer to the main thread was full.
     history_overflows: AtomicU64,
-    /// Samples in the ring to the network thread.
+    /// Samples in the ring buffer to the network thread.
     network_level: AtomicU64,
     /// How often tracking was lost.
     losses: AtomicU64,
@@ -45,7 +47,7 @@ pub struct SampleWriter {
     counters: Arc<RingCounters>,
 }
 
-/// The writing ends of the rings to one thread.
+/// The producer ends of the ring buffers to one thread.
 #[derive(Debug)]
 struct RingProducers {
     samples: Producer<InputFrame>,
@@ -59,13 +61,13 @@ pub struct SampleReader {
     samples: Consumer<InputFrame>,
     aim: Consumer<Pose>,
     joints: Consumer<HandJoints>,
-    /// Dropped samples that [`Self::take_missed`] has returned.
+    /// The number of dropped samples already reported by [`Self::take_missed`].
     missed_taken: u64,
     is_next_jump: Arc<AtomicBool>,
     counters: Arc<RingCounters>,
 }
 
-/// Creates the rings of one controller. All times are local.
+/// Creates the ring buffers for one controller. All timestamps are in local time.
 pub fn sample_rings() -> (SampleWriter, TrackerFeed, SampleReader) {
     let (network, network_samples) = RingBuffer::new(NETWORK_SAMPLES);
     let (network_aim, network_aims) = RingBuffer::new(RARE);
@@ -108,10 +110,10 @@ pub fn sample_rings() -> (SampleWriter, TrackerFeed, SampleReader) {
 }
 
 impl SampleWriter {
-    /// Writes a sample. It is dropped if the reader stands still and its ring is full: newer samples will count then.
+    /// Writes a sample. A stalled reader whose ring buffer is full misses it.
     pub fn sample(&mut self, mut frame: InputFrame) {
         if self.is_next_jump.swap(false, Relaxed) {
-            // A velocity that was derived across the jump would make receivers overshoot.
+            // A velocity computed across the jump would make receivers overshoot.
             frame.linear_velocity = Vec3::ZERO;
             frame.angular_velocity = Vec3::ZERO;
             frame.is_jump = true;
@@ -140,13 +142,13 @@ impl SampleWriter {
         self.counters.losses.fetch_add(1, Relaxed);
     }
 
-    /// Writes an aim pose. Returns whether every reader gets it.
+    /// Writes an aim pose. Returns whether every reader will receive it.
     pub fn aim(&mut self, aim: Pose) -> bool {
         let mut ends = [&mut self.network, &mut self.main].into_iter();
         ends.all(|ends| ends.aim.is_abandoned() || ends.aim.push(aim).is_ok())
     }
 
-    /// Writes the joints of a hand. They may be dropped, since the next measurement replaces them.
+    /// Writes a hand's joints. They may be dropped, because the next measurement replaces them.
     pub fn joints(&mut self, hand: HandJoints) {
         for ends in [&mut self.network, &mut self.main] {
             let _ = ends.joints.push(hand);
@@ -155,12 +157,12 @@ impl SampleWriter {
 }
 
 impl SampleReader {
-    /// Makes the next sample a jump, whichever thread writes it.
+    /// Marks the next sample as a jump, regardless of which thread writes it.
     pub fn mark_jump(&self) {
         self.is_next_jump.store(true, Relaxed);
     }
 
-    /// Takes the samples since the last call, the oldest first.
+    /// Takes the samples since the last call, oldest first.
     pub fn drain(&mut self) -> impl Iterator<Item = InputFrame> {
         std::iter::from_fn(|| self.samples.pop().ok())
     }
@@ -170,12 +172,12 @@ impl SampleReader {
         std::iter::from_fn(|| self.aim.pop().ok()).last()
     }
 
-    /// Takes the measurements of the joints since the last call, the oldest first.
+    /// Takes the joint measurements since the last call, oldest first.
     pub fn drain_joints(&mut self) -> impl Iterator<Item = HandJoints> {
         std::iter::from_fn(|| self.joints.pop().ok())
     }
 
-    /// How full the ring to the network thread is, from 0 to 1.
+    /// The fill level of the ring buffer to the network thread, from 0 to 1.
     pub fn network_level(&self) -> f64 {
         self.counters.network_level.load(Relaxed) as f64 / NETWORK_SAMPLES as f64
     }
@@ -193,7 +195,7 @@ impl SampleReader {
         })
     }
 
-    /// How many samples were dropped on their way to the main thread since the last call.
+    /// The number of samples for the main thread that were dropped since the last call.
     pub fn take_missed(&mut self) -> u64 {
         let missed = self.counters.history_overflows.load(Relaxed);
         missed - std::mem::replace(&mut self.missed_taken, missed)
@@ -205,7 +207,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reader_that_stands_still_misses_only_its_own_samples() {
+    fn a_stalled_reader_does_not_affect_the_other_reader() {
         let (mut writer, mut feed, mut reader) = sample_rings();
         (0..NETWORK_SAMPLES + 3).for_each(|_| writer.sample(InputFrame::default()));
         assert_eq!(feed.samples.pop().iter().count(), 1);
@@ -242,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn the_main_thread_may_take_a_quarter_of_a_second_for_a_frame() {
+    fn a_frame_of_250_ms_loses_no_samples() {
         let (mut writer, _feed, mut reader) = sample_rings();
         (0..250).for_each(|_| writer.sample(InputFrame::default()));
         assert_eq!(reader.drain().count(), 250);

@@ -1,4 +1,4 @@
-//! The rate at which this player's controller is sampled, computed when it is read.
+//! The sampling rate of this player's controller, computed on demand.
 
 use synced_protocol::time::Micros;
 
@@ -7,12 +7,12 @@ use super::controller_history::ControllerHistory;
 /// The time over which the rate is measured.
 const WINDOW: Micros = Micros::from_secs(1);
 
-/// The sampling of one controller in the last second.
+/// One controller's sampling rate over the last second.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub struct SamplingRate {
-    /// Samples a second.
+    /// Samples per second.
     pub hz: f64,
-    /// 99 of 100 samples came within this time after the one before.
+    /// The 99th percentile of the interval between samples.
     pub interval_p99: Micros,
 }
 
@@ -51,7 +51,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_of_even_samples_is_a_thousand_hertz() {
+    fn one_sample_per_millisecond_measures_as_1_khz() {
         let report = sampled((0..2_000).map(|index| 8_000_500 + index * 1_000));
         assert_eq!((report.hz, report.interval_p99), (1_000.0, Micros(1_000)));
     }

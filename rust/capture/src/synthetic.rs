@@ -1,4 +1,4 @@
-//! Generates the trajectory of a swinging hand or a swaying head, for tests and for trying things without a headset.
+//! Generates the trajectory of a swinging hand or a swaying head, for testing without a headset.
 
 use glam::{Quat, Vec3};
 use synced_protocol::{
@@ -11,9 +11,9 @@ use super::{capture_thread::SampleSource, target::TrackerTarget};
 /// A closed curve with known derivatives, so that velocities are exact.
 #[derive(Debug, Clone, Copy)]
 pub struct Synthetic {
-    centre: Vec3,
+    center: Vec3,
     reach: Vec3,
-    /// Radians a second for each axis.
+    /// The angular frequency for each axis, in radians per second.
     rates: Vec3,
     phase: f32,
     presses: bool,
@@ -23,7 +23,7 @@ impl Synthetic {
     /// Creates the trajectory for a controller.
     pub fn new(target: TrackerTarget) -> Self {
         let hand = |side: f32, phase: f32| Self {
-            centre: Vec3::new(0.25 * side, 1.2, -0.4),
+            center: Vec3::new(0.25 * side, 1.2, -0.4),
             reach: Vec3::new(0.15, 0.2, 0.1),
             rates: Vec3::new(4.0, 5.0, 3.0),
             phase,
@@ -33,7 +33,7 @@ impl Synthetic {
             TrackerTarget::LeftHand => hand(-1.0, 0.0),
             TrackerTarget::RightHand => hand(1.0, 1.3),
             TrackerTarget::Head => Self {
-                centre: Vec3::new(0.0, 1.7, 0.0),
+                center: Vec3::new(0.0, 1.7, 0.0),
                 reach: Vec3::new(0.03, 0.02, 0.02),
                 rates: Vec3::new(0.7, 1.1, 0.5),
                 phase: 0.0,
@@ -48,7 +48,7 @@ impl Synthetic {
         let cosine = Vec3::new(angles.x.cos(), angles.y.cos(), angles.z.cos());
         InputFrame {
             sampled_at: Micros::ZERO,
-            position: self.centre + self.reach * sine,
+            position: self.center + self.reach * sine,
             orientation: Quat::from_rotation_y(0.5 * sine.x),
             linear_velocity: self.reach * self.rates * cosine,
             angular_velocity: Vec3::new(0.0, 0.5 * self.rates.x * cosine.x, 0.0),
@@ -65,10 +65,11 @@ impl Synthetic {
 impl SampleSource for Synthetic {
     #[expect(
         clippy::cast_possible_truncation,
-        reason = "a phase within one period is exact enough"
+        reason = "f32 is precise enough within one period"
     )]
     fn samples(&mut self, elapsed: Micros, each: &mut dyn FnMut(InputFrame)) -> bool {
-        // All rates are tenths, so that everything repeats after 20 pi seconds; f32 would grow coarse otherwise.
+        // All rates are multiples of 0.1, so the motion repeats every 20π seconds. Wrapping keeps
+        // `f32` precise.
         let period = 20.0 * std::f64::consts::PI;
         let frame = self.at((elapsed.as_secs_f64() % period) as f32);
         each(InputFrame {

@@ -1,4 +1,4 @@
-//! Which controller a node follows, and the source of its samples.
+//! The controller that a node follows, and the source of its samples.
 
 /// The controller that a node follows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,22 +35,22 @@ impl TrackerTarget {
 /// Where a controller's samples come from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TrackerSource {
-    /// The XR runtime's trackers while they are there, else the root's own movement, once a frame.
+    /// The XR runtime's trackers if available, otherwise the root's own movement, once per frame.
     Auto,
-    /// The XR runtime's trackers: at 1 kHz from an OpenXR session, once a frame from any other.
+    /// The XR runtime's trackers: at 1 kHz with OpenXR, and once per frame with other interfaces.
     Xr,
     /// A generated trajectory, at 1 kHz.
     Synthetic,
-    /// A recorded trajectory, at the pace of its recording.
+    /// A recorded trajectory, played at its original rate.
     Trace(String),
-    /// The sticks and buttons of a gamepad, event by event.
+    /// A gamepad's sticks and buttons, with one sample per event.
     Gamepad,
-    /// The mouse, event by event.
+    /// The mouse, with one sample per event.
     Mouse,
 }
 
 impl TrackerSource {
-    /// The source by its number in the inspector.
+    /// Converts the inspector's enum value to a source.
     pub fn from_number(number: i64, trace_file: &str) -> Self {
         match number {
             1 => Self::Xr,

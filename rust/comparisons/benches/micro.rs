@@ -1,4 +1,5 @@
-//! The micro-benchmarks, timed by criterion: `cargo bench -p synced-comparisons --bench micro -- [PART OF A NAME]`.
+//! The micro-benchmarks, timed by criterion: `cargo bench -p synced-comparisons --bench micro --
+//! [PART OF A NAME]`.
 
 #![expect(clippy::unwrap_used, reason = "so a benchmark fails")]
 

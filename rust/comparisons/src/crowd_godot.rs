@@ -1,6 +1,7 @@
-//! Real Godots among a crowd of players without an engine: latency from writing an operation until it is in a game's scene tree.
+//! Measures real Godot clients in a crowd of headless players: the latency from writing an
+//! operation until it is in another game's scene tree.
 //!
-//! Everybody writes operations of 1 KB, stamped with the time. All clocks are that of this machine.
+//! Every player writes timestamped operations of 1 KB. All players share this machine's clock.
 
 use std::{path::Path, process::Command, time::Duration};
 
@@ -19,49 +20,50 @@ use synced_tests::{
     server,
 };
 
-/// The bytes of an operation, as `crowd_player.gd` makes them too.
+/// The size of an operation in bytes. Must match `crowd_player.gd`.
 const OPERATION_BYTES: usize = 1_024;
-/// Frames of every player's game, a second.
+/// The frame rate of every player.
 const FRAMES_HZ: u32 = 90;
-/// How much longer than the measurement it may take.
+/// The time allowed in addition to the measurement itself.
 const MARGIN: Duration = Duration::from_secs(150);
-/// The numbers of a row of `crowd_player.gd`.
+/// The number of values in a row from `crowd_player.gd`.
 const NUMBERS_PER_ROW: usize = 3;
 
-/// Who plays, and for how long.
+/// The players, servers and duration of a measurement.
 #[derive(Debug, Clone, PartialEq)]
 pub struct CrowdPlan {
-    /// Players without an engine.
+    /// The number of players without an engine.
     pub headless: usize,
-    /// In how many processes these are.
+    /// The number of processes that run those players.
     pub processes: usize,
-    /// Players in Godot.
+    /// The number of players in Godot.
     pub godots: usize,
-    /// How many servers there are.
+    /// The number of servers.
     pub servers: u16,
-    /// How long is measured.
+    /// The duration of the measurement.
     pub span: Duration,
 }
 
-/// Latencies by who sees.
+/// Latencies by kind of receiver.
 #[derive(Debug, Clone)]
 pub struct CrowdFigures {
-    /// Of all Godots.
+    /// As measured by all Godot clients.
     pub godot: SceneLatencies,
-    /// Of the players without an engine.
+    /// As measured by the players without an engine.
     pub headless: CrowdResult,
 }
 
-/// From writing an operation until a script of another Godot finds it in the tree.
+/// The latency from writing an operation until a script in another Godot client finds it in the
+/// tree.
 #[derive(Debug, Clone, Default)]
 pub struct SceneLatencies {
-    /// Confirmed operations of players without an engine.
+    /// Confirmed operations from players without an engine.
     pub confirmed: LatencyHistogram,
-    /// Confirmed operations of another Godot.
+    /// Confirmed operations from another Godot client.
     pub confirmed_of_godots: LatencyHistogram,
-    /// Live operations of players without an engine.
+    /// Live operations from players without an engine.
     pub live: LatencyHistogram,
-    /// Live operations of another Godot.
+    /// Live operations from another Godot client.
     pub live_of_godots: LatencyHistogram,
 }
 
@@ -83,10 +85,10 @@ impl CrowdPlan {
     }
 }
 
-/// Measures with servers of its own.
+/// Starts a cluster and runs the measurement.
 ///
 /// # Errors
-/// When there is no Godot, something does not start, or a player fails.
+/// Fails if Godot is missing, a process does not start, or a player fails.
 pub fn measure(plan: &CrowdPlan) -> Outcome<CrowdFigures> {
     let folder = folder::fresh("crowd-godot")?;
     let options = ClusterOptions::new(GAME_NAME, GAME_VERSION).servers(plan.servers);
@@ -106,7 +108,7 @@ pub fn measure(plan: &CrowdPlan) -> Outcome<CrowdFigures> {
     })
 }
 
-/// Starts the Godots, and waits until they have joined.
+/// Starts the Godot clients, and waits until they have joined.
 fn godots(plan: &CrowdPlan, folder: &Path, url: &str) -> Outcome<Vec<Player>> {
     let godot = Godot::find()?;
     let starting: Vec<_> = (1..=plan.godots)
@@ -128,7 +130,7 @@ fn godots(plan: &CrowdPlan, folder: &Path, url: &str) -> Outcome<Vec<Player>> {
     Ok(players)
 }
 
-/// Plays with all players without an engine, from their join until they have left.
+/// Runs all players without an engine, from joining until they have left.
 fn headless(plan: &CrowdPlan, folder: &Path, url: &str) -> Outcome<CrowdResult> {
     let shares = split_evenly(plan.headless, plan.processes).enumerate();
     let parts = shares.map(|(part, players)| {
@@ -151,7 +153,7 @@ fn headless(plan: &CrowdPlan, folder: &Path, url: &str) -> Outcome<CrowdResult> 
     Ok(all)
 }
 
-/// The result is the last line that a crowd writes.
+/// Parses the result from the last line of a crowd's output.
 fn result_in(output: &str) -> Result<CrowdResult, String> {
     #[derive(Deserialize)]
     struct Last {
@@ -178,7 +180,7 @@ fn crowd(plan: &CrowdPlan, url: &str, players: usize) -> Outcome<Command> {
     Ok(command)
 }
 
-/// Adds the rows of one Godot, of operations that were written during the measurement.
+/// Adds one Godot client's rows, counting only operations written during the measurement.
 fn add_rows(seen: &mut SceneLatencies, numbers: &[f64], crowd: &CrowdResult) -> Outcome {
     let (rows, rest) = numbers.as_chunks::<NUMBERS_PER_ROW>();
     if !rest.is_empty() {

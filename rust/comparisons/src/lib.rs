@@ -1,13 +1,13 @@
-//! SyncedNode measured beside other libraries, and the report of it.
+//! Compares SyncedNode with other libraries, and writes the report.
 //!
-//! | module | does |
+//! | module | purpose |
 //! |---|---|
-//! | [`report`] | `scripts/bench`: measures section by section, and writes `report.md` |
-//! | [`synchronizer`] | beside Godot's `MultiplayerSynchronizer`, in Godot |
-//! | [`headless`] | beside renet, without an engine |
-//! | [`motion`], [`recording`] | the work that these are compared by |
-//! | [`crowd_godot`] | real Godots among a crowd of players without an engine |
-//! | [`etcd`], [`load`] | `scripts/measure-cluster`: the same writes to five servers of ours and to five etcds |
+//! | [`report`] | `scripts/bench`: runs the sections and writes `report.md` |
+//! | [`synchronizer`] | compares with Godot's `MultiplayerSynchronizer` |
+//! | [`headless`] | compares with renet, without an engine |
+//! | [`motion`], [`recording`] | the workload and metrics of these comparisons |
+//! | [`crowd_godot`] | real Godot clients in a crowd of players without an engine |
+//! | [`etcd`], [`load`] | `scripts/measure-cluster`: compares a cluster with etcd |
 
 pub mod crowd_godot;
 pub mod etcd;

@@ -1,4 +1,5 @@
-//! The work that libraries are compared by: objects that move, sixty times a second, and clients who see them.
+//! The workload for comparing libraries: objects that move 60 times per second, and clients that
+//! observe them.
 
 use std::f64::consts::TAU;
 
@@ -6,19 +7,19 @@ use glam::DVec2;
 
 use crate::report::samples::RunSettings;
 
-/// So many objects and clients.
+/// The size of the workload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MovingObjects {
-    /// How many objects move.
+    /// The number of moving objects.
     pub objects: u32,
-    /// How many clients see them.
+    /// The number of observing clients.
     pub clients: u32,
-    /// Of a hundred packets to and from the measured client, how many are lost.
+    /// The packet loss to and from the measured client, in percent.
     pub loss_percent: u16,
 }
 
 impl MovingObjects {
-    /// On a network that loses nothing.
+    /// Creates a workload without packet loss.
     #[must_use]
     pub const fn new(objects: u32, clients: u32) -> Self {
         Self {
@@ -28,7 +29,7 @@ impl MovingObjects {
         }
     }
 
-    /// As the report names it.
+    /// The workload's settings, as shown in the report.
     #[must_use]
     pub fn settings(self) -> RunSettings {
         RunSettings::new([
@@ -39,14 +40,14 @@ impl MovingObjects {
     }
 }
 
-/// The radius of the circle on which every object moves, in metres, as in `peers_world.gd`.
+/// The radius of the circle on which every object moves, in meters. Must match `peers_world.gd`.
 pub const RADIUS_M: f64 = 0.5;
-/// How long a round takes, in microseconds.
+/// The duration of one revolution, in microseconds.
 const PERIOD_USEC: f64 = 2e6;
-/// How far each object is ahead of the one before, in radians.
+/// The phase offset between consecutive objects, in radians.
 const STEP_RAD: f64 = 0.37;
 
-/// Where an object is at a time in microseconds since 1970, in metres.
+/// An object's position in meters, at a Unix time in microseconds.
 #[must_use]
 pub fn position(object: u32, at_usec: f64) -> DVec2 {
     let angle = TAU * (at_usec / PERIOD_USEC).fract() + STEP_RAD * f64::from(object);

@@ -1,18 +1,18 @@
-//! What a client has shown, frame by frame, and the latency, gaps and errors that follow from it.
+//! The frames that a client has shown, and the latencies, gaps and errors computed from them.
 
 use glam::DVec2;
 use synced_tests::{Failure, Outcome};
 
 use crate::{distribution::Distribution, motion, report::samples::MeasuredValue};
 
-/// The numbers of a row of `peers_recorder.gd` before those of the objects.
+/// The number of values in a row from `peers_recorder.gd` that precede the objects' values.
 const NUMBERS_BEFORE: usize = 2;
 const NUMBERS_PER_OBJECT: usize = 2;
-/// The lags among which the best is looked for.
+/// The step and the number of candidate lags in the search for the best fit.
 const LAG_STEP_USEC: f64 = 1_000.0;
 const LAGS: u32 = 300;
 
-/// Frames of one client, in order.
+/// One client's frames, in order.
 #[derive(Debug, Clone, PartialEq)]
 pub struct FrameRecording {
     /// The recorded objects.
@@ -22,24 +22,24 @@ pub struct FrameRecording {
 
 #[derive(Debug, Clone, PartialEq)]
 struct RecordedFrame {
-    /// When it was shown, in microseconds since 1970.
+    /// When the frame was shown, as a Unix time in microseconds.
     at_usec: f64,
-    /// When the stamped object was moved to where it is shown, by the same clock.
+    /// When the stamped object was moved to its shown position, on the same clock.
     stamp_usec: f64,
-    /// Where each recorded object was shown, in metres.
+    /// The shown position of each recorded object, in meters.
     positions: Vec<DVec2>,
 }
 
 impl FrameRecording {
-    /// From the numbers of `peers_recorder.gd`, which recorded these objects.
+    /// Parses the values that `peers_recorder.gd` has recorded for `objects`.
     ///
     /// # Errors
-    /// When the numbers do not fill rows.
+    /// Fails if the number of values is not a multiple of the row length.
     pub fn new(objects: &[u32], numbers: &[f64]) -> Outcome<Self> {
         let row = NUMBERS_BEFORE + objects.len() * NUMBERS_PER_OBJECT;
         if !numbers.len().is_multiple_of(row) {
             return Err(Failure::new(format!(
-                "{} numbers are no rows of {row}",
+                "{} values do not divide into rows of {row}",
                 numbers.len()
             )));
         }
@@ -57,7 +57,7 @@ impl FrameRecording {
         })
     }
 
-    /// Updates of the stamped object that were shown, a second.
+    /// The rate at which updates of the stamped object were shown, per second.
     #[must_use]
     pub fn updates_hz(&self) -> f64 {
         let seconds = match &self.frames[..] {
@@ -67,7 +67,7 @@ impl FrameRecording {
         self.latencies_ms().count() as f64 / seconds
     }
 
-    /// Latencies, gaps and errors of a subject.
+    /// The latency, gap and error figures, labeled with `subject`.
     #[must_use]
     pub fn values(&self, subject: &str) -> Vec<MeasuredValue> {
         let latencies: Distribution = self.latencies_ms().collect();
@@ -82,14 +82,14 @@ impl FrameRecording {
         values.into()
     }
 
-    /// From each move of the stamped object to the end of the first frame that shows it.
+    /// The times from each move of the stamped object to the end of the first frame that shows it.
     fn latencies_ms(&self) -> impl Iterator<Item = f64> {
         let pairs = self.frames.windows(2);
         let updates = pairs.filter(|pair| pair[0].stamp_usec != pair[1].stamp_usec);
         updates.map(|pair| (pair[1].at_usec - pair[1].stamp_usec) / 1e3)
     }
 
-    /// From each frame that shows an object elsewhere to the next such frame.
+    /// The intervals between frames in which an object's position changed.
     fn gaps_ms(&self) -> Distribution {
         let gaps = (0..self.objects.len()).flat_map(|index| {
             let pairs = self.frames.windows(2);
@@ -103,7 +103,8 @@ impl FrameRecording {
         gaps.collect()
     }
 
-    /// How far objects are shown from where they were a constant lag before, for the lag for which that is least.
+    /// The p99 distance between an object's shown position and its true position a constant lag
+    /// earlier, using the lag that minimizes it.
     fn error_p99_mm(&self) -> f64 {
         let with_lag = |step: u32| {
             let lag_usec = LAG_STEP_USEC * f64::from(step);
@@ -126,7 +127,7 @@ mod tests {
     const FRAME_USEC: f64 = 20_000.0;
     const LAG_USEC: f64 = 30_000.0;
 
-    /// Objects 0 and 3 with a constant lag, moved each frame but for some in which nothing came.
+    /// Objects 0 and 3 with a constant lag, updated in every frame except the `missing` ones.
     fn recording(missing: &[u32]) -> FrameRecording {
         let mut numbers = Vec::new();
         let mut newest = 1.7e15;
@@ -144,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn a_constant_lag_is_latency_and_no_error() {
+    fn a_constant_lag_counts_as_latency_but_not_as_error() {
         let recording = recording(&[]);
         assert!(
             recording
@@ -156,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_come_is_a_gap_for_every_object_and_an_error() {
+    fn missing_updates_count_as_gaps_and_as_error() {
         let recording = recording(&[50, 51, 120, 121, 122, 160, 161]);
         assert!((recording.gaps_ms().quantile(1.0) - 80.0).abs() < 0.01);
         assert!(recording.error_p99_mm() > 10.0);

@@ -1,4 +1,4 @@
-//! Real Godots in a crowd of `synced-bench`.
+//! Real Godot clients in a crowd of `synced-bench` players.
 
 use std::{
     io::{self, Write},
@@ -9,11 +9,11 @@ use synced_bench::crowd::ErrorCounts;
 use synced_comparisons::crowd_godot::{CrowdPlan, measure};
 use synced_tests::{Failure, Outcome};
 
-/// In each second everybody writes one confirmed operation and a live one.
+/// Every player writes one confirmed and one live operation per second.
 const SPAN: Duration = Duration::from_secs(5);
 
 #[test]
-fn two_godots_see_what_a_crowd_and_each_other_write() -> Outcome {
+fn two_godot_clients_receive_writes_from_the_crowd_and_each_other() -> Outcome {
     let plan = CrowdPlan {
         headless: 4,
         processes: 2,
@@ -34,12 +34,13 @@ fn two_godots_see_what_a_crowd_and_each_other_write() -> Outcome {
             times.count(),
             times.mean_ms()
         ))?;
-        // Of two that come in one frame the later one is seen, and a lost datagram's operation is none.
+        // If two operations arrive in one frame, only the later one is seen. A lost datagram's
+        // operation is not seen either.
         assert!(times.count() * 2 > made, "{what}: {}", times.count());
     }
     let headless = &figures.headless;
-    // A Godot says of no operation that it is its last: nobody has seen all that it wrote. A machine that stands still for long
-    // costs connections, which are made anew.
+    // A Godot client does not mark its last operation, so its stream always counts as unseen. A
+    // long stall of the machine drops connections, which then reconnect.
     let of_godots = ErrorCounts {
         unseen: (plan.headless * plan.godots) as u64,
         reconnects: headless.broken.reconnects,
@@ -50,7 +51,7 @@ fn two_godots_see_what_a_crowd_and_each_other_write() -> Outcome {
     Ok(())
 }
 
-/// Past the test harness, which would keep what a test prints for itself.
+/// Writes directly to stderr, bypassing the test harness's output capture.
 fn say(text: &str) -> Outcome {
     writeln!(io::stderr(), "{text}").map_err(Failure::of("standard error"))
 }

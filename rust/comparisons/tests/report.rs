@@ -1,4 +1,4 @@
-//! A small run of `scripts/bench` leaves a complete report.
+//! A minimal run of `scripts/bench` produces a complete report.
 
 use std::fs;
 

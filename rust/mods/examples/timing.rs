@@ -1,5 +1,5 @@
-//! Prints how long mods take to decide on 256 bytes, interpreted and translated, and to begin anew after a fault:
-//! `cargo run --release --package synced-mods --example timing`
+//! Prints how long mods take to decide on 256 bytes and to reset after a fault, interpreted and
+//! JIT-compiled: `cargo run --release --package synced-mods --example timing`
 
 #![allow(dead_code, reason = "the tests use more")]
 #![expect(clippy::unwrap_used, reason = "so a measurement fails")]
@@ -26,9 +26,9 @@ use synced_protocol::{
 };
 
 const REPETITIONS: usize = 15;
-/// How long one takes, about.
+/// The approximate duration of one repetition.
 const REPETITION: Duration = Duration::from_millis(40);
-/// A register that a call keeps.
+/// A callee-saved register.
 const S1: u32 = 9;
 
 /// Reads the same property of the board three times.
@@ -50,7 +50,7 @@ fn reads_three() -> Vec<u32> {
     .concat()
 }
 
-/// Adds two registers, multiplies them, or takes what only one of them has.
+/// Encodes a register-register instruction: `ADD`, `MULTIPLY` or `XOR`.
 const fn on_registers(operation: u32, destination: u32, first: u32, second: u32) -> u32 {
     operation | second << 20 | first << 15 | destination << 7 | 0x33
 }
@@ -58,7 +58,7 @@ const ADD: u32 = 0;
 const MULTIPLY: u32 = 1 << 25;
 const XOR: u32 = 4 << 12;
 
-/// Executes instructions 100,000 times, and then returns.
+/// Executes `body` 100,000 times, and then returns.
 fn repeats(body: &[u32], behind: &[u32]) -> Vec<u32> {
     let back = -4 * (1 + i32::try_from(body.len()).unwrap());
     let back = back.cast_unsigned();
@@ -82,7 +82,7 @@ fn repeats(body: &[u32], behind: &[u32]) -> Vec<u32> {
     .concat()
 }
 
-/// Mixes a number in the memory.
+/// Repeatedly hashes a number in memory.
 fn mixes() -> Vec<u32> {
     let body = [
         ld(A2, T1, 0),
@@ -101,7 +101,7 @@ fn calls() -> Vec<u32> {
     repeats(&[jal(RA, 20)], &[addi(A2, A2, 1), RET])
 }
 
-/// The middle one of the times that a decision takes.
+/// The median duration of a decision.
 fn time(game_mod: &mut Mod) -> Duration {
     let world = session::world();
     let mutation = Mutation::SetProperties {
@@ -125,9 +125,12 @@ fn time(game_mod: &mut Mod) -> Duration {
 fn main() {
     for (name, code) in [
         ("allow 256 bytes", vec![addi(A0, ZERO, 0), RET]),
-        ("reject 256 bytes by 23", [li(A0, TEXT), vec![RET]].concat()),
+        (
+            "reject 256 bytes with a 23-byte reason",
+            [li(A0, TEXT), vec![RET]].concat(),
+        ),
         ("allow after reading three properties", reads_three()),
-        ("fail, and begin anew", vec![0, 0]),
+        ("fault and reset", vec![0, 0]),
         ("mix a number 100,000 times", mixes()),
         ("call a function 100,000 times", calls()),
     ] {
@@ -139,7 +142,7 @@ fn main() {
         let translating = began.elapsed();
         let translated = time(&mut translated);
         println!(
-            "{name}: {interpreted:?} interpreted, {translated:?} translated ({:.1} times as fast, after {translating:?})",
+            "{name}: {interpreted:?} interpreted, {compiled:?} compiled ({:.1} times as fast, compiled in {compile_time:?})",
             interpreted.div_duration_f64(translated)
         );
     }

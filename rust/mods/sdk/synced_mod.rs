@@ -1,10 +1,11 @@
-//! The interface of SyncedNode's mods: game rules in Rust that the session's server runs.
+//! The SyncedNode mod API: game rules in Rust that run on the session's server.
 //!
-//! A mod is asked about every change that a player proposes on the confirmed lane, before anybody sees it, and may change the world on its
-//! own: see [`export!`]. It has `core`, but no files, no clock and no random numbers. What it keeps in statics is gone at the next call: what
-//! is to last belongs into the properties of nodes.
+//! A mod reviews every change that a player proposes on the confirmed lane, before any other player
+//! sees it. It can also change the world itself: see [`export!`]. A mod can use `core`, but has no
+//! files, clock or random numbers. Statics are reset before each call, so store persistent state in
+//! node properties.
 
-#![allow(dead_code, reason = "a mod uses its own part")]
+#![allow(dead_code, reason = "a mod uses only part of the API")]
 
 use core::{
     arch::asm,
@@ -14,25 +15,28 @@ use core::{
     slice,
 };
 
-/// The version of this interface, which the server checks.
+/// The version of this API, which the server checks.
 #[unsafe(no_mangle)]
 #[used]
 static synced_mod_abi: u32 = 1;
 
-/// A player, as `SyncedSession.get_player_id()` gives it; 0 is the server.
+/// A player id, as returned by `SyncedSession.get_player_id()`. 0 is the server.
 pub type PlayerId = u32;
-/// A synced node; 0 is none, or the root.
+/// A synced node's id. 0 means no node, or the root.
 pub type NodeId = u64;
-/// Allows a change, or gives a reason against it, which the player's script sees.
+/// Allows a change, or rejects it with a reason that is passed to the player's script.
 pub type Verdict = Result<(), &'static CStr>;
 
-/// Lets the server call functions of the mod, all of these or some:
-/// - `fn on_propose(mutation: &mut Mutation) -> Verdict` decides on a change that a player proposes. It may change the values of properties
-///   and arguments; everyone gets the changed ones. Of a transaction with several mutations it is asked about each, and one that is rejected
-///   takes the others with it.
-/// - `fn on_event(mutation: &mut Mutation)` is told of a player's mutation that was confirmed. Here and in `tick` the mod may change the world
-///   itself. What it changes is confirmed a moment later, all of it or nothing; until then [`get_property`] gives the former values.
-/// - `fn tick(session_time_usec: u64)` is called ten times a second while there are players, with `SyncedSession.get_session_time_usec()`.
+/// Exports any of the following functions, so that the server can call them:
+/// - `fn on_propose(mutation: &mut Mutation) -> Verdict` decides on a change that a player
+///   proposes. It may modify property values and arguments, and every player receives the modified
+///   values. It is called for each mutation of a transaction, and rejecting one rejects the whole
+///   transaction.
+/// - `fn on_event(mutation: &mut Mutation)` is called after a player's mutation is confirmed. Here
+///   and in `tick`, the mod may change the world. Its changes are confirmed atomically a moment
+///   later. Until then, [`get_property`] returns the old values.
+/// - `fn tick(session_time_usec: u64)` is called ten times per second while the session has
+///   players, with the value of `SyncedSession.get_session_time_usec()`.
 macro_rules! export {
     ($($function:ident),+ $(,)?) => { $($crate::synced_mod::export_one!($function);)+ };
 }
@@ -65,7 +69,7 @@ macro_rules! export_one {
 
 pub(crate) use {export, export_one};
 
-/// A value, of a type that Godot's `Variant` can have.
+/// A value of one of Godot's `Variant` types.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct Variant {
@@ -103,30 +107,30 @@ impl Variant {
         }
     }
 
-    /// The type, as Godot's `Variant.Type` numbers it.
+    /// The type, as a value of Godot's `Variant.Type`.
     pub const fn get_type(&self) -> u32 {
         self.kind
     }
 
     pub fn as_bool(&self) -> Option<bool> {
-        // SAFETY: this type has it.
+        // SAFETY: this type uses this union field.
         (self.kind == 1).then(|| unsafe { self.content.boolean })
     }
 
     pub fn as_int(&self) -> Option<i64> {
-        // SAFETY: this type has it.
+        // SAFETY: this type uses this union field.
         (self.kind == 2).then(|| unsafe { self.content.int })
     }
 
     pub fn as_float(&self) -> Option<f64> {
-        // SAFETY: this type has it.
+        // SAFETY: this type uses this union field.
         (self.kind == 3).then(|| unsafe { self.content.float })
     }
 
     /// The text of a `String`, `StringName` or `NodePath`.
     pub fn as_str(&self) -> Option<&str> {
         matches!(self.kind, 4 | 21 | 22).then(|| {
-            // SAFETY: these types have so many bytes of UTF-8 there.
+            // SAFETY: for these types, `text` points to `size` bytes of UTF-8.
             unsafe {
                 let bytes = slice::from_raw_parts(self.content.text, self.size as usize);
                 core::str::from_utf8_unchecked(bytes)
@@ -134,7 +138,8 @@ impl Variant {
         })
     }
 
-    /// The numbers of a vector, quaternion, colour (x, y, z, w), basis (its columns) or transform (its columns, then the origin).
+    /// The components of a vector, quaternion or color (x, y, z, w), a basis (its columns), or a
+    /// transform (its columns, then the origin).
     pub fn as_floats(&self) -> Option<&[f32]> {
         let count = match self.kind {
             5 => 2,
@@ -145,24 +150,24 @@ impl Variant {
             18 => 12,
             _ => return None,
         };
-        // SAFETY: these types have them.
+        // SAFETY: these types use this union field.
         unsafe { self.content.floats.get(..count) }
     }
 
     /// A synced node.
     pub fn as_node(&self) -> Option<NodeId> {
-        // SAFETY: this type has it.
+        // SAFETY: this type uses this union field.
         (self.kind == 24).then(|| unsafe { self.content.node })
     }
 
-    /// The items of an array, or of a dictionary: a key and a value in turn.
+    /// The items of an array, or the alternating keys and values of a dictionary.
     pub fn as_items(&self) -> Option<&[Self]> {
         let count = match self.kind {
             28 => self.size as usize,
             27 => 2 * self.size as usize,
             _ => return None,
         };
-        // SAFETY: these types have so many variants there.
+        // SAFETY: for these types, `items` points to `count` variants.
         Some(unsafe { slice::from_raw_parts(self.content.items, count) })
     }
 }
@@ -202,7 +207,7 @@ impl From<[f32; 3]> for Variant {
     }
 }
 
-/// A property and its value, which may be changed.
+/// A property and its value, which the mod may modify.
 #[repr(C)]
 pub struct Property {
     name: *const c_char,
@@ -210,25 +215,25 @@ pub struct Property {
 }
 
 impl Property {
-    /// As the `SyncedNode` lists it, like `score` or `Lamp:visible`.
+    /// The name as listed in the `SyncedNode`, such as `score` or `Lamp:visible`.
     pub fn name(&self) -> &str {
         text(self.name)
     }
 }
 
-/// What a mutation does.
+/// The kind of a mutation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MutationType {
-    /// A new node with these properties; also the first time that anybody brings a node of the scene.
+    /// Adds a node with the given properties. Also used when a scene node first enters the session.
     Spawn = 1,
     Despawn,
-    /// To below `parent`.
+    /// Moves the node below `parent`.
     Reparent,
-    /// Sets these properties, which may not be all.
+    /// Sets the given properties, which may be a subset of the node's.
     SetProperties,
-    /// To `new_owner`.
+    /// Transfers the node to `new_owner`.
     TransferOwnership,
-    /// Calls a method with these arguments for everyone who is in the session.
+    /// Calls a method with the given arguments for every player in the session.
     Call,
 }
 
@@ -236,14 +241,14 @@ pub enum MutationType {
 #[repr(C)]
 pub struct Mutation {
     kind: u32,
-    /// Who proposes it.
+    /// The player who proposes the change.
     pub player: PlayerId,
     pub node: NodeId,
     node_name: *const c_char,
-    /// Who owns the node now; 0 if nobody does.
+    /// The node's current owner, or 0 if it is unowned.
     pub owner: PlayerId,
     pub new_owner: PlayerId,
-    /// The nearest synced node above, or 0.
+    /// The nearest synced ancestor, or 0.
     pub parent: NodeId,
     method: *const c_char,
     size: u32,
@@ -273,15 +278,15 @@ impl Mutation {
         text(self.method)
     }
 
-    /// What is set, or what a new node has.
+    /// The properties that are set, or those of a new node.
     pub fn properties(&mut self) -> &mut [Property] {
-        // SAFETY: the server has written so many there, if any.
+        // SAFETY: the pointer is null, or the server has written `size` properties there.
         unsafe { items(self.properties, self.size) }
     }
 
     /// The arguments of a call.
     pub fn arguments(&mut self) -> &mut [Variant] {
-        // SAFETY: as above.
+        // SAFETY: the pointer is null, or the server has written `size` arguments there.
         unsafe { items(self.arguments, self.size) }
     }
 }
@@ -291,53 +296,54 @@ pub fn print(text: &CStr) {
     call(500, [text.as_ptr() as u64, 0, 0, 0]);
 }
 
-/// The node of the scene at a path from the root, like `Main/Door`. Where its `SyncedNode` has another name, that belongs to the path.
+/// Finds a scene node by its path from the root, such as `Main/Door`. If its `SyncedNode` is not
+/// named `SyncedNode`, append that name to the path.
 pub fn get_node(path: &CStr) -> Option<NodeId> {
     Some(call(501, [path.as_ptr() as u64, 0, 0, 0])).filter(|node| *node != 0)
 }
 
-/// Reads a property as it is confirmed; [`Variant::NIL`] if the node does not have it.
+/// Reads a property's confirmed value. Returns [`Variant::NIL`] if the node has no such property.
 pub fn get_property(node: NodeId, name: &CStr) -> Variant {
     let mut value = Variant::NIL;
     call(502, [node, name.as_ptr() as u64, &raw mut value as u64, 0]);
     value
 }
 
-/// Who owns a node; 0 if nobody does.
+/// Returns a node's owner, or 0 if it is unowned.
 pub fn get_owner(node: NodeId) -> PlayerId {
     call(503, [node, 0, 0, 0]) as PlayerId
 }
 
-/// Whether a player's signed token names this role, like `admin`.
+/// Whether a player's signed token grants a role, such as `admin`.
 pub fn has_role(player: PlayerId, role: &CStr) -> bool {
     call(508, [player.into(), role.as_ptr() as u64, 0, 0]) != 0
 }
 
-/// Sets a property. Returns false if the node does not have it.
+/// Sets a property. Returns false if the node has no such property.
 pub fn set_property(node: NodeId, name: &CStr, value: impl Into<Variant>) -> bool {
     let value = value.into();
     call(504, [node, name.as_ptr() as u64, &raw const value as u64, 0]) != 0
 }
 
-/// Calls a method of the node's script for everyone, as `SyncedNode.call_synced()` does.
+/// Calls a method of the node's script for every player, like `SyncedNode.call_synced()`.
 pub fn call_synced(node: NodeId, method: &CStr, arguments: &[Variant]) {
     let (first, count) = (arguments.as_ptr() as u64, arguments.len() as u64);
     call(505, [node, method.as_ptr() as u64, first, count]);
 }
 
-/// Gives a node to a player; to 0, nobody owns it.
+/// Transfers a node to a player. Pass 0 to make it unowned.
 pub fn give_ownership(node: NodeId, player: PlayerId) {
     call(506, [node, player.into(), 0, 0]);
 }
 
-/// Removes a node and those below it.
+/// Removes a node and its descendants.
 pub fn despawn(node: NodeId) {
     call(507, [node, 0, 0, 0]);
 }
 
 fn call(number: u64, [first, second, third, fourth]: [u64; 4]) -> u64 {
     let result;
-    // SAFETY: the server checks every argument, and changes nothing but what it is given for that.
+    // SAFETY: the server validates every argument, and writes only to the output arguments.
     unsafe {
         asm!("ecall", inlateout("a0") first => result, in("a1") second, in("a2") third, in("a3") fourth, in("a7") number);
     }
@@ -348,21 +354,21 @@ fn text<'a>(text: *const c_char) -> &'a str {
     if text.is_null() {
         return "";
     }
-    // SAFETY: the server has written UTF-8 with a zero at its end.
+    // SAFETY: the server has written a NUL-terminated UTF-8 string.
     unsafe { core::str::from_utf8_unchecked(CStr::from_ptr(text).to_bytes()) }
 }
 
 /// # Safety
-/// There are so many items, unless the pointer is null.
+/// `first` must be null or point to `count` items.
 unsafe fn items<'a, T>(first: *mut T, count: u32) -> &'a mut [T] {
     if first.is_null() {
         return &mut [];
     }
-    // SAFETY: as the caller promises.
+    // SAFETY: guaranteed by the caller.
     unsafe { slice::from_raw_parts_mut(first, count as usize) }
 }
 
-/// Text of a limited length with a zero at its end.
+/// A NUL-terminated string with a fixed capacity.
 struct Line {
     bytes: [u8; 256],
     length: usize,
@@ -378,7 +384,7 @@ impl fmt::Write for Line {
     }
 }
 
-/// The change is rejected as `rules_failed`, and the server's log says where.
+/// Writes the panic's location to the server's log. The change is rejected as `rules_failed`.
 #[panic_handler]
 fn on_panic(panic: &PanicInfo<'_>) -> ! {
     let mut line = Line {
@@ -387,6 +393,6 @@ fn on_panic(panic: &PanicInfo<'_>) -> ! {
     };
     let _ = write!(line, "{panic}");
     call(500, [line.bytes.as_ptr() as u64, 0, 0, 0]);
-    // SAFETY: it ends the mod.
+    // SAFETY: this instruction terminates the mod.
     unsafe { asm!("unimp", options(noreturn)) }
 }

@@ -1,54 +1,53 @@
-//! How a guest and the server call each other.
+//! The calling interface between a guest and the server.
 
 use std::fmt;
 
 use crate::memory::Memory;
 
-/// The numbers of a0 to a7.
+/// The values of registers a0 to a7.
 pub(crate) type Registers = [u64; 8];
 
-/// Answers the calls of a guest. The last register has the number of the call.
+/// Handles a guest's host calls. The last register holds the call number.
 pub(crate) trait Host {
-    /// Returns the result and how many instructions it was worth, or `None` if the guest may not call that.
+    /// Returns the result and its cost in instructions, or `None` if the call is invalid or not
+    /// allowed.
     fn answer(&mut self, memory: &mut Memory, registers: &Registers) -> Option<(u64, u64)>;
 }
 
-/// How a call of the guest ended, and what it took.
+/// The result and the cost of a call into the guest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Ended {
     pub(crate) returned: Result<u64, Fault>,
-    /// All that there were, after a fault.
+    /// The instructions used. A fault is charged all of the fuel.
     pub(crate) instructions: u64,
 }
 
 /// Why a mod was stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
-    /// It took more than [`FUEL`](crate::FUEL) instructions.
+    /// The mod executed more than [`FUEL`](crate::FUEL) instructions.
     OutOfFuel,
-    /// It used memory that it does not have, as by a null pointer or a recursion without end.
+    /// The mod accessed invalid memory, for example through a null pointer or infinite recursion.
     Memory,
-    /// It executed something that is no instruction.
+    /// The mod executed an invalid instruction.
     Instruction,
-    /// It asked for something that the server does not have, or passed wrong arguments.
+    /// The mod made an unknown host call, or passed invalid arguments.
     HostCall,
-    /// What it returned cannot be read.
+    /// The mod's result cannot be read.
     Answer,
-    /// What it is to be told of is too large for its memory.
+    /// The mutation does not fit into the mod's memory.
     Message,
 }
 
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::OutOfFuel => "it took too many instructions",
-            Self::Memory => {
-                "it used memory that it does not have: a null pointer, or a recursion without end?"
-            }
-            Self::Instruction => "it panicked, or came to something that is no instruction",
-            Self::HostCall => "it called the server with wrong arguments",
-            Self::Answer => "its reason or a value that it changed cannot be read",
-            Self::Message => "the change is too large for its memory",
+            Self::OutOfFuel => "instruction limit exceeded",
+            Self::Memory => "invalid memory access: check for null pointers and infinite recursion",
+            Self::Instruction => "panic or invalid instruction",
+            Self::HostCall => "invalid call to the mod API",
+            Self::Answer => "the rejection reason or a modified value is invalid",
+            Self::Message => "the change does not fit into the mod's memory",
         })
     }
 }

@@ -1,4 +1,4 @@
-//! A mod, which decides on transactions and acts on its own.
+//! A mod, which decides on players' transactions and can make its own changes.
 
 use synced_protocol::{
     control,
@@ -21,7 +21,7 @@ use crate::{
     server_calls::{BYTES_PER_INSTRUCTION, ServerCalls, Used, readable},
 };
 
-/// A mod that was loaded.
+/// A loaded mod.
 #[derive(Debug)]
 pub struct Mod {
     on_propose: Option<u64>,
@@ -30,31 +30,32 @@ pub struct Mod {
     machine: Machine,
 }
 
-/// What a mod has decided on a transaction.
+/// A mod's decision on a transaction.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Decision {
-    /// Whether it is allowed.
+    /// Whether the transaction is allowed.
     pub verdict: Verdict,
-    /// What that took.
+    /// The resources that the mod used.
     pub used: Used,
 }
 
 /// Whether a transaction is allowed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Verdict {
-    /// It is, perhaps with other values than were proposed.
+    /// The transaction is allowed, possibly with modified values.
     Allowed,
-    /// It is not, for this reason, which has at most [`MAX_REASON_BYTES`].
+    /// The transaction is rejected. The reason has at most [`MAX_REASON_BYTES`] bytes.
     Rejected(String),
-    /// The mod failed on it, so it is not.
+    /// The mod faulted, so the transaction is rejected.
     Failed(Fault),
 }
 
 impl Verdict {
-    /// What becomes of the transaction.
+    /// Converts the verdict to the transaction's result.
     ///
     /// # Errors
-    /// What its player is told if it is not allowed.
+    /// Returns [`Rejection::AgainstRules`] if the mod rejected the transaction, and
+    /// [`Rejection::RulesFailed`] if it faulted.
     pub fn as_result(&self) -> Result<(), Rejection> {
         match self {
             Self::Allowed => Ok(()),
@@ -64,12 +65,12 @@ impl Verdict {
     }
 }
 
-/// What a mod does on its own.
+/// The changes that a mod makes in `on_event` or `tick`.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Reaction {
-    /// What it changes, perhaps nothing. After a fault nothing counts.
+    /// The mod's changes, which may be empty. A fault discards all of them.
     pub changes: Result<Transaction, Fault>,
-    /// What that took.
+    /// The resources that the mod used.
     pub used: Used,
 }
 
@@ -82,7 +83,7 @@ impl Mod {
     /// Loads an ELF file.
     ///
     /// # Errors
-    /// Why it is no mod.
+    /// Returns a [`LoadError`] if the file is not a valid mod or exceeds a limit.
     pub fn load(file: &[u8]) -> Result<Self, LoadError> {
         let program = Program::read(file)?;
         Ok(Self {
@@ -93,18 +94,21 @@ impl Mod {
         })
     }
 
-    /// Translates the mod to machine code, which decides the same several times as fast. That takes some milliseconds, and trust: an error of the
-    /// translator would let a mod that knows it out of its sandbox.
+    /// JIT-compiles the mod to machine code, which reaches the same decisions several times faster.
+    /// Compilation takes a few milliseconds. Use it only for trusted mods: a mod could exploit a
+    /// compiler bug to escape the sandbox.
     ///
     /// # Errors
-    /// Why it cannot be translated on this machine. It is interpreted, then.
+    /// Returns a message if the mod cannot be compiled on this machine. It is then still
+    /// interpreted.
     #[cfg(feature = "translation")]
     pub fn translate(&mut self) -> Result<(), String> {
         let functions = [self.on_propose, self.on_event, self.tick];
         self.machine.translate(functions.into_iter().flatten())
     }
 
-    /// Decides on a transaction of a player, and may change values in it. `world` is what it will be applied to.
+    /// Decides on a player's transaction, and may modify its values. `world` is the state that the
+    /// transaction will be applied to.
     pub fn decide(
         &mut self,
         world: &World,
@@ -123,7 +127,8 @@ impl Mod {
         Decision { verdict, used }
     }
 
-    /// Tells of a player's transaction that was confirmed, and returns what the mod does about it. `None` if it does not want to know.
+    /// Notifies the mod of a player's confirmed transaction, and returns its reaction. Returns
+    /// `None` if the mod has no `on_event` function.
     pub fn react(
         &mut self,
         world: &World,
@@ -152,13 +157,13 @@ impl Mod {
         }))
     }
 
-    /// Whether the mod wants to be called from time to time.
+    /// Whether the mod has a `tick` function.
     #[must_use]
     pub fn has_tick(&self) -> bool {
         self.tick.is_some()
     }
 
-    /// Lets the mod act at a session time. `None` if it does not want to.
+    /// Calls the mod's `tick` function with a session time. Returns `None` if it has none.
     pub fn tick(&mut self, world: &World, session_time: Micros) -> Option<Reaction> {
         let function = self.tick?;
         Some(self.act(|it, used, changes| {
@@ -225,7 +230,7 @@ impl Mod {
         Ok(None)
     }
 
-    /// Asks about one mutation of a transaction.
+    /// Calls `on_propose` for one mutation of a transaction.
     fn ask(
         &mut self,
         function: u64,
@@ -250,7 +255,8 @@ impl Mod {
         Ok(Some(Answer::Rejected(reason)))
     }
 
-    /// Calls a function of the mod with the argument that `write` returns first.
+    /// Calls a function of the mod. `write` writes the input, and returns the argument and a value
+    /// to pass through.
     fn call<M>(
         &mut self,
         function: u64,
@@ -275,14 +281,14 @@ impl Mod {
     }
 }
 
-/// What a call of a mod may read, use and change.
+/// The context of one call into a mod.
 struct Calls<'a> {
     world: &'a World,
     used: &'a mut Used,
     changes: Option<&'a mut Vec<Mutation>>,
 }
 
-/// Whether a transaction of a mod is as small as one that a player may propose.
+/// Whether a mod's transaction is within the size limits for a player's proposal.
 fn fits(transaction: &Transaction) -> bool {
     let message = ClientMessage::Propose {
         seq: ClientSeq(u64::MAX),

@@ -1,8 +1,8 @@
-//! Reads and writes a guest's memory. Whatever address the guest gives, nothing outside of it is reached.
+//! Reads and writes a guest's memory. No guest address can reach outside it.
 
 use crate::{limits::MESSAGE_ADDRESSES, memory::Memory};
 
-/// A guest's memory, from address 0 on.
+/// A guest's memory, starting at address 0.
 #[derive(Clone, Copy)]
 pub(crate) struct GuestMemory<'a>(pub(crate) &'a [u8]);
 
@@ -21,7 +21,7 @@ impl<'a> GuestMemory<'a> {
         Some(u64::from_le_bytes(*bytes))
     }
 
-    /// The text at an address, without the zero at its end. What is longer than `bytes_max` is cut off.
+    /// The NUL-terminated string at an address, without the NUL, truncated to `bytes_max` bytes.
     pub(crate) fn text(self, at: u64, bytes_max: usize) -> Option<&'a [u8]> {
         let at = usize::try_from(at).ok()?;
         let rest = self.0.get(at..).filter(|rest| at > 0 && !rest.is_empty())?;
@@ -31,11 +31,11 @@ impl<'a> GuestMemory<'a> {
     }
 }
 
-/// Writes one thing behind the other to the part of a guest's memory that is the server's.
+/// A bump allocator that writes to the server's region of a guest's memory.
 pub(crate) struct Pen<'a> {
     memory: &'a mut Memory,
     next: usize,
-    /// A buffer that is used again.
+    /// A reusable buffer.
     scratch: Vec<u8>,
 }
 
@@ -48,12 +48,12 @@ impl<'a> Pen<'a> {
         }
     }
 
-    /// The first address that is free.
+    /// The first free address.
     pub(crate) const fn next(&self) -> usize {
         self.next
     }
 
-    /// Takes so many bytes, from an address that every type may have. `None` if there is no room.
+    /// Allocates `bytes` bytes, aligned for any type. Returns `None` if the region is full.
     pub(crate) fn take(&mut self, bytes: usize) -> Option<usize> {
         let at = self.next;
         let end = at.checked_add(bytes)?.checked_next_multiple_of(8)?;
@@ -64,12 +64,12 @@ impl<'a> Pen<'a> {
         })
     }
 
-    /// Writes to an address that was [taken](Self::take).
+    /// Writes to an address that was [allocated](Self::take).
     pub(crate) fn put(&mut self, at: usize, bytes: &[u8]) {
         self.memory.put(at, bytes);
     }
 
-    /// Writes text with a zero at its end, and returns its address.
+    /// Writes a NUL-terminated string, and returns its address.
     pub(crate) fn text(&mut self, text: &str) -> Option<u64> {
         let at = self.take(text.len() + 1)?;
         self.put(at, text.as_bytes());

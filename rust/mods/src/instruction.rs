@@ -1,23 +1,24 @@
-//! Decodes the instructions of RV64IMAC, by the numbers of the RISC-V manual (volume I, chapters 2 to 14 and 27 to 35).
+//! Decodes RV64IMAC instructions, as specified in the RISC-V manual (volume I, chapters 2 to 14 and
+//! 27 to 35).
 
-/// An instruction, ready to be executed. Most compute something from the first source and a second operand, which is the sum of the
-/// second source and the number: one of the two is always zero.
+/// A decoded instruction. Most operate on the first source register and a second operand, which is
+/// the sum of the second source register and the immediate. One of those two is always zero.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Instruction {
     pub(crate) operation: Operation,
-    /// The register for the result, [`NOWHERE`] instead of the zero register.
+    /// The destination register. The zero register is mapped to [`NOWHERE`].
     pub(crate) destination: u8,
     pub(crate) first: u8,
     pub(crate) second: u8,
-    /// How many bytes it has: 2 or 4.
+    /// The encoded length in bytes: 2 or 4.
     pub(crate) bytes: u8,
     pub(crate) number: i32,
 }
 
-/// A register that nobody reads.
+/// A scratch register that is never read.
 pub(crate) const NOWHERE: u8 = 32;
 
-/// What an instruction does. `W` stands for 32 bits, and `U` for unsigned numbers.
+/// An instruction's operation. The suffix `W` means 32-bit, and `U` means unsigned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Operation {
     Add,
@@ -48,7 +49,7 @@ pub(crate) enum Operation {
     DivideUW,
     RemainderW,
     RemainderUW,
-    /// The number is relative to the instruction.
+    /// `auipc`: adds the immediate to the instruction's address.
     AddToAddress,
     Load8,
     Load16,
@@ -69,11 +70,11 @@ pub(crate) enum Operation {
     BranchNotLessU,
     Jump,
     JumpToRegister,
-    /// Reads and writes at the first source; the number is one of [`atomic`].
+    /// An atomic access at the address in the first source. The immediate is one of [`atomic`].
     Atomic32,
     Atomic64,
     Call,
-    /// None that a mod has.
+    /// An invalid or unsupported instruction.
     Invalid,
 }
 
@@ -106,19 +107,20 @@ impl Instruction {
         }
     }
 
-    /// The place behind it in its code, if it is at this one.
+    /// The index of the following instruction, given this instruction's index `at`.
     #[inline]
     pub(crate) const fn next(&self, at: usize) -> usize {
         at + self.bytes as usize / 2
     }
 
-    /// The place to which it jumps or branches.
+    /// The index of the jump or branch target.
     #[inline]
     pub(crate) const fn target(&self, at: usize) -> usize {
         at.wrapping_add_signed(self.number as isize >> 1)
     }
 
-    /// Decodes the instruction that begins with these halfwords. `next` is 0 at the end of the code.
+    /// Decodes the instruction that begins with these halfwords. `next` is 0 at the end of the
+    /// code.
     pub(crate) const fn decode(halfword: u16, next: u16) -> Self {
         if halfword & 3 == 3 {
             return decode_word(halfword as u32 | (next as u32) << 16);
@@ -136,7 +138,7 @@ impl Instruction {
     }
 }
 
-/// The manual's funct5 of atomic instructions.
+/// The `funct5` values of atomic instructions.
 pub(crate) mod atomic {
     pub(crate) const ADD: i32 = 0;
     pub(crate) const SWAP: i32 = 1;
@@ -151,12 +153,12 @@ pub(crate) mod atomic {
     pub(crate) const MAX_U: i32 = 28;
 }
 
-/// Some bits, with the lowest of them at `to`.
+/// Extracts `count` bits starting at bit `from`, and shifts them to start at bit `to`.
 const fn bits(word: u32, from: u32, count: u32, to: u32) -> i32 {
     ((word >> from & ((1 << count) - 1)) << to).cast_signed()
 }
 
-/// A number of so many bits, of which the highest is the sign.
+/// Sign-extends a number of `bits` bits.
 const fn signed(number: i32, bits: u32) -> i32 {
     number << (32 - bits) >> (32 - bits)
 }
@@ -264,10 +266,10 @@ const fn decode_word(word: u32) -> Instruction {
                 (word >> 27).cast_signed(),
             )
         }
-        // Fences, between one thread and itself.
+        // Fences are no-ops with a single thread.
         0x0f if function < 2 => Instruction::new(Add, 0, 0, 0, 0),
         0x73 if word == 0x73 => Instruction::new(Call, 0, 0, 0, 0),
-        // `rdtime`: there is no clock.
+        // `rdtime` returns zero, because a mod has no clock.
         0x73 if word & !0xf80 == 0xc010_2073 => Instruction::new(Add, destination, 0, 0, 0),
         _ => INVALID,
     }
@@ -310,17 +312,17 @@ const fn on_registers_w(variant: u32, function: u32) -> Operation {
     }
 }
 
-/// An instruction of 16 bits.
+/// A 16-bit compressed instruction.
 #[derive(Clone, Copy)]
 struct Compressed(u32);
 
 impl Compressed {
-    /// A register whose number has five bits.
+    /// Decodes a 5-bit register field.
     const fn register(self, from: u32) -> u8 {
         bits(self.0, from, 5, 0) as u8
     }
 
-    /// One of the eight registers from the eighth on.
+    /// Decodes a 3-bit register field, which selects x8 to x15.
     const fn short_register(self, from: u32) -> u8 {
         bits(self.0, from, 3, 0) as u8 + 8
     }

@@ -1,6 +1,6 @@
-//! Interprets a program for RISC-V: RV64IMAC without privileges, for one thread.
+//! A single-threaded interpreter for unprivileged RV64IMAC.
 //!
-//! It computes with integers alone, so that every processor gives the same results.
+//! It uses only integer arithmetic, so results are identical on every processor.
 
 use std::fmt;
 
@@ -16,15 +16,15 @@ use crate::{
     program::Code,
 };
 
-/// The address to which the guest's function returns. There is no memory.
+/// The return address of the guest's entry function. No memory is mapped there.
 const RETURN_ADDRESS: u64 = 0xffff_ffff_ffff_f000;
 const RA: usize = 1;
 const SP: usize = 2;
 const A0: usize = 10;
-/// With those that no instruction names, so that no number of a register is too large.
+/// Includes unused registers, so that every masked register number is a valid index.
 const REGISTERS: usize = 64;
 
-/// One call of a function.
+/// The execution of one function call.
 pub(crate) struct Interpreter<'a> {
     code: &'a Code,
     memory: &'a mut Memory,
@@ -33,21 +33,22 @@ pub(crate) struct Interpreter<'a> {
     reserved: Option<u64>,
 }
 
-/// What instructions change besides the memory. Translated ones know this layout.
+/// The processor state, apart from memory. JIT-compiled code depends on this layout.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[repr(C)]
 pub(crate) struct State {
     pub(crate) registers: [u64; REGISTERS],
-    /// How many instructions are left.
+    /// The number of instructions that may still be executed.
     pub(crate) fuel: u64,
 }
 
 /// A program's machine code.
 ///
-/// It is behind a trait so that a program that translates none, as the Godot extension, has nothing of the translator in it: cargo compiles this
-/// crate once for all that are built together.
+/// This is a trait so that binaries that never compile a mod, such as the Godot extension, do not
+/// link the compiler. Cargo unifies this crate's features across all packages that are built
+/// together.
 pub(crate) trait MachineCode: fmt::Debug + Send {
-    /// Calls a function, as [`Interpreter::call`] does.
+    /// Calls a function, like [`Interpreter::call`].
     fn call(
         &self,
         interpreter: &mut Interpreter<'_>,
@@ -56,17 +57,17 @@ pub(crate) trait MachineCode: fmt::Debug + Send {
     ) -> Result<u64, Fault>;
 }
 
-/// Where a program goes on.
+/// Where execution continues.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Next {
-    /// At this instruction of its code, if there is one.
+    /// At this instruction index, which may be out of range.
     At(usize),
-    /// Nowhere: the function has returned this.
+    /// The function has returned this value.
     Returned(u64),
 }
 
 impl<'a> Interpreter<'a> {
-    /// Before the first instruction of a function with one argument.
+    /// Prepares to call a function with one argument.
     pub(crate) fn new(code: &'a Code, memory: &'a mut Memory, argument: u64, fuel: u64) -> Self {
         let mut registers = [0; REGISTERS];
         registers[RA] = RETURN_ADDRESS;
@@ -90,7 +91,7 @@ impl<'a> Interpreter<'a> {
         self.finish(at, host)
     }
 
-    /// Goes on at a place until the function returns.
+    /// Executes from instruction index `at` until the function returns.
     pub(crate) fn finish<H: Host + ?Sized>(
         &mut self,
         mut at: usize,
@@ -104,7 +105,7 @@ impl<'a> Interpreter<'a> {
         }
     }
 
-    /// Where the program goes on after a jump to an address.
+    /// Resolves the target of a jump to an address.
     #[inline]
     pub(crate) fn landing(&self, address: u64) -> Result<Next, Fault> {
         if address == RETURN_ADDRESS {
@@ -122,7 +123,8 @@ impl<'a> Interpreter<'a> {
         self.state.registers[number as usize % REGISTERS] = value;
     }
 
-    /// Executes the instruction at a place and those after it, until the function returns or comes to a place at which it is to stop.
+    /// Executes from instruction index `at` until the function returns or reaches an index for
+    /// which `stops_at` is true.
     pub(crate) fn run<H: Host + ?Sized>(
         &mut self,
         mut at: usize,
@@ -231,7 +233,8 @@ impl<'a> Interpreter<'a> {
         Ok(0)
     }
 
-    /// Reads and writes at once. Numbers of 32 bits are extended by their sign, which keeps their order with and without it.
+    /// Executes an atomic instruction. 32-bit values are sign-extended, which preserves both their
+    /// signed and their unsigned order.
     fn atomic(
         &mut self,
         is_word: bool,
@@ -315,12 +318,13 @@ const fn branches(operation: Operation, one: u64, other: u64) -> bool {
     }
 }
 
-/// The lower 32 bits, extended by their sign.
+/// Sign-extends the lower 32 bits.
 const fn extended(number: u64) -> u64 {
     (number as u32).cast_signed() as u64
 }
 
-/// What is less frequent. A division by zero, and one whose result is too large, have the results of the manual's table 11.
+/// Computes the less frequent operations. Division by zero and division overflow give the results
+/// in table 11 of the manual.
 #[inline]
 const fn compute(operation: Operation, one: u64, other: u64) -> u64 {
     let (word, other_word) = (one as u32, other as u32);

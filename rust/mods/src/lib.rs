@@ -1,12 +1,14 @@
-//! Game rules as RISC-V programs in a sandbox.
+//! Game rules as sandboxed RISC-V programs.
 //!
-//! A [`Mod`] decides on the transactions that players propose: it allows one, changes values in it, or rejects it with a reason. It may also act on
-//! its own, after a player's change and from time to time. It runs on an interpreter with the [limits](FUEL) of this crate. It sees the
-//! proposal and the world, and nothing else: it has no files, no clock and no randomness, and its variables begin anew with each call, so that the
-//! same question in the same world has the same answer.
+//! A [`Mod`] decides on the transactions that players propose: it allows a transaction, modifies
+//! its values, or rejects it with a reason. It can also make its own changes, after a player's
+//! change and periodically. It runs in an interpreter, within this crate's [limits](FUEL). A mod
+//! sees only the proposal and the world. It has no files, clock or randomness, and its variables
+//! are reset before each call, so its decisions are deterministic.
 //!
-//! The interpreter is safe Rust, which takes whatever a mod's file and its memory say for a lie: the worst that a mod can do is to fail. With the feature
-//! `translation`, a mod of somebody who is trusted can be translated to machine code, which does the same several times as fast.
+//! The interpreter is safe Rust, and treats a mod's file and memory as untrusted: the worst that a
+//! mod can do is fail. With the `jit` feature, a trusted mod can be JIT-compiled to machine code,
+//! which gives the same results several times faster.
 
 mod calling;
 mod game_mod;
@@ -31,7 +33,7 @@ pub use crate::{
     server_calls::Used,
 };
 
-/// `synced_mod.h`, which mods in C include.
+/// `synced_mod.h`, the header that C mods include.
 pub const C_INTERFACE: &str = include_str!("../sdk/synced_mod.h");
-/// `synced_mod.rs`, the module that mods in Rust have beside them.
+/// `synced_mod.rs`, the module that Rust mods include.
 pub const RUST_INTERFACE: &str = include_str!("../sdk/synced_mod.rs");

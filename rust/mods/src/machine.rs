@@ -1,4 +1,4 @@
-//! A program with its memory, whose functions are called.
+//! Calls the functions of a program in its memory.
 
 use crate::{
     calling::{Ended, Host},
@@ -15,7 +15,7 @@ use crate::{
 pub(crate) struct Machine {
     code: Code,
     memory: Memory,
-    /// If the program was translated.
+    /// Present if the program was JIT-compiled.
     machine_code: Option<Box<dyn MachineCode>>,
 }
 
@@ -28,7 +28,7 @@ impl Machine {
         }
     }
 
-    /// Translates the program, whose functions are at these addresses.
+    /// JIT-compiles the program. `functions` are the addresses of its entry points.
     #[cfg(feature = "translation")]
     pub(crate) fn translate(&mut self, functions: impl Iterator<Item = u64>) -> Result<(), String> {
         let parts = self.memory.parts();

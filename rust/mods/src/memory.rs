@@ -1,4 +1,4 @@
-//! A guest's memory: which parts of it the guest may read and write, and how it becomes as new before each call.
+//! A guest's memory: page permissions, and the reset before each call.
 
 use std::ops::Range;
 
@@ -10,35 +10,37 @@ use crate::{
 pub(crate) const PAGE_BYTES: usize = 4096;
 const PAGES: usize = MEMORY_BYTES / PAGE_BYTES;
 
-/// The memory from address 0 on. What nobody has written is zero.
+/// The guest's memory, starting at address 0. Unwritten bytes are zero.
 #[derive(Debug)]
 pub(crate) struct Memory {
     bytes: Vec<u8>,
     pages: Vec<Page>,
     written: Box<WrittenPages>,
-    /// What is there at the beginning.
+    /// The initial contents.
     parts: Vec<MemoryPart>,
 }
 
-/// What a guest may do with a page: a bit for reading, one for writing, and one for having done so.
+/// A page's state, with one bit each for readable, writable and dirty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum Page {
-    /// Nothing.
+    /// Not mapped.
     Missing = 0,
     Readable = 0b001,
-    /// Read and write it. It is as it was at the beginning.
+    /// Readable and writable, with its initial contents.
     Fresh = 0b011,
-    /// Read and write it.
+    /// Readable, writable and dirty.
     Written = 0b111,
 }
 
-/// The pages that are [`Page::Written`], each once. Translated instructions know this layout.
+/// The list of pages that are [`Page::Written`], without duplicates. JIT-compiled code depends on
+/// this layout.
 #[derive(Debug)]
 #[repr(C)]
 struct WrittenPages {
     count: u32,
-    /// One more than there are: translated instructions write a page behind the last, and count it only if it is new.
+    /// Has one spare slot: JIT-compiled code always stores the page after the last entry, and
+    /// increments `count` only if the page is new.
     pages: [u32; PAGES + 1],
 }
 
@@ -50,7 +52,7 @@ impl WrittenPages {
 }
 
 impl Memory {
-    /// The memory with these constants, code and variables.
+    /// Creates a memory with the given code, constants and variables.
     pub(crate) fn new(parts: Vec<MemoryPart>) -> Self {
         let mut bytes = vec![0; MEMORY_BYTES];
         let mut pages = vec![Page::Missing; PAGES];
@@ -100,7 +102,7 @@ impl Memory {
         }
     }
 
-    /// The pages that were written since the last reset, by their addresses.
+    /// The pages written since the last reset, with their addresses.
     #[cfg(test)]
     pub(crate) fn written(&self) -> impl Iterator<Item = (usize, &[u8])> {
         let pages = &self.written.pages[..self.written.count as usize];
@@ -110,18 +112,19 @@ impl Memory {
         })
     }
 
-    /// The bytes of all pages that were written since the last reset.
+    /// The total size of the pages written since the last reset, in bytes.
     pub(crate) const fn written_bytes(&self) -> usize {
         self.written.count as usize * PAGE_BYTES
     }
 
-    /// What there is at the beginning.
+    /// The initial contents.
     #[cfg(feature = "translation")]
     pub(crate) fn parts(&self) -> &[MemoryPart] {
         &self.parts
     }
 
-    /// For translated instructions, which keep what this file keeps: a page is opened before it is written.
+    /// Raw pointers for JIT-compiled code, which must uphold this module's invariant: a page is
+    /// marked as written before it is modified.
     #[cfg(feature = "translation")]
     pub(crate) fn raw(&mut self) -> RawMemory {
         RawMemory {
@@ -136,7 +139,7 @@ impl Memory {
         &self.bytes
     }
 
-    /// Reads for the guest.
+    /// Performs a guest's load.
     #[inline]
     pub(crate) fn load<const N: usize>(&self, at: u64) -> Option<[u8; N]> {
         let at = usize::try_from(at).ok()?;
@@ -146,7 +149,7 @@ impl Memory {
         (is_there(at) && is_there(at + N - 1)).then_some(*bytes)
     }
 
-    /// Writes for the guest.
+    /// Performs a guest's store.
     #[inline]
     pub(crate) fn store<const N: usize>(&mut self, at: u64, bytes: [u8; N]) -> Option<()> {
         let at = usize::try_from(at).ok()?;
@@ -159,7 +162,7 @@ impl Memory {
         Some(())
     }
 
-    /// A part that the guest may write, or `None`.
+    /// Returns a range for writing, or `None` if the guest may not write all of it.
     pub(crate) fn writable(&mut self, at: usize, count: usize) -> Option<&mut [u8]> {
         let end = at.checked_add(count)?;
         let pages = pages_of(at, end);
@@ -171,7 +174,7 @@ impl Memory {
         self.bytes.get_mut(at..end)
     }
 
-    /// Lets the guest read and write what it is told at these addresses.
+    /// Maps a range of the input region as readable and writable.
     pub(crate) fn open_message(&mut self, at: usize, end: usize) {
         self.open(pages_of(at, end));
     }
@@ -185,7 +188,7 @@ impl Memory {
         }
     }
 
-    /// Writes what the guest is told, to where it was opened or is writable.
+    /// Writes the server's data to a range that is already marked as written.
     pub(crate) fn put(&mut self, at: usize, bytes: &[u8]) {
         if let Some(place) = self.bytes.get_mut(at..at + bytes.len()) {
             place.copy_from_slice(bytes);
@@ -193,7 +196,7 @@ impl Memory {
     }
 }
 
-/// Where a memory is: `MEMORY_BYTES` bytes, a [`Page`] for each page of them, and the [`WrittenPages`].
+/// Pointers to a memory's `MEMORY_BYTES` bytes, its table of [`Page`]s, and its [`WrittenPages`].
 #[cfg(feature = "translation")]
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct RawMemory {

@@ -1,4 +1,4 @@
-//! Tells a guest of a mutation, and takes over what it has changed.
+//! Serializes a mutation into a guest's memory, and reads back the guest's modifications.
 
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
@@ -12,12 +12,12 @@ use crate::{
     variant::{self, VARIANT_BYTES},
 };
 
-/// `Mutation` of `synced_mod.h`.
+/// The size of `Mutation` in `synced_mod.h`.
 const MUTATION_BYTES: usize = 72;
-/// `Property` there: the address of its name, then the variant.
+/// The size of `Property` in `synced_mod.h`: a pointer to its name, then the variant.
 const PROPERTY_BYTES: usize = 8 + VARIANT_BYTES;
 
-/// The numbers of `MutationType` there.
+/// `MutationType` in `synced_mod.h`.
 #[derive(Debug, Clone, Copy)]
 enum Kind {
     Spawn = 1,
@@ -35,16 +35,17 @@ pub(crate) struct Message {
     values: Values,
 }
 
-/// The variants of a mutation, one behind the other at a distance.
+/// The variants of a mutation, `distance` bytes apart.
 #[derive(Debug, Default)]
 struct Values {
     first: usize,
     distance: usize,
-    /// As they were written.
+    /// The bytes as the server wrote them.
     before: Vec<u8>,
 }
 
-/// Whether mods are asked about a mutation: who simulates a body follows from physics, and only the host ends a scene.
+/// Whether a mutation is passed to mods. Simulation claims follow from physics, and only the host
+/// can end a scene, so those are not.
 pub(crate) const fn is_asked_about(mutation: &Mutation) -> bool {
     !matches!(
         mutation,
@@ -53,7 +54,8 @@ pub(crate) const fn is_asked_about(mutation: &Mutation) -> bool {
 }
 
 impl Message {
-    /// Writes a mutation behind others of the same transaction. `None` if there is no room.
+    /// Writes a mutation. `earlier` holds the preceding steps of its transaction. Returns `None` if
+    /// it does not fit.
     pub(crate) fn write(
         pen: &mut Pen<'_>,
         world: &World,
@@ -117,7 +119,8 @@ impl Message {
         Some(Self { address, values })
     }
 
-    /// Takes over the values that the guest has changed; returns whether there are any. `None` if one is none.
+    /// Copies the values that the guest has modified into `mutation`, and returns whether there
+    /// were any. Returns `None` if a value is invalid.
     pub(crate) fn read_back(&self, memory: &[u8], mutation: &mut Mutation) -> Option<bool> {
         let Values {
             first,
@@ -198,7 +201,7 @@ impl Values {
     }
 }
 
-/// The node that a mutation is about: in the world, or spawned by the same transaction.
+/// The node that a mutation refers to: either in the world, or spawned by the same transaction.
 struct Target<'a> {
     present: Option<&'a Node>,
     spawned: Option<&'a Spawn>,

@@ -1,4 +1,4 @@
-//! Reads ELF files strictly, and decodes their instructions.
+//! Parses and validates ELF files, and decodes their instructions.
 
 use std::{fmt, ops::Range};
 
@@ -10,19 +10,19 @@ use crate::{
 /// The version of `synced_mod.h` that mods are built with.
 pub(crate) const ABI: u32 = 1;
 
-/// A mod's program, ready to be run.
+/// A mod's program, ready to run.
 #[derive(Debug)]
 pub(crate) struct Program {
     pub(crate) code: Code,
-    /// What is in the memory at the beginning: constants, code and variables.
+    /// The initial memory contents: constants, code and variables.
     pub(crate) parts: Vec<MemoryPart>,
-    /// The addresses of the functions that decide on proposals, are told of what was confirmed, and are called from time to time.
+    /// The addresses of the mod's entry points.
     pub(crate) on_propose: Option<u64>,
     pub(crate) on_event: Option<u64>,
     pub(crate) tick: Option<u64>,
 }
 
-/// A part of the memory: first its initial bytes, then zeros.
+/// A memory segment: its initial bytes, followed by zeros.
 #[derive(Debug)]
 pub(crate) struct MemoryPart {
     pub(crate) addresses: Range<usize>,
@@ -30,7 +30,7 @@ pub(crate) struct MemoryPart {
     pub(crate) is_writable: bool,
 }
 
-/// The decoded instructions, one for each two bytes: a jump may lead to any of them.
+/// The decoded instructions, one per halfword, because a jump may target any halfword.
 #[derive(Debug)]
 pub(crate) struct Code {
     start: u64,
@@ -38,7 +38,7 @@ pub(crate) struct Code {
 }
 
 impl Code {
-    /// Decodes the bytes that begin at an address.
+    /// Decodes code that is loaded at the address `start`.
     pub(crate) fn decode(start: u64, bytes: &[u8]) -> Self {
         let halfwords = bytes.chunks(2).map(|bytes| match bytes {
             [low, high] => u16::from_le_bytes([*low, *high]),
@@ -54,13 +54,14 @@ impl Code {
         }
     }
 
-    /// Where the instruction at an address is among all. `None` before the first; behind the last there may be none.
+    /// The instruction index for an address. `None` before the start of the code. The index may be
+    /// past its end.
     pub(crate) fn index_of(&self, address: u64) -> Option<usize> {
         let offset = address.checked_sub(self.start)?;
         usize::try_from(offset / 2).ok()
     }
 
-    /// Where the instruction at an address is among all, if there is one.
+    /// The instruction index for an address, if the address is aligned and within the code.
     #[cfg(feature = "translation")]
     pub(crate) fn place_of(&self, address: u64) -> Option<usize> {
         let is_between = address.wrapping_sub(self.start) % 2 == 1;
@@ -68,13 +69,13 @@ impl Code {
         (place < self.instructions.len()).then_some(place)
     }
 
-    /// Whether this is the part of the memory in which the instructions are.
+    /// Whether `part` is the code segment.
     #[cfg(feature = "translation")]
     pub(crate) const fn is_in(&self, part: &MemoryPart) -> bool {
         part.addresses.start as u64 == self.start
     }
 
-    /// What `auipc` computes, an instruction of four bytes before `next`: a number is added to its own address.
+    /// The result of an `auipc` that precedes index `next`: its own address plus `number`.
     pub(crate) const fn sum_with_address(&self, next: usize, number: i32) -> u64 {
         let address = self.address_of(next).wrapping_sub(4);
         address.wrapping_add_signed(number as i64)
@@ -85,45 +86,45 @@ impl Code {
     }
 }
 
-/// Why a file is no mod.
+/// Why a file cannot be loaded as a mod.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LoadError {
-    /// It is larger than [`MAX_PROGRAM_BYTES`].
+    /// The file is larger than [`MAX_PROGRAM_BYTES`].
     TooLarge,
-    /// Its code, constants and variables need this many bytes, which is more than 16 MiB.
+    /// The code, constants and variables need this many bytes, which exceeds the limit of 16 MiB.
     TooMuchMemory(usize),
-    /// It is no ELF file, or a damaged one.
+    /// The file is not a valid ELF file.
     Broken(&'static str),
-    /// It is a whole program for another machine.
+    /// The file is a valid ELF file, but was built for an unsupported target.
     OtherTarget(&'static str),
-    /// It does not have this function or constant.
+    /// The file lacks this function or constant.
     Missing(&'static str),
-    /// It was built with another version of `synced_mod.h`.
+    /// The file was built with a different version of `synced_mod.h`.
     OtherVersion(u32),
 }
 
 impl fmt::Display for LoadError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::TooLarge => write!(f, "it is larger than {} MiB", MAX_PROGRAM_BYTES >> 20),
+            Self::TooLarge => write!(f, "the file is larger than {} MiB", MAX_PROGRAM_BYTES >> 20),
             Self::TooMuchMemory(bytes) => write!(
                 f,
-                "its code and variables need {} MiB of memory, and the limit is {} MiB: make its arrays smaller",
+                "code and variables need {} MiB of memory, but the limit is {} MiB: use smaller arrays",
                 bytes.div_ceil(1 << 20),
                 MAX_PROGRAM_MEMORY_BYTES >> 20
             ),
             Self::Broken(what) => write!(
                 f,
-                "it is no ELF file, or a damaged one ({what}): build it with `synced mod build`"
+                "not a valid ELF file ({what}): build it with `synced mod build`"
             ),
             Self::OtherTarget(what) => write!(f, "{what}: build it with `synced mod build`"),
             Self::Missing(name) => write!(
                 f,
-                "it has no {name}: include synced_mod.h, and do not strip the file"
+                "the file has no {name}: include synced_mod.h, and do not strip the file"
             ),
             Self::OtherVersion(version) => write!(
                 f,
-                "it was built for version {version} of the interface, and this program has version {ABI}: build it with this program's `synced mod build`"
+                "the file was built for mod API version {version}, but this program supports version {ABI}: rebuild it with this program's `synced mod build`"
             ),
         }
     }
@@ -151,7 +152,9 @@ impl Program {
             .iter()
             .filter(|segment| segment.access == Access::Execute);
         let (Some(code), None) = (executable.next(), executable.next()) else {
-            return Err(LoadError::OtherTarget("its code is not in one segment"));
+            return Err(LoadError::OtherTarget(
+                "the file does not have exactly one code segment",
+            ));
         };
         let is_code = |address: &u64| address.is_multiple_of(2) && code.has(*address);
         let function = |name| symbols.address(name).map(|found| found.filter(is_code));
@@ -170,7 +173,7 @@ impl Program {
     }
 }
 
-/// A part of the memory, with what the file has for it.
+/// A loadable segment and its contents in the file.
 #[derive(Debug)]
 struct Segment<'a> {
     addresses: Range<usize>,
@@ -207,7 +210,7 @@ fn bytes_at<const N: usize>(segments: &[Segment<'_>], address: u64) -> Option<[u
     segment.bytes.get(offset..)?.first_chunk().copied()
 }
 
-/// The values in the headers of an ELF file for 64 bits.
+/// Constants of the ELF64 format.
 mod elf {
     pub(super) const SEGMENT_BYTES: usize = 56;
     pub(super) const SECTION_BYTES: usize = 64;
@@ -228,7 +231,7 @@ mod elf {
     pub(super) const MAY_READ: u32 = 4;
 }
 
-/// More are of no use to a program that is linked statically.
+/// A statically linked program needs no more segments than this.
 const SEGMENTS_MAX: usize = 15;
 const PAGE_BYTES: usize = 4096;
 
@@ -238,7 +241,8 @@ struct File<'a>(&'a [u8]);
 impl<'a> File<'a> {
     fn array<const N: usize>(self, offset: usize) -> Result<[u8; N], LoadError> {
         let rest = self.0.get(offset..).and_then(|rest| rest.first_chunk());
-        rest.copied().ok_or(LoadError::Broken("it ends too early"))
+        rest.copied()
+            .ok_or(LoadError::Broken("unexpected end of file"))
     }
 
     fn u16(self, offset: usize) -> Result<u16, LoadError> {
@@ -249,48 +253,48 @@ impl<'a> File<'a> {
         self.array(offset).map(u32::from_le_bytes)
     }
 
-    /// A number that counts bytes of the file or the memory.
+    /// Reads a size, offset or address.
     fn size(self, offset: usize) -> Result<usize, LoadError> {
         let number = self.array(offset).map(u64::from_le_bytes)?;
         let size = u32::try_from(number).ok().map(|size| size as usize);
-        size.ok_or(LoadError::Broken("a number is too large"))
+        size.ok_or(LoadError::Broken("size or offset out of range"))
     }
 
     fn part(self, offset: usize, bytes: usize) -> Result<&'a [u8], LoadError> {
         let part = self.0.get(offset..).and_then(|rest| rest.get(..bytes));
-        part.ok_or(LoadError::Broken("a part lies outside of it"))
+        part.ok_or(LoadError::Broken("data extends past the end of the file"))
     }
 
-    /// What is loaded, ordered by address.
+    /// The loadable segments, ordered by address.
     fn segments(self) -> Result<Vec<Segment<'a>>, LoadError> {
         if !self.0.starts_with(elf::START) {
-            return Err(LoadError::Broken("it starts otherwise"));
+            return Err(LoadError::Broken("no 64-bit little-endian ELF header"));
         }
         if (self.u16(16)?, self.u16(18)?) != (elf::EXECUTABLE, elf::RISCV) {
             return Err(LoadError::OtherTarget(
-                "it is no program for RISC-V that is linked statically",
+                "not a statically linked RISC-V executable",
             ));
         }
         if self.u32(48)? & !elf::FLAG_COMPRESSED != 0 {
             return Err(LoadError::OtherTarget(
-                "it needs a floating-point unit or another extension",
+                "the program needs a floating-point unit or another unsupported extension",
             ));
         }
         let (table, count) = (self.size(32)?, usize::from(self.u16(56)?));
         if usize::from(self.u16(54)?) != elf::SEGMENT_BYTES || count > SEGMENTS_MAX {
-            return Err(LoadError::Broken(
-                "its program headers are not as they should be",
-            ));
+            return Err(LoadError::Broken("invalid program headers"));
         }
         let mut segments: Vec<Segment<'a>> = Vec::new();
         for header in (0..count).map(|index| table + index * elf::SEGMENT_BYTES) {
             match self.u32(header)? {
                 elf::LOADED => segments.extend(self.segment(header)?),
                 elf::DYNAMIC | elf::INTERPRETER => {
-                    return Err(LoadError::OtherTarget("it is linked dynamically"));
+                    return Err(LoadError::OtherTarget("the program is dynamically linked"));
                 }
                 elf::THREAD_LOCAL => {
-                    return Err(LoadError::OtherTarget("it has thread-local variables"));
+                    return Err(LoadError::OtherTarget(
+                        "the program has thread-local variables",
+                    ));
                 }
                 _ => {}
             }
@@ -301,7 +305,7 @@ impl<'a> File<'a> {
         };
         if !segments.windows(2).all(is_apart) {
             return Err(LoadError::Broken(
-                "its segments share pages, or are in disorder",
+                "segments share pages or are out of order",
             ));
         }
         Ok(segments)
@@ -315,20 +319,28 @@ impl<'a> File<'a> {
         }
         let addresses = start..start + length;
         if !PROGRAM_ADDRESSES.contains(&start) {
-            return Err(LoadError::OtherTarget("it is linked to other addresses"));
+            return Err(LoadError::OtherTarget(
+                "the program is linked at an unsupported address",
+            ));
         }
         if addresses.end > PROGRAM_ADDRESSES.end {
             let needed = addresses.end - PROGRAM_ADDRESSES.start;
             return Err(LoadError::TooMuchMemory(needed));
         }
         if bytes.len() > length {
-            return Err(LoadError::Broken("a segment has more bytes than memory"));
+            return Err(LoadError::Broken(
+                "a segment's file size exceeds its memory size",
+            ));
         }
         let access = match self.u32(header + 4)? {
             elf::MAY_READ => Access::Read,
             flags if flags == elf::MAY_READ | elf::MAY_WRITE => Access::Write,
             flags if flags & !elf::MAY_READ == elf::MAY_EXECUTE => Access::Execute,
-            _ => return Err(LoadError::OtherTarget("it may write to its own code")),
+            _ => {
+                return Err(LoadError::OtherTarget(
+                    "a segment has unsupported permissions, such as writable code",
+                ));
+            }
         };
         if access != Access::Write && (bytes.len() != length || bytes.len() < 4) {
             return Err(LoadError::Broken("code or constants are missing"));
@@ -341,7 +353,7 @@ impl<'a> File<'a> {
     }
 }
 
-/// The table of symbols.
+/// The symbol table.
 struct Symbols<'a> {
     table: &'a [u8],
     names: &'a [u8],
@@ -356,7 +368,7 @@ impl<'a> Symbols<'a> {
             if file.u32(header + 4)? == elf::SYMBOLS {
                 let names = file.u32(header + 40)? as usize;
                 if names >= count {
-                    return Err(LoadError::Broken("its symbols have no names"));
+                    return Err(LoadError::Broken("the symbol table has no string table"));
                 }
                 return Ok(Self {
                     table: content(header)?,
@@ -364,7 +376,7 @@ impl<'a> Symbols<'a> {
                 });
             }
         }
-        Err(LoadError::Missing("table of symbols"))
+        Err(LoadError::Missing("symbol table"))
     }
 
     fn address(&self, name: &str) -> Result<Option<u64>, LoadError> {

@@ -1,4 +1,4 @@
-//! What a mod may ask the server for: to read the world and, where it acts on its own, to change it.
+//! The host calls of a mod: reading the world and, in `on_event` and `tick`, changing it.
 
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
@@ -15,32 +15,33 @@ use crate::{
     variant::{self, VARIANT_BYTES},
 };
 
-/// The name that a `SyncedNode` has if nobody gives it another one.
+/// The default name of a `SyncedNode`.
 const USUAL_NAME: &str = "SyncedNode";
-/// The instructions that finding something in the world is worth.
+/// The cost of a lookup in the world, in instructions.
 const LOOKUP_COST: u64 = 100;
-/// Copying so many bytes takes the server as long as one instruction of a mod.
+/// Copying this many bytes takes the server as long as one instruction of a mod.
 pub(crate) const BYTES_PER_INSTRUCTION: usize = 8;
 
-/// What a mod has used.
+/// The resources that a mod has used.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Used {
-    /// The instructions, about [`FUEL`](crate::FUEL) at most; all of them after a fault.
+    /// The number of instructions, up to about [`FUEL`](crate::FUEL). A fault is charged all of the
+    /// fuel.
     pub instructions: u64,
-    /// What it has printed, at most [`MAX_PRINTED_BYTES`](crate::MAX_PRINTED_BYTES).
+    /// The mod's printed output, at most [`MAX_PRINTED_BYTES`](crate::MAX_PRINTED_BYTES) bytes.
     pub printed: String,
 }
 
-/// The result of a call and how many instructions it was worth; `None` for wrong arguments.
+/// A call's result and its cost in instructions. `None` for invalid arguments.
 type Answer = Option<(u64, u64)>;
 
-/// Answers the calls of a mod.
+/// Handles a mod's host calls.
 pub(crate) struct ServerCalls<'a> {
     world: &'a World,
-    /// The first free address of the mod's memory that is the server's.
+    /// The first free address in the server's region of the mod's memory.
     free: usize,
     used: &'a mut Used,
-    /// What the mod changes, where it acts on its own.
+    /// Collects the mod's changes. `None` in `on_propose`, which must not make any.
     changes: Option<&'a mut Vec<Mutation>>,
 }
 
@@ -101,7 +102,7 @@ impl<'a> ServerCalls<'a> {
     fn find_node(&self, memory: GuestMemory<'_>, path: u64) -> Answer {
         let path = memory.text(path, MAX_NAME_BYTES)?;
         let path = str::from_utf8(path).unwrap_or_default();
-        // An id comes from the path of the `SyncedNode` itself.
+        // An id is derived from the path of the `SyncedNode` itself.
         let paths = [format!("{path}/{USUAL_NAME}"), path.to_owned()];
         let mut ids = paths.iter().map(|path| NodeId::derived(NodeId::ROOT, path));
         let found = ids.find(|id| self.world.node(*id).is_some());
@@ -169,7 +170,7 @@ impl<'a> ServerCalls<'a> {
         })
     }
 
-    /// Only a mod that acts on its own may change something, and only so much at once.
+    /// Records a change. Fails in `on_propose`, and beyond the step limit of a transaction.
     fn change(&mut self, mutation: Mutation) -> Answer {
         let changes = self.changes.as_mut()?;
         (changes.len() < MAX_TRANSACTION_STEPS).then(|| {
@@ -178,7 +179,8 @@ impl<'a> ServerCalls<'a> {
         })
     }
 
-    /// The property of a node that has this name. `None` if there is no name, `Some(None)` if there is no such property.
+    /// Finds a node's property by name. Returns `None` if the name pointer is invalid, and
+    /// `Some(None)` if there is no such property.
     fn property(
         &self,
         memory: GuestMemory<'_>,
@@ -192,7 +194,7 @@ impl<'a> ServerCalls<'a> {
     }
 }
 
-/// Text of a guest: what is no text in it is replaced.
+/// Converts a guest's string, replacing invalid UTF-8 and truncating it to `bytes_max` bytes.
 pub(crate) fn readable(text: &[u8], bytes_max: usize) -> String {
     let mut text = String::from_utf8_lossy(text).into_owned();
     text.truncate(text.floor_char_boundary(bytes_max));

@@ -1,7 +1,8 @@
-//! Values in a guest's memory, as `Variant` of `synced_mod.h` has them.
+//! Values in a guest's memory, in the layout of `Variant` in `synced_mod.h`.
 //!
-//! A variant has 56 bytes: its type as Godot numbers it, a count, and 48 bytes with the content or a pointer to it. What is pointed to is
-//! encoded as on the wire, but for text, which ends with a zero, and for values in values, which are variants again.
+//! A variant has 56 bytes: Godot's type number, a count, and 48 bytes with the content or a pointer
+//! to it. Data behind a pointer uses the wire encoding, except that strings are NUL-terminated and
+//! nested values are variants.
 
 use synced_protocol::{
     bytes_io::put_varint,
@@ -14,23 +15,23 @@ use crate::guest::{GuestMemory, Pen};
 pub(crate) const VARIANT_BYTES: usize = 56;
 const CONTENT: usize = 8;
 
-/// How a type's content lies in memory.
+/// The memory layout of a type's content.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Layout {
-    /// In the variant itself, with so many bytes.
+    /// This many bytes inside the variant.
     Inline(usize),
     Text,
-    /// An array of items with so many bytes.
+    /// An array of items of this many bytes each.
     Packed(usize),
-    /// An array of pointers to text.
+    /// An array of pointers to strings.
     Texts,
     /// An array of variants.
     Values,
-    /// An array of variants, a key and a value in turn.
+    /// An array of variants, alternating between keys and values.
     Pairs,
 }
 
-/// Godot's number of each type and its layout, by its tag on the wire.
+/// Godot's type number and the layout of each type, indexed by wire tag.
 const TYPES: [(u32, Layout); 30] = [
     (0, Layout::Inline(0)),
     (1, Layout::Inline(1)),
@@ -64,7 +65,7 @@ const TYPES: [(u32, Layout); 30] = [
     (27, Layout::Pairs),
 ];
 
-/// Writes a value to the variant at an address. `None` if there is no room.
+/// Writes a value to the variant at an address. Returns `None` if it does not fit.
 pub(crate) fn write(pen: &mut Pen<'_>, at: usize, value: &Value) -> Option<()> {
     match value {
         Value::Body(body) => return write(pen, at, &transform(body)),
@@ -102,7 +103,8 @@ pub(crate) fn write(pen: &mut Pen<'_>, at: usize, value: &Value) -> Option<()> {
     })
 }
 
-/// A value without others in it: a tag, and for arrays and text a count, then the content.
+/// Writes a non-nested value from its wire encoding: a tag, a count for arrays and strings, and the
+/// content.
 fn write_encoded(pen: &mut Pen<'_>, at: usize, encoded: &[u8]) -> Option<()> {
     let (&tag, content) = encoded.split_first()?;
     let (_, layout) = *TYPES.get(usize::from(tag))?;
@@ -117,7 +119,7 @@ fn write_encoded(pen: &mut Pen<'_>, at: usize, encoded: &[u8]) -> Option<()> {
     };
     let digits = 1 + content.iter().take_while(|byte| **byte >= 0x80).count();
     let content = content.get(digits..)?;
-    // One more for the zero behind text.
+    // One more byte for a string's NUL terminator.
     let place = pen.take(content.len() + 1)?;
     pen.put(place, content);
     pen.put(place + content.len(), &[0]);
@@ -135,14 +137,14 @@ fn head(pen: &mut Pen<'_>, at: usize, tag: u8, count: usize, place: Option<usize
     Some(())
 }
 
-/// Reads the variant at an address. `None` if it is none that a property can have.
+/// Reads the variant at an address. Returns `None` if it is not a valid property value.
 pub(crate) fn read(memory: GuestMemory<'_>, at: u64) -> Option<Value> {
     let mut encoded = Vec::new();
     encode(memory, at, 0, &mut encoded)?;
     Value::from_bytes(&encoded).ok()
 }
 
-/// Appends a variant as it is encoded on the wire, which is checked afterwards.
+/// Appends a variant in the wire encoding, which the caller validates afterwards.
 fn encode(memory: GuestMemory<'_>, at: u64, depth: usize, out: &mut Vec<u8>) -> Option<()> {
     let (kind, count) = (memory.u32(at)?, memory.u32(at + 4)? as usize);
     let content = at + CONTENT as u64;
@@ -189,7 +191,7 @@ fn encode(memory: GuestMemory<'_>, at: u64, depth: usize, out: &mut Vec<u8>) -> 
     Some(())
 }
 
-/// What a body's transform is for Godot.
+/// Converts a body's state to a Godot transform.
 fn transform(body: &BodyState) -> Value {
     let [x, y, z, w] = body.rotation;
     let [px, py, pz] = body.position;
@@ -223,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn every_type_is_read_as_it_was_written() {
+    fn every_type_round_trips_through_guest_memory() {
         let text = || "grün".to_owned();
         let nested = Value::Array(vec![Value::Int(1), Value::Array(vec![Value::Nil])]);
         for value in [
@@ -274,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn a_body_is_a_transform() {
+    fn a_body_state_is_passed_as_a_transform() {
         let half = std::f32::consts::FRAC_1_SQRT_2;
         let body = BodyState {
             position: [1.0, 2.0, 3.0],
@@ -282,7 +284,7 @@ mod tests {
             ..BodyState::default()
         };
         let Some(Value::Transform3D(numbers)) = through_memory(&Value::Body(body)) else {
-            panic!("no transform");
+            panic!("not a transform");
         };
         // A quarter turn about z: x becomes y, and y becomes -x.
         let expected = [0.0, 1.0, 0.0, -1.0, 0.0, 0.0, 0.0, 0.0, 1.0, 1.0, 2.0, 3.0];

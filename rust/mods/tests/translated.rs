@@ -1,4 +1,4 @@
-//! The tests of the sandbox, with mods that are translated to machine code.
+//! Runs the sandbox tests with JIT-compiled mods.
 
 #![expect(clippy::unwrap_used, reason = "so a test fails")]
 
@@ -20,14 +20,14 @@ mod session;
 use guests::elf;
 use synced_mods::{LoadError, Mod};
 
-/// A mod that is translated.
+/// Loads a JIT-compiled mod.
 fn load(file: &[u8]) -> Result<Mod, LoadError> {
     let mut game_mod = Mod::load(file)?;
     game_mod.translate().unwrap();
     Ok(game_mod)
 }
 
-/// One with this code.
+/// Loads a mod with this code as `on_propose`.
 fn guest(code: &[u32]) -> Mod {
     load(&elf(code)).unwrap()
 }

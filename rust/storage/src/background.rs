@@ -1,4 +1,4 @@
-//! What takes long, in a thread of its own.
+//! Slow file operations, on a dedicated thread.
 
 use std::{
     collections::{BTreeMap, btree_map::Entry},
@@ -20,11 +20,13 @@ use crate::{
     snapshot_file,
 };
 
-/// How often the log is synced where writes do not wait for the disk. It bounds what is lost where all machines go down at once.
+/// The interval at which the log is synced if writes do not wait for the disk. It bounds the data
+/// lost if all machines go down at once.
 const SYNC_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Does for a [`Store`](crate::Store) what no write should wait for: writes most snapshots, syncs the log and deletes what is obsolete. The folder
-/// stays in use for as long as this lives.
+/// Performs the slow work of a [`Store`](crate::Store), so that writes do not wait for it: writes
+/// most snapshots, syncs the log and deletes obsolete files. The folder stays locked while this
+/// value exists.
 #[derive(Debug)]
 pub struct Background {
     folder: PathBuf,
@@ -37,19 +39,20 @@ pub struct Background {
 #[derive(Debug)]
 enum Task {
     Write(SnapshotRef, Arc<LogSnapshot>),
-    /// The log goes on in this file. Once the disk has it, these can be deleted.
+    /// The log continues in this file. Once it is synced, the listed files can be deleted.
     Switch(Arc<LogFile>, Vec<PathBuf>),
 }
 
 impl Background {
-    /// Works until the store is closed or dropped.
+    /// Runs until the store is closed or dropped.
     ///
     /// # Errors
-    /// What the system says. The store fails then: nothing is lost, and nothing can be written.
+    /// Returns [`StorageError::System`] if a file operation fails. No data is lost, but the store
+    /// accepts no more writes.
     pub fn run(mut self) -> StorageResult<()> {
         let ended = self.work();
         if let Err(error) = &ended {
-            // Fails only if the store is gone.
+            // Fails only if the store has been dropped.
             let _ = self.written.send(Err(error.to_string()));
         }
         ended
@@ -76,15 +79,16 @@ impl Background {
     }
 }
 
-/// A snapshot that waits until the disk has the one before it.
+/// A snapshot that is queued until the previous one is on disk.
 type WaitingSnapshot = Option<(SnapshotRef, Arc<LogSnapshot>)>;
 
-/// The store's end.
+/// The store's handle to the background thread.
 #[derive(Debug)]
 pub(crate) struct BackgroundTasks {
     tasks: Sender<Task>,
     written: Receiver<Result<SnapshotRef, String>>,
-    /// For each group the file of the snapshot that is being written, and the one that comes after it.
+    /// For each group, the file number of the snapshot being written, and the snapshot queued after
+    /// it.
     pending: BTreeMap<GroupId, (u64, WaitingSnapshot)>,
 }
 
@@ -109,7 +113,8 @@ impl BackgroundTasks {
         )
     }
 
-    /// Has a snapshot written that only shortens the log. While the disk is busy with one of the group, only the latest waits.
+    /// Queues a snapshot that only compacts the log. While one of the group's snapshots is being
+    /// written, only the latest is kept in the queue.
     pub(crate) fn write(&mut self, new: SnapshotRef, snapshot: Arc<LogSnapshot>) {
         match self.pending.entry(new.group) {
             Entry::Occupied(mut pending) => pending.get_mut().1 = Some((new, snapshot)),
@@ -120,27 +125,30 @@ impl BackgroundTasks {
         }
     }
 
-    /// The snapshots that are being written.
+    /// The file numbers of the snapshots being written.
     pub(crate) fn pending(&self) -> impl Iterator<Item = u64> {
         self.pending.values().map(|(file, _)| *file)
     }
 
-    /// Has the log synced, which goes on in this file, and then obsolete files deleted.
+    /// Asks the thread to switch to a new log file, sync it, and then delete the obsolete files.
     pub(crate) fn switch(&self, log: Arc<LogFile>, obsolete: Vec<PathBuf>) {
         self.send(Task::Switch(log, obsolete));
     }
 
     fn send(&self, task: Task) {
-        // Fails only if the thread has ended, which the next write finds.
+        // Fails only if the thread has exited, which the next write detects.
         let _ = self.tasks.send(task);
     }
 
-    /// The next snapshot that the disk has, if there is one. An error says why the thread has ended.
+    /// The next snapshot that has been written to disk, if any. The error is the reason why the
+    /// thread exited.
     pub(crate) fn next_written(&mut self) -> Result<Option<SnapshotRef>, String> {
         let written = match self.written.try_recv() {
             Ok(written) => written?,
             Err(TryRecvError::Empty) => return Ok(None),
-            Err(TryRecvError::Disconnected) => return Err("its background thread ended".into()),
+            Err(TryRecvError::Disconnected) => {
+                return Err("the background thread has exited".into());
+            }
         };
         if let Some((_, Some((next, snapshot)))) = self.pending.remove(&written.group) {
             self.write(next, snapshot);
@@ -148,7 +156,7 @@ impl BackgroundTasks {
         Ok(Some(written))
     }
 
-    /// Waits until everything is done, and returns the snapshots that the disk has got.
+    /// Waits for all tasks to finish, and returns the snapshots that were written.
     pub(crate) fn end(self) -> Result<Vec<SnapshotRef>, String> {
         drop(self.tasks);
         self.written.into_iter().collect()

@@ -1,6 +1,8 @@
-//! What the log's records hold: writes, and at the beginning of a segment the state of every group.
+//! Encodes the contents of log records: writes, and the state of every group at the start of a
+//! segment.
 //!
-//! All numbers are little-endian, and lengths have 32 bits. A reader allocates no more than it was given.
+//! All integers are little-endian, and lengths have 32 bits. Decoding allocates no more than the
+//! size of its input.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +16,7 @@ use synced_protocol::{
 
 use crate::group_state::GroupState;
 
-/// Appends the state of every group, but not where its entries are.
+/// Appends the state of every group, without the locations of its entries.
 pub(crate) fn put_groups(out: &mut Vec<u8>, groups: &BTreeMap<GroupId, GroupState>) {
     put_bytes(out, serde_json::json!(groups).to_string().as_bytes());
 }
@@ -44,7 +46,8 @@ pub(crate) fn put_write(
     }
 }
 
-/// Reads the group of a write, its hard state and its entries. These are copies, so that they do not keep all of the log in memory.
+/// Reads a write's group, hard state and entries. The entries are copied, so that they do not keep
+/// the whole log in memory.
 pub(crate) fn read_write(
     reader: &mut Reader<'_>,
 ) -> Result<(GroupId, HardState, Vec<RaftEntry>), DecodeError> {
@@ -66,7 +69,7 @@ pub(crate) fn read_write(
 }
 
 fn put_hard_state(out: &mut Vec<u8>, hard_state: &HardState) {
-    // No replica has number 0, since servers are counted from 1.
+    // No replica has id 0, because server ids start at 1.
     let vote = hard_state.vote.map_or(0, |replica| replica.0);
     put_numbers(out, &[hard_state.term.0, vote, hard_state.committed.0]);
 }

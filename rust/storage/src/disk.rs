@@ -11,14 +11,14 @@ use std::{
 
 use crate::error::{StorageError, StorageResult};
 
-/// Adds the operation and the path to an error of the system.
+/// Adds the operation and the path to an I/O error.
 pub(crate) fn during<T>(
     result: io::Result<T>,
     doing: &'static str,
     path: &Path,
 ) -> StorageResult<T> {
     result.map_err(|source| match source.kind() {
-        io::ErrorKind::NotFound => StorageError::corrupt(path, "it is missing"),
+        io::ErrorKind::NotFound => StorageError::corrupt(path, "not found"),
         _ => StorageError::System {
             path: path.to_owned(),
             doing,
@@ -32,7 +32,7 @@ pub(crate) fn numbered(folder: &Path, name: &str, number: u64) -> PathBuf {
     folder.join(format!("{name}{number}"))
 }
 
-/// A folder's files with such a name and their numbers, in order.
+/// The files in `folder` that are named `name` followed by a number, sorted by number.
 pub(crate) fn numbered_files(folder: &Path, name: &str) -> StorageResult<Vec<(u64, PathBuf)>> {
     let mut files = Vec::new();
     for file in during(fs::read_dir(folder), "read", folder)? {
@@ -51,7 +51,7 @@ pub(crate) fn open(path: &Path) -> StorageResult<File> {
     during(file, "open", path)
 }
 
-/// Creates an empty file, or truncates the one that is there.
+/// Creates an empty file, or truncates an existing one.
 pub(crate) fn create(path: &Path) -> StorageResult<File> {
     during(File::create(path), "create", path)
 }
@@ -60,27 +60,28 @@ pub(crate) fn read(path: &Path) -> StorageResult<Vec<u8>> {
     during(fs::read(path), "read", path)
 }
 
-/// Writes a whole file, and waits for the disk.
+/// Writes and syncs a whole file.
 pub(crate) fn write(path: &Path, bytes: &[u8]) -> StorageResult<()> {
     let mut file = create(path)?;
     during(file.write_all(bytes), "write", path)?;
     during(file.sync_all(), "write", path)
 }
 
-/// Writes all bytes at an offset, in one call to the system where it takes that many at once.
+/// Writes all bytes at an offset, in a single system call if possible.
 #[cfg(unix)]
 pub(crate) fn write_at(file: &File, bytes: &[u8], offset: u64) -> io::Result<()> {
     std::os::unix::fs::FileExt::write_all_at(file, bytes, offset)
 }
 
-/// The same for systems without positioned writes. Only one thread at a time may write to the file.
+/// Writes all bytes at an offset, on systems without positioned writes. Only one thread at a time
+/// may write to the file.
 #[cfg(not(unix))]
 pub(crate) fn write_at(mut file: &File, bytes: &[u8], offset: u64) -> io::Result<()> {
     file.seek(io::SeekFrom::Start(offset))?;
     file.write_all(bytes)
 }
 
-/// Waits until the disk has the folder's entries. Windows has no such call, and needs none.
+/// Syncs the folder's entries. Windows has no such call, and does not need one.
 pub(crate) fn sync_folder(folder: &Path) -> StorageResult<()> {
     if cfg!(windows) {
         return Ok(());
@@ -89,7 +90,7 @@ pub(crate) fn sync_folder(folder: &Path) -> StorageResult<()> {
     during(opened.sync_all(), "write", folder)
 }
 
-/// Deletes files or folders. What cannot be deleted takes up space and does no harm.
+/// Deletes files or folders. Errors are ignored, because a leftover file only wastes space.
 pub(crate) fn delete(obsolete: impl IntoIterator<Item = impl AsRef<Path>>) {
     for path in obsolete {
         let _ = if path.as_ref().is_dir() {
@@ -100,7 +101,8 @@ pub(crate) fn delete(obsolete: impl IntoIterator<Item = impl AsRef<Path>>) {
     }
 }
 
-/// Locks a folder against other processes, for as long as there is a clone. The system releases the lock when the process ends.
+/// Locks a folder against other processes until the last clone is dropped. The operating system
+/// releases the lock when the process exits.
 #[derive(Debug, Clone)]
 pub(crate) struct FolderLock {
     _file: Arc<File>,

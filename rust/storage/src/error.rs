@@ -1,50 +1,51 @@
-//! Errors of the store, and what the operator can do about each.
+//! Storage errors, with advice for the operator.
 
 use std::{
     error, fmt, io,
     path::{Path, PathBuf},
 };
 
-/// The result of this crate's functions.
+/// The result type of this crate.
 pub type StorageResult<T> = Result<T, StorageError>;
 
-/// An error of a server's folder. Its text names the file and says what to do.
+/// An error in a server's data folder. Its message names the file and suggests a fix.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum StorageError {
-    /// The folder holds no store: none was created, or it is lost.
+    /// The folder contains no store, because none was created or it was lost.
     NotCreated(PathBuf),
-    /// The machine went down while the server ran with [`Durability::Memory`](synced_protocol::store::Durability::Memory): the last writes
-    /// that it acknowledged may be lost.
+    /// The machine went down while the server was running with
+    /// [`Durability::Memory`](synced_protocol::store::Durability::Memory), so the last acknowledged
+    /// writes may be lost.
     MemoryLost(PathBuf),
-    /// The folder holds a store already.
+    /// The folder already contains a store.
     AlreadyCreated(PathBuf),
-    /// Another process uses the folder.
+    /// Another process is using the folder.
     InUse(PathBuf),
-    /// Another version of this program has written the folder, in a layout that this one does not read.
+    /// A different version of this program wrote the folder, in an incompatible format.
     OtherLayout(PathBuf),
-    /// A file is damaged.
+    /// A file is corrupt.
     Corrupt {
         /// The file.
         file: PathBuf,
-        /// What is wrong, and at which offset or record.
+        /// A description of the problem, with its offset or record.
         what: String,
     },
-    /// An error of the system: the disk is full, a permission is missing, the device fails.
+    /// An I/O error, such as a full disk, a missing permission or a failing device.
     System {
         /// The file or folder.
         path: PathBuf,
         /// The operation that failed.
         doing: &'static str,
-        /// The system's error.
+        /// The underlying error.
         source: io::Error,
     },
-    /// A write does not continue the stored log: a bug in this program.
+    /// A write does not continue the stored log, which indicates a bug in this program.
     Refused {
-        /// Why.
+        /// The reason.
         what: String,
     },
-    /// A write failed before; the store accepts no more.
+    /// An earlier write failed, so the store accepts no more writes.
     Failed {
         /// The folder.
         folder: PathBuf,
@@ -54,7 +55,8 @@ pub enum StorageError {
 }
 
 impl StorageError {
-    /// Whether the server may continue as a new replica, with [`Store::recreate`](crate::Store::recreate). Else the operator must decide.
+    /// Whether the server may continue as a new replica, using
+    /// [`Store::recreate`](crate::Store::recreate). Otherwise the operator must intervene.
     #[must_use]
     pub const fn needs_new_replica(&self) -> bool {
         matches!(self, Self::NotCreated(_) | Self::MemoryLost(_))
@@ -73,37 +75,37 @@ impl fmt::Display for StorageError {
         match self {
             Self::NotCreated(folder) => write!(
                 f,
-                "{} holds no server's data: found it with `synced cluster init`, or let the server come back as a new \
-                 replica",
+                "{} contains no server data: create it with `synced cluster init`, or let the \
+                 server rejoin as a new replica",
                 folder.display()
             ),
             Self::MemoryLost(folder) => write!(
                 f,
-                "the machine went down while the server with the data in {} was running: what it acknowledged last may be \
-                 lost, so it must come back as a new replica; if that happened to more than half of the servers at once, stop all of \
-                 them and run `synced cluster recover`",
+                "the machine went down while a server was using {}: its last acknowledged writes \
+                 may be lost, so it must rejoin as a new replica; if this happened to a majority \
+                 of the servers at once, stop all of them and run `synced cluster recover`",
                 folder.display()
             ),
             Self::AlreadyCreated(folder) => write!(
                 f,
-                "{} holds a server's data already: name another folder, or delete this one first",
+                "{} already contains server data: choose another folder, or delete this one first",
                 folder.display()
             ),
             Self::InUse(folder) => write!(
                 f,
-                "another process uses {}: stop that server first, or name another folder",
+                "another process uses {}: stop that server first, or choose another folder",
                 folder.display()
             ),
             Self::OtherLayout(folder) => write!(
                 f,
-                "{} was written by another version of this program, and this one cannot read it: start that version, or delete the \
-                 folder to begin without its data",
+                "{} was written by another version of this program, in an incompatible format: \
+                 run that version, or delete the folder to start without its data",
                 folder.display()
             ),
             Self::Corrupt { file, what } => write!(
                 f,
-                "{} is damaged: {what}; check the disk, then delete the folder, so that the server comes back as a new \
-                 replica and gets everything from the others",
+                "{} is damaged: {what}; check the disk, then delete the folder so that the server \
+                 rejoins as a new replica and copies its data from the others",
                 file.display()
             ),
             Self::System {
@@ -116,11 +118,11 @@ impl fmt::Display for StorageError {
             }
             Self::Refused { what } => write!(
                 f,
-                "{what}: a fault of this program; the store stays as it was, please report this"
+                "{what}: this is a bug, please report it; the store is unchanged"
             ),
             Self::Failed { folder, reason } => write!(
                 f,
-                "nothing is written to {} any more since a write failed: {reason}",
+                "the store in {} accepts no more writes after an earlier failure: {reason}",
                 folder.display()
             ),
         }
@@ -130,15 +132,15 @@ impl fmt::Display for StorageError {
 const fn advice(kind: io::ErrorKind) -> &'static str {
     match kind {
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
-            "; free some space there, then start the server again"
+            "; free some space, then restart the server"
         }
         io::ErrorKind::FileTooLarge => {
-            "; allow larger files there (ulimit -f), then start the server again"
+            "; raise the file size limit (ulimit -f), then restart the server"
         }
         io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem => {
-            "; let the server's user write there, then start the server again"
+            "; give the server's user write access, then restart the server"
         }
-        _ => "; check the disk, then start the server again",
+        _ => "; check the disk, then restart the server",
     }
 }
 

@@ -1,4 +1,4 @@
-//! What is kept in memory of each group: everything but the content of its entries and of its snapshot.
+//! The in-memory state of each group: everything except the contents of its entries and snapshot.
 
 use serde::{Deserialize, Serialize};
 use synced_protocol::{
@@ -6,7 +6,7 @@ use synced_protocol::{
     store::{HardState, LogSnapshot, RaftEntry},
 };
 
-/// A group's snapshot, without the content, and the number of the file with it.
+/// A group's snapshot metadata, and the number of the file that holds its contents.
 #[derive(Debug, Default, Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct SnapshotRef {
     pub(crate) group: GroupId,
@@ -15,12 +15,12 @@ pub(crate) struct SnapshotRef {
     pub(crate) term: Term,
 }
 
-/// A group's hard state, and its log without the content.
+/// A group's hard state and log metadata.
 #[derive(Debug, Default, Clone, Serialize, Deserialize)]
 pub(crate) struct GroupState {
     hard_state: HardState,
     snapshot: SnapshotRef,
-    /// The last entry, or else what the snapshot covers.
+    /// The index of the last entry, or the snapshot's index if there are no entries.
     last: LogIndex,
     /// The entries after the snapshot, in order.
     #[serde(skip)]
@@ -52,15 +52,16 @@ impl GroupState {
         self.runs.first().map(|run| run.segment)
     }
 
-    /// Whether the log has the last entry that a snapshot covers, so that the snapshot only shortens it.
+    /// Whether the log contains the snapshot's last entry, so that the snapshot only compacts the
+    /// log.
     pub(crate) fn has_last_of(&self, snapshot: SnapshotRef) -> bool {
         let is_same = (snapshot.index, snapshot.term) == (self.snapshot.index, self.snapshot.term);
         let run = self.run_of(snapshot.index);
         is_same || run.is_some_and(|run| run.term == snapshot.term)
     }
 
-    /// Replaces the snapshot. Later entries are kept only if the log has the last one that is covered; else the histories differ (Raft,
-    /// figure 13, steps 6 and 7).
+    /// Replaces the snapshot. Later entries are kept only if the log contains the snapshot's last
+    /// entry. Otherwise the histories differ (Raft paper, figure 13, steps 6 and 7).
     pub(crate) fn take_snapshot(&mut self, snapshot: SnapshotRef) -> Result<(), String> {
         let (index, before) = (snapshot.index, self.snapshot.index);
         if index < before {
@@ -84,8 +85,8 @@ impl GroupState {
         self.last = last;
     }
 
-    /// Appends entries that are written to this segment. They replace all from the first one's index on. An error says why they do not
-    /// continue the log.
+    /// Records entries that are written to `segment`, replacing any existing entries from the first
+    /// one's index onward. Returns an error if they do not continue the log.
     pub(crate) fn append(&mut self, entries: &[RaftEntry], segment: u64) -> Result<(), String> {
         let Some(first) = entries.first() else {
             return Ok(());
@@ -173,7 +174,8 @@ mod tests {
         (first..).zip(terms).map(entry).collect()
     }
 
-    /// A log with entries 1 to 6 of terms 1, 1, 2, 2, 4, 4; the last three are in another segment.
+    /// A log with entries 1 to 6, in terms 1, 1, 2, 2, 4, 4. The last three are in a second
+    /// segment.
     fn log() -> GroupState {
         let mut log = GroupState::default();
         log.append(&entries(1, &[1, 1, 2]), 1).unwrap();
@@ -189,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_replaces_all_from_its_index_on() {
+    fn an_entry_replaces_all_entries_from_its_index() {
         let mut log = log();
         log.append(&entries(3, &[3, 5]), 9).unwrap();
         assert_eq!(summary(&log), (vec![1, 1, 3, 5], Some(1)));
@@ -221,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_continue_the_log_is_refused() {
+    fn entries_that_do_not_continue_the_log_are_refused() {
         let mut compacted = log();
         compacted.take_snapshot(snapshot(3, 2)).unwrap();
         for (what, wrong) in [

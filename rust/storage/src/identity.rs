@@ -1,4 +1,4 @@
-//! Whose data a folder holds.
+//! Identifies the replica whose data a folder holds.
 
 use std::path::Path;
 
@@ -15,25 +15,25 @@ use crate::{
 };
 
 const IDENTITY_FILE: &str = "identity";
-/// The version of the format of all files in the folder: the number of the identity's record.
+/// The format version of all files in the folder. It is stored as the identity's record number.
 const LAYOUT: u64 = 2;
 
-/// Whose data a folder holds, and how durable it is.
+/// The replica whose data a folder holds, and its durability.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoreIdentity {
-    /// The cluster's id, as its certificates name it.
+    /// The cluster's id, as it appears in its certificates.
     pub cluster: String,
-    /// Which server of the cluster.
+    /// The server's id in the cluster.
     pub server: ServerId,
-    /// 0 for a replica that the cluster was created with, else the Unix time in seconds at which the server lost its data and became a new
-    /// one.
+    /// 0 for one of the cluster's initial replicas. Otherwise the Unix time, in seconds, at which
+    /// the server lost its data and became a new replica.
     pub incarnation: u32,
-    /// When the server acknowledges a write.
+    /// The point at which the server acknowledges a write.
     pub durability: Durability,
 }
 
 impl StoreIdentity {
-    /// The replica whose data this is.
+    /// The id of the replica.
     #[must_use]
     pub const fn replica(&self) -> ReplicaId {
         ReplicaId::new(self.server, self.incarnation)

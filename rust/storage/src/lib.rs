@@ -1,9 +1,12 @@
-//! A server's durable state in a cluster: its identity, and for each Raft group the hard state, the log and the last snapshot.
+//! A server's durable state in a cluster: its identity, and for each Raft group the hard state, the
+//! log and the last snapshot.
 //!
-//! Each server has a folder, which [`Store::create`] makes and [`Store::open`] opens again. Opening returns exactly what was written, or a
-//! [`StorageError`] that says what to do. A folder that cannot be trusted any more is replaced by [`Store::recreate`], under another incarnation:
-//! the other servers see a new replica, not one that forgot its vote. Where all servers of a cluster have lost their memory at once,
-//! [`Store::salvage`] reads what is left, and [`Store::create`] continues with it.
+//! Each server has a folder, which [`Store::create`] creates and [`Store::open`] opens. Opening
+//! returns exactly what was written, or a [`StorageError`] that suggests a fix. [`Store::recreate`]
+//! replaces a folder that can no longer be trusted, under a new incarnation, so that the other
+//! servers see a new replica rather than one that forgot its vote. If all servers of a cluster lose
+//! power at once, [`Store::salvage`] reads the remaining data, and [`Store::create`] starts from
+//! it.
 //!
 //! ```
 //! use synced_protocol::{
@@ -38,25 +41,29 @@
 //! ```
 //!
 //! # Files
-//! Each replica that the server has been has its own folder, `replica-<incarnation>`. A former one stays until the latest has caught up.
+//! Each of the server's incarnations has its own folder, `replica-<incarnation>`. An earlier one is
+//! kept until the latest has caught up.
 //!
 //! | file | content |
 //! |---|---|
-//! | `identity` | the cluster, the server, its incarnation, its durability |
-//! | `mark` | the number of the last acknowledged record; whether the store is open, and in which boot of the machine |
-//! | `log-<number>` | a segment of the log: the writes of all groups in order, as records from this number on |
+//! | `identity` | the cluster, the server, its incarnation and its durability |
+//! | `mark` | the last acknowledged record, whether the store is open, and the boot id |
+//! | `log-<number>` | a log segment: all groups' writes in order, starting at this record number |
 //! | `snapshot-<number>` | a group's snapshot |
 //!
-//! A write is appended to the last segment. It survives the end of the process, and after an `fsync` that of the machine too. A snapshot is
-//! written to a file of its own. Once the disk has it, another segment begins, with the state of every group, and what is not needed any more
-//! is deleted. [`Background`] does the slow part of that in a thread of its own, and syncs the log where writes do not wait for the disk. After a
-//! power loss there is everything up to the last sync, and later writes up to the first that the disk did not get.
+//! A write is appended to the last segment. It survives a process crash, and after an `fsync` also
+//! a power loss. A snapshot is written to its own file. Once that is on disk, a new segment starts
+//! with the state of every group, and obsolete files are deleted. [`Background`] does the slow part
+//! of this on its own thread, and syncs the log if writes do not wait for the disk. After a power
+//! loss, the log contains everything up to the last sync, and later writes up to the first one that
+//! did not reach the disk.
 //!
-//! Each record has a checksum over its content and its number. Numbers have no gaps, so that damage, a gap, a swap or a stale record is found. A
-//! missing write that was acknowledged is never mistaken for a torn one: the mark tells them apart.
+//! Each record has a checksum over its content and its number. Record numbers are consecutive, so
+//! corrupt, missing, swapped and stale records are detected. The mark distinguishes a lost
+//! acknowledged write from a torn write.
 //!
-//! A segment stays while any group has entries in it that its snapshot does not cover. So groups that write little need a snapshot now and then,
-//! too.
+//! A segment is kept while any group has entries in it that its snapshot does not cover. Groups
+//! that rarely write therefore also need an occasional snapshot.
 
 mod background;
 mod codec;

@@ -1,7 +1,7 @@
 //! The log: the writes of all groups in order, in segments.
 //!
-//! A segment begins with the state of every group. So a group's snapshot counts from the next segment on, and a segment can be deleted when no
-//! group has an entry there.
+//! A segment starts with the state of every group. A group's snapshot therefore takes effect with
+//! the next segment, and a segment can be deleted once no group has an entry in it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -21,9 +21,9 @@ use crate::{
     snapshot_file::SNAPSHOT,
 };
 
-/// The name of a segment's file, before the number of its first record.
+/// The prefix of a segment's file name, which ends with the number of its first record.
 pub(crate) const LOG: &str = "log-";
-/// The capacity of the buffer for records that is kept between writes, in bytes.
+/// The maximum capacity that the record buffer keeps between writes, in bytes.
 const RECORD_BYTES_KEPT_MAX: usize = 1024 * 1024;
 
 #[derive(Debug)]
@@ -33,16 +33,16 @@ pub(crate) struct Log {
     /// The number of the newest segment.
     segment: u64,
     file: Arc<LogFile>,
-    /// Earlier segments that the disk may not have.
+    /// Earlier segments that may not be synced yet.
     unsynced: Vec<Arc<LogFile>>,
     /// The number of the last record.
     last: u64,
-    /// A buffer, used again for each record.
+    /// A reusable buffer for encoding records.
     record: Vec<u8>,
 }
 
 impl Log {
-    /// Goes on after record number `last`, in a new segment.
+    /// Continues the log after record number `last`, in a new segment.
     pub(crate) fn begin(
         folder: &Path,
         groups: BTreeMap<GroupId, GroupState>,
@@ -71,30 +71,30 @@ impl Log {
         Arc::clone(&self.file)
     }
 
-    /// Whether a snapshot only shortens the log of its group.
+    /// Whether a snapshot only compacts its group's log.
     pub(crate) fn has_last_of(&self, snapshot: SnapshotRef) -> bool {
         let group = self.groups.get(&snapshot.group);
         group.is_some_and(|group| group.has_last_of(snapshot))
     }
 
-    /// Replaces a group's snapshot, or begins the group, from the next segment on.
+    /// Replaces a group's snapshot, or creates the group. Takes effect with the next segment.
     pub(crate) fn take_snapshot(&mut self, snapshot: SnapshotRef) -> StorageResult<()> {
         let group = self.groups.entry(snapshot.group).or_default();
         let taken = group.take_snapshot(snapshot);
         taken.map_err(|what| StorageError::Refused { what })
     }
 
-    /// Removes a group, from the next segment on.
+    /// Removes a group. Takes effect with the next segment.
     pub(crate) fn remove(&mut self, group: GroupId) {
         self.groups.remove(&group);
     }
 
-    /// Appends writes as one record. The system has all of them on return; after an error none counts.
+    /// Appends writes as one record, without syncing. On error, none of them takes effect.
     pub(crate) fn append(&mut self, writes: &[StoreWrite]) -> StorageResult<()> {
         self.put(false, writes)
     }
 
-    /// The same in a new segment.
+    /// Starts a new segment, and appends writes to it as one record.
     pub(crate) fn begin_segment(&mut self, writes: &[StoreWrite]) -> StorageResult<()> {
         self.segment = self.last + 1;
         let file = LogFile::create(numbered(&self.folder, LOG, self.segment))?;
@@ -104,7 +104,8 @@ impl Log {
         self.put(true, writes)
     }
 
-    /// The files that are not needed any more once the disk has the newest segment. `pending` snapshots are not used yet.
+    /// The files that become obsolete once the newest segment is synced. `pending` are snapshots
+    /// that are still being written, which are kept.
     pub(crate) fn obsolete_files(
         &self,
         pending: impl Iterator<Item = u64>,
@@ -121,7 +122,7 @@ impl Log {
         Ok(obsolete.into_iter().map(|(_, path)| path).collect())
     }
 
-    /// Waits until the disk has all of it.
+    /// Syncs all segments.
     pub(crate) fn sync(&mut self) -> StorageResult<()> {
         self.unsynced.iter().try_for_each(|file| file.sync())?;
         self.unsynced.clear();
@@ -137,7 +138,7 @@ impl Log {
             }
             for write in writes {
                 let group = groups.get_mut(&write.group);
-                let group = group.ok_or_else(|| format!("there is no {}", write.group))?;
+                let group = group.ok_or_else(|| format!("{} does not exist", write.group))?;
                 group.append(&write.entries, segment)?;
                 let hard_state = write.hard_state.unwrap_or(group.hard_state());
                 group.set_hard_state(hard_state);

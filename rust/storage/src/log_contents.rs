@@ -22,18 +22,18 @@ use crate::{
     snapshot_file::read_snapshot,
 };
 
-/// Consecutive records, and the groups after the last one.
+/// A run of consecutive records, and the state of the groups after the last one.
 #[derive(Debug)]
 pub(crate) struct LogContents {
     groups: BTreeMap<GroupId, ReadGroup>,
-    /// The numbers of the first record and of the last.
+    /// The numbers of the first and last record.
     first: u64,
     last: u64,
-    /// Where no record followed: a file, and the offset in it.
+    /// The file and offset at which the records end.
     end: (PathBuf, usize),
 }
 
-/// A group, and as many of its last entries as were read.
+/// A group's state, and the suffix of its entries that was read.
 #[derive(Debug, Default)]
 struct ReadGroup {
     state: GroupState,
@@ -41,7 +41,8 @@ struct ReadGroup {
 }
 
 impl LogContents {
-    /// Reads a log that must have all records up to number `acknowledged`. What follows may be cut off.
+    /// Reads a log that must contain all records up to number `acknowledged`. Later records may be
+    /// truncated.
     pub(crate) fn read(folder: &Path, acknowledged: u64) -> StorageResult<Self> {
         let mut parts = Self::parts(folder)?;
         let newest = parts.pop().ok_or_else(|| missing(folder))?;
@@ -49,19 +50,20 @@ impl LogContents {
         if is_complete && newest.last >= acknowledged {
             return Ok(newest);
         }
-        // What lacks something follows on a part that ends too early.
+        // If the newest part is incomplete, the corruption is at the end of the previous part.
         let ended = if is_complete { None } else { parts.pop() };
         Err(ended.unwrap_or(newest).damage())
     }
 
-    /// Reads what a power loss has left of a log: at least everything that was synced.
+    /// Reads the part of a log that survived a power loss, which includes everything that was
+    /// synced.
     pub(crate) fn salvage(folder: &Path) -> StorageResult<Self> {
         let mut parts = Self::parts(folder)?;
         let complete = parts.iter().rposition(Self::is_complete);
         Ok(parts.swap_remove(complete.ok_or_else(|| missing(folder))?))
     }
 
-    /// Reads everything. There are several parts where records are missing in between.
+    /// Reads all segments. Missing records split the log into several parts.
     fn parts(folder: &Path) -> StorageResult<Vec<Self>> {
         let mut parts: Vec<Self> = Vec::new();
         for (segment, path) in numbered_files(folder, LOG)? {
@@ -121,16 +123,16 @@ impl LogContents {
         }
     }
 
-    /// Whether each group has all of its log. Not so without an earlier segment that is needed.
+    /// Whether every group has all of its entries. False if a required earlier segment is missing.
     fn is_complete(&self) -> bool {
         self.first <= self.last && self.groups.values().all(ReadGroup::is_complete)
     }
 
-    /// The error where something is missing after this.
+    /// The error for records that are missing after this part.
     fn damage(&self) -> StorageError {
         let (file, offset) = &self.end;
         let what = format!(
-            "the record at offset {offset} is cut off or damaged, or another file of the log ({LOG}<number>) is missing"
+            "the record at offset {offset} is truncated or corrupt, or another log segment ({LOG}<number>) is missing"
         );
         StorageError::corrupt(file, what)
     }
@@ -159,7 +161,7 @@ impl LogContents {
 }
 
 impl ReadGroup {
-    /// Takes the state at the beginning of a segment.
+    /// Applies the group's state from the start of a segment.
     fn continue_as(&mut self, state: GroupState) {
         let (covered, last) = (state.snapshot().index, state.last());
         self.state.keep(state.snapshot(), last);
@@ -187,6 +189,6 @@ impl ReadGroup {
 }
 
 fn missing(folder: &Path) -> StorageError {
-    let what = format!("its log ({LOG}<number>) is missing or cut off");
+    let what = format!("the log ({LOG}<number>) is missing or truncated");
     StorageError::corrupt(folder, what)
 }

@@ -1,4 +1,4 @@
-//! A file that one thread appends to, and any thread syncs.
+//! A file that one thread appends to and any thread can sync.
 
 use std::{
     fs::File,
@@ -17,12 +17,12 @@ pub(crate) struct LogFile {
     path: PathBuf,
     /// In bytes.
     len: AtomicU64,
-    /// How much of it the disk has.
+    /// The number of bytes that are synced.
     synced: AtomicU64,
 }
 
 impl LogFile {
-    /// An empty file.
+    /// Creates an empty file.
     pub(crate) fn create(path: PathBuf) -> StorageResult<Self> {
         Ok(Self {
             file: create(&path)?,
@@ -32,7 +32,7 @@ impl LogFile {
         })
     }
 
-    /// Appends bytes; the system has them on return. Only one thread at a time may call it.
+    /// Appends bytes without syncing. Only one thread at a time may call this.
     pub(crate) fn append(&self, bytes: &[u8]) -> StorageResult<()> {
         let len = self.len.load(Ordering::Relaxed);
         during(write_at(&self.file, bytes, len), "write", &self.path)?;
@@ -40,7 +40,7 @@ impl LogFile {
         Ok(())
     }
 
-    /// Waits until the disk has everything that was appended before.
+    /// Syncs everything that was appended before this call.
     pub(crate) fn sync(&self) -> StorageResult<()> {
         let len = self.len.load(Ordering::Acquire);
         let synced = self.synced.load(Ordering::Acquire);
@@ -54,7 +54,7 @@ impl LogFile {
         Ok(())
     }
 
-    /// Whether the disk has all of it.
+    /// Whether the whole file is synced.
     pub(crate) fn is_synced(&self) -> bool {
         self.synced.load(Ordering::Acquire) == self.len.load(Ordering::Acquire)
     }
@@ -65,11 +65,11 @@ impl LogFile {
 mod tests {
     use super::*;
 
-    /// Takes every write and fails every sync.
+    /// A file that accepts every write and fails every sync.
     const UNSYNCABLE: &str = "/dev/null";
 
     #[test]
-    fn a_file_is_synced_after_an_append_alone() {
+    fn a_file_is_synced_only_after_an_append() {
         let file = LogFile::create(UNSYNCABLE.into()).unwrap();
         file.sync().unwrap();
         file.append(b"a record").unwrap();

@@ -1,7 +1,9 @@
-//! The mark: a record with the number of the log's last acknowledged one. It says whether the store is open, and in which boot of the machine
-//! (as `pg_control` does for PostgreSQL).
+//! The mark, a record that holds the number of the log's last acknowledged record. Like
+//! PostgreSQL's `pg_control`, it also says whether the store is open, and in which boot of the
+//! machine.
 //!
-//! It is overwritten in place, within one sector, so that it works on a full disk and is never torn.
+//! The mark is overwritten in place, within one sector, so that it can be updated on a full disk
+//! and is never torn.
 
 use std::{
     fs::{self, File},
@@ -24,14 +26,14 @@ pub(crate) struct Mark {
     path: PathBuf,
     /// The number of the last record whose writes were acknowledged.
     acknowledged: u64,
-    /// Whether the store is open, or was not closed in an orderly way, and the machine's boot.
+    /// Whether the store is open (or was not closed cleanly), followed by the machine's boot id.
     state: String,
-    /// A buffer, used again for each write.
+    /// A reusable buffer for encoding the record.
     record: Vec<u8>,
 }
 
 impl Mark {
-    /// That of a new store.
+    /// Creates the mark of a new store.
     pub(crate) fn create(folder: &Path) -> StorageResult<Self> {
         let path = folder.join(MARK_FILE);
         Ok(Self {
@@ -66,26 +68,27 @@ impl Mark {
         self.state.starts_with(CLOSED)
     }
 
-    /// Whether the store was last opened in this boot of the machine. Where the system has no boot ids, that is not known.
-    pub(crate) fn is_of_this_boot(&self) -> bool {
+    /// Whether the store was last opened in the machine's current boot. Always false on systems
+    /// without boot ids.
+    pub(crate) fn was_opened_in_this_boot(&self) -> bool {
         let boot = this_boot();
         !boot.is_empty() && self.state.strip_prefix(OPENED) == Some(&boot)
     }
 
-    /// Marks the store as open, and waits for the disk, so that a power loss is detected.
+    /// Marks the store as open and syncs the mark, so that a power loss can be detected.
     pub(crate) fn begin_run(&mut self, last: u64) -> StorageResult<()> {
         self.acknowledged = last;
         self.state = format!("{OPENED}{}", this_boot());
         self.write_and_sync()
     }
 
-    /// Marks the store as closed, and waits for the disk.
+    /// Marks the store as closed and syncs the mark.
     pub(crate) fn end_run(&mut self) -> StorageResult<()> {
         self.state = self.state.replace(OPENED, CLOSED);
         self.write_and_sync()
     }
 
-    /// Stores the number of the last acknowledged record. Does not wait for the disk.
+    /// Stores the number of the last acknowledged record, without syncing.
     pub(crate) fn acknowledge(&mut self, last: u64) -> StorageResult<()> {
         self.acknowledged = last;
         self.write()
@@ -106,7 +109,7 @@ impl Mark {
     }
 }
 
-/// The id of the machine's current boot; empty where the system has none.
+/// The id of the machine's current boot, or an empty string if the system has none.
 fn this_boot() -> String {
     let id = fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
     id.trim().to_owned()

@@ -1,20 +1,21 @@
-//! Records, of which logs and snapshot files consist.
+//! The records that make up logs and snapshot files.
 //!
-//! A record is the checksum of everything that follows (CRC-32), its content's length (32 bits), its number (64 bits), and its content.
-//! Numbers have no gaps, so a record that is missing, stale or in another's place is found.
+//! A record consists of a CRC-32 of the remaining fields, the content's length (32 bits), the
+//! record's number (64 bits), and the content. Numbers are consecutive, so missing, stale and
+//! misplaced records are detected.
 
 use std::path::Path;
 
 use crate::error::{StorageError, StorageResult};
 
-/// The most that one batch of writes may take, in bytes, without snapshots.
+/// The maximum size of one batch of writes, in bytes, excluding snapshots.
 pub const WRITE_BYTES_MAX: usize = 256 * 1024 * 1024;
 const _: () = assert!(WRITE_BYTES_MAX < u32::MAX as usize);
 
 const CHECKSUM_BYTES: usize = 4;
 const HEAD_BYTES: usize = CHECKSUM_BYTES + 4 + 8;
 
-/// Appends a record; `put` appends its content. After an error, `out` is of no use.
+/// Appends a record, whose content `put` writes. After an error, the contents of `out` are invalid.
 pub(crate) fn put_record(
     out: &mut Vec<u8>,
     number: u64,
@@ -26,7 +27,7 @@ pub(crate) fn put_record(
     let record = &mut out[start..];
     let len = record.len() - HEAD_BYTES;
     if len > WRITE_BYTES_MAX {
-        let what = format!("a write of {len} bytes is beyond the limit of {WRITE_BYTES_MAX}");
+        let what = format!("a write of {len} bytes exceeds the limit of {WRITE_BYTES_MAX} bytes");
         return Err(StorageError::Refused { what });
     }
     #[expect(clippy::cast_possible_truncation, reason = "see WRITE_BYTES_MAX")]
@@ -38,17 +39,17 @@ pub(crate) fn put_record(
     Ok(())
 }
 
-/// The error for a record that is not whole, or has another number than it should.
+/// The error for a record that is incomplete or has an unexpected number.
 pub(crate) fn damage(file: &Path, offset: usize) -> StorageError {
-    let what = format!("the record at offset {offset} is cut off or damaged");
+    let what = format!("the record at offset {offset} is truncated or corrupt");
     StorageError::corrupt(file, what)
 }
 
-/// Reads records one after the other, up to the first that is not whole.
+/// Iterates over records, up to the first incomplete or corrupt one.
 #[derive(Debug)]
 pub(crate) struct Records<'a> {
     bytes: &'a [u8],
-    /// Where the next record begins.
+    /// The offset of the next record.
     offset: usize,
 }
 
@@ -85,7 +86,7 @@ impl<'a> Iterator for Records<'a> {
 mod tests {
     use super::*;
 
-    /// Where each of the records ends.
+    /// The end offset of each record.
     const ENDS: [usize; 3] = [19, 35, 56];
 
     fn records() -> Vec<u8> {
@@ -105,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn records_read_back_up_to_one_that_is_cut_off() {
+    fn reading_stops_at_a_truncated_record() {
         let bytes = records();
         let expected = [(7, "one"), (8, ""), (9, "three")].map(|(n, text)| (n, text.as_bytes()));
         for len in 0..=bytes.len() {
@@ -115,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flipped_bit_ends_the_records_before_it() {
+    fn reading_stops_at_a_record_with_a_flipped_bit() {
         for bit in 0..8 * ENDS[2] {
             let mut damaged = records();
             damaged[bit / 8] ^= 1 << (bit % 8);

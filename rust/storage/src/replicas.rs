@@ -1,4 +1,4 @@
-//! The folders of the server's replicas, within that of the store.
+//! The subfolders of the server's replicas.
 
 use std::path::{Path, PathBuf};
 
@@ -13,12 +13,12 @@ use crate::{
     store::LastStop,
 };
 
-/// The name of a replica's folder, before its incarnation.
+/// The prefix of a replica's folder name, which ends with its incarnation.
 const REPLICA: &str = "replica-";
-/// A file that the first layout had in the folder of the store.
+/// A file in the store's folder that identifies format version 1.
 const FORMER_FILE: &str = "identity";
 
-/// The incarnation and the folder of each replica, the latest first.
+/// The incarnation and folder of each replica, latest first.
 pub(crate) fn replicas(folder: &Path) -> StorageResult<Vec<(u32, PathBuf)>> {
     if folder.join(FORMER_FILE).exists() {
         return Err(StorageError::OtherLayout(folder.to_owned()));
@@ -32,7 +32,7 @@ pub(crate) fn replica_folder(folder: &Path, incarnation: u32) -> PathBuf {
     numbered(folder, REPLICA, incarnation.into())
 }
 
-/// Reads what the server can go on with.
+/// Reads a replica's data, if the server can safely continue with it.
 pub(crate) fn read_trusted(
     replica: &Path,
 ) -> StorageResult<(StoreIdentity, Mark, LastStop, LogContents)> {
@@ -40,7 +40,7 @@ pub(crate) fn read_trusted(
     let mark = Mark::open(replica)?;
     let last_stop = match identity.durability {
         _ if mark.is_closed() => LastStop::Orderly,
-        _ if mark.is_of_this_boot() => LastStop::Killed,
+        _ if mark.was_opened_in_this_boot() => LastStop::Killed,
         Durability::Disk => LastStop::PowerLost,
         Durability::Memory => {
             return Err(StorageError::MemoryLost(replica.to_owned()));
@@ -50,14 +50,14 @@ pub(crate) fn read_trusted(
     Ok((identity, mark, last_stop, log))
 }
 
-/// Reads what a power loss has left.
+/// Reads the data that survived a power loss.
 pub(crate) fn read_left(replica: &Path) -> StorageResult<(StoreIdentity, Vec<StoredGroup>)> {
     let identity = StoreIdentity::read(replica)?;
     let (_, groups) = LogContents::salvage(replica)?.into_groups(replica)?;
     Ok((identity, groups))
 }
 
-/// Whether there is more than the members of a new cluster.
+/// Whether the groups contain more than a new cluster's initial membership.
 pub(crate) fn has_data(groups: &[StoredGroup]) -> bool {
     let mut groups = groups.iter();
     groups.any(|group| group.snapshot.index.0 > 0 || !group.entries.is_empty())

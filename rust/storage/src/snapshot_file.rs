@@ -1,6 +1,8 @@
-//! A group's snapshot, in a file of its own: its members and the number of its parts, then each part, all as records.
+//! A group's snapshot file: one record with the members and the number of parts, then one record
+//! per part.
 //!
-//! The disk has it before the log refers to it. So it needs no rename, and a file that is cut off belongs to nothing.
+//! The file is synced before the log refers to it. It therefore needs no rename, and a truncated
+//! file is never referenced.
 
 use std::{fs, io::Write, path::Path};
 
@@ -14,17 +16,18 @@ use crate::{
     record::{Records, damage, put_record},
 };
 
-/// The name of these files, before the number.
+/// The prefix of a snapshot's file name, which ends with its number.
 pub(crate) const SNAPSHOT: &str = "snapshot-";
-/// How much is written before the disk is waited for, in bytes. A sync of the log may have to wait for what other files have to write.
+/// The number of bytes written between syncs. Kept small, because a sync of the log may have to
+/// wait for other files' pending writes.
 const SYNC_BYTES: usize = 1024 * 1024;
 
-/// The number of the first record; the others follow.
+/// The number of a file's first record. The others follow consecutively.
 const fn first_record(file: u64) -> u64 {
     file << 32
 }
 
-/// Writes a file, and waits for the disk. Calls `meanwhile` after each [`SYNC_BYTES`].
+/// Writes and syncs a snapshot file. Calls `meanwhile` after every [`SYNC_BYTES`].
 pub(crate) fn write(
     folder: &Path,
     file: u64,
@@ -34,7 +37,7 @@ pub(crate) fn write(
     let path = numbered(folder, SNAPSHOT, file);
     let written = write_records(&path, first_record(file), snapshot, meanwhile);
     if written.is_err() {
-        // On a full disk the space is needed.
+        // Free the space, in case the disk is full.
         let _ = fs::remove_file(&path);
     }
     written.and_then(|()| sync_folder(folder))
@@ -66,7 +69,7 @@ fn write_records(
     during(file.sync_all(), "write", path)
 }
 
-/// Reads a snapshot; its parts are slices of what was read.
+/// Reads a snapshot. Its parts share one buffer.
 pub(crate) fn read_snapshot(folder: &Path, at: SnapshotRef) -> StorageResult<LogSnapshot> {
     let path = numbered(folder, SNAPSHOT, at.file);
     let bytes = Bytes::from(read(&path)?);

@@ -6,11 +6,12 @@ use synced_protocol::input::Controls;
 use super::functions::ActionFunctions;
 use crate::buttons::BUTTONS;
 
-/// The actions of a hand, by their names in Godot's action map. An action that the map does not have reads as not pressed.
+/// A hand's actions, looked up by name in Godot's action map. A missing action reads as not
+/// pressed.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Actions {
     hand: xr::Path,
-    /// In the order of the bits.
+    /// In bit order.
     buttons: [Option<xr::Action>; BUTTONS.len()],
     trigger: Option<xr::Action>,
     grip: Option<xr::Action>,
@@ -29,7 +30,7 @@ impl Actions {
         }
     }
 
-    /// The state at the last sync of the actions.
+    /// Reads the state as of the last action sync.
     pub(super) fn read(&self, functions: &ActionFunctions) -> Controls {
         let axis = |action: Option<xr::Action>| {
             action.map_or(0.0, |action| functions.axis(action, self.hand))

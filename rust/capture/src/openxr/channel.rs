@@ -1,4 +1,4 @@
-//! Turns the located poses of one controller into samples.
+//! Converts one controller's located poses to samples.
 
 use glam::Vec3;
 use synced_protocol::{
@@ -14,11 +14,11 @@ use super::{
 };
 use crate::rings::SampleWriter;
 
-/// An aim pose that differs by less from the last one is not written.
+/// An aim pose is written only if it differs from the previous one by more than this.
 const AIM_M: f32 = 2e-4;
 const AIM_RAD: f32 = 0.1_f32.to_radians();
 
-/// A controller that a node follows, and the rings for its samples.
+/// A controller that a node follows, and the ring buffers for its samples.
 #[derive(Debug)]
 pub(super) struct ControllerChannel {
     id: u64,
@@ -26,7 +26,7 @@ pub(super) struct ControllerChannel {
     controls: Controls,
     writer: SampleWriter,
     motion: VelocityEstimator,
-    /// Whether the next sample does not continue the one before.
+    /// Whether the next sample is discontinuous with the previous one.
     is_next_jump: bool,
     is_tracked: bool,
     last_aim: Option<Pose>,
@@ -59,7 +59,7 @@ impl ControllerChannel {
         self.controls = controls;
     }
 
-    /// The next sample does not continue the last one, since the space that controllers are located in has moved.
+    /// Marks the next sample as a jump, because the reference space has moved.
     pub(super) fn jump(&mut self) {
         self.is_next_jump = true;
         self.motion.forget();
@@ -112,7 +112,7 @@ impl ControllerChannel {
         self.jump();
     }
 
-    /// The runtime's velocities if it has any, else those estimated from the poses.
+    /// The runtime's velocities if available, otherwise estimates from the poses.
     fn velocities(&mut self, now: Micros, pose: Pose, found: &Located) -> (Vec3, Vec3) {
         if let (Some(linear), Some(angular)) = (found.linear_velocity, found.angular_velocity) {
             return (linear, angular);
@@ -125,9 +125,9 @@ impl ControllerChannel {
     }
 
     fn aim(&mut self, aim: Pose) {
-        let is_known = self.last_aim.is_some_and(|told| {
-            told.position.distance(aim.position) <= AIM_M
-                && angle_between(told.orientation, aim.orientation) <= AIM_RAD
+        let is_known = self.last_aim.is_some_and(|last| {
+            last.position.distance(aim.position) <= AIM_M
+                && angle_between(last.orientation, aim.orientation) <= AIM_RAD
         });
         if !is_known && self.writer.aim(aim) {
             self.last_aim = Some(aim);
@@ -135,7 +135,7 @@ impl ControllerChannel {
     }
 }
 
-/// A pose relative to another one.
+/// Expresses `pose` relative to `from`.
 fn relative_to(from: Pose, pose: Pose) -> Pose {
     let back = from.orientation.inverse();
     Pose {
@@ -189,7 +189,7 @@ mod tests {
         std::iter::from_fn(|| feed.samples.pop().ok()).collect()
     }
 
-    /// One sample a millisecond.
+    /// Takes one sample per millisecond.
     fn take(channel: &mut ControllerChannel, found: &[Located], aims: &[Located]) {
         let aims = aims.iter().chain(std::iter::repeat(&NOWHERE));
         for (ms, (found, aim)) in (1..).zip(found.iter().zip(aims)) {
@@ -234,28 +234,31 @@ mod tests {
         let made = samples(&mut feed).pop().unwrap();
         assert!(made.linear_velocity.distance(Vec3::X) < 1e-3, "{made:?}");
         assert!(made.angular_velocity.distance(Vec3::Y) < 1e-3, "{made:?}");
-        let told = Located {
+        let reported = Located {
             linear_velocity: Some(Vec3::Z),
             ..at(0.02)
         };
         channel.sample(
             Micros::from_millis(21),
-            &told,
+            &reported,
             &NOWHERE,
             &SpaceMapping::default(),
         );
-        let told = samples(&mut feed).pop().unwrap();
-        assert_eq!(told.linear_velocity, Vec3::Z);
-        assert!(told.angular_velocity.distance(Vec3::Y) < 1e-3, "{told:?}");
+        let reported = samples(&mut feed).pop().unwrap();
+        assert_eq!(reported.linear_velocity, Vec3::Z);
+        assert!(
+            reported.angular_velocity.distance(Vec3::Y) < 1e-3,
+            "{reported:?}"
+        );
     }
 
     #[test]
     fn the_aim_is_relative_to_the_sample_and_written_when_it_changes() {
         let (mut channel, mut feed) = channel();
         let hand = at(0.5);
-        let ahead = |metres: f32| {
+        let ahead = |meters: f32| {
             let pose = hand.pose.unwrap();
-            let position = pose.position + pose.orientation * Vec3::new(0.0, 0.0, -metres);
+            let position = pose.position + pose.orientation * Vec3::new(0.0, 0.0, -meters);
             Located {
                 pose: Some(Pose { position, ..pose }),
                 ..NOWHERE
@@ -263,16 +266,16 @@ mod tests {
         };
         let aims = [0.1, 0.10001, 0.1001, 0.1, 0.2].map(ahead);
         take(&mut channel, &[hand; 5], &aims);
-        let told: Vec<_> = std::iter::from_fn(|| feed.aim.pop().ok()).collect();
-        assert_eq!(told.len(), 2);
-        for (aim, metres) in told.iter().zip([0.1, 0.2]) {
-            assert!(aim.position.distance(Vec3::new(0.0, 0.0, -metres)) < 1e-5);
+        let reported: Vec<_> = std::iter::from_fn(|| feed.aim.pop().ok()).collect();
+        assert_eq!(reported.len(), 2);
+        for (aim, meters) in reported.iter().zip([0.1, 0.2]) {
+            assert!(aim.position.distance(Vec3::new(0.0, 0.0, -meters)) < 1e-5);
             assert!(angle_between(aim.orientation, Quat::IDENTITY) < 1e-3);
         }
     }
 
     #[test]
-    fn samples_have_the_controls_of_their_time() {
+    fn each_sample_carries_the_current_controls() {
         let (mut channel, mut feed) = channel();
         take(&mut channel, &[at(0.0)], &[]);
         channel.controls.trigger = 0.75;

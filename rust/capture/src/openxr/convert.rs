@@ -18,13 +18,13 @@ pub(super) const IDENTITY: xr::Posef = xr::Posef {
     },
 };
 
-/// The pose and velocities of a space, as far as the runtime knows them.
+/// The pose and velocities of a space, where the runtime reports them.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub(super) struct Located {
     pub pose: Option<Pose>,
-    /// Metres a second.
+    /// In meters per second.
     pub linear_velocity: Option<Vec3>,
-    /// Radians a second.
+    /// In radians per second.
     pub angular_velocity: Option<Vec3>,
 }
 
@@ -52,10 +52,11 @@ impl Located {
     }
 }
 
-/// How far the squared length of an orientation may be off.
+/// The maximum deviation of an orientation's squared length from 1.
 const UNIT_ERROR_MAX: f32 = 0.01;
 
-/// Whether position and orientation are known. While a device is out of sight they may be inferred; Godot shows them then, too.
+/// Whether position and orientation are valid. They may be inferred while a device is out of sight,
+/// and Godot uses them in that case too.
 pub(super) fn is_known(location: xr::SpaceLocationFlags) -> bool {
     location.contains(
         xr::SpaceLocationFlags::POSITION_VALID | xr::SpaceLocationFlags::ORIENTATION_VALID,
@@ -90,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn values_that_are_not_valid_are_unknown() {
+    fn values_without_their_valid_flag_are_unknown() {
         let (location, motion) = ALL();
         let located = |location, motion| {
             let found = Located::new(location, IDENTITY, motion, along_x(1.0), along_x(2.0));

@@ -1,8 +1,9 @@
-//! An OpenXR API layer in this library, to sample buttons and axes at 1 kHz.
+//! An OpenXR API layer in this library, for sampling buttons and axes at 1 kHz.
 //!
-//! Their state changes only when actions are synced, which Godot does once a frame, and it does not expose its action sets. So, if
-//! the project enables it, the library inserts itself between Godot and the runtime before Godot creates its instance. The layer
-//! stores what Godot has synced last, and the capture thread repeats that.
+//! Button and axis state changes only when actions are synced. Godot does that once per frame, and
+//! does not expose its action sets. If the project enables this layer, the library inserts itself
+//! between Godot and the runtime before Godot creates its instance. The layer stores Godot's last
+//! sync request, and the capture thread repeats it.
 //!
 //! ```text
 //! Godot -> xrSyncActions -> layer: stores ----> runtime
@@ -21,10 +22,10 @@ use openxr_sys::{self as xr, Handle, pfn};
 /// The name of the layer.
 pub const NAME: &str = "XR_APILAYER_SYNCED_actions";
 
-/// The maximum of action sets in one sync. Godot creates one, and a project seldom adds another.
+/// The maximum number of action sets in one sync. Godot creates one, and projects rarely add more.
 const MAX_SETS: usize = 16;
 
-/// The functions of the next layer or the runtime, and what Godot has synced last.
+/// The functions of the next layer or the runtime, and Godot's last sync request.
 struct NextLayer {
     get_instance_proc_addr: pfn::GetInstanceProcAddr,
     sync_actions: Option<pfn::SyncActions>,
@@ -38,7 +39,7 @@ struct SyncedActionSets {
     count: usize,
 }
 
-/// Locked only while it is copied, never during a call.
+/// Locked only to copy the contents, never during a call.
 static NEXT_LAYER: Mutex<Option<NextLayer>> = Mutex::new(None);
 
 fn next_layer() -> MutexGuard<'static, Option<NextLayer>> {
@@ -52,7 +53,8 @@ pub(super) fn can_repeat(session: xr::Session) -> bool {
     synced.is_some_and(|synced| synced.session == session)
 }
 
-/// Repeats Godot's last sync, if it was of this session. Never waits: while Godot syncs, there is nothing to do.
+/// Repeats Godot's last sync, if it was for this session. Never blocks: if Godot is syncing, there
+/// is nothing to do.
 pub(super) fn repeat(session: xr::Session) {
     let Ok(below) = NEXT_LAYER.try_lock() else {
         return;
@@ -64,18 +66,19 @@ pub(super) fn repeat(session: xr::Session) {
     drop(below);
     if synced.session == session {
         let info = synced.info();
-        // SAFETY: the capture thread ends before Godot frees the action sets of a session, or the session itself.
+        // SAFETY: the capture thread exits before Godot frees the session or its action sets.
         let _ = unsafe { function(session, &raw const info) };
     }
 }
 
 impl SyncedActionSets {
-    /// `None` for a sync that Godot does not make. It is passed on and not repeated.
+    /// Returns `None` for a kind of sync that Godot does not make. Such a sync is forwarded but not
+    /// repeated.
     ///
     /// # Safety
-    /// `info` is valid, as the specification of `xrSyncActions` requires.
+    /// `info` must be valid, as the specification of `xrSyncActions` requires.
     unsafe fn read(session: xr::Session, info: *const xr::ActionsSyncInfo) -> Option<Self> {
-        // SAFETY: the caller guarantees the structure and its array.
+        // SAFETY: the caller guarantees that the structure and its array are valid.
         let given = unsafe {
             let info = info.as_ref()?;
             let count = info.count_active_action_sets as usize;
@@ -109,14 +112,14 @@ impl SyncedActionSets {
 /// The first function that the loader calls, to negotiate the interface.
 ///
 /// # Safety
-/// Called by an OpenXR loader, with the structures of its interface.
+/// Must be called by an OpenXR loader, with valid loader interface structures.
 #[unsafe(no_mangle)]
 unsafe extern "system" fn xrNegotiateLoaderApiLayerInterface(
     loader: *const xr::NegotiateLoaderInfo,
     _layer: *const c_char,
     request: *mut xr::NegotiateApiLayerRequest,
 ) -> xr::Result {
-    // SAFETY: the loader passes both structures, or null.
+    // SAFETY: the loader passes valid pointers or null.
     let (Some(loader), Some(request)) = (unsafe { loader.as_ref() }, unsafe { request.as_mut() })
     else {
         return xr::Result::ERROR_INITIALIZATION_FAILED;
@@ -136,13 +139,13 @@ unsafe extern "system" fn xrNegotiateLoaderApiLayerInterface(
 }
 
 /// # Safety
-/// Called by an OpenXR loader, with the structures of its interface.
+/// Must be called by an OpenXR loader, with valid loader interface structures.
 unsafe extern "system" fn create_api_layer_instance(
     info: *const xr::InstanceCreateInfo,
     layer: *const xr::ApiLayerCreateInfo,
     instance: *mut xr::Instance,
 ) -> xr::Result {
-    // SAFETY: the loader passes the structure, which has the next layer.
+    // SAFETY: the loader passes a valid structure that links to the next layer.
     let Some((layer, next)) = (unsafe {
         let layer = layer.as_ref();
         layer.and_then(|layer| Some((layer, layer.next_info.as_ref()?)))
@@ -159,14 +162,14 @@ unsafe extern "system" fn create_api_layer_instance(
         next_info: next.next,
         ..*layer
     };
-    // SAFETY: all arguments are the loader's, with this layer taken off the chain.
+    // SAFETY: all arguments come from the loader, with this layer removed from the chain.
     let result = unsafe { create(info, &raw const passed_on, instance) };
     if result == xr::Result::SUCCESS {
-        // SAFETY: the call has written an instance.
+        // SAFETY: the successful call has written a valid instance.
         let sync_actions = unsafe { find(get, *instance, c"xrSyncActions") };
         *next_layer() = Some(NextLayer {
             get_instance_proc_addr: get,
-            // SAFETY: the function of this name is of this type.
+            // SAFETY: the function with this name has this type.
             sync_actions: sync_actions.map(|function| unsafe {
                 std::mem::transmute::<pfn::VoidFunction, pfn::SyncActions>(function)
             }),
@@ -177,7 +180,8 @@ unsafe extern "system" fn create_api_layer_instance(
 }
 
 /// # Safety
-/// Called by an OpenXR loader. `name` ends with a zero, and `function` can be written.
+/// Must be called by an OpenXR loader. `name` must be NUL-terminated, and `function` must be
+/// writable.
 unsafe extern "system" fn get_instance_proc_addr(
     instance: xr::Instance,
     name: *const c_char,
@@ -189,9 +193,9 @@ unsafe extern "system" fn get_instance_proc_addr(
     else {
         return xr::Result::ERROR_HANDLE_INVALID;
     };
-    // SAFETY: passed on unchanged.
+    // SAFETY: the arguments are forwarded unchanged.
     let result = unsafe { next(instance, name, function) };
-    // SAFETY: the caller guarantees both pointers.
+    // SAFETY: the caller guarantees that both pointers are valid.
     unsafe {
         if result == xr::Result::SUCCESS && CStr::from_ptr(name) == c"xrSyncActions" {
             *function = Some(std::mem::transmute::<pfn::SyncActions, pfn::VoidFunction>(
@@ -203,12 +207,12 @@ unsafe extern "system" fn get_instance_proc_addr(
 }
 
 /// # Safety
-/// As the specification of `xrSyncActions` requires.
+/// The arguments must be valid, as the specification of `xrSyncActions` requires.
 unsafe extern "system" fn sync_actions(
     session: xr::Session,
     info: *const xr::ActionsSyncInfo,
 ) -> xr::Result {
-    // SAFETY: the caller guarantees the structure.
+    // SAFETY: the caller guarantees that the structure is valid.
     let synced = unsafe { SyncedActionSets::read(session, info) };
     let function = {
         let mut below = next_layer();
@@ -219,21 +223,21 @@ unsafe extern "system" fn sync_actions(
         below.sync_actions
     };
     match function {
-        // SAFETY: passed on unchanged.
+        // SAFETY: the arguments are forwarded unchanged.
         Some(function) => unsafe { function(session, info) },
         None => xr::Result::ERROR_FUNCTION_UNSUPPORTED,
     }
 }
 
 /// # Safety
-/// `get` is of a live instance.
+/// `instance` must be alive, and `get` must belong to it.
 unsafe fn find(
     get: pfn::GetInstanceProcAddr,
     instance: xr::Instance,
     name: &CStr,
 ) -> Option<pfn::VoidFunction> {
     let mut function = None;
-    // SAFETY: the caller guarantees the instance, and the name ends with a zero.
+    // SAFETY: the caller guarantees that the instance is alive, and the name is NUL-terminated.
     let result = unsafe { get(instance, name.as_ptr(), &raw mut function) };
     (result == xr::Result::SUCCESS)
         .then_some(function)

@@ -1,4 +1,5 @@
-//! The thread that samples all controllers of the session. It does not allocate, lock or use objects of the engine.
+//! The thread that samples all of the session's controllers. It does not allocate, lock or use
+//! engine objects.
 
 use std::{
     sync::{
@@ -25,16 +26,16 @@ use crate::{
     pacing::{PaceCounters, Pacer},
 };
 
-/// The maximum of controllers that are sampled at once. Each has a pose and an aim.
+/// The maximum number of controllers sampled at once. Each has a pose and an aim pose.
 pub(super) const MAX_CHANNELS: usize = MAX_LOCATED / 2;
-/// The capacity of the queue of commands, which the thread reads every millisecond.
+/// The capacity of the command queue, which the thread drains every millisecond.
 const COMMANDS: usize = 64;
-/// If each space takes a call of its own, aims are located once in this many ticks: 125 times a second.
-const TICKS_AN_AIM: u64 = 8;
-/// Joints are located once in this many ticks: 30 times a second.
-const TICKS_A_HAND: u64 = 33;
+/// If each space needs its own call, aim poses are located once in this many ticks (125 Hz).
+const TICKS_PER_AIM: u64 = 8;
+/// Joints are located once in this many ticks (30 Hz).
+const TICKS_PER_HAND: u64 = 33;
 
-/// What the main thread sends to the sampling thread.
+/// A command from the main thread to the sampling thread.
 #[derive(Debug)]
 pub(super) enum SamplerCommand {
     Add(Box<ControllerChannel>),
@@ -48,16 +49,17 @@ pub(super) enum SamplerCommand {
     Jump,
 }
 
-/// The counters of calls to the runtime. Any thread may read them.
+/// Counters for runtime calls. Any thread may read them.
 #[derive(Debug, Default)]
 pub(super) struct RuntimeCounters {
-    /// Times that it took to locate all controllers at one moment.
+    /// The time taken to locate all controllers, per tick.
     pub locates: AtomicHistogram,
-    /// How often a call failed.
+    /// The number of failed calls.
     pub failures: AtomicU64,
 }
 
-/// The running thread. Dropping it waits for its end: at most until the next deadline and for one call of the runtime.
+/// A handle to the running thread. Dropping it joins the thread, which takes at most one tick plus
+/// one runtime call.
 pub(super) struct SamplerThread {
     stop: Arc<AtomicBool>,
     commands: Producer<SamplerCommand>,
@@ -94,7 +96,7 @@ impl SamplerThread {
         let spawned = thread::Builder::new().name("synced-openxr".to_owned());
         let handle = spawned
             .spawn(body)
-            .map_err(|error| format!("the capture thread cannot be started: {error}"))?;
+            .map_err(|error| format!("cannot start the capture thread: {error}"))?;
         Ok(Self {
             stop,
             commands,
@@ -113,7 +115,7 @@ impl SamplerThread {
         &self.runtime
     }
 
-    /// Returns whether there was room for the command. There is none only while the thread stands still.
+    /// Returns false if the queue is full, which happens only if the thread is stalled.
     pub(super) fn send(&mut self, command: SamplerCommand) -> bool {
         // Frees the channels that the thread has removed.
         while self.returned.pop().is_ok() {}
@@ -129,13 +131,13 @@ impl SamplerThread {
         self.handle.as_ref().is_none_or(JoinHandle::is_finished)
     }
 
-    /// Stops the thread and waits. Returns why it ended if it was not stopped.
+    /// Stops and joins the thread. Returns the error if it had already exited on its own.
     pub(super) fn join(&mut self) -> Option<String> {
         self.stop();
         match self.handle.take()?.join() {
             Ok(Ok(())) => None,
             Ok(Err(fault)) => Some(fault.to_string()),
-            Err(_) => Some("the capture thread failed".to_owned()),
+            Err(_) => Some("the capture thread panicked".to_owned()),
         }
     }
 }
@@ -153,7 +155,7 @@ struct Sampler {
     clock: LocalClock,
     #[expect(
         clippy::vec_box,
-        reason = "they are passed as boxes, so that nothing is allocated or freed here"
+        reason = "channels arrive boxed, so that this thread never allocates or frees"
     )]
     channels: Vec<Box<ControllerChannel>>,
     mapping: SpaceMapping,
@@ -209,7 +211,7 @@ impl Sampler {
 
     fn remove(&mut self, id: u64) {
         if let Some(index) = self.channels.iter().position(|channel| channel.id() == id) {
-            // If the ring is full the channel is freed here, which is only slow.
+            // If the ring buffer is full, the channel is freed here, which is slow but harmless.
             let _ = self.gone.push(self.channels.swap_remove(index));
         }
     }
@@ -225,7 +227,7 @@ impl Sampler {
         for ((channel, found), aim) in self.channels.iter_mut().zip(&found).zip(&aims) {
             channel.sample(now, found, aim, &self.mapping);
         }
-        if self.ticks.is_multiple_of(TICKS_A_HAND) {
+        if self.ticks.is_multiple_of(TICKS_PER_HAND) {
             for channel in &mut self.channels {
                 let tracker = channel.handles().joints.zip(self.functions.hands);
                 if let Some((tracker, hands)) = tracker
@@ -238,7 +240,7 @@ impl Sampler {
         Ok(())
     }
 
-    /// Reads the buttons and axes of this moment, if the project enables that.
+    /// Reads the current buttons and axes, if the project enables that.
     fn read_actions(&mut self) {
         if self
             .channels
@@ -255,7 +257,7 @@ impl Sampler {
         }
     }
 
-    /// The poses of all channels, and the aims that are due.
+    /// Locates the poses of all channels, and the aim poses that are due.
     fn locate(
         &self,
         time: xr::Time,
@@ -271,7 +273,7 @@ impl Sampler {
             put(channel.handles().space);
         }
         let mut aim_indices = [None; MAX_CHANNELS];
-        if self.functions.locates_at_once() || self.ticks.is_multiple_of(TICKS_AN_AIM) {
+        if self.functions.locates_at_once() || self.ticks.is_multiple_of(TICKS_PER_AIM) {
             for (index, channel) in aim_indices.iter_mut().zip(&self.channels) {
                 *index = channel.handles().aim.map(&mut put);
             }

@@ -124,7 +124,7 @@ impl SampledSession {
         match &mut self.thread {
             Some(thread) if thread.is_finished() => Err(thread
                 .join()
-                .unwrap_or_else(|| "the capture thread has ended".to_owned())),
+                .unwrap_or_else(|| "the capture thread has exited".to_owned())),
             _ => Ok(()),
         }
     }

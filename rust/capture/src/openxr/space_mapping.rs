@@ -1,12 +1,14 @@
-//! Maps poses from the capture's own space to that of Godot's trackers, which is the parent of the tracked node.
+//! Maps poses from the capture space to the space of Godot's trackers, which is that of the tracked
+//! node's parent.
 
 use glam::{Quat, Vec3};
 use synced_protocol::input::{HandJoints, InputFrame, Pose};
 
-/// Smaller changes are rounding errors of the runtime, and ignored.
+/// Smaller changes are the runtime's rounding errors, and are ignored.
 const NOISE_M: f32 = 5e-5;
 const NOISE_RAD: f32 = 1e-4;
-/// Larger changes are no corrected drift but a jump: the player recentered, or the play space or the scale changed.
+/// Larger changes are jumps rather than drift corrections: the player recentered, or the play space
+/// or world scale changed.
 const JUMP_M: f32 = 5e-3;
 const JUMP_RAD: f32 = 1e-2;
 
@@ -37,8 +39,9 @@ impl Default for SpaceMapping {
 }
 
 impl SpaceMapping {
-    /// Takes the pose of the capture's space in Godot's play space, the world scale and Godot's reference frame. Godot adjusts an
-    /// `XRPose` in the same way: it is first scaled, then moved to the reference frame.
+    /// Builds the mapping from the capture space's pose in Godot's play space, the world scale and
+    /// Godot's reference frame. As with Godot's `XRPose`, a pose is first scaled and then
+    /// transformed by the reference frame.
     pub(crate) fn new(in_play_space: Pose, world_scale: f32, reference_frame: Pose) -> Self {
         let scaled = in_play_space.position * world_scale;
         Self {
@@ -51,7 +54,7 @@ impl SpaceMapping {
     pub(crate) fn change_from(&self, before: &Self) -> MappingChange {
         let moved = self.translation.distance(before.translation);
         let turned = angle_between(self.rotation, before.rotation);
-        // The effect on something three metres away.
+        // The effect on a point three meters away.
         let scaled = 3.0 * (self.scale - before.scale).abs();
         if moved > JUMP_M || turned > JUMP_RAD || scaled > JUMP_M {
             MappingChange::Jump
@@ -104,7 +107,7 @@ impl SpaceMapping {
     }
 }
 
-/// Precise for small angles, where the arc cosine is not.
+/// Uses `atan2`, because `acos` is imprecise for small angles.
 pub(crate) fn angle_between(a: Quat, b: Quat) -> f32 {
     let between = a.inverse() * b;
     2.0 * between.xyz().length().atan2(between.w.abs())
@@ -127,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pose_is_moved_to_the_play_space_scaled_and_moved_to_the_frame() {
+    fn mapping_applies_play_space_then_scale_then_reference_frame() {
         let (play, frame) = (turned(90.0, 0.5, 0.0, 0.0), turned(180.0, 0.0, -1.0, 0.0));
         let found = SpaceMapping::new(play, 2.0, frame).pose(HERE);
         let in_play = play.position + play.orientation * HERE.position;
@@ -137,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn velocities_turn_and_scale_with_the_pose() {
+    fn velocities_rotate_and_scale_with_the_pose() {
         let mapping = SpaceMapping::new(
             turned(30.0, 1.0, 2.0, 3.0),
             2.0,
@@ -160,9 +163,9 @@ mod tests {
     #[test]
     fn recentering_is_a_jump_and_rounding_is_ignored() {
         let here = SpaceMapping::new(HERE, 1.0, Pose::default());
-        let moved = |metres: f32, radians: f32| {
+        let moved = |meters: f32, radians: f32| {
             let pose = Pose {
-                position: HERE.position + Vec3::X * metres,
+                position: HERE.position + Vec3::X * meters,
                 orientation: Quat::from_rotation_y(radians),
             };
             SpaceMapping::new(pose, 1.0, Pose::default()).change_from(&here)

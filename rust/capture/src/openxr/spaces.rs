@@ -1,4 +1,5 @@
-//! Creates the spaces that are located. They are separate from Godot's own, since Godot replaces those.
+//! Creates the spaces to locate. They are separate from Godot's own spaces, which Godot may
+//! replace.
 
 use openxr_sys::{self as xr, Handle};
 
@@ -32,7 +33,7 @@ impl HandPose {
             .find(|pose| pose.name() == name || pose.action() == name)
     }
 
-    /// The name in the tracker.
+    /// The pose's name in an `XRPositionalTracker`.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Grip => "grip",
@@ -42,7 +43,7 @@ impl HandPose {
         }
     }
 
-    /// The name in the action map.
+    /// The pose's name in the action map.
     const fn action(self) -> &'static str {
         match self {
             Self::Grip => "grip_pose",
@@ -53,7 +54,8 @@ impl HandPose {
     }
 }
 
-/// What is located for one controller. The handles are valid as long as the [`Spaces`] that they are from.
+/// The handles to locate for one controller. They are valid as long as the [`Spaces`] that they
+/// came from.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ChannelHandles {
     pub space: xr::Space,
@@ -63,11 +65,12 @@ pub(super) struct ChannelHandles {
     pub actions: Option<Actions>,
 }
 
-/// The spaces of one session. To be dropped before the session is destroyed, and after the thread that uses them has ended.
+/// The spaces of one session. Must be dropped after the thread that uses them has exited, and
+/// before the session is destroyed.
 pub(super) struct Spaces {
     functions: Functions,
     base: xr::Space,
-    /// The runtime may move the local space.
+    /// Stage or local. The runtime may move a local space.
     base_type: xr::ReferenceSpaceType,
     view: xr::Space,
     hands: [HandSpaces; 2],
@@ -82,9 +85,10 @@ struct HandSpaces {
 }
 
 impl Spaces {
-    /// Creates the spaces. Godot has to have created its actions before.
+    /// Creates the spaces. Godot must already have created its actions.
     pub(super) fn new(functions: Functions, api: &Runtime<'_>) -> Result<Self, RuntimeFault> {
-        // The stage does not move when the player recenters. Runtimes for seated players may have none.
+        // The stage does not move when the player recenters. Runtimes for seated players may have
+        // none.
         let stage = functions.reference_space(xr::ReferenceSpaceType::STAGE);
         let (base, base_type) = match stage {
             Ok(space) => (space, xr::ReferenceSpaceType::STAGE),
@@ -179,7 +183,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pose_is_found_by_the_trackers_and_the_actions_name() {
+    fn a_pose_is_found_by_tracker_name_or_action_name() {
         for pose in HandPose::ALL {
             assert_eq!(HandPose::named(pose.name()), Some(pose));
             assert_eq!(HandPose::named(pose.action()), Some(pose));

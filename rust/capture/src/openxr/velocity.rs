@@ -1,16 +1,16 @@
-//! Estimates velocities from poses, for runtimes that have none.
+//! Estimates velocities from poses, for runtimes that do not report them.
 
 use glam::Vec3;
 use synced_protocol::{input::Pose, time::Micros};
 
-/// Poses that are stored.
+/// The number of stored poses.
 const POSES: usize = 16;
-/// Velocities are differences over at least this time, to reduce the noise of single poses.
+/// Velocities are computed over at least this interval, to reduce noise.
 const SPAN_MIN: Micros = Micros::from_millis(8);
 /// Older poses are not used.
 const SPAN_MAX: Micros = Micros::from_millis(50);
 
-/// The last poses.
+/// Estimates velocities from the most recent poses.
 #[derive(Debug, Default)]
 pub(super) struct VelocityEstimator {
     poses: [Option<(Micros, Pose)>; POSES],
@@ -18,13 +18,14 @@ pub(super) struct VelocityEstimator {
 }
 
 impl VelocityEstimator {
-    /// Forgets all poses, after a jump.
+    /// Discards all poses, after a jump.
     pub(super) fn forget(&mut self) {
         self.poses = Default::default();
     }
 
-    /// Linear and angular velocity in metres and radians a second: the difference to the newest pose that is old enough. Zero without
-    /// one.
+    /// Returns the linear velocity in meters per second and the angular velocity in radians per
+    /// second, relative to the newest pose that is old enough. Both are zero if there is no such
+    /// pose.
     pub(super) fn velocities(&mut self, now: Micros, pose: Pose) -> (Vec3, Vec3) {
         let fits = |(at, _): &&(Micros, Pose)| {
             let span = now - *at;
@@ -36,12 +37,16 @@ impl VelocityEstimator {
         self.next = (self.next + 1) % POSES;
         earlier.map_or((Vec3::ZERO, Vec3::ZERO), |(at, earlier)| {
             let seconds = (now - at).as_secs_f64() as f32;
-            let turn = pose.orientation * earlier.orientation.inverse();
-            // The shorter rotation.
-            let turn = if turn.w < 0.0 { -turn } else { turn };
+            let rotation = pose.orientation * earlier.orientation.inverse();
+            // Take the shorter rotation.
+            let rotation = if rotation.w < 0.0 {
+                -rotation
+            } else {
+                rotation
+            };
             (
                 (pose.position - earlier.position) / seconds,
-                turn.to_scaled_axis() / seconds,
+                rotation.to_scaled_axis() / seconds,
             )
         })
     }
@@ -62,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn velocities_are_those_of_the_last_few_milliseconds() {
+    fn velocities_are_estimated_from_recent_poses() {
         let mut motion = VelocityEstimator::default();
         for ms in 1..=40 {
             let (linear, angular) = motion.velocities(Micros::from_millis(ms), at(ms));
@@ -84,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quaternion_of_the_other_sign_is_no_full_turn() {
+    fn a_negated_quaternion_is_not_a_full_rotation() {
         let mut motion = VelocityEstimator::default();
         motion.velocities(Micros::from_millis(1), at(1));
         let mut pose = at(11);

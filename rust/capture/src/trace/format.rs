@@ -1,8 +1,8 @@
 //! The header and the limits of a trace file.
 
-/// The maximum of samples in a trace: ten minutes at 1 kHz.
+/// The maximum number of samples in a trace: ten minutes at 1 kHz.
 pub(super) const SAMPLES_MAX: usize = 600_000;
-/// The maximum length of a line, its end included.
+/// The maximum length of a line, including the newline.
 pub(super) const LINE_BYTES_MAX: usize = 384;
 /// The maximum size of a recorded trace.
 const BYTES_MAX: usize = 256 * 1024 * 1024;

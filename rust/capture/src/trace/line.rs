@@ -11,13 +11,13 @@ use synced_protocol::{
     time::Micros,
 };
 
-/// How far the length of an orientation may be from 1.
+/// The maximum deviation of an orientation's length from 1.
 const UNIT_ERROR_MAX: f32 = 0.01;
 
 /// Parses a line that is neither empty nor a comment.
 ///
 /// # Errors
-/// What is wrong with it.
+/// Returns a message if the line has the wrong number of fields or an invalid value.
 pub(super) fn parse(line: &str) -> Result<InputFrame, String> {
     let mut fields = Fields(line.split_ascii_whitespace());
     let frame = InputFrame {
@@ -35,17 +35,17 @@ pub(super) fn parse(line: &str) -> Result<InputFrame, String> {
         is_jump: !fields.is_at_end() && fields.number::<f32>()? != 0.0,
     };
     if !fields.is_at_end() {
-        return Err("it has more than 20 numbers".to_owned());
+        return Err("expected at most 20 numbers".to_owned());
     }
     if (frame.orientation.length() - 1.0).abs() > UNIT_ERROR_MAX {
-        return Err("its orientation is no unit quaternion".to_owned());
+        return Err("the orientation is not a unit quaternion".to_owned());
     }
     Ok(frame)
 }
 
-/// Appends a sample as a line. Parsing it gives the same sample, to the last bit.
+/// Appends a sample as a line, which parses back to a bit-identical sample.
 pub(super) fn append(frame: &InputFrame, text: &mut String) {
-    // Writing to a String cannot fail.
+    // Writing to a `String` cannot fail.
     let _ = try_append(frame, text);
 }
 
@@ -78,10 +78,10 @@ struct Fields<'a>(SplitAsciiWhitespace<'a>);
 
 impl Fields<'_> {
     fn number<T: Number>(&mut self) -> Result<T, String> {
-        let field = self.0.next().ok_or("it has fewer than 19 numbers")?;
+        let field = self.0.next().ok_or("expected at least 19 numbers")?;
         let number: T = field
             .parse()
-            .map_err(|_| format!("\"{field}\" is no number"))?;
+            .map_err(|_| format!("\"{field}\" is not a number"))?;
         if number.into().is_finite() {
             Ok(number)
         } else {
@@ -114,7 +114,7 @@ mod tests {
     const LINE: &str = "0.1 1.2 -0.3 0 0 0 1 1 0 0 0 0 0 3 0.5 0 0 0";
 
     #[test]
-    fn a_sample_is_parsed_to_the_last_bit() {
+    fn a_sample_round_trips_exactly() {
         let frame = InputFrame {
             sampled_at: Micros(1_234_567_890_123),
             position: Vec3::new(1.0 / 3.0, -1e-7, 123.456_79),
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_without_the_jump_field_is_no_jump() {
+    fn the_jump_field_defaults_to_false() {
         assert!(!parse(&format!("1 {LINE}")).unwrap().is_jump);
         assert!(!parse(&format!("1 {LINE} 0")).unwrap().is_jump);
         assert!(parse(&format!("1 {LINE} 1")).unwrap().is_jump);
@@ -166,14 +166,14 @@ mod tests {
     #[test]
     fn errors_say_what_is_wrong_with_a_line() {
         for (line, fault) in [
-            ("0 1 2", "it has fewer than 19 numbers"),
-            (&format!("0 {LINE} 1 1"), "it has more than 20 numbers"),
-            (&format!("x {LINE}"), "\"x\" is no number"),
+            ("0 1 2", "expected at least 19 numbers"),
+            (&format!("0 {LINE} 1 1"), "expected at most 20 numbers"),
+            (&format!("x {LINE}"), "\"x\" is not a number"),
             (&format!("inf {LINE}"), "\"inf\" is not finite"),
             (&format!("0 {LINE} nan"), "\"nan\" is not finite"),
             (
                 &format!("1 {}", LINE.replace("0 0 0 1 1", "0 0 0 2 1")),
-                "its orientation is no unit quaternion",
+                "the orientation is not a unit quaternion",
             ),
         ] {
             assert_eq!(parse(line).unwrap_err(), fault);

@@ -1,7 +1,7 @@
-//! Records the samples of controllers to files, and plays them.
+//! Records controller samples to files, and plays them back.
 //!
-//! A trace is a text file with one sample per line, in order of time. `addons/synced_node/docs/trace_format.md` has the fields and
-//! their units.
+//! A trace is a text file with one sample per line, in chronological order.
+//! `addons/synced_node/docs/trace_format.md` describes the fields and their units.
 
 mod format;
 mod line;

@@ -5,22 +5,22 @@ use synced_protocol::{input::InputFrame, time::Micros};
 use super::{format::SAMPLES_MAX, line};
 use crate::capture_thread::SampleSource;
 
-/// The time between the last sample and the first of the next loop.
+/// The interval between the last sample and the first sample of the next loop.
 const LOOP_PAUSE: Micros = Micros::from_millis(1);
-/// Samples that are later than this are skipped.
+/// Samples that are overdue by more than this are skipped.
 const LATENESS_MAX: Micros = Micros::from_secs(1);
 /// If the first sample is further than this from the last one, each loop begins with a jump.
 const SEAM_METERS_MAX: f32 = 0.05;
-/// As [`SEAM_METERS_MAX`], for the orientation.
+/// Like [`SEAM_METERS_MAX`], for the orientation.
 const SEAM_RADIANS_MAX: f32 = 0.2;
 
-/// The samples of a trace, played at the times of their recording.
+/// The samples of a trace, played back with their recorded timing.
 #[derive(Debug)]
 pub struct TracePlayback {
-    /// Their times begin at zero.
+    /// Timestamps start at zero.
     frames: Vec<InputFrame>,
     length: Micros,
-    /// When the present loop began.
+    /// The start of the current loop.
     loop_start: Micros,
     /// The index of the next sample.
     next: usize,
@@ -35,7 +35,8 @@ impl TracePlayback {
         if bytes.is_empty() {
             return Err(format!("trace \"{path}\" is empty or cannot be read"));
         }
-        let text = String::from_utf8(bytes).map_err(|_| format!("trace \"{path}\" is no text"))?;
+        let text =
+            String::from_utf8(bytes).map_err(|_| format!("trace \"{path}\" is not valid UTF-8"))?;
         Self::parse(&text).map_err(|fault| format!("trace \"{path}\", {fault}"))
     }
 
@@ -49,7 +50,7 @@ impl TracePlayback {
             let frame = line::parse(line).and_then(|frame| in_order(&frames, frame));
             frames.push(frame.map_err(|fault| format!("line {number}: {fault}"))?);
         }
-        Self::new(frames).ok_or_else(|| "it has no samples".to_owned())
+        Self::new(frames).ok_or_else(|| "no samples found".to_owned())
     }
 
     fn new(mut frames: Vec<InputFrame>) -> Option<Self> {
@@ -67,11 +68,11 @@ impl TracePlayback {
     }
 }
 
-/// Checks that a sample may follow those before it.
+/// Checks that a sample may follow the previous samples.
 fn in_order(before: &[InputFrame], frame: InputFrame) -> Result<InputFrame, String> {
     let last = before.last().map(|last| last.sampled_at);
     if last.is_some_and(|last| last >= frame.sampled_at) {
-        Err("its time is not later than that of the sample before".to_owned())
+        Err("timestamps must increase".to_owned())
     } else if before.len() == SAMPLES_MAX {
         Err(format!("a trace has at most {SAMPLES_MAX} samples"))
     } else {
@@ -161,11 +162,11 @@ mod tests {
     #[test]
     fn errors_name_the_line_of_the_trace() {
         for (text, fault) in [
-            ("", "it has no samples"),
-            ("# a hand\n0 1 2", "line 2: it has fewer than 19 numbers"),
+            ("", "no samples found"),
+            ("# a hand\n0 1 2", "line 2: expected at least 19 numbers"),
             (
                 &format!("1 {LINE}\n1 {LINE}"),
-                "line 2: its time is not later than that of the sample before",
+                "line 2: timestamps must increase",
             ),
         ] {
             assert_eq!(TracePlayback::parse(text).unwrap_err(), fault);

@@ -1,4 +1,4 @@
-//! A running recording, on the main thread's side.
+//! The main thread's side of a running recording.
 
 use std::{
     io::{self, Write},
@@ -12,10 +12,10 @@ use synced_protocol::input::InputFrame;
 use super::{format::SAMPLES_MAX, writer};
 use crate::capture_thread;
 
-/// Samples that can wait for the disk: eight seconds at 1 kHz.
+/// The number of samples that can be queued for the disk: eight seconds at 1 kHz.
 const RING_SAMPLES: usize = 8_192;
 
-/// Passes samples to the thread that writes the file. Never waits for the disk.
+/// Passes samples to the thread that writes the file. Never blocks on the disk.
 #[derive(Debug)]
 pub struct Recording {
     path: String,
@@ -24,7 +24,7 @@ pub struct Recording {
     written: Arc<OnceLock<io::Result<()>>>,
     samples: usize,
     samples_max: usize,
-    /// What ended it early.
+    /// Why the recording ended early.
     fault: Option<&'static str>,
 }
 
@@ -38,10 +38,10 @@ pub struct FinishedRecording {
 }
 
 impl Recording {
-    /// Starts to record to an open file. `path` is its name for the game.
+    /// Starts recording to an open file. `path` is the name reported to the game.
     ///
     /// # Errors
-    /// If no thread can be started.
+    /// Returns an error if the writer thread cannot be started.
     pub fn start(path: String, file: impl Write + Send + 'static) -> io::Result<Self> {
         Self::with_limit(path, file, SAMPLES_MAX)
     }
@@ -71,7 +71,7 @@ impl Recording {
         })
     }
 
-    /// Whether samples are still recorded.
+    /// Whether samples are still being recorded.
     pub const fn is_open(&self) -> bool {
         self.ring.is_some()
     }
@@ -80,9 +80,10 @@ impl Recording {
     pub fn push(&mut self, sample: InputFrame) {
         let Some(ring) = &mut self.ring else { return };
         if self.samples == self.samples_max {
-            self.end_with("it is as long as a trace may be");
+            self.end_with("the trace has reached its maximum length");
         } else if ring.push(sample).is_err() {
-            // A writer that has ended, for example since the disk is full, reports the error itself.
+            // A writer that has exited, for example because the disk is full, reports its own
+            // error.
             let is_writing = !ring.is_abandoned();
             self.end();
             self.fault = is_writing.then_some("the disk is too slow: samples would be lost");
@@ -91,14 +92,14 @@ impl Recording {
         }
     }
 
-    /// Some samples were dropped before they came here.
+    /// Ends the recording because samples were dropped before they reached it.
     pub fn lost_samples(&mut self) {
         if self.is_open() {
             self.end_with("a frame took so long that samples were lost");
         }
     }
 
-    /// Ends the recording. All samples until now are still written.
+    /// Ends the recording. Queued samples are still written.
     pub fn end(&mut self) {
         self.ring = None;
         if let Some(writer) = &self.writer {
@@ -106,7 +107,7 @@ impl Recording {
         }
     }
 
-    /// The result, once the file is closed.
+    /// Returns the result once the file is closed.
     pub fn poll(&mut self) -> Option<FinishedRecording> {
         let writer = self.writer.take_if(|writer| writer.is_finished())?;
         let _ = writer.join();
@@ -114,7 +115,7 @@ impl Recording {
         let fault = match self.written.get() {
             Some(Ok(())) => self.fault.unwrap_or_default().to_owned(),
             Some(Err(error)) => error.to_string(),
-            None => "its writer has crashed".to_owned(),
+            None => "the writer thread panicked".to_owned(),
         };
         Some(FinishedRecording {
             path: std::mem::take(&mut self.path),
@@ -243,7 +244,7 @@ mod tests {
         assert!(written.len() >= RING_SAMPLES);
         assert!(
             written.iter().copied().eq(0..written.len() as u64),
-            "one is missing"
+            "a sample is missing"
         );
     }
 
@@ -256,7 +257,7 @@ mod tests {
         assert!(!recording.is_open());
         assert_eq!(
             end(&mut recording),
-            recorded("it is as long as a trace may be")
+            recorded("the trace has reached its maximum length")
         );
         assert_eq!(disk.times(), [0, 1, 2]);
     }

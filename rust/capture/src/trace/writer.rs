@@ -1,4 +1,4 @@
-//! Writes a recording to its file, on a thread of its own.
+//! Writes a recording to its file, on a dedicated thread.
 
 use std::{
     io::{self, BufWriter, Write},
@@ -14,19 +14,19 @@ use super::{
     line,
 };
 
-/// Samples of this time are written together. If the game crashes, they may be missing.
+/// Samples are batched for this long before they are written. A crash may lose the last batch.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Writes samples until the ring is empty and abandoned.
+/// Writes samples until the ring buffer is empty and its producer is dropped.
 ///
 /// # Errors
-/// Those of the disk. No more samples are read then.
+/// Returns the first I/O error, and stops reading samples.
 pub(super) fn write(mut samples: Consumer<InputFrame>, file: impl Write) -> io::Result<()> {
     let mut file = BufWriter::new(file);
     file.write_all(HEADER.as_bytes())?;
     let mut text = String::with_capacity(LINE_BYTES_MAX);
     loop {
-        // Read before the ring is emptied, so that no sample in between is left there.
+        // Check this before draining the ring buffer, so that no late sample is left in it.
         let is_last = samples.is_abandoned();
         while let Ok(sample) = samples.pop() {
             text.clear();

@@ -1,4 +1,4 @@
-//! `scripts/bench`: measures, and writes the report.
+//! `scripts/bench`: runs the measurements and writes the report.
 
 use std::{path::PathBuf, process::ExitCode, time::Instant};
 
@@ -9,33 +9,34 @@ use synced_comparisons::report::{
 };
 use synced_tests::{Outcome, failure, folder};
 
-/// Measures SyncedNode section by section, beside other libraries, and writes a report with charts and raw data.
+/// Measures SyncedNode, compares it with other libraries, and writes a report with charts and raw
+/// data.
 #[derive(Debug, Parser)]
 struct Arguments {
-    /// What says most, with few repetitions: about two minutes.
+    /// Run only the most informative measurements, with few repetitions (about two minutes).
     #[arg(long)]
     quick: bool,
-    /// Only these sections.
+    /// Run only these sections.
     #[arg(long, value_name = "SECTION", value_delimiter = ',')]
     only: Vec<String>,
-    /// Also half an hour of play on five servers, to see whether memory stays flat.
+    /// Also run a 30-minute soak test on five servers, to check that memory use stays flat.
     #[arg(long)]
     soak: bool,
     /// The seed of the simulated networks.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Where everything is written; target/bench by default.
+    /// The output folder; target/bench by default.
     #[arg(long, value_name = "FOLDER")]
     out: Option<PathBuf>,
-    /// Measure nothing: write the report of the run in that folder again.
+    /// Regenerate the report from the run in the output folder, without measuring.
     #[arg(long)]
     again: bool,
-    /// Measure nothing: write the report of the run in that folder into the repository.
+    /// Write the report of the run in the output folder into the repository, without measuring.
     #[arg(long, conflicts_with = "again")]
     publish: bool,
 }
 
-/// Where the report is kept in the repository.
+/// The report's folder in the repository.
 const PUBLISHED: &str = "rust/bench/report";
 
 fn main() -> ExitCode {
@@ -54,7 +55,7 @@ fn run(arguments: Arguments) -> Outcome {
             out.clone()
         };
         BenchRun::load(&out)?.publish(&to)?;
-        println!("The report is {}.", to.join(REPORT).display());
+        println!("Wrote the report to {}.", to.join(REPORT).display());
         return Ok(());
     }
     let began = Instant::now();
@@ -70,6 +71,6 @@ fn run(arguments: Arguments) -> Outcome {
         soak: arguments.soak,
     };
     let outcome = suite.run(&out, &mut progress);
-    println!("The report is {}.", out.join(REPORT).display());
+    println!("Wrote the report to {}.", out.join(REPORT).display());
     outcome
 }

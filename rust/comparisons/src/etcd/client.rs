@@ -1,4 +1,4 @@
-//! A gRPC client of etcd that can only put values.
+//! A minimal gRPC client for etcd that can only put values.
 
 use std::net::SocketAddr;
 
@@ -10,7 +10,7 @@ use tokio::net::TcpStream;
 use super::put;
 use synced_tests::{Failure, Outcome};
 
-/// A connection that multiplexes calls. For use within a tokio runtime.
+/// A connection that multiplexes calls. Must be used within a tokio runtime.
 #[derive(Clone)]
 pub struct EtcdClient {
     requests: SendRequest<Bytes>,
@@ -18,19 +18,19 @@ pub struct EtcdClient {
 }
 
 impl EtcdClient {
-    /// Connects to an etcd's address for clients.
+    /// Connects to an etcd member's client address.
     ///
     /// # Errors
-    /// When nobody listens there, or speaks no HTTP/2.
+    /// Fails if the TCP connection or the HTTP/2 handshake fails.
     pub async fn connect(address: SocketAddr) -> Outcome<Self> {
         let stream = TcpStream::connect(address)
             .await
-            .map_err(Failure::of(format!("no etcd at {address}")))?;
+            .map_err(Failure::of(format!("cannot connect to etcd at {address}")))?;
         stream
             .set_nodelay(true)
-            .map_err(Failure::of("a socket cannot be set up"))?;
+            .map_err(Failure::of("cannot set TCP_NODELAY"))?;
         let (requests, connection) = client::handshake(stream).await.map_err(of_http)?;
-        // Ends with its last handle; the calls return its errors.
+        // The task ends when the last handle is dropped. Its errors surface in the calls.
         tokio::spawn(async move { drop(connection.await) });
         Ok(Self {
             requests,
@@ -38,16 +38,16 @@ impl EtcdClient {
         })
     }
 
-    /// Puts a value at a key, and waits until a quorum has it.
+    /// Puts a value at a key, and waits until a quorum has stored it.
     ///
     /// # Errors
-    /// When the call fails, or etcd returns an error.
+    /// Fails if the call fails or etcd returns an error.
     pub async fn put(&self, key: &[u8], value: &[u8]) -> Outcome {
         let request = Request::post(&self.uri)
             .header("content-type", "application/grpc")
             .header("te", "trailers")
             .body(())
-            .map_err(|error| Failure::new(format!("no request: {error}")))?;
+            .map_err(|error| Failure::new(format!("cannot build the request: {error}")))?;
         let mut requests = self.requests.clone().ready().await.map_err(of_http)?;
         let (response, mut body) = requests.send_request(request, false).map_err(of_http)?;
         body.send_data(put::body(key, value), true)

@@ -11,23 +11,23 @@ use std::{
 
 use synced_tests::{Failure, Outcome, process::Process};
 
-/// How long the first election may take.
+/// The timeout for the first election.
 const START_TIME_MAX: Duration = Duration::from_secs(60);
-/// How often members are asked who leads.
+/// The interval at which members are polled for the leader.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// How long a response may take.
+/// The timeout for a response.
 const RESPONSE_TIME_MAX: Duration = Duration::from_secs(2);
 
-/// How members connect to each other; clients are always in the clear.
+/// How members connect to each other. Client connections are always unencrypted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EtcdPeers {
     /// Unencrypted, the default.
     Clear,
-    /// By TLS, with self-signed certificates.
+    /// TLS with self-signed certificates.
     Tls,
 }
 
-/// Running etcds. They are killed when dropped.
+/// A running etcd cluster. Dropping it kills the members.
 #[derive(Debug)]
 pub struct EtcdCluster {
     members: Vec<Process>,
@@ -35,23 +35,23 @@ pub struct EtcdCluster {
 }
 
 impl EtcdCluster {
-    /// Starts `count` members with default settings, and data and logs in `folder`.
+    /// Starts `count` members with default settings, keeping their data and logs in `folder`.
     ///
     /// # Errors
-    /// When they do not start.
+    /// Fails if no ports are free or a member cannot be started.
     pub fn start(program: &Path, folder: &Path, count: usize, among: EtcdPeers) -> Outcome<Self> {
         let ports = free_ports(2 * count)?;
         let peer_url = |port: &u16| among.url(*port);
         let peers: Vec<String> = ports[count..]
             .iter()
             .enumerate()
-            .map(|(place, port)| format!("m{place}={}", peer_url(port)))
+            .map(|(index, port)| format!("m{index}={}", peer_url(port)))
             .collect();
         let mut members = Vec::new();
-        for place in 0..count {
-            let client = EtcdPeers::Clear.url(ports[place]);
-            let peer = peer_url(&ports[count + place]);
-            let name = format!("m{place}");
+        for index in 0..count {
+            let client = EtcdPeers::Clear.url(ports[index]);
+            let peer = peer_url(&ports[count + index]);
+            let name = format!("m{index}");
             let mut command = Command::new(program);
             if among == EtcdPeers::Tls {
                 command.arg("--peer-auto-tls");
@@ -76,10 +76,10 @@ impl EtcdCluster {
         })
     }
 
-    /// Waits until one leads, and gives its address for clients.
+    /// Waits for a leader, and returns its client address.
     ///
     /// # Errors
-    /// When the time is over, or a member has ended.
+    /// Fails on timeout, or if a member has exited.
     pub fn leader(&mut self) -> Outcome<SocketAddr> {
         let deadline = Instant::now() + START_TIME_MAX;
         loop {
@@ -93,7 +93,7 @@ impl EtcdCluster {
                 }
             }
             if Instant::now() > deadline {
-                return Err(self.members[0].failure("no etcd leads"));
+                return Err(self.members[0].failure("etcd has elected no leader"));
             }
             thread::sleep(POLL_INTERVAL);
         }
@@ -109,7 +109,7 @@ impl EtcdPeers {
     }
 }
 
-/// Whether a member reports that it leads.
+/// Whether a member reports that it is the leader.
 fn leads(address: SocketAddr) -> std::io::Result<bool> {
     let mut stream = TcpStream::connect_timeout(&address, RESPONSE_TIME_MAX)?;
     stream.set_read_timeout(Some(RESPONSE_TIME_MAX))?;

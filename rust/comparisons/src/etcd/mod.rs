@@ -1,4 +1,4 @@
-//! etcd, the most used Raft store, to compare with: a cluster and a gRPC client.
+//! A cluster and a gRPC client for comparing with etcd, the most widely used Raft store.
 
 mod client;
 mod cluster;

@@ -2,14 +2,14 @@
 
 use bytes::{BufMut as _, Bytes, BytesMut};
 
-/// Its path.
+/// The HTTP path of the call.
 pub(super) const PATH: &str = "/etcdserverpb.KV/Put";
 
 /// Fields of `PutRequest`, with protobuf's wire type for bytes.
 const KEY: u8 = 1 << 3 | 2;
 const VALUE: u8 = 2 << 3 | 2;
 
-/// The body of a call: a flag for no compression, the message's length, the message.
+/// Encodes a call's body: the compression flag (off), the message's length, and the message.
 pub(super) fn body(key: &[u8], value: &[u8]) -> Bytes {
     let mut message = BytesMut::with_capacity(key.len() + value.len() + 12);
     for (tag, bytes) in [(KEY, key), (VALUE, value)] {
@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_call_is_written_as_grpc_and_protobuf_lay_it_out() {
+    fn a_put_is_encoded_in_the_grpc_and_protobuf_format() {
         let value = [7; 200];
         let body = body(b"ab", &value);
         let expected = [0, 0, 0, 0, 207, 0x0A, 2, b'a', b'b', 0x12, 0xC8, 1, 7];

@@ -1,17 +1,18 @@
-//! The message that every library carries: an object's pose, stamped with the time of sending.
+//! The message that every library carries: an object's pose, stamped with its send time.
 
 use synced_tests::clock::{self, Nanos};
 
-/// A position and a rotation, of three 32-bit numbers each. The first eight bytes are the time of sending instead.
+/// A position and a rotation, of three 32-bit floats each. The first eight bytes are replaced with
+/// the send time.
 pub(super) const POSE_BYTES: usize = 24;
 const MESSAGE_BYTES: usize = OBJECT_BYTES + POSE_BYTES;
 
 const OBJECT_BYTES: usize = 4;
 const STAMP_BYTES: usize = 8;
-/// Not compressible, as a pose is not.
+/// Incompressible, like a real pose.
 const FILLING: [u8; 16] = *b"\x3d\x0a\x97\x3f\x8f\xc2\x35\xbe\x29\x5c\x0f\x3e\xcd\xcc\x4c\xbd";
 
-/// The pose that is sent now.
+/// A pose stamped with the current time.
 #[must_use]
 pub(super) fn pose() -> [u8; POSE_BYTES] {
     let mut pose = [0; POSE_BYTES];
@@ -20,14 +21,14 @@ pub(super) fn pose() -> [u8; POSE_BYTES] {
     pose
 }
 
-/// When a pose was sent; `None` if it is no such pose.
+/// A pose's send time, or `None` if the bytes are not a valid pose.
 #[must_use]
 pub(super) fn sent_at(pose: &[u8]) -> Option<Nanos> {
     let (stamp, filling) = pose.split_first_chunk::<STAMP_BYTES>()?;
     (filling == FILLING).then(|| Nanos(u64::from_le_bytes(*stamp)))
 }
 
-/// A message for libraries that carry bytes: the object's number, then the pose.
+/// A message for libraries that carry raw bytes: the object's number, then the pose.
 #[must_use]
 pub(super) fn message(object: u32, pose: &[u8; POSE_BYTES]) -> [u8; MESSAGE_BYTES] {
     let mut bytes = [0; MESSAGE_BYTES];
@@ -36,7 +37,7 @@ pub(super) fn message(object: u32, pose: &[u8; POSE_BYTES]) -> [u8; MESSAGE_BYTE
     bytes
 }
 
-/// The object of a message, and when it was sent; `None` if it is no such message.
+/// A message's object and send time, or `None` if the bytes are not a valid message.
 #[must_use]
 pub(super) fn read(message: &[u8]) -> Option<(u32, Nanos)> {
     let (object, pose) = message.split_first_chunk::<OBJECT_BYTES>()?;
@@ -48,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_message_tells_its_object_and_when_it_was_sent() {
+    fn a_message_carries_its_object_and_send_time() {
         let before = clock::now();
         let (object, sent) = read(&message(7, &pose())).unwrap();
         assert_eq!(object, 7);

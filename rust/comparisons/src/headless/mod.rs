@@ -1,8 +1,10 @@
-//! SyncedNode's client and server beside renet, which encrypts too, on the same messages and without an engine.
+//! Compares SyncedNode's client and server with renet, which also encrypts, using the same messages
+//! and no engine.
 //!
-//! The mover is a client that sends a pose of each object sixty times a second; the server relays all of them to the other clients. The
-//! first client is measured: it looks for messages twice a millisecond, so that no library profits from a lucky phase, and is behind a
-//! relay that counts bytes. The others look as often as a game draws frames.
+//! The mover is a client that sends each object's pose 60 times per second, and the server relays
+//! all poses to the other clients. Only the first client is measured. It is behind a relay that
+//! counts bytes, and polls twice per millisecond, so that no library benefits from a lucky phase.
+//! The other clients poll at a game's frame rate.
 
 mod message;
 mod renet;
@@ -31,11 +33,11 @@ use crate::{
 };
 use session::{PoseClient, RelaySession};
 
-/// Sixty times a second.
+/// 60 Hz.
 const TICK: Nanos = Nanos(16_666_667);
-/// How often the first client looks for messages.
+/// The first client's polling interval.
 const POLL: Duration = Duration::from_micros(500);
-/// Each other client looks once in so many turns: as often as a game for VR draws a frame.
+/// Each other client polls once in this many turns, which is about the frame rate of a VR game.
 const TURNS: usize = 20;
 const SETTLING: Duration = Duration::from_millis(300);
 const SPAN: Duration = Duration::from_millis(800);
@@ -43,23 +45,23 @@ const SPAN: Duration = Duration::from_millis(800);
 /// A library that carries messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Library {
-    /// Our own client, transport and server, with default settings.
+    /// SyncedNode's client, transport and server, with default settings.
     Synced,
-    /// renet with its encrypted transport, driven sixty times a second as its documentation does.
+    /// renet with its encrypted transport, updated at 60 Hz as in its documentation.
     Renet,
 }
 
-/// What came to the first client.
+/// The messages received by the first client.
 #[derive(Debug, Default)]
 struct ReceivedMessages {
     latencies_ms: Vec<f64>,
-    /// When a message of the first object came last.
+    /// When the last message for the first object arrived.
     last: Option<Nanos>,
     gaps_ms: Vec<f64>,
 }
 
 impl Library {
-    /// As the report names it.
+    /// The library's name in the report.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -68,10 +70,10 @@ impl Library {
         }
     }
 
-    /// Measures once.
+    /// Runs one measurement.
     ///
     /// # Errors
-    /// When something does not start, or a connection is lost.
+    /// Fails if a server or client does not start, or a connection is lost.
     pub fn measure(self, work: MovingObjects) -> Outcome<Vec<MeasuredValue>> {
         let RelaySession {
             mut mover,

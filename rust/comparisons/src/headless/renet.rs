@@ -34,12 +34,12 @@ const PROTOCOL: u64 = 1;
 const TOKEN_SECONDS: u64 = 300;
 const TIMEOUT_SECONDS: i32 = 5;
 const JOIN_TIME_MAX: Duration = Duration::from_secs(5);
-/// How often the server looks for packets and sends its own.
+/// The interval at which the server receives and sends packets.
 const SERVER_TICK: Duration = Duration::from_millis(16);
-/// How often a client sends, acknowledgements too.
+/// The interval at which a client sends packets, including acknowledgements.
 const CLIENT_TICK: Duration = Duration::from_micros(16_667);
 
-/// Tells the server's thread to end when it is dropped.
+/// Stops the server's thread when dropped.
 struct StopOnDrop(Arc<AtomicBool>);
 
 impl Drop for StopOnDrop {
@@ -62,9 +62,9 @@ pub(super) fn start(work: MovingObjects) -> Outcome<RelaySession> {
     };
     let transport = NetcodeServerTransport::new(config, socket).map_err(of)?;
     let stop = StopOnDrop(Arc::default());
-    let (stopped, (tell_id, id)) = (stop.0.clone(), mpsc::channel());
+    let (stopped, (id_sender, id)) = (stop.0.clone(), mpsc::channel());
     thread::spawn(move || {
-        let _ = tell_id.send(
+        let _ = id_sender.send(
             rustix::thread::gettid()
                 .as_raw_nonzero()
                 .get()
@@ -73,7 +73,7 @@ pub(super) fn start(work: MovingObjects) -> Outcome<RelaySession> {
         serve(transport, &stopped);
     });
     let thread = id.recv().map_err(of)?;
-    // The mover and all clients but the first reach the server directly.
+    // The mover and all clients except the first connect directly to the server.
     let addresses = [address, relay.address()]
         .into_iter()
         .chain(iter::repeat(address));
@@ -93,7 +93,8 @@ pub(super) fn start(work: MovingObjects) -> Outcome<RelaySession> {
     })
 }
 
-/// Relays each message to all clients but its sender. A client that is cut off by an error here finds out by itself.
+/// Relays each message to all clients except its sender. Errors are ignored here, because a
+/// disconnected client reports them.
 fn serve(mut transport: NetcodeServerTransport, stop: &AtomicBool) {
     let mut server = RenetServer::new(ConnectionConfig::default());
     let mut updated = Instant::now();
@@ -122,7 +123,7 @@ struct Client {
 }
 
 impl Client {
-    /// Waits until it is connected.
+    /// Connects a client, and waits until the connection is established.
     fn join(key: [u8; NETCODE_KEY_BYTES], id: u32, by: SocketAddr) -> Outcome<Self> {
         let now = unix_time();
         let token = ConnectToken::generate(

@@ -4,10 +4,10 @@ use synced_tests::{Outcome, clock::Nanos, meter::CpuTime, relay::Relay};
 
 /// A connected client.
 pub(super) trait PoseClient: Send {
-    /// Sends a new pose of so many objects.
+    /// Sends a new pose for each of `objects` objects.
     fn send(&mut self, objects: u32) -> Outcome;
 
-    /// Calls `received` with the object of each new message, and when it was sent.
+    /// Calls `received` with the object and the send time of each new message.
     fn receive(&mut self, received: &mut dyn FnMut(u32, Nanos)) -> Outcome;
 }
 
@@ -15,8 +15,8 @@ pub(super) trait PoseClient: Send {
 pub(super) struct RelaySession {
     pub mover: Box<dyn PoseClient>,
     pub clients: Vec<Box<dyn PoseClient>>,
-    /// In front of the first client.
+    /// The relay in front of the first client.
     pub relay: Relay,
-    /// Processor time that the server has had. The server ends when this is dropped.
+    /// Returns the server's CPU time. Dropping this stops the server.
     pub server_cpu: Box<dyn Fn() -> Outcome<CpuTime>>,
 }

@@ -1,4 +1,4 @@
-//! Our own client and transport without an engine; the server is `synced serve`.
+//! SyncedNode's client and transport without an engine. The server is `synced serve`.
 
 use std::{collections::BTreeMap, sync::Arc, thread, time::Duration};
 
@@ -54,7 +54,7 @@ pub(super) fn start(work: MovingObjects) -> Outcome<RelaySession> {
         Ok(Box::new(Client { player, nodes }) as Box<dyn PoseClient>)
     });
     let clients = clients.collect::<Outcome<_>>()?;
-    // In the beginning clients synchronize their clocks more often than later.
+    // Wait out the initial burst of clock synchronization.
     thread::sleep(Duration::from_micros(clock::BURST.0));
     Ok(RelaySession {
         mover: Box::new(Client {
@@ -71,7 +71,8 @@ fn config(name: &str) -> SessionConfig {
     HeadlessPlayer::config(GAME.0, GAME.1, name)
 }
 
-/// Spawns a node for each object, and waits until all are confirmed; the number of each node's object.
+/// Spawns a node for each object, and waits until all are confirmed. Returns each node's object
+/// number.
 fn spawn_objects(mover: &mut HeadlessPlayer, objects: u32) -> Outcome<BTreeMap<NodeId, u32>> {
     let first = NodeId::spawned(mover.player(), 1);
     let nodes: BTreeMap<_, _> = (first.0..).map(NodeId).zip(0..objects).collect();
@@ -100,13 +101,13 @@ fn spawn_objects(mover: &mut HeadlessPlayer, objects: u32) -> Outcome<BTreeMap<N
         )))),
         _ => None,
     };
-    mover.wait_for("all nodes were there", SPAWN_TIME_MAX, confirmed)??;
+    mover.wait_for("all nodes were confirmed", SPAWN_TIME_MAX, confirmed)??;
     Ok(nodes)
 }
 
 struct Client {
     player: HeadlessPlayer,
-    /// The number of each node's object.
+    /// Each node's object number.
     nodes: Arc<BTreeMap<NodeId, u32>>,
 }
 

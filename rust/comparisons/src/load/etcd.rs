@@ -17,18 +17,19 @@ use crate::etcd::EtcdClient;
 use synced_protocol::time::Micros;
 use synced_tests::{Failure, Outcome};
 
-/// Writes in flight on one connection: with more, the HTTP/2 library takes the responses for an attack.
-const WRITES_A_CONNECTION: usize = 64;
+/// The maximum number of writes in flight per connection. With more, the HTTP/2 library mistakes
+/// the responses for an attack.
+const WRITES_PER_CONNECTION: usize = 64;
 
-/// Writes to one etcd, over as many connections as that takes.
+/// Writes to one etcd member, over as many connections as the load needs.
 ///
 /// # Errors
-/// When it cannot be reached.
+/// Fails if the runtime cannot be started or the member is unreachable.
 pub fn write_to_etcd(address: SocketAddr, load: WriteLoad) -> Outcome<WriteFigures> {
     let runtime = runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .map_err(Failure::of("no runtime"))?;
+        .map_err(Failure::of("cannot start the tokio runtime"))?;
     runtime.block_on(write(address, load))
 }
 
@@ -71,7 +72,7 @@ async fn write(address: SocketAddr, load: WriteLoad) -> Outcome<WriteFigures> {
 async fn connect(address: SocketAddr, load: WriteLoad) -> Outcome<Vec<EtcdClient>> {
     let count = match load.pace {
         Pace::PerSecond(_) => 1,
-        Pace::InFlight(writes) => writes.div_ceil(WRITES_A_CONNECTION),
+        Pace::InFlight(writes) => writes.div_ceil(WRITES_PER_CONNECTION),
     };
     let mut clients = Vec::new();
     for _ in 0..count {
@@ -80,7 +81,7 @@ async fn connect(address: SocketAddr, load: WriteLoad) -> Outcome<Vec<EtcdClient
     Ok(clients)
 }
 
-/// At a fixed rate a write counts from when it was due, else from when it is sent.
+/// The start of a write's latency: its scheduled time at a fixed rate, otherwise its send time.
 fn counts_from(began: Instant, due: Duration, load: &WriteLoad) -> Instant {
     match load.pace {
         Pace::PerSecond(_) => began + due,

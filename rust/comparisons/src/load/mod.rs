@@ -1,7 +1,9 @@
-//! The same writes to a cluster of ours and to one of etcd: values of one size, written through the leader.
+//! Runs the same write load against a SyncedNode cluster and an etcd cluster: fixed-size values,
+//! written through the leader.
 //!
-//! At a fixed rate (open loop), each write is sent at its time whether those before have returned or not, and its latency counts from
-//! that time: a stall costs every write that it delays. At full load (closed loop), a fixed number of writes is always in flight.
+//! At a fixed rate (open loop), each write is sent on schedule whether or not earlier writes have
+//! returned. Its latency is measured from the scheduled time, so a stall counts against every write
+//! that it delays. At full load (closed loop), a fixed number of writes is always in flight.
 
 mod etcd;
 mod writer;
@@ -13,39 +15,40 @@ use synced_bench::LatencyHistogram;
 pub use etcd::write_to_etcd;
 pub use writer::{ClusterTarget, write_to_cluster};
 
-/// What is written, and how.
+/// The parameters of a write load.
 #[derive(Debug, Clone, Copy)]
 pub struct WriteLoad {
-    /// The bytes of each value.
+    /// The size of each value, in bytes.
     pub value_bytes: usize,
     /// When the next write is sent.
     pub pace: Pace,
-    /// For how long writes are sent.
+    /// The duration of the load.
     pub span: Duration,
 }
 
 /// When the next write is sent.
 #[derive(Debug, Clone, Copy)]
 pub enum Pace {
-    /// So many a second, evenly.
+    /// This many writes per second, evenly spaced.
     PerSecond(u32),
-    /// As soon as fewer than so many are in flight.
+    /// As soon as fewer than this many writes are in flight.
     InFlight(usize),
 }
 
-/// What came of a [`WriteLoad`].
+/// The results of a [`WriteLoad`].
 #[derive(Debug, Clone, Default)]
 pub struct WriteFigures {
-    /// From sending, or from when it was due, to the acknowledgement.
+    /// The times from sending (or from the scheduled time) to the acknowledgement.
     pub latencies: LatencyHistogram,
-    /// How many writes failed.
+    /// The number of failed writes.
     pub failures: u64,
-    /// From the first write to the last acknowledgement.
+    /// The time from the first write to the last acknowledgement.
     pub span: Duration,
 }
 
 impl WriteLoad {
-    /// When the write of this number is due, since the beginning; `None` when the span is over.
+    /// The scheduled time of write `number`, relative to the start. `None` if that is after the end
+    /// of the load.
     fn due(&self, number: u64) -> Option<Duration> {
         match self.pace {
             Pace::PerSecond(rate) => {

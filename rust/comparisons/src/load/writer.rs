@@ -1,4 +1,4 @@
-//! Writes to a cluster of ours: a client that only writes, paced by the load alone.
+//! A write-only client for a SyncedNode cluster, paced only by the load.
 
 use std::{collections::VecDeque, time::Duration};
 
@@ -19,24 +19,24 @@ use synced_tests::{Failure, Outcome};
 
 use super::{Pace, WriteFigures, WriteLoad};
 
-/// How long acknowledgements may take after the last write.
+/// The timeout for acknowledgements after the last write.
 const ACKNOWLEDGEMENT_TIME_MAX: Micros = Micros::from_secs(10);
 const CONNECTION: ConnectionId = ConnectionId(1);
 const PROPERTY: PropertyId = PropertyId(0);
 
-/// Which server is written to.
+/// The server to write to.
 #[derive(Debug, Clone)]
 pub struct ClusterTarget {
-    /// The leader's URL. Its limits for one player must allow the load.
+    /// The leader's URL. Its per-player limits must allow the load.
     pub url: String,
-    /// The game that it serves.
+    /// The game that the server runs.
     pub game: Game,
 }
 
 /// Writes to one server, over one connection.
 ///
 /// # Errors
-/// When the server cannot be reached, does not lead, or ends the connection.
+/// Fails if the server is unreachable, is not the leader, or closes the connection.
 pub fn write_to_cluster(target: &ClusterTarget, load: WriteLoad) -> Outcome<WriteFigures> {
     let address = target
         .url
@@ -63,7 +63,7 @@ struct Writer {
     state: WriterState,
     player: PlayerId,
     began: Micros,
-    /// Writes in flight, and since when each counts.
+    /// The writes in flight, each with the start of its latency.
     in_flight: VecDeque<(ClientSeq, Micros)>,
     next: u64,
     figures: WriteFigures,
@@ -74,10 +74,10 @@ struct Writer {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum WriterState {
     Connecting,
-    /// Until the node that is written to is spawned.
+    /// Waiting until the target node is spawned.
     Joining,
     Writing,
-    /// For the last acknowledgements.
+    /// Waiting for the last acknowledgements.
     Waiting {
         until: Micros,
     },
@@ -151,7 +151,7 @@ impl Writer {
                 Ok(control::FirstFrame::SameVersion(ServerMessage::Welcome(welcome))) => {
                     self.welcomed(welcome.player);
                 }
-                other => self.fail(format!("no welcome but {other:?}")),
+                other => self.fail(format!("expected a welcome, got {other:?}")),
             };
         }
         match control::decode(bytes) {
@@ -164,7 +164,7 @@ impl Writer {
             }
             Ok(ServerMessage::Rejected { reason, .. }) => self.fail(reason),
             Ok(ServerMessage::Snapshot(_)) => {}
-            other => self.fail(format!("unexpected: {other:?}")),
+            other => self.fail(format!("unexpected message: {other:?}")),
         }
     }
 
@@ -190,7 +190,7 @@ impl Writer {
         } else if let Some((_, since)) = self.in_flight.pop_front_if(|(out, _)| *out == seq) {
             self.figures.latencies.record(now.since(since));
         } else {
-            self.fail(format!("{seq} is confirmed out of turn"));
+            self.fail(format!("{seq} was confirmed out of order"));
         }
     }
 

@@ -1,4 +1,5 @@
-//! What the sections of the report measure with: repetitions in turn, and again where the machine was disturbed.
+//! The measurement harness for the report's sections. It interleaves repetitions, and repeats those
+//! that other load on the machine has disturbed.
 
 use synced_tests::{
     Outcome,
@@ -7,40 +8,41 @@ use synced_tests::{
 
 use super::samples::{MeasuredValue, RunSettings, Sample};
 
-/// How much is measured.
+/// The extent of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RunLength {
-    /// Everything five times: a quarter of an hour.
+    /// Everything, five times: about 15 minutes.
     Full,
-    /// What says most, twice: some two minutes.
+    /// The most informative measurements, twice: about two minutes.
     Quick,
-    /// Just enough to see that it works: seconds.
+    /// A smoke test that takes seconds.
     Smallest,
 }
 
-/// How often something is measured at most for one repetition, where the machine disturbs it.
+/// The maximum number of attempts per repetition if the measurement is disturbed.
 const ATTEMPTS_MAX: u32 = 3;
-/// The longest that an idle thread may wait for the processor.
+/// The longest scheduling delay of an idle thread in an undisturbed measurement.
 const STALL_MS_MAX: f64 = 30.0;
-/// By how much the system's clock may be set while timestamps of several processes are compared.
+/// The largest step of the system clock that is tolerated while timestamps from several processes
+/// are compared.
 const CLOCK_SET_MS_MAX: f64 = 2.0;
 
 /// Measures one section.
 pub struct Bench<'a> {
-    /// How much is asked for.
+    /// The requested extent of the run.
     length: RunLength,
     /// The seed of the simulated networks.
     seed: u64,
     section: &'static str,
-    /// What was measured so far.
+    /// The samples measured so far.
     samples: Vec<Sample>,
-    /// Sentences for the section's chapter.
+    /// Remarks for the section's chapter.
     remarks: Vec<String>,
     progress: &'a mut dyn FnMut(&str),
 }
 
 impl<'a> Bench<'a> {
-    /// For a section of this name.
+    /// Creates a harness for the named section.
     pub fn new(
         section: &'static str,
         length: RunLength,
@@ -57,7 +59,7 @@ impl<'a> Bench<'a> {
         }
     }
 
-    /// One of three, by the length that is asked for.
+    /// Selects one of three values according to the run length.
     pub const fn by_length<T: Copy>(&self, full: T, quick: T, smallest: T) -> T {
         match self.length {
             RunLength::Full => full,
@@ -66,11 +68,12 @@ impl<'a> Bench<'a> {
         }
     }
 
-    /// Measures all `works` in turn, then all once more, each time beginning with another one: other work of the machine affects all
-    /// alike. What was disturbed is measured again, and the least disturbed attempt counts.
+    /// Measures all `works` once per repetition, rotating their order, so that other load on the
+    /// machine affects all of them equally. A disturbed measurement is repeated, and the least
+    /// disturbed attempt is used.
     ///
     /// # Errors
-    /// The first of `measure`.
+    /// Returns the first error from `measure`.
     pub fn repeat<T: Copy>(
         &mut self,
         works: &[T],
@@ -107,7 +110,7 @@ impl<'a> Bench<'a> {
             if disturbance(&best.1) <= 1.0 {
                 break;
             }
-            (self.progress)("the machine was busy; once more");
+            (self.progress)("the machine was busy; repeating");
             let next = attempt(self)?;
             if disturbance(&next.1) < disturbance(&best.1) {
                 best = next;
@@ -116,7 +119,7 @@ impl<'a> Bench<'a> {
         Ok(best)
     }
 
-    /// Adds one repetition. Values that are not finite were not measured.
+    /// Adds one repetition. Non-finite values count as not measured.
     pub fn add(
         &mut self,
         settings: &RunSettings,
@@ -156,7 +159,7 @@ impl<'a> Bench<'a> {
     }
 }
 
-/// Above 1 it was too much.
+/// The disturbance relative to its limits. Values above 1 are too high.
 fn disturbance(surroundings: &Surroundings) -> f64 {
     let stall = surroundings.stall_ms_max / STALL_MS_MAX;
     stall.max(surroundings.clock_set_ms / CLOCK_SET_MS_MAX)
@@ -167,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_repetition_measures_everything_and_begins_with_another_work() {
+    fn each_repetition_runs_all_workloads_in_rotated_order() {
         let (mut order, mut progress) = (Vec::new(), |_: &str| {});
         let mut bench = Bench::new("crowd", RunLength::Quick, 1, &mut progress);
         let settings = |work| RunSettings::new([("players", work)]);

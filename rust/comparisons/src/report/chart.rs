@@ -14,14 +14,14 @@ use synced_tests::{Failure, Outcome};
 
 use super::samples::{Sample, distinct, find};
 
-/// A drawing and where it is written.
+/// A rendered chart and its file name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Chart {
-    /// The name of its file.
+    /// The file name.
     pub file: &'static str,
-    /// Also the text for those who cannot see it.
+    /// The title, which is also the alt text.
     pub title: &'static str,
-    /// The drawing.
+    /// The SVG document.
     pub svg: String,
 }
 
@@ -30,7 +30,7 @@ type NamedLine = (String, Vec<(f64, f64)>);
 
 const SIZE: (u32, u32) = (860, 460);
 const FONT: (&str, u32) = ("sans-serif", 17);
-/// Distinguishable for colour-blind people (Okabe and Ito, 2008).
+/// A palette that is safe for color-blind readers (Okabe and Ito, 2008).
 const COLORS: [RGBColor; 8] = [
     RGBColor(0, 114, 178),
     RGBColor(230, 159, 0),
@@ -43,11 +43,11 @@ const COLORS: [RGBColor; 8] = [
 ];
 
 impl Chart {
-    /// A line through the medians of each subject's figure, by the setting `x`, whose scale is logarithmic. `None` where nothing was
-    /// measured at two values of it.
+    /// Draws one line per subject and figure through its medians, against the setting `x` on a
+    /// logarithmic scale. Returns `None` unless `x` has at least two values.
     ///
     /// # Errors
-    /// When it cannot be drawn.
+    /// Fails if rendering fails.
     pub fn new(
         (file, title): (&'static str, &'static str),
         (x, y): (&str, &str),
@@ -77,7 +77,7 @@ impl Chart {
             [left..right, 0.0..1.1 * top],
             lines,
         )
-        .map_err(|error| Failure::new(format!("{file} cannot be drawn: {error}")))?;
+        .map_err(|error| Failure::new(format!("cannot render {file}: {error}")))?;
         Ok(Some(Self { file, title, svg }))
     }
 }
@@ -141,7 +141,7 @@ mod tests {
     use crate::report::samples::{RunSettings, tests::measured};
 
     #[test]
-    fn every_line_is_in_the_legend_and_one_point_is_no_chart() {
+    fn a_chart_has_a_legend_and_needs_two_points() {
         let [few, many] = [20, 100].map(|players| RunSettings::new([("players", players)]));
         let samples = measured(&[("live", &few, "p99", 4.0), ("live", &many, "p99", 9.0)]);
         let chart = |samples| Chart::new(("a.svg", "Latency"), ("players", "ms"), samples).unwrap();

@@ -1,11 +1,12 @@
-//! The report: what SyncedNode costs, whether targets are met, and how others do, from one run on one machine.
+//! The report of one run on one machine: SyncedNode's costs, whether it meets its targets, and how
+//! other libraries compare.
 //!
-//! | module | does |
+//! | module | purpose |
 //! |---|---|
-//! | [`sections`] | measure, and say what the figures mean |
-//! | [`mod@bench`] | repetitions in turn |
-//! | [`samples`] | measured values, and tables of them |
-//! | [`target`], [`chart`] | figures for readers |
+//! | [`sections`] | the measurements and their descriptions |
+//! | [`mod@bench`] | interleaved repetitions |
+//! | [`samples`] | measured values and tables |
+//! | [`target`], [`chart`] | targets and charts |
 //! | [`run`] | runs the sections, and writes the report |
 
 pub mod bench;

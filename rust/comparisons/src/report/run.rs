@@ -1,4 +1,4 @@
-//! A run of the suite: measures section by section, and writes the report from what was measured.
+//! Runs the suite section by section, and writes the report from the samples.
 
 use std::{env, fmt::Write as _, fs, path::Path, process::Command, thread};
 
@@ -11,32 +11,32 @@ use super::{
     sections::{self, Chapter, Section},
 };
 
-/// Everything that a run measured. The report follows from it alone.
+/// All results of a run. The report is generated from these alone.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct BenchRun {
-    /// Where, when and what.
+    /// A description of the machine, the versions and the time.
     machine: String,
     /// The command-line options.
     options: String,
     samples: Vec<Sample>,
-    /// Section and text: why something is missing, for example.
+    /// Remarks by section name, such as why a figure is missing.
     remarks: Vec<(String, String)>,
 }
 
-/// What is to be measured.
+/// The selection of measurements for a run.
 #[derive(Debug, Clone)]
 pub struct Suite {
-    /// How much of it.
+    /// The extent of the run.
     pub length: RunLength,
     /// The seed of the simulated networks.
     pub seed: u64,
-    /// Sections by name; all but those that take very long if there is none.
+    /// The names of the sections to run. If empty, all sections except the soak test run.
     pub only: Vec<String>,
-    /// Whether to measure memory over half an hour, too.
+    /// Whether to also run the 30-minute soak test.
     pub soak: bool,
 }
 
-/// The report in its folder.
+/// The file name of the report.
 pub const REPORT: &str = "report.md";
 const SAMPLES: &str = "raw.csv";
 const RUN: &str = "run.json";
@@ -50,11 +50,12 @@ within this report, because results vary between machines and days. `raw.csv` ha
 every repetition.";
 
 impl Suite {
-    /// Measures, and writes report and samples to `out` after each section. A section that fails does not keep the others from being
-    /// measured.
+    /// Runs the sections, and writes the report and samples to `out` after each one. A failing
+    /// section does not stop the others.
     ///
     /// # Errors
-    /// When a section is unknown, nothing can be written, or, at the end, sections failed.
+    /// Fails if a section name is unknown or the output cannot be written. Also fails at the end if
+    /// any section has failed.
     pub fn run(&self, out: &Path, progress: &mut dyn FnMut(&str)) -> Outcome {
         let mut run = BenchRun {
             machine: machine(),
@@ -117,7 +118,7 @@ impl Suite {
     }
 }
 
-/// Paths of this repository are of no interest to readers elsewhere.
+/// The first line of a failure, without this machine's repository path.
 fn first_line(failure: &Failure) -> String {
     let text = failure.to_string();
     let repository = format!("{}/", folder::repository().display());
@@ -128,10 +129,10 @@ fn first_line(failure: &Failure) -> String {
 }
 
 impl BenchRun {
-    /// The run in a folder.
+    /// Loads the run from a folder.
     ///
     /// # Errors
-    /// When there is none, and how to get one.
+    /// Fails if the folder contains no run, or one in an incompatible format.
     pub fn load(folder: &Path) -> Outcome<Self> {
         let path = folder.join(RUN);
         let text = fs::read_to_string(&path).map_err(Failure::of(format!(
@@ -146,10 +147,10 @@ impl BenchRun {
         })
     }
 
-    /// Writes report, charts and samples into a folder.
+    /// Writes the report, charts and samples into a folder.
     ///
     /// # Errors
-    /// When a file cannot be written, or a chart cannot be drawn.
+    /// Fails if a file cannot be written or a chart cannot be rendered.
     pub fn publish(&self, folder: &Path) -> Outcome {
         folder::make(folder)?;
         let chapters = sections::ALL.iter().filter_map(|section| {
@@ -200,7 +201,7 @@ fn write(path: &Path, text: &str) -> Outcome {
     fs::write(path, text).map_err(Failure::of(format!("cannot write {}", path.display())))
 }
 
-/// Processor, system, versions and time, in a line.
+/// Describes the processor, system, versions and time in one line.
 fn machine() -> String {
     let value = |path, key| {
         let text = fs::read_to_string(path).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Measured values, one sample for each repetition, and the tables made of them.
+//! Measured values, with one sample per repetition, and the tables built from them.
 
 use std::fmt::{self, Write as _};
 
@@ -10,23 +10,23 @@ use crate::distribution::Distribution;
 /// One figure of one repetition.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Sample {
-    /// The section of the report that measured it.
+    /// The report section that measured the sample.
     pub section: String,
-    /// The library, process or stage that it is about.
+    /// The library, process or stage that was measured.
     pub subject: String,
-    /// At which settings.
+    /// The settings of the measurement.
     pub settings: RunSettings,
-    /// What was measured.
+    /// The name of the measured quantity.
     pub figure: String,
-    /// Its unit; empty for a ratio.
+    /// The unit, or empty for a ratio.
     pub unit: String,
-    /// In which repetition, from 1.
+    /// The repetition number, starting at 1.
     pub repetition: u32,
-    /// The value, in that unit.
+    /// The value, in `unit`.
     pub value: f64,
-    /// The system's load average of the last minute.
+    /// The system's one-minute load average.
     pub load: f64,
-    /// The longest that an idle thread had to wait for the processor meanwhile, in milliseconds.
+    /// The longest scheduling delay of an idle thread during the measurement, in milliseconds.
     pub stall_ms: f64,
 }
 
@@ -35,21 +35,21 @@ pub struct Sample {
 #[serde(transparent)]
 pub struct RunSettings(String);
 
-/// A measured value before it is known in which repetition.
+/// A measured value that is not assigned to a repetition yet.
 #[derive(Debug, Clone, PartialEq)]
 pub struct MeasuredValue {
-    /// As [`Sample::subject`].
+    /// See [`Sample::subject`].
     pub subject: String,
-    /// As [`Sample::figure`].
+    /// See [`Sample::figure`].
     pub figure: &'static str,
-    /// As [`Sample::unit`].
+    /// See [`Sample::unit`].
     pub unit: &'static str,
-    /// As [`Sample::value`].
+    /// See [`Sample::value`].
     pub value: f64,
 }
 
 impl RunSettings {
-    /// These settings, in this order.
+    /// Creates settings from key-value pairs, keeping their order.
     #[must_use]
     pub fn new<V: fmt::Display>(settings: impl IntoIterator<Item = (&'static str, V)>) -> Self {
         let settings = settings.into_iter();
@@ -68,7 +68,7 @@ impl RunSettings {
     }
 }
 
-/// For people: `players 100, servers 5`.
+/// Formats the settings for readers, as in `players 100, servers 5`.
 impl fmt::Display for RunSettings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0.replace('=', " ").replace(';', ", "))
@@ -76,7 +76,7 @@ impl fmt::Display for RunSettings {
 }
 
 impl MeasuredValue {
-    /// A figure of a subject.
+    /// Creates a value for a subject's figure.
     pub fn new(subject: &str, figure: &'static str, unit: &'static str, value: f64) -> Self {
         Self {
             subject: subject.to_owned(),
@@ -94,7 +94,7 @@ impl MeasuredValue {
         values.into()
     }
 
-    /// The same of a histogram; nothing if it is empty.
+    /// A histogram's mean, median and 99th percentile. Empty if the histogram is empty.
     #[must_use]
     pub fn of_histogram(subject: &str, times: &LatencyHistogram) -> Vec<Self> {
         if times.count() == 0 {
@@ -146,7 +146,7 @@ pub fn find(
     (values.count() > 0).then_some(values)
 }
 
-/// Each value once, in the order of their first occurrence.
+/// The distinct values, in order of first occurrence.
 pub fn distinct<T: PartialEq>(values: impl Iterator<Item = T>) -> Vec<T> {
     let mut all = Vec::new();
     for value in values {
@@ -157,7 +157,7 @@ pub fn distinct<T: PartialEq>(values: impl Iterator<Item = T>) -> Vec<T> {
     all
 }
 
-/// A Markdown table: a row for each subject at each setting, a column for each figure.
+/// A Markdown table with a row for each subject and setting, and a column for each figure.
 #[must_use]
 pub fn table(samples: &[Sample]) -> String {
     let columns = distinct(
@@ -198,8 +198,8 @@ pub fn table(samples: &[Sample]) -> String {
     text
 }
 
-/// A Markdown table of each figure of `ours` divided by that of `theirs`: the median of the ratios of each repetition, in bold
-/// where theirs is better.
+/// A Markdown table of the ratio of `ours` to `theirs` for each figure. Each cell is the median of
+/// the per-repetition ratios, in bold if `theirs` is better.
 #[must_use]
 pub fn ratios(samples: &[Sample], ours: &str, theirs: &str) -> String {
     let columns = distinct(samples.iter().map(|sample| &*sample.figure));
@@ -228,7 +228,7 @@ pub fn ratios(samples: &[Sample], ours: &str, theirs: &str) -> String {
     text
 }
 
-/// The only figure of which more is better.
+/// The only figure for which higher is better.
 pub const UPDATES: &str = "updates";
 
 fn ratio(

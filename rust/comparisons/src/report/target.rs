@@ -4,20 +4,21 @@ use std::fmt;
 
 use crate::distribution::Distribution;
 
-/// A figure and the most that it may be.
+/// A figure and its upper limit.
 #[derive(Debug, Clone, PartialEq)]
 pub struct FigureTarget {
-    /// What was measured, for readers.
+    /// A description of the figure.
     pub what: String,
-    /// Its repetitions, of which the median counts; `None` if it was not measured.
+    /// The repetitions, whose median is compared with the limit. `None` if the figure was not
+    /// measured.
     pub measured: Option<Distribution>,
-    /// The unit of both.
+    /// The unit of the figure and the limit.
     pub unit: &'static str,
-    /// The most that it may be.
+    /// The upper limit.
     pub at_most: f64,
 }
 
-/// A row of a Markdown table: what, measured, target, result.
+/// Formats a Markdown table row: description, measured value, target and result.
 impl fmt::Display for FigureTarget {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self {
@@ -45,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_median_decides() {
+    fn a_target_is_judged_by_the_median() {
         let result = |values: [f64; 3]| {
             let target = FigureTarget {
                 what: "live".to_owned(),

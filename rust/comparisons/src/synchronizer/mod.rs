@@ -1,7 +1,8 @@
-//! `SyncedNode` beside Godot's own `MultiplayerSynchronizer`, in the same Godot processes.
+//! Compares `SyncedNode` with Godot's `MultiplayerSynchronizer`, in the same Godot processes.
 //!
-//! One player hosts and moves the objects. `position` and `rotation` of each are replicated, and one object has a property more: the
-//! time at which it was moved. ENet's packets are in the clear, SyncedNode's are TLS 1.3.
+//! One player hosts and moves the objects. Each object's `position` and `rotation` are replicated,
+//! and one object also replicates the time at which it was moved. ENet's packets are unencrypted,
+//! while SyncedNode's use TLS 1.3.
 
 mod replication;
 
@@ -28,17 +29,18 @@ pub(crate) use replication::Replication;
 
 /// The project that the players run.
 const PROJECT: &str = "tests/godot/peers";
-/// The host moves the objects once a frame.
+/// The host moves the objects once per frame.
 const HOST_FPS: u32 = 60;
-/// A client's frames go through all phases of the host's once a second, so that nobody profits from a lucky one.
+/// Differs from the host's rate so that the phase cycles once per second, and no library benefits
+/// from a lucky phase.
 const CLIENT_FPS: u32 = 61;
-/// Idle players leave the processor to the others.
+/// A low frame rate, so that idle players leave the CPU to the others.
 const IDLE_FPS: u32 = 10;
-/// How many objects are recorded.
+/// The maximum number of recorded objects.
 const RECORDED_MAX: u32 = 4;
 
-/// A host and clients, in Godot processes of their own. The first client is measured: a relay in front of it counts bytes and loses
-/// packets; the others reach the host directly.
+/// A host and its clients, each in its own Godot process. The first client is measured, through a
+/// relay that counts bytes and drops packets. The others connect directly to the host.
 #[derive(Debug)]
 pub struct GodotPlayers {
     host: Player,
@@ -49,10 +51,11 @@ pub struct GodotPlayers {
 }
 
 impl GodotPlayers {
-    /// Starts the players. `seed` decides which packets are lost; each measurement takes `span`, after `settling`.
+    /// Starts the players. `seed` determines which packets are lost. Each measurement waits for
+    /// `settling`, and then runs for `span`.
     ///
     /// # Errors
-    /// When there is no Godot, or a player does not start.
+    /// Fails if Godot is missing or a player does not start.
     pub fn start(clients: u32, seed: u64, [settling, span]: [Duration; 2]) -> Outcome<Self> {
         let folder = folder::fresh("measure-synchronizer")?;
         let godot = Godot::find()?;
@@ -78,10 +81,10 @@ impl GodotPlayers {
         })
     }
 
-    /// Measures once.
+    /// Runs one measurement.
     ///
     /// # Errors
-    /// When a player cannot do what it is told, or there are not enough.
+    /// Fails if a player's command fails, or there are too few players.
     pub(crate) fn measure(
         &mut self,
         by: Replication,
@@ -106,17 +109,17 @@ impl GodotPlayers {
         measured
     }
 
-    /// Ends all players, and looks through their logs.
+    /// Stops all players, and checks their logs.
     ///
     /// # Errors
-    /// When one does not end well.
+    /// Fails if a player does not exit cleanly.
     pub fn quit(self) -> Outcome {
         self.clients.into_iter().try_for_each(Player::quit)?;
         self.host.quit()
     }
 }
 
-/// One measurement's scene, open at all of its players.
+/// One measurement's scene, loaded by all of its players.
 struct GodotSession<'a> {
     by: Replication,
     work: MovingObjects,
@@ -167,7 +170,7 @@ impl GodotSession<'_> {
         let recording = FrameRecording::new(&recorded(self.work.objects), &numbers)?;
         let span = after.2 - before.2;
         let cpu = |player: usize| after.0[player].percent_since(before.0[player], span);
-        // Both ways: what a client sends back is part of the price.
+        // Count both directions, because a client's replies are part of the cost.
         let traffic = after.1.since(before.1);
         let bytes = (traffic.up.bytes + traffic.down.bytes) as f64;
         let updates_hz = recording.updates_hz();
@@ -188,8 +191,9 @@ impl GodotSession<'_> {
         Ok([of(self.host)?, of(&self.clients[0])?])
     }
 
-    /// The clients first, so that nobody is left without a host; and one by one, since ENet's host complains when it tells a client
-    /// who is leaving that another left.
+    /// Disconnects the clients before the host, so that none loses its host. They leave one at a
+    /// time, because ENet's host logs an error if it notifies a departing client of another's
+    /// departure.
     fn close(&mut self) -> Outcome {
         self.host.run("world.rest()")?;
         for (left, client) in (1..).zip(&mut *self.clients) {
@@ -205,7 +209,7 @@ impl GodotSession<'_> {
     }
 }
 
-/// Some of the objects, the first and the last among them.
+/// A sample of the objects, including the first and the last.
 fn recorded(objects: u32) -> Vec<u32> {
     let (last, parts) = (objects.saturating_sub(1), RECORDED_MAX - 1);
     let mut recorded: Vec<u32> = (0..=parts).map(|part| last * part / parts).collect();

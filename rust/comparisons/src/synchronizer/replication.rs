@@ -1,21 +1,23 @@
-//! How players in Godot replicate moving objects: by `SyncedNode`, or by `MultiplayerSynchronizer` over ENet, with default settings.
+//! The two ways to replicate moving objects in Godot: `SyncedNode`, and `MultiplayerSynchronizer`
+//! over ENet. Both use default settings.
 
 use std::net::{Ipv4Addr, SocketAddr};
 
 use synced_tests::{Failure, Outcome, player::Player, ports::free_udp_port};
 
-/// Who replicates. In both ways one player hosts and moves everything: an update takes one hop.
+/// The replication library. With both, one player hosts and moves all objects, so an update takes
+/// one hop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Replication {
     SyncedNode,
     MultiplayerSynchronizer,
 }
 
-/// Where clients find the host.
+/// The address at which clients reach the host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct HostAddress {
     pub(super) udp: SocketAddr,
-    /// What follows the `#` of an invitation; empty for ENet.
+    /// The fragment of the invite URL, after the `#`. Empty for ENet.
     secret: String,
 }
 
@@ -27,7 +29,7 @@ impl Replication {
         }
     }
 
-    /// The scene of `tests/godot/peers/things` with its objects.
+    /// The name of the library's scene in `tests/godot/peers/things`.
     pub(super) const fn scene(self) -> &'static str {
         match self {
             Self::SyncedNode => "synced_bodies",
@@ -35,7 +37,7 @@ impl Replication {
         }
     }
 
-    /// Lets a player host for so many clients, and own all objects.
+    /// Makes a player host a session for `clients` clients, and take ownership of all objects.
     pub(super) fn host(self, host: &mut Player, clients: u32) -> Outcome<HostAddress> {
         if self == Self::MultiplayerSynchronizer {
             let port = free_udp_port()?;
@@ -66,7 +68,7 @@ impl Replication {
         address.ok_or_else(|| Failure::new(format!("no address in {url}")))
     }
 
-    /// Lets a client join by an address that leads to the host.
+    /// Connects a client to the host through the address `by`.
     pub(super) fn join(self, client: &mut Player, host: &HostAddress, by: SocketAddr) -> Outcome {
         client.run(&match self {
             Self::SyncedNode => format!(
@@ -77,7 +79,7 @@ impl Replication {
         })
     }
 
-    /// True at a client that has joined.
+    /// A GDScript condition that is true once a client has joined.
     pub(super) const fn has_joined(self) -> &'static str {
         match self {
             Self::SyncedNode => "SyncedSession.is_joined()",
@@ -85,7 +87,7 @@ impl Replication {
         }
     }
 
-    /// True at the host when it has so many clients.
+    /// A GDScript condition that is true on the host once it has `clients` clients.
     pub(super) fn has_clients(self, clients: u32) -> String {
         match self {
             Self::SyncedNode => format!("SyncedSession.get_players().size() == {}", clients + 1),
@@ -93,7 +95,7 @@ impl Replication {
         }
     }
 
-    /// Lets a player leave, and waits until it has.
+    /// Makes a player leave, and waits until it has left.
     pub(super) fn leave(self, player: &mut Player) -> Outcome {
         let (leave, has_left) = match self {
             Self::SyncedNode => (

@@ -1,4 +1,4 @@
-//! Where the instructions of a program lead, so that those that belong together are translated together.
+//! Control flow analysis, which groups a program's blocks into regions that are compiled together.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -13,23 +13,23 @@ use crate::{
     program::{Code, MemoryPart},
 };
 
-/// Where a program goes on after an instruction.
+/// The control flow after an instruction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Way {
-    /// At the one behind it.
+    /// Falls through to the next instruction.
     On,
-    /// There, or behind it.
+    /// Continues at the target or at the next instruction.
     Branch(usize),
     Jump(usize),
-    /// There, and later behind it.
+    /// Continues at the target, and returns to the next instruction.
     Call(usize),
-    /// At an address that it computes, and later behind it if it is a call.
+    /// Jumps to a computed address, and returns to the next instruction if it is a call.
     Computed {
         is_call: bool,
     },
-    /// The interpreter executes it, and those behind it are translated again.
+    /// The interpreter executes the instruction, and compiled code resumes after it.
     Interpreted,
-    /// The interpreter executes it, and that is the end.
+    /// The interpreter executes the instruction, which ends the program.
     End,
 }
 
@@ -49,22 +49,22 @@ impl Way {
     }
 }
 
-/// The places in a program's code at which something begins.
+/// The starts of a program's blocks and functions, as instruction indices.
 pub(super) struct Places<'a> {
     code: &'a Code,
-    /// Where blocks begin: to these places, instructions lead.
+    /// The starts of all basic blocks.
     blocks: BTreeSet<usize>,
-    /// The blocks to which the program may come from elsewhere than the instructions that are translated together with them.
+    /// The blocks that can be entered from outside their region.
     entries: BTreeSet<usize>,
     functions: BTreeSet<usize>,
     seen: Vec<bool>,
-    /// The blocks that were not followed yet.
+    /// The blocks that have not been visited yet.
     open: Vec<usize>,
 }
 
 impl<'a> Places<'a> {
-    /// Follows a program from its functions, and from all numbers in its memory that may be addresses of code, as those of a `switch`. What is missed is
-    /// interpreted.
+    /// Traverses a program from its entry points, and from every word in its data that may be a
+    /// code address, as in a jump table. Code that is not found this way is interpreted.
     pub(super) fn find(
         code: &'a Code,
         parts: &[MemoryPart],
@@ -133,7 +133,7 @@ impl<'a> Places<'a> {
                     self.enter(next);
                 }
                 Way::Computed { is_call } => {
-                    // Far functions are called by an address that the instruction before has computed.
+                    // A far call uses an address that the previous instruction has computed.
                     self.constant(instruction, next, known);
                     if is_call {
                         self.enter(next);
@@ -146,7 +146,8 @@ impl<'a> Places<'a> {
         }
     }
 
-    /// The register and the number that two instructions load together, as they do with the address of a function.
+    /// Tracks a constant that is built by two instructions, such as a function's address. Returns
+    /// the register and value after the first of them.
     fn constant(
         &mut self,
         instruction: &Instruction,
@@ -173,7 +174,7 @@ impl<'a> Places<'a> {
         }
     }
 
-    /// The parts of the program that are translated together: those that lead to each other, except by calls.
+    /// Groups the blocks into regions, which are connected by control flow other than calls.
     pub(super) fn regions(&self) -> Vec<Region> {
         let mut blocks: BTreeMap<usize, Block> = self
             .blocks
@@ -199,7 +200,7 @@ impl<'a> Places<'a> {
         regions.into_values().map(region).collect()
     }
 
-    /// The block that begins at a place, unless the interpreter executes its first instruction.
+    /// The block that starts at `start`, unless its first instruction is interpreted.
     fn block(&self, start: usize) -> Option<Block> {
         let mut block = Block::new(start, self.entries.contains(&start));
         while let Some(instruction) = self.code.instructions.get(block.end) {
@@ -215,7 +216,7 @@ impl<'a> Places<'a> {
         (block.length > 0).then_some(block)
     }
 
-    /// The places to which the last instruction of a block leads directly.
+    /// The direct successors of a block.
     fn ways_of(&self, block: &Block) -> impl Iterator<Item = (usize, Way)> + use<> {
         let way = Way::after(&self.code.instructions[block.last], block.last);
         let (target, next) = match way {
@@ -228,7 +229,7 @@ impl<'a> Places<'a> {
     }
 }
 
-/// Which blocks belong together: each has the number of another one of its group, or its own.
+/// A union-find structure over blocks: each entry is the index of its parent, or its own index.
 struct Groups(Vec<usize>);
 
 impl Groups {
@@ -246,32 +247,33 @@ impl Groups {
     }
 }
 
-/// Blocks that are translated together, by their beginnings.
+/// Blocks that are compiled into one function, by start index.
 pub(super) struct Region {
     blocks: BTreeMap<usize, Block>,
-    /// The instructions of all of them: more than are executed before a block that [is checked](Block::is_checked) comes again.
+    /// The total number of instructions, which bounds the number executed between two
+    /// [fuel checks](Block::is_checked).
     length: u32,
 }
 
-/// A set of registers: a bit for each.
+/// A set of registers, with one bit for each.
 pub(super) type Registers = u32;
 
-/// Instructions that are executed one after the other, from the first to the last.
+/// A basic block.
 #[derive(Debug)]
 pub(super) struct Block {
     pub(super) start: usize,
     last: usize,
     pub(super) end: usize,
-    /// How many instructions it has.
+    /// The number of instructions.
     pub(super) length: u32,
     pub(super) is_entry: bool,
-    /// Whether fuel is looked at here: in every circle, one block is checked.
+    /// Whether the block checks the fuel. Every loop contains such a block.
     pub(super) is_checked: bool,
     reads: Registers,
     writes: Registers,
-    /// The registers that the region may have changed before.
+    /// The registers that the region may have changed before this block.
     pub(super) changed: Registers,
-    /// The registers whose values it or a later block needs.
+    /// The registers that are live at the start of this block.
     pub(super) needed: Registers,
 }
 
@@ -293,7 +295,7 @@ impl Block {
 
     /// Returns the block extended by its next instruction.
     fn with(mut self, instruction: &Instruction) -> Self {
-        // Register 0 is always zero, and nobody reads NOWHERE.
+        // Register 0 is always zero, and `NOWHERE` is never read.
         let set = |register: u8| 1_u32.checked_shl(register.into()).unwrap_or(0) & !1;
         let read = set(instruction.first) | set(instruction.second);
         self.reads |= read & !self.writes;
@@ -333,12 +335,12 @@ impl Region {
         region
     }
 
-    /// The blocks at which the region may be entered. Each has its number in this order.
+    /// The region's entry blocks. An entry's number is its position in this order.
     pub(super) fn entries(&self) -> impl Iterator<Item = &Block> {
         self.blocks.values().filter(|block| block.is_entry)
     }
 
-    /// Returns whether something is new.
+    /// Propagates changed registers forward. Returns whether anything changed.
     fn spread_changed(&mut self, starts: &[usize], ways: &BTreeMap<usize, Vec<usize>>) -> bool {
         let mut is_new = false;
         for start in starts {
@@ -353,7 +355,7 @@ impl Region {
         is_new
     }
 
-    /// Returns whether something is new.
+    /// Propagates live registers backward. Returns whether anything changed.
     fn spread_needed(&mut self, starts: &[usize], ways: &BTreeMap<usize, Vec<usize>>) -> bool {
         let mut is_new = false;
         for start in starts.iter().rev() {

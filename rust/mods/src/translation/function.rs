@@ -1,4 +1,4 @@
-//! Writes the blocks of a region as one function.
+//! Emits the blocks of a region as one Cranelift function.
 
 use std::collections::BTreeMap;
 
@@ -21,10 +21,11 @@ use crate::{
     program::Code,
 };
 
-/// The program's own numbers need not be aligned.
+/// Flags for guest memory accesses, which may be misaligned.
 const GUEST: MemFlagsData = MemFlagsData::new().with_notrap();
 
-/// Writes a region. The function has the addresses of [`Given`] as arguments, and the number of the entry at which it begins.
+/// Emits a region. The function's arguments are the pointers in [`Given`] and the number of the
+/// entry to start at.
 pub(super) fn write(
     mut builder: FunctionBuilder<'_>,
     target: TargetFrontendConfig,
@@ -63,12 +64,12 @@ struct Function<'a> {
     writer: Writer<'a>,
     code: &'a Code,
     region: &'a Region,
-    /// By their places.
+    /// By start index.
     blocks: BTreeMap<usize, ir::Block>,
 }
 
 impl Function<'_> {
-    /// Loads what the block needs at which the function begins, and jumps there.
+    /// Emits the dispatch that loads the selected entry's live registers and jumps to it.
     fn write_entries(&mut self, entry: Value) {
         let mut ways = Switch::new();
         let mut loading = Vec::new();
@@ -77,7 +78,7 @@ impl Function<'_> {
             ways.set_entry(loading.len() as u128, way);
             loading.push((way, block));
         }
-        // There is no other number.
+        // The entry number is always valid, so any entry serves as the default.
         let Some((first, _)) = loading.first() else {
             return;
         };
@@ -113,7 +114,7 @@ impl Function<'_> {
         }
     }
 
-    /// Leaves the rest to the interpreter if the fuel may not suffice until the next check.
+    /// Exits to the interpreter if the fuel may run out before the next check.
     fn check_fuel(&mut self, block: &Block) {
         let (enough, too_little) = (self.writer.new_block(false), self.writer.new_block(true));
         let (fuel, needed) = (
@@ -131,12 +132,13 @@ impl Function<'_> {
         self.writer.switch_to_block(enough);
     }
 
-    /// Goes on at a place with these registers changed, within the function or outside.
+    /// Emits a jump to an instruction index, or an exit if it is outside this function. An exit
+    /// stores the `changed` registers.
     fn go_to(&mut self, place: usize, changed: u32) {
         if let Some(block) = self.blocks.get(&place) {
             self.writer.ins().jump(*block, &[]);
         } else {
-            // Behind the last instruction, one place is as good as another.
+            // All indices past the end of the code fault in the same way.
             let place = place.min(self.code.instructions.len());
             self.leave(Leaving::At(place), changed);
         }
@@ -147,7 +149,7 @@ impl Function<'_> {
         self.writer.leave(changed, leaving);
     }
 
-    /// Writes the instruction at the end of a block, which goes on elsewhere.
+    /// Emits the control transfer that ends a block.
     fn write_end(&mut self, instruction: &Instruction, way: Way, next: usize, block: &Block) {
         let changed = block.changed_at_end();
         let first = self.writer.register(instruction.first);
@@ -184,7 +186,7 @@ impl Function<'_> {
         }
     }
 
-    /// Remembers the address behind a call.
+    /// Stores the return address.
     fn link(&mut self, instruction: &Instruction, next: usize) {
         let address = self.writer.number(self.code.address_of(next));
         self.writer.set_register(instruction.destination, address);

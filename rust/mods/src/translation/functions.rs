@@ -1,4 +1,4 @@
-//! Compiles functions to machine code, and calls it.
+//! Compiles functions to machine code, and calls them.
 #![expect(unsafe_code, reason = "machine code is called by its address")]
 
 use std::{
@@ -17,7 +17,7 @@ use cranelift_module::{Module as _, default_libcall_names};
 use super::{flow::Region, function, leaving::Leaving};
 use crate::{interpreter::State, memory::RawMemory, program::Code};
 
-/// Of the fastest code, and none that needs others.
+/// Cranelift settings for fast, self-contained code.
 const SETTINGS: [(&str, &str); 7] = [
     ("opt_level", "speed"),
     (
@@ -35,7 +35,7 @@ const SETTINGS: [(&str, &str); 7] = [
     ("probestack_strategy", "inline"),
 ];
 
-/// What [`function::write`] has written.
+/// The signature of a function emitted by [`function::write`].
 type Function = unsafe extern "C" fn(
     state: *mut State,
     bytes: *mut u8,
@@ -44,17 +44,17 @@ type Function = unsafe extern "C" fn(
     entry: u64,
 ) -> u64;
 
-/// Where a function may begin.
+/// An entry point of a compiled function.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Entry {
     function: Function,
     number: u64,
 }
 
-/// Functions, one for each region of a program.
+/// The compiled functions, one per region of a program.
 pub(super) struct Functions {
     functions: Vec<Function>,
-    /// Has their memory.
+    /// Owns the functions' executable memory.
     module: ManuallyDrop<JITModule>,
 }
 
@@ -98,7 +98,8 @@ impl Functions {
         finished.map_err(|error| error.to_string())?;
         for id in ids {
             let function = module.get_finalized_function(id);
-            // SAFETY: it was compiled with this signature, and the calling convention of this system.
+            // SAFETY: the function was compiled with this signature and the host's calling
+            // convention.
             let function = unsafe { mem::transmute::<*const u8, Function>(function) };
             self.functions.push(function);
         }
@@ -112,7 +113,7 @@ impl Functions {
         }
     }
 
-    /// Runs a function of this machine code from an entry on.
+    /// Runs a compiled function from one of its entries.
     #[inline]
     pub(super) fn call(&self, entry: &Entry, state: &mut State, memory: RawMemory) -> Leaving {
         let RawMemory {
@@ -120,7 +121,8 @@ impl Functions {
             pages,
             written,
         } = memory;
-        // SAFETY: the function exists as long as `self`. It reads and writes the state, and of the memory what the checks of `access` allow.
+        // SAFETY: the function lives as long as `self`. It accesses only the state, and the memory
+        // that the checks in `access` allow.
         let leaving = unsafe { (entry.function)(state, bytes, pages, written, entry.number) };
         Leaving::from_number(leaving)
     }
@@ -128,7 +130,7 @@ impl Functions {
 
 impl Drop for Functions {
     fn drop(&mut self) {
-        // SAFETY: the module is not used after this, and the functions are called by methods of `self` alone.
+        // SAFETY: the module is not used after this, and only methods of `self` call the functions.
         unsafe { ManuallyDrop::take(&mut self.module).free_memory() };
     }
 }

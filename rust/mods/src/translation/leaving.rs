@@ -1,15 +1,16 @@
-//! How translated instructions end.
+//! The ways in which compiled code exits.
 
-/// What is to be done next. Translated instructions return it as one number.
+/// The action after compiled code exits. Compiled code returns it encoded as one integer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Leaving {
-    /// Go on at this address, which is even.
+    /// Continue at this address, which is even.
     Jump(u64),
-    /// Go on at this place of the code.
+    /// Continue at this instruction index.
     At(usize),
-    /// Go on at this place, and no more by translated instructions: there may be too little fuel for all that are executed at once.
+    /// Interpret the rest, starting at this index, because the fuel may run out before the next
+    /// check.
     LowFuel(usize),
-    /// Stop the program: it has used memory that it does not have.
+    /// Stop the program, because it accessed invalid memory.
     MemoryFault,
 }
 

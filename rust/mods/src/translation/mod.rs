@@ -1,7 +1,9 @@
-//! Translates a program to machine code, which gives the results of the interpreter: the same registers and memory, the same faults, and as much fuel taken.
+//! JIT-compiles a program to machine code that behaves exactly like the interpreter: the same
+//! registers, memory, faults and fuel use.
 //!
-//! Only what is frequent is translated. The interpreter executes calls of the server and atomic instructions, jumps to places that were not
-//! [found](flow::Places::find), and the last instructions when fuel runs out.
+//! Only common instructions are compiled. The interpreter executes host calls, atomic instructions,
+//! code that was not [discovered](flow::Places::find), and the last instructions before the fuel
+//! runs out.
 
 mod flow;
 mod function;
@@ -25,26 +27,27 @@ use leaving::Leaving;
 /// The machine code of a program.
 #[derive(Debug)]
 pub(crate) struct Translation {
-    /// For each place of the program's code 0, or 1 more than the index of its entry.
+    /// For each instruction index, 1 plus the index of its entry, or 0 if it has none.
     entry_at: Vec<u32>,
     entries: Vec<Entry>,
     functions: Functions,
 }
 
 impl Translation {
-    /// Translates a program with these functions.
+    /// Compiles a program. `functions` are the addresses of its entry points.
     ///
     /// # Errors
-    /// Why that cannot be: this processor is unknown, or the system gives no memory for machine code.
+    /// Returns a message if the processor is unsupported, the system provides no executable memory,
+    /// or Cranelift fails.
     pub(crate) fn new(
         code: &Code,
         parts: &[MemoryPart],
         functions: impl Iterator<Item = u64>,
     ) -> Result<Self, String> {
         let regions = Places::find(code, parts, functions).regions();
-        // A mistake of Cranelift's ends no server on which people play.
+        // A bug in Cranelift must not take down a running server.
         let compiled = panic::catch_unwind(|| Functions::compile(code, &regions));
-        let compiled = compiled.map_err(|_| "the translator has failed on it".to_owned())??;
+        let compiled = compiled.map_err(|_| "the JIT compiler panicked".to_owned())??;
         let mut entry_at = vec![0; code.instructions.len()];
         let mut entries = Vec::new();
         for (function, region) in regions.iter().enumerate() {

@@ -1,4 +1,4 @@
-//! Random programs do the same whether they are interpreted or translated.
+//! Random programs behave identically when interpreted and when JIT-compiled.
 
 use synced_protocol::id::mix;
 
@@ -12,21 +12,21 @@ use crate::{
     program::{Code, MemoryPart},
 };
 
-/// How many programs are tried, unless `SYNCED_MODS_PROGRAMS` says another number.
+/// The number of programs to test. `SYNCED_MODS_PROGRAMS` overrides it.
 const PROGRAMS: u64 = 500;
 const INSTRUCTIONS: usize = 60;
-/// How often each is called, with other registers and other fuel.
+/// The number of calls per program, each with different registers and fuel.
 const CALLS: u64 = 8;
 
 const CODE: u64 = 0x1_1000;
 const CONSTANTS: usize = 0x1_0000;
-/// Three pages, and behind them is none.
+/// Three pages, followed by unmapped memory.
 const VARIABLES: usize = 0x2_0000;
 const VARIABLES_END: usize = VARIABLES + 3 * 4096;
 /// `ret`, at the end of each program.
 const RETURN: u32 = 0x0000_8067;
 
-/// Random numbers, the same for each seed.
+/// A deterministic random number generator.
 struct Random(u64);
 
 impl Random {
@@ -43,7 +43,7 @@ impl Random {
         choices[self.below(choices.len() as u64) as usize]
     }
 
-    /// Registers 8 to 15 have addresses.
+    /// Excludes registers 8 to 15, which hold addresses.
     fn destination(&mut self) -> u32 {
         self.of(&[0, 1, 3, 4, 5, 6, 7, 16, 17, 18, 19, 20, 21, 22, 23, 24])
     }
@@ -60,7 +60,7 @@ impl Random {
         }
     }
 
-    /// An instruction, or two short ones, of which few end the program.
+    /// One instruction or two compressed ones, which rarely end the program.
     fn instruction(&mut self) -> u32 {
         loop {
             let word = self.word();
@@ -74,7 +74,7 @@ impl Random {
         }
     }
 
-    /// One of the kinds that a program has most, whose other bits are random.
+    /// An instruction of a common kind, with random operands.
     fn word(&mut self) -> u32 {
         let (destination, first, second) = (self.destination(), self.source(), self.source());
         let function = self.below(8) as u32;
@@ -122,7 +122,7 @@ impl Random {
         if bits & 3 == 3 { bits & !2 } else { bits }
     }
 
-    /// Calls, jumps, addresses, atomics, calls of the server, and anything.
+    /// A less common instruction: a call, a jump, `auipc`, an atomic, a host call or a random word.
     fn seldom(&mut self) -> u32 {
         let (base, destination) = (self.base(), self.destination());
         match self.below(8) {
@@ -139,11 +139,11 @@ impl Random {
             }
             3 => destination << 7 | 0x17,
             4 | 5 => {
-                // A jump of up to 62 bytes forwards, with a link or without.
+                // A forward jump of up to 62 bytes, with or without a link.
                 let way = self.below(32) as u32;
                 way << 21 | self.of(&[0, 1, 1]) << 7 | 0x6f
             }
-            // To the address that the last call or `auipc` has left.
+            // A jump to the address left by the last call or `auipc`.
             6 => {
                 let offset = self.of(&[0, 0, 0, 24]);
                 let (link, base) = (self.of(&[0, 1]), self.of(&[1, 1, destination]));
@@ -153,7 +153,7 @@ impl Random {
         }
     }
 
-    /// A number that a program may have: an address near the end of a part, an edge, or anything.
+    /// A register value: an address near the end of a segment, an edge case, or a random number.
     fn value(&mut self) -> u64 {
         match self.below(3) {
             0 => self.of(&[
@@ -189,7 +189,8 @@ impl Random {
     }
 }
 
-/// Whether an instruction leads to others most of the time: it jumps to one near it, and leaves the registers with addresses alone.
+/// Whether an instruction usually lets the program continue: it jumps only nearby, and preserves
+/// the address registers.
 fn goes_on(instruction: &Instruction) -> bool {
     let is_near = match instruction.operation {
         Operation::Invalid => false,
@@ -201,7 +202,7 @@ fn goes_on(instruction: &Instruction) -> bool {
     is_near && !(8..16).contains(&instruction.destination)
 }
 
-/// Answers with what it was told, and writes to the memory where it can.
+/// A host that returns a hash of its arguments, and writes it to memory where possible.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Server {
     told: Vec<Registers>,
@@ -220,14 +221,14 @@ impl Host for Server {
     }
 }
 
-/// All that a call leaves behind.
+/// The observable result of a call.
 #[derive(Debug, PartialEq, Eq)]
 struct Left {
     returned: Result<u64, Fault>,
-    /// After a fault nobody sees them.
+    /// `None` after a fault, when the registers are not observable.
     registers: Option<[u64; 32]>,
     fuel: u64,
-    /// The addresses of the pages that were written, in this order, and a number that all their bytes make.
+    /// The address and content hash of each written page, in the order of first write.
     pages: Vec<(usize, u64)>,
     server: Server,
 }
@@ -263,7 +264,8 @@ impl Program {
         }
     }
 
-    /// Calls the program, by its translation if there is one, with registers and fuel that depend on a seed.
+    /// Calls the program, compiled if `compiled` is given, with registers and fuel derived from
+    /// `seed`.
     fn call(&mut self, translation: Option<&Translation>, seed: u64) -> Left {
         self.memory.reset();
         self.memory
@@ -307,7 +309,7 @@ impl Program {
 }
 
 #[test]
-fn a_translated_program_leaves_the_same_registers_memory_fuel_and_faults_as_an_interpreted_one() {
+fn compiled_and_interpreted_programs_agree_on_registers_memory_fuel_and_faults() {
     let programs = std::env::var("SYNCED_MODS_PROGRAMS").ok();
     let programs = programs.map_or(PROGRAMS, |number| number.parse().unwrap());
     let (mut returned, mut faults) = (0, [0; 4]);

@@ -1,4 +1,4 @@
-//! What a mod does on its own.
+//! The changes that a mod makes in `on_event` and `tick`.
 
 use synced_mods::{Fault, Mod, Reaction, Verdict};
 use synced_protocol::{
@@ -14,7 +14,7 @@ use crate::{
     session::{ANN, board, decide, set_score, world},
 };
 
-/// Calls the server with these arguments, and returns.
+/// Code that makes one host call with these arguments, and returns.
 fn call(number: u64, arguments: [u64; 4]) -> Vec<u32> {
     let registers = [A0, A1, A2, A3].into_iter().zip(arguments);
     let mut code: Vec<_> = registers
@@ -25,7 +25,7 @@ fn call(number: u64, arguments: [u64; 4]) -> Vec<u32> {
     code
 }
 
-/// A call of each kind that changes the world, and what comes of it.
+/// One host call of each kind that changes the world, with the resulting mutation.
 fn changes() -> [(Vec<u32>, Mutation); 4] {
     let node = board();
     [
@@ -66,7 +66,7 @@ fn tick(code: &[u32]) -> Result<Transaction, Fault> {
 }
 
 #[test]
-fn a_mod_changes_the_world_from_time_to_time_and_after_a_players_change() {
+fn a_mod_can_change_the_world_in_tick_and_on_event() {
     for (code, change) in changes() {
         let expected = Ok(Transaction::from(change));
         assert_eq!(tick(&code), expected);
@@ -80,7 +80,7 @@ fn a_mod_changes_the_world_from_time_to_time_and_after_a_players_change() {
 }
 
 #[test]
-fn a_mod_that_is_asked_about_a_proposal_changes_nothing_else() {
+fn a_mod_cannot_change_the_world_in_on_propose() {
     for (code, _) in changes() {
         let verdict = decide(&mut guest(&code), 7).verdict;
         assert_eq!(verdict, Verdict::Failed(Fault::HostCall));
@@ -88,13 +88,13 @@ fn a_mod_that_is_asked_about_a_proposal_changes_nothing_else() {
 }
 
 #[test]
-fn nothing_counts_that_a_mod_has_changed_before_it_failed() {
+fn a_fault_discards_the_mods_earlier_changes() {
     let code = [&call(507, [board().0, 0, 0, 0])[..45], &[0]].concat();
     assert_eq!(tick(&code), Err(Fault::Instruction));
 }
 
 #[test]
-fn a_mod_that_changes_without_end_is_stopped() {
+fn a_mod_that_makes_unlimited_changes_is_stopped() {
     let despawn = call(507, [board().0, 0, 0, 0]);
     let again = -4 * i32::try_from(despawn.len() - 2).unwrap();
     let code = [&despawn[..despawn.len() - 2], &[jal(ZERO, again)]].concat();
@@ -102,8 +102,8 @@ fn a_mod_that_changes_without_end_is_stopped() {
 }
 
 #[test]
-fn a_tick_is_told_the_session_time() {
-    // Returns to the server only at 5 microseconds.
+fn tick_receives_the_session_time() {
+    // Returns only if the time is 5 microseconds, and loops forever otherwise.
     let code = [addi(T0, A0, -5), jalr_unless_zero(), RET];
     let Reaction { changes, .. } = load("tick", &code).tick(&world(), Micros(5)).unwrap();
     assert_eq!(changes, Ok(Transaction::default()));

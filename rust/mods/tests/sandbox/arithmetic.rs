@@ -1,4 +1,4 @@
-//! What guests compute, on whatever the server runs.
+//! Guests compute the same results on every platform.
 
 use synced_mods::Verdict;
 use synced_protocol::{id::mix, mutation::Mutation, value::Value};
@@ -10,15 +10,15 @@ use crate::{
 };
 
 const GUESTS: u64 = 1_000;
-/// How many instructions each of them has between its first numbers and its last.
+/// The number of random instructions in each guest.
 const INSTRUCTIONS: usize = 64;
-/// All that they have computed, in one number.
+/// The expected hash of all results.
 const COMPUTED: u64 = 0x04df_8dc4_52f0_dd4a;
 
-/// The registers that they compute with.
+/// The registers that the guests use.
 const REGISTERS: [u32; 8] = [18, 19, 20, 21, 22, 23, 24, 25];
 const MULTIPLIER: u32 = 26;
-/// The numbers at which processors differ, if anywhere.
+/// The edge cases in which processors are most likely to differ.
 const EDGES: [i64; 8] = [
     0,
     1,
@@ -30,7 +30,7 @@ const EDGES: [i64; 8] = [
     i32::MAX as i64,
 ];
 
-/// Instructions on two registers: those on 64 bits, then those on 32, by the numbers that the manual calls opcode, funct7 and funct3.
+/// The 64-bit and 32-bit register-register instructions, as opcode, `funct7` and `funct3` values.
 const OPERATIONS: [(u32, u32, &[u32]); 6] = [
     (0x33, 0, &[0, 1, 2, 3, 4, 5, 6, 7]),
     (0x33, 0x20, &[0, 5]),
@@ -51,7 +51,7 @@ const fn on_registers(
     (variant << 25) | (second << 20) | (first << 15) | (function << 12) | (destination << 7) | kind
 }
 
-/// Random numbers, the same for each seed.
+/// A deterministic random number generator.
 struct Random(u64);
 
 impl Random {
@@ -65,7 +65,7 @@ impl Random {
     }
 }
 
-/// Instructions that compute something, and write it into the score that was proposed.
+/// A random computation that writes its result into the proposed score.
 fn program(seed: u64) -> Vec<u32> {
     let mut random = Random(seed);
     let operations: Vec<_> = OPERATIONS
@@ -118,6 +118,6 @@ fn guests_compute_the_same_on_every_processor_and_system() {
     }
     assert_eq!(
         computed, COMPUTED,
-        "a server of another platform, or of the version before, decides otherwise"
+        "results differ from those of other platforms or the previous version"
     );
 }

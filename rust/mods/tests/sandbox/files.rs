@@ -1,11 +1,11 @@
-//! ELF files that are damaged or forged.
+//! Corrupt and forged ELF files.
 
 use synced_mods::{LoadError, MAX_PROGRAM_BYTES, Mod, Verdict};
 use synced_protocol::id::mix;
 
 use crate::{guests::*, session::decide};
 
-/// Sets how many damaged files are tried.
+/// The environment variable that sets the number of corrupt files to test.
 const DAMAGED_FILES_VARIABLE: &str = "SYNCED_NODE_DAMAGED_FILES";
 
 fn file() -> Vec<u8> {
@@ -13,7 +13,7 @@ fn file() -> Vec<u8> {
     elf(&reason)
 }
 
-/// The file with a number of so many bytes written to an offset.
+/// Loads the file after overwriting `N` bytes at an offset.
 fn forged<const N: usize>(offset: usize, number: [u8; N]) -> Result<Mod, LoadError> {
     let mut file = file();
     file[offset..offset + N].copy_from_slice(&number);
@@ -21,16 +21,16 @@ fn forged<const N: usize>(offset: usize, number: [u8; N]) -> Result<Mod, LoadErr
 }
 
 #[test]
-fn a_file_that_is_no_mod_is_refused_with_what_to_do() {
+fn an_invalid_file_is_refused_with_advice() {
     let error = |loaded: Result<Mod, LoadError>| loaded.unwrap_err().to_string();
     let source = error(crate::load(b"#include \"synced_mod.h\""));
-    assert!(source.contains("no ELF file") && source.contains("synced mod build"));
+    assert!(source.contains("not a valid ELF file") && source.contains("synced mod build"));
     assert!(error(crate::load(&vec![0; MAX_PROGRAM_BYTES + 1])).contains("larger than 4 MiB"));
-    // An x86-64's, one with a floating-point unit, and a shared object.
-    assert!(error(forged(18, 62_u16.to_le_bytes())).contains("no program for RISC-V"));
+    // An x86-64 program, a hard-float program, and a shared object.
+    assert!(error(forged(18, 62_u16.to_le_bytes())).contains("RISC-V executable"));
     assert!(error(forged(48, 5_u32.to_le_bytes())).contains("floating-point unit"));
-    assert!(error(forged(16, 3_u16.to_le_bytes())).contains("linked statically"));
-    // Without sections there is no table of symbols.
+    assert!(error(forged(16, 3_u16.to_le_bytes())).contains("statically linked"));
+    // Without sections there is no symbol table.
     assert!(error(forged(60, 0_u16.to_le_bytes())).contains("do not strip"));
 }
 
@@ -53,13 +53,13 @@ fn forged_headers_are_refused() {
             "{number:x} at {offset}"
         );
     }
-    // Code that may be written.
+    // Writable code.
     assert!(forged(segment(1, 4), 7_u32.to_le_bytes()).is_err());
     assert!(forged(56, 200_u16.to_le_bytes()).is_err());
 }
 
 #[test]
-fn a_mod_may_use_16_mib_and_a_larger_one_is_told_its_size() {
+fn a_mod_may_use_16_mib_and_a_larger_one_is_refused_with_its_size() {
     let variables_size = 64 + 56 * 2 + 40;
     let end = CONSTANTS + (16 << 20);
     let write_last = [li(T0, end - 8), vec![sd(T0, T0, 0), addi(A0, ZERO, 0), RET]];

@@ -1,4 +1,4 @@
-//! An assembler for the few instructions that the tests need, and the ELF files around them.
+//! A minimal assembler and ELF writer for the tests.
 
 /// Registers by their names in the calling convention.
 pub(crate) const ZERO: u32 = 0;
@@ -16,14 +16,14 @@ pub(crate) const A7: u32 = 17;
 pub(crate) const RET: u32 = jalr(ZERO, RA);
 pub(crate) const ECALL: u32 = 0x73;
 
-/// Where the parts of a guest lie: constants, code, variables.
+/// The addresses of a guest's constants, code and variables.
 pub(crate) const CONSTANTS: u64 = 0x1_0000;
 pub(crate) const CODE: u64 = 0x1_1000;
 pub(crate) const VARIABLES: u64 = 0x1_3000;
-/// A text among the constants, and behind it the name of the board's property.
+/// A string among the constants, followed by the name of the board's property.
 pub(crate) const TEXT: u64 = CONSTANTS + 8;
 pub(crate) const NAME: u64 = TEXT + 24;
-/// A variant with the number 9.
+/// A variant that holds the integer 9.
 pub(crate) const NINE: u64 = VARIABLES + 8;
 
 const fn immediate(kind: u32, destination: u32, function: u32, source: u32, number: i32) -> u32 {
@@ -34,7 +34,7 @@ pub(crate) const fn addi(destination: u32, source: u32, number: i32) -> u32 {
     immediate(0x13, destination, 0, source, number)
 }
 
-/// Shifts to the left.
+/// Shifts left.
 pub(crate) const fn slli(destination: u32, source: u32, bits: i32) -> u32 {
     immediate(0x13, destination, 1, source, bits)
 }
@@ -57,7 +57,7 @@ pub(crate) const fn sd(source: u32, base: u32, offset: i32) -> u32 {
         | 0x23
 }
 
-/// Jumps so many bytes on.
+/// Jumps by `offset` bytes.
 pub(crate) const fn jal(link: u32, offset: i32) -> u32 {
     let offset = offset.cast_unsigned();
     ((offset >> 20 & 1) << 31)
@@ -68,7 +68,7 @@ pub(crate) const fn jal(link: u32, offset: i32) -> u32 {
         | 0x6f
 }
 
-/// Loads any number, by bytes.
+/// Loads a 64-bit constant, one byte at a time.
 pub(crate) fn li(destination: u32, number: u64) -> Vec<u32> {
     let mut code = vec![addi(destination, ZERO, 0)];
     for byte in number.to_be_bytes() {
@@ -83,12 +83,12 @@ pub(crate) fn elf(code: &[u32]) -> Vec<u8> {
     elf_with("on_propose", code)
 }
 
-/// An ELF file with this code as one of the functions of a mod.
+/// An ELF file with this code as the entry point `function`.
 pub(crate) fn elf_with(function: &str, code: &[u32]) -> Vec<u8> {
     let version = 1_u32.to_le_bytes();
     let constants = [&version[..], &[0; 4], b"A score is at most 100.\0score\0"].concat();
     let code: Vec<u8> = code.iter().flat_map(|word| word.to_le_bytes()).collect();
-    // A number, and the variant of an integer.
+    // A plain number, followed by an integer variant.
     let variables = [7, 2, 9]
         .iter()
         .flat_map(|number: &u64| number.to_le_bytes());

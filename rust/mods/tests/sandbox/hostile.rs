@@ -1,4 +1,4 @@
-//! What a mod does to the server, and gets for it.
+//! The sandbox contains hostile mods.
 
 use synced_mods::{FUEL, Fault, MAX_PRINTED_BYTES, MAX_REASON_BYTES, MEMORY_BYTES, Verdict};
 use synced_protocol::{mutation::Mutation, value::Value};
@@ -26,7 +26,7 @@ fn assert_fault(code: &[u32], fault: Fault) {
 }
 
 #[test]
-fn a_mod_allows_a_change_or_gives_a_reason_against_it() {
+fn a_mod_allows_a_change_or_rejects_it_with_a_reason() {
     assert_eq!(verdict(&[addi(A0, ZERO, 0), RET]), Verdict::Allowed);
     let reason = [li(A0, TEXT), vec![RET]].concat();
     assert_eq!(
@@ -37,7 +37,8 @@ fn a_mod_allows_a_change_or_gives_a_reason_against_it() {
 
 #[test]
 fn a_mod_changes_the_proposed_value() {
-    // The properties' address is at 56, and behind the name and the type the value at 16.
+    // The pointer to the properties is at offset 56. A property's value is at offset 16, after its
+    // name and type.
     let code = [
         ld(T0, A0, 56),
         addi(T1, ZERO, 100),
@@ -58,12 +59,12 @@ fn a_mod_changes_the_proposed_value() {
 fn endless_loops_run_out_of_fuel() {
     assert_fault(&[jal(ZERO, 0)], Fault::OutOfFuel);
     assert_fault(&[addi(T0, T0, 1), jal(ZERO, -4)], Fault::OutOfFuel);
-    // As compilers end a function with it: `c.nop`, then `c.j` to itself.
+    // Compilers emit this at the end of a function: `c.nop`, then `c.j` to itself.
     assert_fault(&[0xa001_0001], Fault::OutOfFuel);
 }
 
 #[test]
-fn a_mod_may_jump_to_its_last_instruction_even_if_that_is_a_short_one() {
+fn a_mod_may_jump_to_a_final_compressed_instruction() {
     // `c.nop`, then `c.jr ra`.
     const NOP_RET: u32 = 0x8082_0001;
     let code = [addi(A0, ZERO, 0), jal(ZERO, 6), NOP_RET];
@@ -71,7 +72,7 @@ fn a_mod_may_jump_to_its_last_instruction_even_if_that_is_a_short_one() {
 }
 
 #[test]
-fn endless_recursion_comes_to_the_end_of_the_memory() {
+fn infinite_recursion_causes_a_memory_fault() {
     assert_fault(
         &[addi(SP, SP, -16), sd(RA, SP, 0), jal(RA, -8)],
         Fault::Memory,
@@ -79,7 +80,7 @@ fn endless_recursion_comes_to_the_end_of_the_memory() {
 }
 
 #[test]
-fn wild_pointers_reach_nothing() {
+fn wild_pointers_cause_a_memory_fault() {
     let beyond = MEMORY_BYTES as u64;
     for address in [
         0,
@@ -97,14 +98,14 @@ fn wild_pointers_reach_nothing() {
         assert_fault(&load(sd(A0, T0, 0)), Fault::Memory);
         assert_fault(&load(jalr(RA, T0)), Fault::Memory);
     }
-    // Its own code and constants are not for writing.
+    // Code and constants are not writable.
     for address in [CONSTANTS, CODE] {
         assert_fault(
             &[li(T0, address), vec![sd(A0, T0, 0), RET]].concat(),
             Fault::Memory,
         );
     }
-    // Variables are not for executing.
+    // Variables are not executable.
     assert_fault(
         &[li(T0, VARIABLES), vec![jalr(RA, T0)]].concat(),
         Fault::Memory,
@@ -112,7 +113,7 @@ fn wild_pointers_reach_nothing() {
 }
 
 #[test]
-fn what_is_no_instruction_ends_the_mod() {
+fn an_invalid_instruction_stops_the_mod() {
     for word in [0, u32::MAX, 0x0000_0053, 0x7ff0_0073 | 0x80] {
         let verdict = verdict(&[word, jal(ZERO, 0)]);
         assert!(
@@ -127,7 +128,7 @@ fn what_is_no_instruction_ends_the_mod() {
 }
 
 #[test]
-fn reasons_are_read_from_the_mods_own_memory_alone() {
+fn reasons_are_read_only_from_the_mods_own_memory() {
     let returned = |address: u64| verdict(&[li(A0, address), vec![RET]].concat());
     for address in [MEMORY_BYTES as u64, 1 << 40, u64::MAX] {
         assert_eq!(returned(address), Verdict::Failed(Fault::Answer));
@@ -137,13 +138,13 @@ fn reasons_are_read_from_the_mods_own_memory_alone() {
         Verdict::Rejected(String::new())
     );
     let Verdict::Rejected(reason) = returned(CODE) else {
-        panic!("code is as good as text");
+        panic!("code should be readable as a string");
     };
     assert!(reason.len() <= MAX_REASON_BYTES);
 }
 
 #[test]
-fn calls_of_the_server_with_wrong_arguments_end_the_mod() {
+fn host_calls_with_invalid_arguments_stop_the_mod() {
     let call = |number: u64, first: u64, second: u64, third: u64| {
         let arguments = [li(A7, number), li(A0, first), li(A1, second), li(A2, third)].concat();
         [arguments, vec![ECALL, addi(A0, ZERO, 0), RET]].concat()
@@ -164,7 +165,7 @@ fn calls_of_the_server_with_wrong_arguments_end_the_mod() {
 }
 
 #[test]
-fn a_mod_that_prints_without_end_fills_no_log() {
+fn a_mods_printed_output_is_limited() {
     let print = [li(A7, 500), li(A0, TEXT), vec![ECALL, addi(A0, T0, 0)]].concat();
     let back = -4 * i32::try_from(print.len()).unwrap();
     let decision = decide(&mut guest(&[print, vec![jal(ZERO, back)]].concat()), 7);
@@ -179,7 +180,7 @@ fn a_mod_that_prints_without_end_fills_no_log() {
 #[test]
 fn a_mod_has_no_clock() {
     const RDTIME_T0: u32 = 0xc010_22f3;
-    // Returns the time as a reason: there is none at 0.
+    // Returns the time as the reason pointer. A time of 0 is null, which allows the change.
     assert_eq!(
         verdict(&[RDTIME_T0, addi(A0, T0, 0), RET]),
         Verdict::Allowed
@@ -187,7 +188,7 @@ fn a_mod_has_no_clock() {
 }
 
 #[test]
-fn variables_begin_anew_with_each_question() {
+fn variables_are_reset_before_each_call() {
     // Allows a change only while the variable is 7, and adds 1 to it.
     let code = [
         li(T0, VARIABLES),
@@ -207,7 +208,7 @@ fn variables_begin_anew_with_each_question() {
 
 #[test]
 fn a_transaction_that_a_mod_makes_too_large_is_rejected() {
-    // Says of the value that it is the text of 16 KiB that begins in unused memory.
+    // Turns the value into a 16 KiB string that starts in unused memory.
     let text = 4_u64 | 16_384 << 32;
     let code = [
         vec![ld(T0, A0, 56)],

@@ -1,4 +1,4 @@
-//! Mods that were written instruction by instruction, and do what no compiler would let them.
+//! Tests with hand-assembled mods, which can do things that no compiler would generate.
 
 #![expect(clippy::unwrap_used, reason = "so a test fails")]
 
@@ -13,12 +13,12 @@ mod session;
 use guests::elf;
 use synced_mods::{LoadError, Mod};
 
-/// A mod that is interpreted.
+/// Loads an interpreted mod.
 fn load(file: &[u8]) -> Result<Mod, LoadError> {
     Mod::load(file)
 }
 
-/// One with this code.
+/// Loads a mod with this code as `on_propose`.
 fn guest(code: &[u32]) -> Mod {
     load(&elf(code)).unwrap()
 }

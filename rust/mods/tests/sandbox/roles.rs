@@ -1,4 +1,4 @@
-//! What a mod learns of players.
+//! A mod's access to players' roles.
 
 use synced_mods::Verdict;
 use synced_protocol::id::PlayerId;
@@ -17,7 +17,7 @@ fn a_mod_knows_the_roles_of_players() {
         (PlayerId(2), NAME, false),
     ] {
         let code = [li(A0, player.0.into()), li(A1, role), li(A7, 508)].concat();
-        // The answer 1 becomes the address of a reason.
+        // Turns the result 1 into a pointer to a reason.
         let answer = [
             ECALL,
             slli(A0, A0, CONSTANTS.trailing_zeros().cast_signed()),

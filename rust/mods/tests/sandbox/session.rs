@@ -1,4 +1,4 @@
-//! A world with a player and a node, and what the player proposes.
+//! A test world with one player and one node, and that player's proposals.
 
 use synced_mods::{Decision, Mod};
 use synced_protocol::{
@@ -81,7 +81,7 @@ pub(crate) fn set_score(score: i64) -> Transaction {
     .into()
 }
 
-/// What a mod decides on a score that Ann proposes.
+/// The mod's decision on a score that Ann proposes.
 pub(crate) fn decide(game_mod: &mut Mod, score: i64) -> Decision {
     game_mod.decide(&world(), ANN, &mut set_score(score))
 }

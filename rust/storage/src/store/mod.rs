@@ -23,40 +23,40 @@ use crate::{
 
 pub use salvage::Salvage;
 
-/// How the last run ended, where its data can be trusted.
+/// How the last run ended, for a store whose data can be trusted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LastStop {
-    /// By [`Store::close`]; or there was none.
+    /// The store was closed by [`Store::close`], or has never been opened.
     Orderly,
-    /// The process was killed, and the machine stayed up.
+    /// The process was killed, but the machine stayed up.
     Killed,
-    /// The machine went down, and every acknowledged write was on the disk.
+    /// The machine went down, but every acknowledged write was on disk.
     PowerLost,
 }
 
-/// An open store, and what was found in it.
+/// An open store and its contents.
 #[derive(Debug)]
 pub struct OpenedStore {
     /// The store.
     pub store: Store,
-    /// Whose data it is.
+    /// The replica that the data belongs to.
     pub identity: StoreIdentity,
     /// How the last run ended.
     pub last_stop: LastStop,
-    /// Every group, by its id.
+    /// Every group, ordered by id.
     pub groups: Vec<StoredGroup>,
 }
 
-/// A server's folder, in use by this process alone.
+/// A server's data folder, locked for exclusive use by this process.
 #[derive(Debug)]
 pub struct Store {
     folder: PathBuf,
     durability: Durability,
     log: Log,
     mark: Mark,
-    /// `None` while everything is done in the writing thread.
+    /// `None` while all work is done on the writing thread.
     background: Option<BackgroundTasks>,
-    /// Why a write failed.
+    /// The reason, if a write has failed.
     failure: Option<String>,
     lock: FolderLock,
 }
@@ -80,14 +80,15 @@ impl Store {
         }
     }
 
-    /// When it acknowledges writes, as given when it was created. A single write may ask for more.
+    /// The durability that the store was created with. An individual write may request more.
     #[must_use]
     pub const fn durability(&self) -> Durability {
         self.durability
     }
 
-    /// Takes over what no write should wait for, in a thread of its own that must run then: closing the store waits for it. Without it
-    /// every write does all that it causes, and the disk may get what is in memory only when the store is closed.
+    /// Moves slow work to the returned [`Background`], which the caller must run on another thread:
+    /// closing the store waits for it. Without one, each write does all of its own work, and
+    /// buffered data may not reach the disk until the store is closed.
     pub fn background(&mut self) -> Background {
         let (folder, lock) = (self.folder.clone(), self.lock.clone());
         let (tasks, background) = BackgroundTasks::new(folder, self.log.file(), lock);
@@ -95,21 +96,26 @@ impl Store {
         background
     }
 
-    /// Writes all of this or nothing. On return the system has it; the disk too if the write or the store's durability asks for that. A
-    /// group's first write has a snapshot.
+    /// Writes atomically. On return, the data has been passed to the operating system. It is also
+    /// on disk if the write or the store requests disk durability. A group's first write must
+    /// contain a snapshot.
     ///
-    /// A snapshot that only shortens the log is left to [`Background`], if that runs. Until it is done, the store has the longer log.
+    /// A snapshot that only compacts the log is handed to [`Background`], if there is one. Until it
+    /// is written, the store keeps the longer log.
     ///
     /// # Errors
-    /// What the system says, or [`StorageError::Refused`]. After any error the store has failed, until it is opened again.
+    /// Returns [`StorageError::System`] on an I/O error, and [`StorageError::Refused`] if the write
+    /// is too large or does not continue the log. After any error, all calls return
+    /// [`StorageError::Failed`] until the store is reopened.
     pub fn write(&mut self, write: &StoreWrite) -> StorageResult<()> {
         self.write_all(std::slice::from_ref(write))
     }
 
-    /// Writes a batch. Each write is atomic, and none counts without those before it. If one asks for the disk, all are on it on return.
+    /// Writes a batch. Each write is atomic, and takes effect only if all earlier writes do. If any
+    /// write requests disk durability, all are on disk on return.
     ///
     /// # Errors
-    /// As [`Store::write`].
+    /// Same as [`Store::write`].
     pub fn write_all(&mut self, writes: &[StoreWrite]) -> StorageResult<()> {
         self.attempt(|store| {
             store.use_written_snapshot()?;
@@ -125,10 +131,10 @@ impl Store {
         })
     }
 
-    /// Removes a group with all that it has.
+    /// Removes a group and all of its data.
     ///
     /// # Errors
-    /// As [`Store::write`].
+    /// Same as [`Store::write`].
     pub fn remove(&mut self, group: GroupId) -> StorageResult<()> {
         self.attempt(|store| {
             store.log.remove(group);
@@ -137,10 +143,11 @@ impl Store {
         })
     }
 
-    /// Closes the store in an orderly way: everything is on the disk, and the next start accepts it even after a power loss.
+    /// Closes the store cleanly. All data is synced, and the next start accepts it even after a
+    /// power loss.
     ///
     /// # Errors
-    /// As [`Store::write`].
+    /// Same as [`Store::write`].
     pub fn close(mut self) -> StorageResult<()> {
         self.attempt(|store| {
             if let Some(background) = store.background.take() {
@@ -152,7 +159,7 @@ impl Store {
         })
     }
 
-    /// Does nothing after an error.
+    /// Runs `act` unless an earlier operation has failed, and remembers a failure.
     fn attempt(&mut self, act: impl FnOnce(&mut Self) -> StorageResult<()>) -> StorageResult<()> {
         if let Some(reason) = &self.failure {
             return Err(self.failed(reason.clone()));
@@ -168,7 +175,8 @@ impl Store {
         }
     }
 
-    /// The mark comes last: after a power loss it must not count what the disk never got.
+    /// Updates the mark last, so that after a power loss it never covers records that did not reach
+    /// the disk.
     fn acknowledge(&mut self, asks_for_disk: bool) -> StorageResult<()> {
         if asks_for_disk || self.durability == Durability::Disk {
             self.log.sync()?;
@@ -176,12 +184,13 @@ impl Store {
         self.mark.acknowledge(self.log.last())
     }
 
-    /// Writes a write's snapshot, or has it written. Returns whether there is one that counts from now on.
+    /// Writes or queues a write's snapshot. Returns whether a snapshot takes effect immediately.
     fn take_snapshot(&mut self, write: &StoreWrite) -> StorageResult<bool> {
         let Some(snapshot) = &write.snapshot else {
             return Ok(false);
         };
-        // No other snapshot is written before the next record.
+        // The next record's number is a unique file number: no other snapshot is written before
+        // that record.
         let new = SnapshotRef::new(write.group, self.log.last() + 1, snapshot);
         if let Some(background) = &mut self.background
             && self.log.has_last_of(new)
@@ -201,7 +210,8 @@ impl Store {
         self.shorten_logs(written.as_slice())
     }
 
-    /// Uses snapshots, except those of groups that were removed meanwhile or have got another history.
+    /// Applies written snapshots, except for groups that have since been removed or whose history
+    /// has changed.
     fn shorten_logs(&mut self, written: &[SnapshotRef]) -> StorageResult<()> {
         let mut is_shorter = false;
         for new in written {
@@ -216,10 +226,10 @@ impl Store {
         Ok(())
     }
 
-    /// Goes on in a new segment, which begins with these writes, and deletes what is obsolete then.
+    /// Starts a new segment with these writes, and then deletes obsolete files.
     fn begin_segment(&mut self, writes: &[StoreWrite]) -> StorageResult<()> {
         if self.durability == Durability::Disk {
-            // After a power loss, no segment may be there without the end of the one before it.
+            // After a power loss, a segment must not exist without the end of the previous one.
             self.log.sync()?;
         }
         self.log.begin_segment(writes)?;

@@ -1,7 +1,7 @@
 //! Creates, recreates and opens stores.
 //!
-//! Each replica of the server has a folder of its own within that of the store. It is made under another name, so that it is complete or not
-//! there.
+//! Each of the server's replicas has its own subfolder in the store's folder. It is created under a
+//! temporary name and then renamed, so it is either complete or absent.
 
 use std::{collections::BTreeMap, fs, path::Path, sync::Arc};
 
@@ -23,17 +23,20 @@ use crate::{
 
 /// The name of a replica's folder until it is complete.
 const INCOMPLETE: &str = "incomplete";
-/// How many entries of a survivor's log are written at once: its whole log may be longer than a write.
+/// The number of entries per write when a salvaged log is copied. The whole log may exceed the size
+/// limit of one write.
 const ENTRIES_WRITTEN_MAX: usize = 1024;
 const _: () = assert!(ENTRIES_WRITTEN_MAX * MAX_FRAME_BYTES < WRITE_BYTES_MAX / 2);
 
 impl Store {
-    /// Creates the folder of a server, with its parent folders. A server of a new cluster begins with [`StoredGroup::new`], others with what
-    /// [`Store::salvage`] has found.
+    /// Creates a server's folder and any missing parents. A server of a new cluster starts with
+    /// [`StoredGroup::new`], and a recovered server with the result of [`Store::salvage`].
     ///
     /// # Errors
-    /// [`StorageError::AlreadyCreated`], [`StorageError::InUse`], what the system says, and [`StorageError::Refused`] for entries that are no
-    /// continuous log.
+    /// Returns [`StorageError::AlreadyCreated`] if the folder contains a store,
+    /// [`StorageError::InUse`] if it is locked, [`StorageError::OtherLayout`] if it has an
+    /// incompatible format, [`StorageError::System`] on an I/O error, and [`StorageError::Refused`]
+    /// if the entries are not a contiguous log.
     pub fn create(
         folder: &Path,
         identity: &StoreIdentity,
@@ -47,12 +50,14 @@ impl Store {
         create_replica(folder, &lock, identity, groups)
     }
 
-    /// Replaces the store by one for a new replica of the same server, and opens it. If the incarnation is not later than the previous one,
-    /// the next one is used, as [`OpenedStore::identity`] says. The previous data is kept within the folder, for [`Store::salvage`], until
-    /// the store is opened with data from other servers.
+    /// Replaces the store with one for a new replica of the same server, and opens it. If the
+    /// incarnation is not greater than the previous one, the next higher one is used: see
+    /// [`OpenedStore::identity`]. The previous data stays in the folder, for [`Store::salvage`],
+    /// until the store is opened with data from other servers.
     ///
     /// # Errors
-    /// [`StorageError::InUse`], or what the system says.
+    /// Returns [`StorageError::InUse`] if the folder is locked, [`StorageError::OtherLayout`] if it
+    /// has an incompatible format, and [`StorageError::System`] on an I/O error.
     pub fn recreate(
         folder: &Path,
         mut identity: StoreIdentity,
@@ -74,16 +79,18 @@ impl Store {
         open_locked(folder, lock)
     }
 
-    /// Opens a store. It takes as much memory as the log and the snapshots in it.
+    /// Opens a store. Loads the whole log and all snapshots into memory.
     ///
     /// # Errors
-    /// Every kind of [`StorageError`]; [`StorageError::needs_new_replica`] tells which of them [`Store::recreate`] answers.
+    /// Returns a [`StorageError`] if the store is missing, locked, incompatible, corrupt or may
+    /// have lost writes, or on an I/O error. [`StorageError::needs_new_replica`] says whether
+    /// [`Store::recreate`] can resolve it.
     pub fn open(folder: &Path) -> StorageResult<OpenedStore> {
         open_locked(folder, FolderLock::take(folder)?)
     }
 }
 
-/// Marks the store as open, and goes on in a new segment, since the last one may be cut off.
+/// Marks the store as open, and starts a new segment, because the last one may be truncated.
 fn open_locked(folder: &Path, lock: FolderLock) -> StorageResult<OpenedStore> {
     let mut replicas = replicas(folder)?.into_iter().map(|(_, replica)| replica);
     let replica = replicas.next();
@@ -99,7 +106,7 @@ fn open_locked(folder: &Path, lock: FolderLock) -> StorageResult<OpenedStore> {
     mark.begin_run(log.last())?;
     delete(log.obsolete_files(std::iter::empty())?);
     if has_data(&groups) {
-        // It has everything from the other servers now.
+        // The new replica has caught up with the other servers.
         delete(replicas);
     }
     Ok(OpenedStore {

@@ -1,4 +1,4 @@
-//! Reads what is left in a folder whose server must not continue with it.
+//! Reads the remaining data from a folder that its server cannot safely continue with.
 
 use std::path::Path;
 
@@ -12,27 +12,32 @@ use crate::{
     store::{LastStop, Store},
 };
 
-/// What was found in a folder, whether or not its server may continue as the same replica. The folder stays in use for as long as this
-/// lives.
+/// The data found in a folder, whether or not its server may continue as the same replica. The
+/// folder stays locked while this value exists.
 #[derive(Debug)]
 pub struct Salvage {
-    /// Whose data it is.
+    /// The replica that the data belongs to.
     pub identity: StoreIdentity,
-    /// The latest incarnation of the server that the folder knows of.
+    /// The server's highest incarnation in the folder.
     pub incarnation_max: u32,
-    /// How the last run ended, if [`Store::open`] would accept the data; else why it would not.
+    /// How the last run ended if [`Store::open`] would accept the data, and otherwise the reason
+    /// why it would not.
     pub standing: StorageResult<LastStop>,
-    /// Every group, by its id: all writes up to the first gap. That includes at least everything that was synced.
+    /// Every group, ordered by id, with all writes up to the first gap. This includes everything
+    /// that was synced.
     pub groups: Vec<StoredGroup>,
     _lock: FolderLock,
 }
 
 impl Store {
-    /// Reads what a folder holds, even if acknowledged writes may be missing, as after a power loss: for when no server of the cluster has
-    /// more. It takes as much memory as [`Store::open`].
+    /// Reads a folder even if acknowledged writes may be missing, as after a power loss. Use it
+    /// when no server of the cluster has complete data. Needs as much memory as [`Store::open`].
     ///
     /// # Errors
-    /// [`StorageError::NotCreated`], [`StorageError::InUse`], damage that no power loss causes, or what the system says.
+    /// Returns [`StorageError::NotCreated`] if there is no store, [`StorageError::InUse`] if the
+    /// folder is locked, [`StorageError::OtherLayout`] if it has an incompatible format,
+    /// [`StorageError::Corrupt`] for corruption that a power loss cannot cause, and
+    /// [`StorageError::System`] on an I/O error.
     pub fn salvage(folder: &Path) -> StorageResult<Salvage> {
         let lock = FolderLock::take(folder)?;
         let mut replicas = replicas(folder)?.into_iter();
@@ -63,7 +68,7 @@ impl Store {
 }
 
 impl Salvage {
-    /// Whether there is more than the members of a new cluster.
+    /// Whether the groups contain more than a new cluster's initial membership.
     #[must_use]
     pub fn has_data(&self) -> bool {
         has_data(&self.groups)

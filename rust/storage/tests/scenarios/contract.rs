@@ -1,4 +1,4 @@
-//! What a store guarantees while nothing fails.
+//! The guarantees of a store in the absence of failures.
 
 use std::{fs, thread};
 
@@ -13,7 +13,7 @@ use synced_storage::{LastStop, StorageError, Store, WRITE_BYTES_MAX};
 
 #[test]
 fn a_new_store_has_its_members_at_index_zero() {
-    let folder = Folder::on_disk("founded");
+    let folder = Folder::on_disk("created");
     let opened = created(&folder, Durability::Memory);
     assert_eq!(opened.groups, History::new(0).state());
     assert_eq!(opened.last_stop, LastStop::Orderly);
@@ -22,7 +22,7 @@ fn a_new_store_has_its_members_at_index_zero() {
 }
 
 #[test]
-fn every_history_reads_back_closed_or_killed() {
+fn every_history_reads_back_after_a_close_or_a_kill() {
     for seed in 0..40 {
         let folder = Folder::in_memory("histories");
         let durability = [Durability::Memory, Durability::Disk][usize::from(seed % 4 == 0)];
@@ -68,7 +68,7 @@ fn every_history_reads_back_with_snapshots_written_in_the_background() {
 }
 
 #[test]
-fn after_a_power_loss_only_a_closed_store_or_one_on_disk_is_trusted() {
+fn after_a_power_loss_only_a_closed_or_disk_durable_store_is_trusted() {
     for (durability, is_closed, last_stop) in [
         (Durability::Memory, false, None),
         (Durability::Memory, true, Some(LastStop::Orderly)),
@@ -138,8 +138,8 @@ fn a_store_is_created_once_and_an_empty_folder_needs_a_new_replica() {
 }
 
 #[test]
-fn a_recreated_store_is_empty_and_a_later_replica() {
-    let folder = Folder::on_disk("anew");
+fn a_recreated_store_is_empty_and_has_a_higher_incarnation() {
+    let folder = Folder::on_disk("recreated");
     let mut store = created(&folder, Durability::Memory).store;
     let mut history = History::new(1);
     (0..20).for_each(|_| store.write(&history.next()).unwrap());
@@ -151,7 +151,7 @@ fn a_recreated_store_is_empty_and_a_later_replica() {
     assert_eq!(opened.identity, later);
     assert_eq!(opened.groups, groups);
     drop(opened);
-    // With a clock that went back, the old replica's incarnation must not be used again.
+    // The old replica's incarnation must not be reused, even if the clock went back.
     later.incarnation = 5;
     let opened = Store::recreate(folder.path(), later, &groups).unwrap();
     assert_eq!(opened.identity.incarnation, 1_800_000_001);

@@ -1,4 +1,4 @@
-//! Damaged files: opening returns exactly what was written, or an error that names the file.
+//! Corrupt files: opening returns either exactly what was written or an error that names the file.
 
 use std::collections::BTreeMap;
 
@@ -8,15 +8,15 @@ use synced_storage::{StorageError, Store};
 
 /// The memory that opening a store may allocate beyond the size of its files, in bytes.
 const OVERHEAD_BYTES_MAX: u64 = 8 * 1024 * 1024;
-/// How often each file is damaged, in each way.
+/// The number of times each file is corrupted in each way.
 const SAMPLES: u64 = 120;
 
-/// A folder's files and content while the server runs.
+/// A folder's files and expected contents while the server runs.
 fn running(seed: u64) -> (Image, Vec<StoredGroup>) {
     let folder = Folder::in_memory("running");
     let mut store = created(&folder, Durability::Memory).store;
     let mut history = History::new(seed);
-    // One more segment at least.
+    // Write at least two segments.
     (0..100).for_each(|_| store.write(&history.next()).unwrap());
     while segments(&folder.image()).len() < 2 {
         store.write(&history.next()).unwrap();
@@ -25,7 +25,7 @@ fn running(seed: u64) -> (Image, Vec<StoredGroup>) {
     (folder.image(), history.state())
 }
 
-/// The same after an orderly stop.
+/// A folder's files and expected contents after a clean shutdown.
 fn stopped(seed: u64) -> (Image, Vec<StoredGroup>) {
     let (image, state) = running(seed);
     let folder = Folder::in_memory("stopped");
@@ -34,14 +34,15 @@ fn stopped(seed: u64) -> (Image, Vec<StoredGroup>) {
     (folder.image(), state)
 }
 
-/// The outcomes for damaged folders.
+/// Counts the outcomes of opening corrupt folders.
 #[derive(Debug, Default)]
 struct Tally {
-    noticed: u32,
+    detected: u32,
     harmless: u32,
 }
 
-/// Opens the damaged folder; it must return the right content, or an error about the file.
+/// Opens a corrupt folder, which must yield either the correct contents or an error that names the
+/// file.
 fn check(folder: &Folder, damaged: &Image, name: &str, state: &[StoredGroup], tally: &mut Tally) {
     folder.restore(damaged);
     let size: usize = damaged.values().map(Vec::len).sum();
@@ -51,7 +52,7 @@ fn check(folder: &Folder, damaged: &Image, name: &str, state: &[StoredGroup], ta
     assert!(used.bytes_max < limit, "{} bytes", used.bytes_max);
     match result.unwrap() {
         Ok(opened) => {
-            assert!(opened.groups == state, "a wrong state");
+            assert!(opened.groups == state, "wrong contents");
             tally.harmless += 1;
         }
         Err(error) => {
@@ -59,12 +60,12 @@ fn check(folder: &Folder, damaged: &Image, name: &str, state: &[StoredGroup], ta
             assert!(matches!(error, StorageError::Corrupt { .. }), "{text}");
             assert!(text.contains(name), "{text}");
             assert!(text.contains("delete the folder"), "{text}");
-            tally.noticed += 1;
+            tally.detected += 1;
         }
     }
 }
 
-/// Damages each file that is not empty at sampled offsets.
+/// Corrupts each non-empty file at sampled offsets.
 fn damage(
     (image, state): &(Image, Vec<StoredGroup>),
     random: &mut History,
@@ -75,18 +76,18 @@ fn damage(
     for (name, bytes) in image.iter().filter(|(_, bytes)| !bytes.is_empty()) {
         let tally: &mut Tally = tallies.entry(name.clone()).or_default();
         for sample in 0..SAMPLES {
-            let place = sample_place(sample, bytes.len(), random);
+            let offset = sample_offset(sample, bytes.len(), random);
             let mut damaged = image.clone();
-            change(damaged.get_mut(name).unwrap(), place, random);
-            eprintln!("{name} at {place}");
+            change(damaged.get_mut(name).unwrap(), offset, random);
+            eprintln!("{name} at {offset}");
             check(&folder, &damaged, name, state, tally);
         }
     }
     tallies
 }
 
-/// Half of them near the front, where headers are.
-fn sample_place(sample: u64, len: usize, random: &mut History) -> usize {
+/// Picks an offset. Half of the samples are near the start of the file, where the headers are.
+fn sample_offset(sample: u64, len: usize, random: &mut History) -> usize {
     let end = if sample < SAMPLES / 2 {
         len.min(512)
     } else {
@@ -96,12 +97,12 @@ fn sample_place(sample: u64, len: usize, random: &mut History) -> usize {
 }
 
 #[test]
-fn a_flipped_bit_is_noticed() {
+fn a_flipped_bit_is_detected() {
     for seed in 0..2 {
         for image in [running(seed), stopped(seed)] {
             let random = &mut History::new(seed);
-            for (name, tally) in damage(&image, random, |bytes, place, random| {
-                bytes[place] ^= 1 << random.random(0..8);
+            for (name, tally) in damage(&image, random, |bytes, offset, random| {
+                bytes[offset] ^= 1 << random.random(0..8);
             }) {
                 assert_eq!(tally.harmless, 0, "{name}");
             }
@@ -110,10 +111,10 @@ fn a_flipped_bit_is_noticed() {
 }
 
 #[test]
-fn a_file_that_is_cut_off_anywhere_is_noticed() {
+fn truncation_at_any_offset_is_detected() {
     for image in [running(3), stopped(3)] {
-        for (name, tally) in damage(&image, &mut History::new(3), |bytes, place, _| {
-            bytes.truncate(place);
+        for (name, tally) in damage(&image, &mut History::new(3), |bytes, offset, _| {
+            bytes.truncate(offset);
         }) {
             assert_eq!(tally.harmless, 0, "{name}");
         }
@@ -121,23 +122,23 @@ fn a_file_that_is_cut_off_anywhere_is_noticed() {
 }
 
 #[test]
-fn noise_over_a_part_of_a_file_is_noticed() {
-    let noise = |bytes: &mut Vec<u8>, place: usize, random: &mut History| {
-        let end = bytes.len().min(place + 600);
+fn random_bytes_in_a_file_are_detected() {
+    let noise = |bytes: &mut Vec<u8>, offset: usize, random: &mut History| {
+        let end = bytes.len().min(offset + 600);
         let noise = |byte: &mut u8| *byte = random.random(0..256) as u8;
-        bytes[place..end].iter_mut().for_each(noise);
+        bytes[offset..end].iter_mut().for_each(noise);
     };
     damage(&running(4), &mut History::new(4), noise);
 }
 
 #[test]
-fn a_file_that_is_missing_is_named() {
+fn the_error_names_a_missing_file() {
     let (image, state) = running(5);
     let folder = Folder::in_memory("missing");
     for name in image.keys() {
         let mut damaged = image.clone();
         damaged.remove(name);
-        // Of a log that has other segments, the next one or the one before is named.
+        // If the log has other segments, the error names the next or the previous one.
         let named = if name.starts_with("log-") {
             "log-"
         } else {
@@ -145,12 +146,12 @@ fn a_file_that_is_missing_is_named() {
         };
         let mut tally = Tally::default();
         check(&folder, &damaged, named, &state, &mut tally);
-        assert_eq!(tally.noticed, 1, "{name}");
+        assert_eq!(tally.detected, 1, "{name}");
     }
 }
 
 #[test]
-fn files_that_are_swapped_are_noticed() {
+fn swapped_files_are_detected() {
     let (image, state) = running(7);
     let folder = Folder::in_memory("swapped");
     let mut tally = Tally::default();
@@ -165,7 +166,7 @@ fn files_that_are_swapped_are_noticed() {
 }
 
 #[test]
-fn a_stale_file_is_not_taken_for_the_current_one() {
+fn a_stale_file_is_not_mistaken_for_the_current_one() {
     let folder = Folder::in_memory("stale");
     let mut store = created(&folder, Durability::Memory).store;
     let mut history = History::new(6);
@@ -176,7 +177,7 @@ fn a_stale_file_is_not_taken_for_the_current_one() {
     }
     drop(store);
     let last = images.pop().unwrap();
-    let mut noticed = 0;
+    let mut detected = 0;
     for stale in &images {
         for (name, bytes) in stale.iter().filter(|(name, _)| *name != "mark") {
             let mut damaged = last.clone();
@@ -188,12 +189,12 @@ fn a_stale_file_is_not_taken_for_the_current_one() {
                 Ok(opened) => assert!(opened.groups == history.state(), "{name}"),
                 Err(error) => {
                     assert!(matches!(error, StorageError::Corrupt { .. }), "{error}");
-                    noticed += 1;
+                    detected += 1;
                 }
             }
         }
     }
-    assert!(noticed > 0);
+    assert!(detected > 0);
 }
 
 #[test]
@@ -209,7 +210,7 @@ fn a_torn_write_that_was_not_acknowledged_is_dropped() {
         let (shorter, longer) = (before.0.get(&name).map_or(0, Vec::len), after[&name].len());
         let torn = Folder::in_memory("cut-off");
         for len in (shorter..longer).step_by(97).chain([longer]) {
-            // Nothing was deleted yet, and the mark is the one from before the write.
+            // Nothing has been deleted yet, and the mark is from before the write.
             let mut files = after.clone();
             files.extend(before.0.clone());
             files.insert(name.clone(), after[&name][..len].to_vec());

@@ -1,6 +1,6 @@
-//! A disk that is really full: a small file system in memory, mounted for a child process.
+//! Tests with a real full disk: a small tmpfs that is mounted for a child process.
 //!
-//! It needs `unshare` and the right to create user namespaces. Without them the tests fail, and
+//! They need `unshare` and permission to create user namespaces. Without those the tests fail, and
 //! `scripts/test` skips them.
 
 #![cfg(target_os = "linux")]
@@ -18,7 +18,7 @@ use synced_storage::{LastStop, StorageError, Store};
 
 /// The environment variable with the path of the child's file system.
 const FOLDER_VARIABLE: &str = "SYNCED_STORAGE_TEST_DISK";
-/// Mounts 8 MiB of disk at its first argument, then runs the rest.
+/// Mounts an 8 MiB file system at its first argument, then runs the remaining arguments.
 const MOUNT: &str = "mount -t tmpfs -o size=8m none \"$0\" && exec \"$@\"";
 
 fn in_small_disk(child: &str) {
@@ -45,7 +45,7 @@ fn disk() -> PathBuf {
     env::var_os(FOLDER_VARIABLE).unwrap().into()
 }
 
-/// Appends entries until an error; returns how many were written, and the error.
+/// Appends entries until a write fails. Returns the last index written, and the error.
 fn fill(store: &mut Store, from: u64) -> (u64, StorageError) {
     for index in from + 1.. {
         let entries = vec![entry(index, 1, vec![3; 20_000])];
@@ -53,7 +53,7 @@ fn fill(store: &mut Store, from: u64) -> (u64, StorageError) {
             return (index - 1, error);
         }
     }
-    unreachable!("no disk is endless")
+    unreachable!("the disk must fill up")
 }
 
 fn assert_says_what_to_do(error: &StorageError) {
@@ -68,7 +68,8 @@ fn last(groups: &[StoredGroup]) -> u64 {
     groups[0].entries.last().unwrap().index.0
 }
 
-/// Everything that was acknowledged is there, even on the full disk; once there is space again, writes work.
+/// Checks that all acknowledged writes are readable on the full disk, and that writes work again
+/// once there is space.
 fn check_what_is_left(folder: &Path, ballast: &Path, written: u64) {
     let salvage = Store::salvage(folder).unwrap();
     assert_eq!(last(&salvage.groups), written);
@@ -86,7 +87,7 @@ fn check_what_is_left(folder: &Path, ballast: &Path, written: u64) {
     assert_eq!(last(&Store::open(folder).unwrap().groups), written + 1);
 }
 
-/// A new store, and little space beside.
+/// Creates a store on a disk with only about `bytes` of free space.
 fn in_little_space(bytes: usize) -> (PathBuf, PathBuf, Store) {
     let (folder, ballast) = (disk().join("data"), disk().join("ballast"));
     let groups = History::new(0).state();
@@ -122,7 +123,7 @@ fn snapshot_has_no_space() {
     Arc::make_mut(write.snapshot.as_mut().unwrap()).parts = parts;
     assert_says_what_to_do(&store.write(&write).unwrap_err());
     drop(store);
-    // What was written of it is gone.
+    // The partial snapshot has been deleted.
     Store::open(&folder).unwrap();
     check_what_is_left(&folder, &ballast, 9);
 }
@@ -133,6 +134,6 @@ fn a_log_on_a_full_disk_fails_clearly_and_keeps_its_writes() {
 }
 
 #[test]
-fn a_snapshot_on_a_full_disk_fails_clearly_and_the_log_stays() {
+fn a_snapshot_on_a_full_disk_fails_clearly_and_keeps_the_log() {
     in_small_disk("snapshot_has_no_space");
 }

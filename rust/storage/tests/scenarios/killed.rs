@@ -1,4 +1,4 @@
-//! A process is killed at any moment, again and again: every write that it was told of as done is there.
+//! Repeatedly kills a process at random times, and checks that every acknowledged write survives.
 
 use std::{
     env,
@@ -20,7 +20,8 @@ use synced_storage::Store;
 const FOLDER_VARIABLE: &str = "SYNCED_STORAGE_TEST_FOLDER";
 const SEED: u64 = 11;
 
-/// Parent and child generate the same history. Each write carries its number, which tells how far the child came.
+/// Parent and child generate the same history. Each write carries its number, which shows how far
+/// the child got.
 fn number_of(groups: &[StoredGroup]) -> u64 {
     let numbers = groups.iter().map(|group| group.hard_state.committed.0);
     numbers.max().unwrap()
@@ -65,22 +66,22 @@ fn spawn(folder: &Folder) -> Child {
         .unwrap()
 }
 
-/// Kills the child after so many writes, and returns the last number that was acknowledged before.
+/// Kills the child after `writes` writes, and returns the number of the last acknowledged write.
 fn write_and_kill(folder: &Folder, writes: u64) -> u64 {
     let mut child = spawn(folder);
     let out = BufReader::new(child.stdout.take().unwrap());
     let lines = out.lines().map_while(Result::ok);
-    let mut told = lines.filter_map(|line| line.strip_prefix("wrote ")?.parse().ok());
-    let mut last = told.nth(usize::try_from(writes).unwrap()).unwrap();
+    let mut acknowledged = lines.filter_map(|line| line.strip_prefix("wrote ")?.parse().ok());
+    let mut last = acknowledged.nth(usize::try_from(writes).unwrap()).unwrap();
     child.kill().unwrap();
-    if let Some(later) = told.last() {
+    if let Some(later) = acknowledged.last() {
         last = later;
     }
     child.wait().unwrap();
     last
 }
 
-/// Kills the child at any moment, even while it opens the folder.
+/// Kills the child after a delay, possibly while it is still opening the folder.
 fn kill_soon(folder: &Folder, after: Duration) {
     let mut child = spawn(folder);
     thread::sleep(after);
@@ -88,7 +89,7 @@ fn kill_soon(folder: &Folder, after: Duration) {
     child.wait().unwrap();
 }
 
-/// Checks what is found, and returns the number of the last write.
+/// Checks the folder's contents, and returns the number of the last write.
 fn check(folder: &Folder, history: &mut History, done: u64) -> u64 {
     let opened = Store::open(folder.path()).unwrap();
     let found = number_of(&opened.groups);
@@ -108,9 +109,12 @@ fn kill_again_and_again(durability: Durability, kills: u64) {
     let mut history = History::new(SEED);
     let mut done = 0;
     for _ in 0..kills {
-        let told = write_and_kill(&folder, random.random(1..60));
+        let acknowledged = write_and_kill(&folder, random.random(1..60));
         let found = check(&folder, &mut history, done);
-        assert!(told <= found && found <= told + 1, "{told} {found}");
+        assert!(
+            acknowledged <= found && found <= acknowledged + 1,
+            "{acknowledged} {found}"
+        );
         done = found;
     }
 }
@@ -123,13 +127,13 @@ fn without_hard_states(mut groups: Vec<StoredGroup>) -> Vec<StoredGroup> {
 }
 
 #[test]
-fn a_kill_at_any_moment_loses_nothing_that_was_there_before() {
+fn a_kill_at_any_time_loses_no_earlier_write() {
     let folder = Folder::on_disk("killed-soon");
     drop(created(&folder, Durability::Memory));
     let mut history = History::new(SEED);
     let mut done = 0;
     let mut kills = 0;
-    // On a slow machine it takes longer until the child writes at all.
+    // On a slow machine, the child takes longer to make its first write.
     while kills < 40 || done == 0 {
         kill_soon(&folder, Duration::from_micros(500 * kills));
         let found = check(&folder, &mut history, done);
@@ -140,11 +144,11 @@ fn a_kill_at_any_moment_loses_nothing_that_was_there_before() {
 }
 
 #[test]
-fn what_was_written_survives_the_kill_of_its_process() {
+fn memory_durable_writes_survive_a_process_kill() {
     kill_again_and_again(Durability::Memory, 25);
 }
 
 #[test]
-fn what_was_written_to_the_disk_survives_the_kill_of_its_process() {
+fn disk_durable_writes_survive_a_process_kill() {
     kill_again_and_again(Durability::Disk, 10);
 }

@@ -1,5 +1,5 @@
-//! Power loss: each file is left in a state that the disk had, some newer than others. With [`Durability::Disk`], every acknowledged write
-//! is there.
+//! Power loss leaves each file in some earlier state, some newer than others. With
+//! [`Durability::Disk`], every acknowledged write survives.
 
 use crate::common::{Folder, History, Image, created, is_same, segments};
 use synced_protocol::store::{Durability, StoredGroup};
@@ -9,7 +9,7 @@ use synced_storage::Store;
 fn run(seed: u64) -> Vec<(Image, Vec<StoredGroup>)> {
     let folder = Folder::in_memory("power-loss");
     let mut store = created(&folder, Durability::Disk).store;
-    // In half of the runs no snapshot that only shortens the log is written before the power loss.
+    // In half of the runs, no compacting snapshot is written before the power loss.
     let _background = seed.is_multiple_of(2).then(|| store.background());
     let mut history = History::new(seed);
     let images = (0..24).map(|_| {
@@ -19,7 +19,7 @@ fn run(seed: u64) -> Vec<(Image, Vec<StoredGroup>)> {
     images.collect()
 }
 
-/// The mark is not synced while writes go on, so the disk may have any earlier one.
+/// The mark is not synced during writes, so the disk may hold any earlier version.
 fn with_older_mark(image: &mut Image, before: &[(Image, Vec<StoredGroup>)], random: &mut History) {
     let older = random.random(0..before.len() as u64 + 1);
     if let Some((older, _)) = before.get(usize::try_from(older).unwrap()) {
@@ -27,7 +27,7 @@ fn with_older_mark(image: &mut Image, before: &[(Image, Vec<StoredGroup>)], rand
     }
 }
 
-/// That files were deleted is not synced either: some may come back.
+/// Deletions are not synced either, so some deleted files may reappear.
 fn with_revived_files(
     image: &mut Image,
     before: &[(Image, Vec<StoredGroup>)],
@@ -40,7 +40,7 @@ fn with_revived_files(
     }
 }
 
-/// The write that was under way may have left its first bytes, or noise instead, and whole other files.
+/// The interrupted write may have left a prefix of its bytes, or zeros, possibly in a new segment.
 fn with_torn_write(
     image: &mut Image,
     after: Option<&(Image, Vec<StoredGroup>)>,

@@ -1,4 +1,5 @@
-//! Power loss on all machines at once: what is left in each folder is read, as far as it is valid, and a new cluster continues with it.
+//! Power loss on all machines at once: the valid data in each folder is read, and a new cluster
+//! starts from it.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,8 @@ use synced_protocol::store::{Durability, StoredGroup};
 use synced_storage::{LastStop, OpenedStore, Salvage, StorageError, Store};
 
 const LATER: u32 = 1_800_000_000;
-/// A run: the files and the expected content after each write, and what is certainly on the disk: how many writes, and how much of each file.
+/// The files and expected contents after each write, with the number of writes and the length of
+/// each file that are known to be synced.
 struct Run {
     images: Vec<Image>,
     states: Vec<Vec<StoredGroup>>,
@@ -20,7 +22,8 @@ impl Run {
     fn new(seed: u64) -> Self {
         let folder = Folder::in_memory("run");
         let mut store = created(&folder, Durability::Memory).store;
-        // In half of the runs nothing is synced or written beside the writes.
+        // In half of the runs, there is a background worker that never runs, so nothing is synced
+        // or compacted.
         let background = seed.is_multiple_of(2).then(|| store.background());
         let mut history = History::new(seed);
         let lengths = |image: &Image| {
@@ -53,7 +56,7 @@ impl Run {
     }
 }
 
-/// The log as the disk may have it: cut off after what was synced, or with a hole.
+/// The log as a power loss may leave it: truncated after the synced part, or with a hole.
 fn torn(mut image: Image, synced: &BTreeMap<String, usize>, random: &mut History) -> Image {
     for (name, bytes) in image
         .iter_mut()
@@ -63,13 +66,13 @@ fn torn(mut image: Image, synced: &BTreeMap<String, usize>, random: &mut History
         if bytes.len() == synced {
             continue;
         }
-        let place = usize::try_from(random.random(synced as u64..bytes.len() as u64)).unwrap();
+        let offset = usize::try_from(random.random(synced as u64..bytes.len() as u64)).unwrap();
         match random.random(0..4) {
-            0 => bytes.truncate(place),
-            1 => bytes[place..].fill(0),
+            0 => bytes.truncate(offset),
+            1 => bytes[offset..].fill(0),
             2 => {
-                let end = bytes.len().min(place + 512);
-                bytes[place..end].fill(0);
+                let end = bytes.len().min(offset + 512);
+                bytes[offset..end].fill(0);
             }
             _ => {}
         }
@@ -95,7 +98,9 @@ fn synced_writes_are_salvaged() {
             let salvage = salvaged(&folder, &left);
             let mut states = run.states[..=written].iter();
             let state = states.rposition(|state| is_same(&salvage.groups, state));
-            let state = state.unwrap_or_else(|| panic!("seed {seed}: never was such a state"));
+            let state = state.unwrap_or_else(|| {
+                panic!("seed {seed}: the salvaged state matches no earlier state")
+            });
             assert!(*synced <= state, "seed {seed}: {state} of {written}");
             beyond += u32::from(state > *synced);
             let standing = salvage.standing.unwrap_err();
@@ -109,7 +114,7 @@ fn synced_writes_are_salvaged() {
 }
 
 #[test]
-fn a_salvage_tells_whether_the_server_could_continue_by_itself() {
+fn salvage_reports_whether_the_server_could_restart_normally() {
     let folder = Folder::in_memory("standing");
     let run = Run::new(3);
     let image = run.images.last().unwrap();
@@ -130,7 +135,7 @@ fn a_salvage_tells_whether_the_server_could_continue_by_itself() {
 }
 
 #[test]
-fn damage_that_no_power_loss_causes_is_an_error_that_names_the_file() {
+fn salvage_names_the_file_if_corruption_is_not_from_a_power_loss() {
     let folder = Folder::in_memory("damaged");
     let run = Run::new(5);
     let image = rebooted(run.images.last().unwrap().clone());
@@ -140,9 +145,9 @@ fn damage_that_no_power_loss_causes_is_an_error_that_names_the_file() {
         .filter(|name| !name.starts_with("log-") && *name != "mark")
     {
         for _ in 0..100 {
-            let place = usize::try_from(random.random(0..image[name].len() as u64)).unwrap();
+            let offset = usize::try_from(random.random(0..image[name].len() as u64)).unwrap();
             let mut damaged = image.clone();
-            damaged.get_mut(name).unwrap()[place] ^= 1 << random.random(0..8);
+            damaged.get_mut(name).unwrap()[offset] ^= 1 << random.random(0..8);
             folder.restore(&damaged);
             let error = Store::salvage(folder.path()).unwrap_err();
             assert!(matches!(error, StorageError::Corrupt { .. }), "{error}");
@@ -177,7 +182,7 @@ fn recreated(folder: &Folder) -> OpenedStore {
 }
 
 #[test]
-fn previous_data_stays_however_often_a_store_is_recreated() {
+fn previous_data_survives_repeated_recreation() {
     let folder = Folder::in_memory("put-aside");
     let run = Run::new(7);
     folder.restore(&rebooted(run.images.last().unwrap().clone()));
@@ -212,7 +217,7 @@ fn previous_data_is_deleted_once_the_new_replica_has_caught_up() {
 
 #[test]
 fn a_store_created_from_a_survivor_has_its_log() {
-    let folder = Folder::in_memory("founded-with");
+    let folder = Folder::in_memory("from-survivor");
     let mut history = History::new(11);
     (0..60).for_each(|_| drop(history.next()));
     let mut identity = identity(Durability::Memory);

@@ -1,4 +1,4 @@
-//! Snapshots that shorten the log beside the writes, and groups that come and go.
+//! Background log compaction, and adding and removing groups.
 
 use std::{collections::BTreeSet, fs, thread};
 
@@ -24,7 +24,7 @@ fn indices(group: &StoredGroup) -> (u64, Vec<u64>) {
 }
 
 #[test]
-fn writes_go_on_while_snapshots_are_written() {
+fn writes_continue_while_snapshots_are_written() {
     let folder = Folder::in_memory("standstill");
     let mut store = created(&folder, Durability::Memory).store;
     let background = store.background();
@@ -55,7 +55,7 @@ fn writes_go_on_while_snapshots_are_written() {
 }
 
 #[test]
-fn of_snapshots_that_come_faster_than_the_disk_the_latest_counts() {
+fn only_the_latest_queued_snapshot_is_written() {
     let folder = Folder::in_memory("faster");
     let mut store = created(&folder, Durability::Memory).store;
     let background = store.background();
@@ -69,7 +69,7 @@ fn of_snapshots_that_come_faster_than_the_disk_the_latest_counts() {
         let numbers = names.filter_map(|name| name.strip_prefix("log-")?.parse::<u64>().ok());
         numbers.max().unwrap()
     };
-    // Each snapshot that counts begins another segment: here the first and the last.
+    // Each applied snapshot starts a new segment. Here those are the first and the last snapshot.
     let mut begun = BTreeSet::from([newest_segment()]);
     let background = thread::spawn(move || background.run());
     while begun.len() < 3 {
@@ -87,7 +87,7 @@ fn a_snapshot_that_fails_in_the_background_fails_every_later_write() {
     let mut store = created(&folder, Durability::Memory).store;
     let background = store.background();
     (1..=5).for_each(|index| store.write(&one_entry(GROUPS[0], index)).unwrap());
-    // The next files cannot be created.
+    // Make creating the next snapshot files fail.
     for number in 0..50 {
         let _ = fs::create_dir(folder.replica().join(format!("snapshot-{number}")));
     }
@@ -104,7 +104,7 @@ fn a_snapshot_that_fails_in_the_background_fails_every_later_write() {
 }
 
 #[test]
-fn space_is_used_again_after_compaction() {
+fn compaction_reclaims_space() {
     let folder = Folder::in_memory("space");
     let mut store = created(&folder, Durability::Memory).store;
     for round in 1..=30 {
@@ -121,7 +121,7 @@ fn space_is_used_again_after_compaction() {
 }
 
 #[test]
-fn a_segment_stays_while_any_group_needs_it() {
+fn a_segment_is_kept_while_any_group_needs_it() {
     let folder = Folder::in_memory("needed");
     let mut store = created(&folder, Durability::Memory).store;
     let [busy, quiet] = GROUPS;
@@ -145,7 +145,7 @@ fn a_segment_stays_while_any_group_needs_it() {
 }
 
 #[test]
-fn groups_are_begun_and_removed_while_the_store_is_open() {
+fn groups_are_added_and_removed_while_the_store_is_open() {
     let folder = Folder::in_memory("groups");
     let mut store = created(&folder, Durability::Memory).store;
     let early = store.write(&nothing(GroupId(5))).unwrap_err();

@@ -1,4 +1,4 @@
-//! The state of buttons and axes at the last sync of the actions.
+//! Reads the state of buttons and axes as of the last action sync.
 
 use std::ptr;
 
@@ -6,7 +6,7 @@ use openxr_sys::{self as xr, Handle, pfn};
 
 use super::call::{Runtime, check, find};
 
-/// The functions that read actions, and the session that they are called for.
+/// The functions that read actions, bound to a session.
 #[derive(Clone, Copy)]
 pub(crate) struct ActionFunctions {
     session: xr::Session,
@@ -36,7 +36,7 @@ impl ActionFunctions {
             is_active: xr::FALSE,
         };
         let info = state_of(action, hand);
-        // SAFETY: session and action live, and the structures are valid.
+        // SAFETY: the session and the action are alive, and the structures are valid.
         let result = unsafe { (self.boolean)(self.session, &raw const info, &raw mut state) };
         check(result).is_ok() && state.is_active.into() && state.current_state.into()
     }
@@ -52,7 +52,7 @@ impl ActionFunctions {
             is_active: xr::FALSE,
         };
         let info = state_of(action, hand);
-        // SAFETY: session and action live, and the structures are valid.
+        // SAFETY: the session and the action are alive, and the structures are valid.
         let result = unsafe { (self.float)(self.session, &raw const info, &raw mut state) };
         let is_known = check(result).is_ok() && state.is_active.into();
         if is_known { state.current_state } else { 0.0 }
@@ -69,7 +69,7 @@ impl ActionFunctions {
             is_active: xr::FALSE,
         };
         let info = state_of(action, hand);
-        // SAFETY: session and action live, and the structures are valid.
+        // SAFETY: the session and the action are alive, and the structures are valid.
         let result = unsafe { (self.vector)(self.session, &raw const info, &raw mut state) };
         let is_known = check(result).is_ok() && state.is_active.into();
         let xr::Vector2f { x, y } = state.current_state;

@@ -1,4 +1,4 @@
-//! Looking up a function of the runtime, and the result of a call.
+//! Looks up runtime functions and checks the results of calls.
 
 use openxr_sys as xr;
 
@@ -16,7 +16,7 @@ pub struct Runtime<'a> {
     pub action: &'a dyn Fn(&str) -> u64,
 }
 
-/// The error of a call to the runtime.
+/// An error returned by the runtime.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct RuntimeFault(xr::Result);
 
@@ -47,13 +47,15 @@ pub(super) fn check(result: xr::Result) -> Result<(), RuntimeFault> {
     Ok(())
 }
 
-/// Looks up a function. Godot logs an error for each missing one, so only required functions are looked up.
+/// Looks up a function. Godot logs an error for each missing function, so look up only required
+/// ones.
 macro_rules! find {
     ($api:expr, $name:expr, $kind:ty) => {{
         let address = ($api.proc_addr)($name) as usize;
-        // SAFETY: for this name the runtime returns null, which is `None`, or a function of this type.
+        // SAFETY: for this name, the runtime returns either null, which becomes `None`, or a
+        // function of this type.
         unsafe { std::mem::transmute::<usize, Option<$kind>>(address) }
-            .ok_or_else(|| format!("the runtime has no {}", $name))
+            .ok_or_else(|| format!("the OpenXR runtime does not support {}", $name))
     }};
 }
 pub(super) use find;

@@ -10,7 +10,7 @@ use super::{
     call::{Runtime, check, find},
 };
 
-/// The functions that track hands, and the session that they are called for.
+/// The hand tracking functions, bound to a session.
 #[derive(Clone, Copy)]
 pub(crate) struct HandFunctions {
     session: xr::Session,
@@ -29,7 +29,7 @@ impl HandFunctions {
         })
     }
 
-    /// `None` if the runtime tracks no hands.
+    /// Returns `None` if the runtime cannot track hands.
     pub(crate) fn create_tracker(&self, hand: xr::HandEXT) -> Option<xr::HandTrackerEXT> {
         let info = xr::HandTrackerCreateInfoEXT {
             ty: xr::HandTrackerCreateInfoEXT::TYPE,
@@ -38,7 +38,7 @@ impl HandFunctions {
             hand_joint_set: xr::HandJointSetEXT::DEFAULT,
         };
         let mut tracker = xr::HandTrackerEXT::NULL;
-        // SAFETY: the session lives, and the structure is valid.
+        // SAFETY: the session is alive, and the structure is valid.
         check(unsafe { (self.create)(self.session, &raw const info, &raw mut tracker) }).ok()?;
         Some(tracker)
     }
@@ -48,7 +48,7 @@ impl HandFunctions {
         let _ = unsafe { (self.destroy)(tracker) };
     }
 
-    /// The joints with their radii, or `None` while not all are known.
+    /// The joints with their radii, or `None` unless all of them are known.
     pub(crate) fn joints(
         &self,
         tracker: xr::HandTrackerEXT,
@@ -73,7 +73,8 @@ impl HandFunctions {
             joint_count: JOINTS as u32,
             joint_locations: joint_data.as_mut_ptr(),
         };
-        // SAFETY: the tracker and the space live, and the array has room for the joints of the default set.
+        // SAFETY: the tracker and the space are alive, and the array has room for the default joint
+        // set.
         check(unsafe { (self.locate)(tracker, &raw const info, &raw mut locations) }).ok()?;
         let is_known = |joint: &xr::HandJointLocationEXT| convert::is_known(joint.location_flags);
         let all = bool::from(locations.is_active) && joint_data.iter().all(is_known);

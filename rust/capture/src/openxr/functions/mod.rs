@@ -1,7 +1,7 @@
-//! The functions of the OpenXR runtime that are called for sampling, found through the instance that Godot created.
+//! The OpenXR runtime functions used for sampling, loaded through the instance that Godot created.
 //!
-//! All `unsafe` code of the sampling is in this folder. The methods have one requirement: no handle may be used after its session is
-//! destroyed. `spaces` and `session` ensure that.
+//! This folder contains the `unsafe` calls into the runtime. Its methods have one requirement: no
+//! handle may be used after its session is destroyed. `spaces` and `session` ensure that.
 
 #![allow(unsafe_code)]
 
@@ -22,10 +22,10 @@ pub(super) use actions::ActionFunctions;
 pub use call::Runtime;
 pub(super) use call::RuntimeFault;
 
-/// The maximum of spaces that are located at once.
+/// The maximum number of spaces located at once.
 pub(super) const MAX_LOCATED: usize = 16;
 
-/// The functions of one instance, and the session that they are called for.
+/// The functions of one instance, bound to a session.
 #[derive(Clone, Copy)]
 pub(super) struct Functions {
     instance: xr::Instance,
@@ -59,7 +59,7 @@ const TIME_FUNCTION: &str = "xrConvertTimespecTimeToTimeKHR";
 #[cfg(windows)]
 const TIME_FUNCTION: &str = "xrConvertWin32PerformanceCounterToTimeKHR";
 
-/// Which optional extensions the instance was created with.
+/// The optional extensions that the instance was created with.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Enabled {
     /// The extension named by [`TIME_EXTENSION`].
@@ -69,13 +69,15 @@ pub struct Enabled {
 }
 
 impl Functions {
-    /// Looks up the functions of Godot's present instance and session.
+    /// Looks up the functions of Godot's current instance and session.
     ///
     /// # Errors
-    /// Name what the runtime lacks.
+    /// Returns a message that names the extension or function that the runtime lacks.
     pub(super) fn load(api: &Runtime<'_>, enabled: Enabled) -> Result<Self, String> {
         if !enabled.time {
-            return Err(format!("the runtime has no {TIME_EXTENSION}"));
+            return Err(format!(
+                "the OpenXR runtime does not support {TIME_EXTENSION}"
+            ));
         }
         Ok(Self {
             instance: xr::Instance::from_raw(api.instance),
@@ -104,14 +106,14 @@ impl Functions {
         })
     }
 
-    /// Whether any number of spaces takes one call.
+    /// Whether several spaces can be located in one call.
     pub(super) const fn locates_at_once(&self) -> bool {
         self.locate_spaces.is_some()
     }
 
     pub(super) fn path(&self, name: &std::ffi::CStr) -> Result<xr::Path, RuntimeFault> {
         let mut path = xr::Path::default();
-        // SAFETY: the instance lives as long as the session; the name ends with a zero.
+        // SAFETY: the instance outlives the session, and the name is NUL-terminated.
         check(unsafe { (self.string_to_path)(self.instance, name.as_ptr(), &raw mut path) })?;
         Ok(path)
     }
@@ -129,7 +131,7 @@ impl Functions {
             pose_in_action_space: convert::IDENTITY,
         };
         let mut space = xr::Space::NULL;
-        // SAFETY: the session lives, and the structure is valid.
+        // SAFETY: the session is alive, and the structure is valid.
         check(unsafe {
             (self.create_action_space)(self.session, &raw const info, &raw mut space)
         })?;
@@ -147,21 +149,21 @@ impl Functions {
             pose_in_reference_space: convert::IDENTITY,
         };
         let mut space = xr::Space::NULL;
-        // SAFETY: the session lives, and the structure is valid.
+        // SAFETY: the session is alive, and the structure is valid.
         check(unsafe {
             (self.create_reference_space)(self.session, &raw const info, &raw mut space)
         })?;
         Ok(space)
     }
 
-    /// This fails only if the session is gone, and the space with it.
+    /// Ignores errors: the call fails only if the session, and so the space, is already destroyed.
     pub(super) fn destroy_space(&self, space: xr::Space) {
         // SAFETY: the caller owns the space, and no thread uses it any more.
         let _ = unsafe { (self.destroy_space)(space) };
     }
 
-    /// Locates spaces in `base` at a time, in their order. Takes one call if the runtime supports that: each call takes a round trip
-    /// to a runtime in another process.
+    /// Locates `spaces` relative to `base` at `time`, in order. Uses a single call if the runtime
+    /// supports it, because each call is a round trip to another process.
     pub(super) fn locate(
         &self,
         spaces: &[xr::Space],
@@ -202,7 +204,7 @@ impl Functions {
             location_flags: xr::SpaceLocationFlags::EMPTY,
             pose: convert::IDENTITY,
         };
-        // SAFETY: both spaces live, and the chain of structures is on the stack until the call returns.
+        // SAFETY: both spaces are alive, and the structure chain outlives the call.
         check(unsafe { (self.locate_space)(space, base, time, &raw mut location) })?;
         Ok(Located::new(
             location.location_flags,
@@ -244,7 +246,8 @@ impl Functions {
             space_count: count,
             spaces: spaces.as_ptr(),
         };
-        // SAFETY: all spaces live, no count exceeds its array, and the structures live until the call returns.
+        // SAFETY: all spaces are alive, no count exceeds its array, and the structures outlive the
+        // call.
         check(unsafe { function(self.session, &raw const info, &raw mut locations) })?;
         for (found, (location, moving)) in found.iter_mut().zip(location_data.iter().zip(&moving)) {
             *found = Located::new(
@@ -258,7 +261,7 @@ impl Functions {
         Ok(())
     }
 
-    /// The runtime's time of a moment.
+    /// Converts a monotonic time to the runtime's time.
     #[cfg(unix)]
     pub(super) fn time_of(&self, moment: Nanos) -> Result<xr::Time, RuntimeFault> {
         let moment = libc::timespec {
@@ -266,12 +269,12 @@ impl Functions {
             tv_nsec: (moment.0 % 1_000_000_000).cast_signed() as libc::c_long,
         };
         let mut time = xr::Time::from_nanos(0);
-        // SAFETY: the instance lives as long as the session.
+        // SAFETY: the instance outlives the session.
         check(unsafe { (self.time_of)(self.instance, &raw const moment, &raw mut time) })?;
         Ok(time)
     }
 
-    /// The runtime's present time. The counter that it converts is read again, so the argument is not used.
+    /// The runtime's current time. Reads the performance counter itself, so the argument is unused.
     #[cfg(windows)]
     pub(super) fn time_of(&self, _now: Nanos) -> Result<xr::Time, RuntimeFault> {
         #[link(name = "kernel32")]
@@ -280,9 +283,10 @@ impl Functions {
         }
         let mut count = 0;
         let mut time = xr::Time::from_nanos(0);
-        // SAFETY: the counter's place is on the stack; the call cannot fail on any Windows that Godot runs on.
+        // SAFETY: the pointer refers to a local variable. The call cannot fail on any Windows
+        // version that Godot supports.
         let _ = unsafe { QueryPerformanceCounter(&raw mut count) };
-        // SAFETY: the instance lives as long as the session.
+        // SAFETY: the instance outlives the session.
         check(unsafe { (self.time_of)(self.instance, &raw const count, &raw mut time) })?;
         Ok(time)
     }
@@ -292,7 +296,7 @@ impl Functions {
     }
 }
 
-/// Locating many spaces at once came with OpenXR 1.1.
+/// `xrLocateSpaces` was added in OpenXR 1.1.
 fn has_locate_spaces(api: &Runtime<'_>) -> bool {
     api.version >= xr::Version::new(1, 1, 0).into_raw()
 }

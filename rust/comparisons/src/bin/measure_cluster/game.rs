@@ -2,7 +2,7 @@
 
 use synced_tests::cluster::ClusterOptions;
 
-/// The game that the servers serve.
+/// The name and version of the game that the servers run.
 pub(crate) const GAME: (&str, &str) = ("Measurements", "1");
 
 pub(crate) fn options() -> ClusterOptions {

@@ -1,4 +1,4 @@
-//! Failover time: the leader is killed again and again.
+//! Measures failover time by repeatedly killing the leader.
 
 use std::time::{Duration, Instant};
 
@@ -19,17 +19,17 @@ use crate::{
     log_time,
 };
 
-/// Stalls of this length or longer are reported beside a kill.
+/// Stalls of at least this length are reported with a kill.
 const STALL_MIN: Duration = Duration::from_millis(2);
-/// How often a player writes: the precision of the measured gaps.
+/// The interval between a player's writes, which limits the precision of the measured gaps.
 const WRITE_INTERVAL: Duration = Duration::from_micros(1_500);
-/// How many writes are confirmed between two kills.
+/// The number of writes confirmed between two kills.
 const WRITES_BETWEEN: u64 = 200;
 
 /// Options of `measure-cluster kills`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Kills {
-    /// How often the leader is killed
+    /// Number of times to kill the leader
     #[arg(long, default_value_t = 100)]
     kills: u32,
     /// Print every kill
@@ -40,11 +40,11 @@ pub(crate) struct Kills {
 /// One kill of the leader.
 struct LeaderKill {
     at: Instant,
-    /// The same moment by the players' clock.
+    /// The same instant on the players' clock.
     local: Micros,
-    /// When another server led, by the same clock.
+    /// When another server became leader, on the players' clock.
     replaced: Micros,
-    /// From the kill to the next leader's first commit, by its log.
+    /// The time from the kill to the next leader's first commit, according to its log.
     served_after: Option<Duration>,
 }
 
@@ -72,7 +72,7 @@ impl Kills {
             let stall = stalls::longest_between(&stalls, kill.at, kill.at + gap);
             if self.each {
                 println!(
-                    "served after {:?}, confirmed again after {gap:?}, stalled {stall:?}",
+                    "first commit after {:?}, gap between confirmations {gap:?}, stall {stall:?}",
                     kill.served_after
                 );
             }
@@ -83,7 +83,7 @@ impl Kills {
     }
 }
 
-/// Kills the leader, waits until another serves, and starts the killed one again.
+/// Kills the leader, waits for a new leader, and restarts the killed server.
 fn kill(cluster: &mut SyncedCluster) -> Outcome<LeaderKill> {
     let leader = cluster.leader()?;
     let (local, wall) = (clock::now(), clock::unix_now());
@@ -93,7 +93,7 @@ fn kill(cluster: &mut SyncedCluster) -> Outcome<LeaderKill> {
     let log = cluster.process(next)?.output();
     let served_after = log_time::since(&log, "this server is the leader", wall);
     cluster.run(leader)?;
-    cluster.until("the killed one follows", |status| {
+    cluster.until("the restarted server is a follower", |status| {
         let answer = SyncedCluster::answer(status, leader);
         (answer["role"] == "follower").then_some(())
     })?;
@@ -136,15 +136,12 @@ impl KillTable {
         println!("|---|---|---|---|---|");
         let rows = [
             ("kill to the next leader's first commit", &self.served),
+            ("gap between confirmations", &self.confirmed),
+            ("kill to first commit, without stalls", &self.quiet_served),
             (
-                "last confirmed before to first confirmed after",
-                &self.confirmed,
+                "gap between confirmations, without stalls",
+                &self.quiet_confirmed,
             ),
-            (
-                "the first of these, where nothing stalled",
-                &self.quiet_served,
-            ),
-            ("the second", &self.quiet_confirmed),
         ];
         for (what, spread) in rows {
             println!(

@@ -4,14 +4,14 @@ use synced_protocol::time::Micros;
 
 const DAY: u64 = 24 * 60 * 60 * 1_000_000;
 
-/// How long after `since`, a Unix time, the last line with this text was logged, if it was within the day that follows.
+/// The time from `since`, a Unix time, to the last log line that contains `text`, modulo one day.
 pub(crate) fn since(log: &str, text: &str, since: Micros) -> Option<Micros> {
     let line = log.lines().rfind(|line| line.contains(text))?;
     let at = time_of_day(line.split_whitespace().next()?)?;
     Some(Micros((at.0 + DAY - since.0 % DAY) % DAY))
 }
 
-/// Of a time as RFC 3339 writes it, in UTC and with fractions of a second, what follows the date.
+/// Parses the time of day from an RFC 3339 timestamp in UTC with fractional seconds.
 fn time_of_day(stamp: &str) -> Option<Micros> {
     let (_, time) = stamp.split_once('T')?;
     let (whole, fraction) = time.strip_suffix('Z')?.split_once('.')?;
@@ -32,7 +32,7 @@ mod tests {
         2026-11-21T00:00:07.0Z  INFO a: something else\n";
 
     #[test]
-    fn the_last_line_with_the_text_counts_over_midnight_too() {
+    fn the_last_matching_line_is_used_even_across_midnight() {
         let midnight = Micros(20_000 * DAY);
         assert_eq!(
             since(LOG, "this server is the leader", midnight),

@@ -1,4 +1,5 @@
-//! `scripts/measure-cluster`: latency and throughput of five servers beside five etcds, and failover time.
+//! `scripts/measure-cluster`: compares the latency and throughput of five servers with a
+//! five-member etcd cluster, and measures failover time.
 
 mod game;
 mod kills;
@@ -19,9 +20,9 @@ struct Arguments {
 
 #[derive(Debug, clap::Subcommand)]
 enum Command {
-    /// Writes values through the leader, and through that of five etcds, in turns
+    /// Compares writes through the leader with writes to a five-member etcd cluster
     Versus(versus::Versus),
-    /// Kills the leader again and again, and measures how long nothing is confirmed
+    /// Repeatedly kills the leader, and measures how long no write is confirmed
     Kills(kills::Kills),
 }
 

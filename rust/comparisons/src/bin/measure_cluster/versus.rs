@@ -1,4 +1,5 @@
-//! Writes to five of our servers and to five etcds, in turns, with all files in memory.
+//! Alternates between writing to five SyncedNode servers and to five etcd members, with all files
+//! in memory.
 
 use std::{
     fs,
@@ -16,42 +17,42 @@ use synced_tests::{Failure, Outcome, cluster::SyncedCluster, stalls::Stalls};
 
 use crate::game::{GAME, options};
 
-/// Stalls of this length or longer are reported.
+/// Stalls of at least this length are reported.
 const STALL_MIN: Duration = Duration::from_millis(1);
-/// What one player may do is not what is measured.
+/// Disables the per-player rate limits, which are not the subject of the measurement.
 const NO_LIMIT: u32 = 1_000_000;
 const NO_LIMIT_BYTES: u32 = 1_000_000_000;
 
-/// How often a load is repeated when the leader is replaced meanwhile.
+/// The maximum number of attempts for a load that a leader change interrupts.
 const ATTEMPTS_MAX: u32 = 4;
 
-/// How the two are compared.
+/// Options of `measure-cluster versus`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Versus {
-    /// How often each load is repeated
+    /// Number of repetitions of each load
     #[arg(long, default_value_t = 3)]
     rounds: u32,
-    /// For how many seconds
+    /// Duration of each load in seconds
     #[arg(long, default_value_t = 5)]
     seconds: u64,
-    /// The bytes of a value
+    /// Value sizes in bytes
     #[arg(long, value_delimiter = ',', default_value = "2048,128")]
     bytes: Vec<usize>,
-    /// How many writes a second at a fixed rate
+    /// Writes per second in the fixed-rate load
     #[arg(long, default_value_t = 500)]
     per_second: u32,
-    /// How many writes are in flight at full load
+    /// Numbers of writes in flight at full load
     #[arg(long, value_delimiter = ',', default_value = "64,256")]
     outstanding: Vec<usize>,
-    /// The etcd, as scripts/setup-etcd prints it
+    /// Path of the etcd binary, as printed by scripts/setup-etcd
     #[arg(long)]
     etcd: PathBuf,
-    /// Where both keep their files: a folder in memory, or disks are compared
+    /// Folder for both clusters' files; use one in memory, or the result measures the disk
     #[arg(long, default_value = "/dev/shm")]
     memory: PathBuf,
 }
 
-/// One load, and what came of it in all rounds.
+/// One load and its results from all rounds.
 #[derive(Debug)]
 struct ComparedLoad {
     load: WriteLoad,
@@ -92,7 +93,7 @@ impl Versus {
         let longest = stalls.end().into_iter().max_by_key(|stall| stall.late);
         let longest = longest.map_or(Duration::ZERO, |stall| stall.late);
         println!(
-            "Longest stall of an idle thread meanwhile: {:.1} ms.",
+            "Longest stall of an idle thread during the run: {:.1} ms.",
             1e3 * longest.as_secs_f64()
         );
         Ok(())
@@ -151,7 +152,8 @@ impl Versus {
     }
 }
 
-/// The writer does not follow a leader that is replaced meanwhile: then the load is repeated, and that is reported.
+/// Runs a load against the leader. The writer does not follow a leader change, so in that case the
+/// load is repeated, and the repetition is reported.
 fn write_to_leader(cluster: &mut SyncedCluster, load: WriteLoad) -> Outcome<WriteFigures> {
     let mut attempts = 0;
     loop {
@@ -166,7 +168,7 @@ fn write_to_leader(cluster: &mut SyncedCluster, load: WriteLoad) -> Outcome<Writ
         attempts += 1;
         match write_to_cluster(&target, load) {
             Err(failure) if attempts < ATTEMPTS_MAX => {
-                println!("{load:?} is done again: {failure}")
+                println!("repeating {load:?}: {failure}")
             }
             done => return done,
         }
@@ -186,7 +188,7 @@ impl ComparedLoad {
 
 fn print(rows: &[ComparedLoad]) {
     println!(
-        "| work | SyncedNode | etcd | etcd, TLS among peers | to etcd | to etcd with TLS |\n|---|---|---|---|---|---|"
+        "| load | SyncedNode | etcd | etcd with peer TLS | ratio to etcd | ratio to etcd with TLS |\n|---|---|---|---|---|---|"
     );
     for row in rows {
         match row.load.pace {
@@ -195,8 +197,10 @@ fn print(rows: &[ComparedLoad]) {
                 row.line(&format!("{rate}/s: p99 ms"), |side| &side.p99_ms);
             }
             Pace::InFlight(count) => {
-                row.line(&format!("{count} out: writes/s"), |side| &side.per_second);
-                row.line(&format!("{count} out: p50 ms"), |side| &side.p50_ms);
+                row.line(&format!("{count} in flight: writes/s"), |side| {
+                    &side.per_second
+                });
+                row.line(&format!("{count} in flight: p50 ms"), |side| &side.p50_ms);
             }
         }
         row.print_failures();
@@ -218,7 +222,7 @@ impl ComparedLoad {
     fn print_failures(&self) {
         let [ours, etcd, tls] = [&self.ours, &self.etcd, &self.etcd_tls].map(|side| side.failed);
         if ours + etcd + tls > 0 {
-            println!("| of these failed | {ours} | {etcd} | {tls} | | |");
+            println!("| failed writes | {ours} | {etcd} | {tls} | | |");
         }
     }
 }
@@ -230,7 +234,7 @@ impl MemoryFolder {
     fn new(memory: &Path, who: &str) -> Outcome<Self> {
         let folder = memory.join(format!("synced-versus-{}-{who}", std::process::id()));
         fs::create_dir_all(&folder)
-            .map_err(Failure::of(format!("cannot make {}", folder.display())))?;
+            .map_err(Failure::of(format!("cannot create {}", folder.display())))?;
         Ok(Self(folder))
     }
 }

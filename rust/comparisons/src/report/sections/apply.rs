@@ -1,4 +1,4 @@
-//! What the main thread of a Godot pays for what other players write.
+//! The main-thread cost of applying other players' writes in Godot.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ pub(super) const SECTION: Section = Section {
     chapter,
 };
 
-/// Lane, updates in a frame, and the most that p99 of such frames may be, in milliseconds.
+/// The lane, the updates per frame, and the p99 target for such frames in milliseconds.
 const LOADS: [(Lane, u32, f64); 4] = [
     (Lane::Confirmed, 100, 0.3),
     (Lane::Confirmed, 1_000, 2.0),

@@ -1,4 +1,4 @@
-//! Runs `synced-bench --json`, and picks figures out of its output.
+//! Runs `synced-bench --json`, and extracts figures from its output.
 
 use std::{process::Command, time::Duration};
 
@@ -9,7 +9,7 @@ use synced_tests::{Failure, Outcome, folder, process::Process, server};
 
 use crate::report::samples::MeasuredValue;
 
-/// What `synced-bench` printed.
+/// The JSON output of `synced-bench`.
 #[derive(Debug)]
 pub(super) struct BenchOutput(Value);
 
@@ -19,18 +19,18 @@ pub(super) struct ProcessMemory {
     pub(super) name: String,
     /// Seconds since the first sample, and bytes.
     pub(super) samples: Vec<(f64, f64)>,
-    /// `None` if it was too short.
+    /// `None` if the run was too short.
     pub(super) trend: Option<MemoryTrend>,
 }
 
 #[derive(Debug, Deserialize)]
 pub(super) struct MemoryTrend {
-    /// In the second half, by the least-squares line.
+    /// The growth in the second half of the run, from a least-squares fit.
     pub(super) growth_bytes: f64,
 }
 
 const ALL_PLAYERS: &str = "all players";
-/// Latencies by stage as the players measure them, and where they are in the output.
+/// The latency stages that the players measure, with their JSON pointers in the output.
 const STAGES: [(&str, &str); 7] = [
     ("confirmed", "/crowd/confirmed/whole"),
     ("order", "/crowd/confirmed/order"),
@@ -42,10 +42,10 @@ const STAGES: [(&str, &str); 7] = [
 ];
 
 impl BenchOutput {
-    /// Lets a crowd play in processes of its own.
+    /// Runs a crowd of players in separate processes.
     ///
     /// # Errors
-    /// When it does not end in time, or prints no figures.
+    /// Fails if the benchmark times out or prints no figures.
     pub(super) fn of(arguments: &[(&str, String)], time_max: Duration) -> Outcome<Self> {
         let folder = folder::fresh("report-bench")?;
         let mut command = Command::new(server::bench_program()?);
@@ -64,7 +64,7 @@ impl BenchOutput {
             .map_err(|error| Failure::new(format!("synced-bench: {error}")))
     }
 
-    /// Why its figures do not count, if they do not.
+    /// The reason, if the figures are invalid.
     pub(super) fn broken(&self) -> Option<&str> {
         self.0.pointer("/broken/reason")?.as_str()
     }
@@ -78,7 +78,7 @@ impl BenchOutput {
         stages.flatten().collect()
     }
 
-    /// Processor time, memory and traffic.
+    /// CPU time, memory and traffic.
     pub(super) fn costs(&self) -> Vec<MeasuredValue> {
         let number = |pointer: &str| {
             self.0

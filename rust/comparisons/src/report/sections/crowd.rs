@@ -1,4 +1,4 @@
-//! A crowd of players on five servers: latency by stage, and what it costs.
+//! A crowd of players on five servers: latency by stage, and resource use.
 
 use std::time::Duration;
 
@@ -21,11 +21,13 @@ pub(super) const SECTION: Section = Section {
     chapter,
 };
 
-/// How many players the targets are for.
+/// The number of players that the targets apply to.
 const PLAYERS: u32 = 100;
-/// The most that a player may wait for what another wrote, in milliseconds, without rendering.
+/// The latency targets from one player's write to another player, in milliseconds, excluding
+/// rendering.
 const TARGETS_MS: [(&str, f64); 2] = [("mean", 8.0), ("p99", 16.0)];
-/// What is held against them: what players write, which lane is measured.
+/// The cases that are checked against the targets: the players' writes, the measured lane, and a
+/// description.
 const MEASURED: [(Writes, &str, &str); 4] = [
     (
         Writes::Both,
@@ -61,7 +63,7 @@ that delay twice.
 
 The reference latency to beat, excluding rendering, is a mean of 16.5 ms and a p99 of 22 ms.";
 
-/// What the players of a crowd write.
+/// The lanes on which a crowd's players write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Writes {
     Both,
@@ -149,7 +151,7 @@ mod tests {
     use crate::report::samples::tests::measured;
 
     #[test]
-    fn each_lane_is_held_against_its_targets_beside_the_other_and_alone() {
+    fn each_lane_is_checked_against_its_targets_combined_and_alone() {
         let [both, alone] =
             [Writes::Both, Writes::Confirmed].map(|writes| settings((PLAYERS, writes)));
         let samples = measured(&[

@@ -1,4 +1,4 @@
-//! Two real Godots in the crowd of a hundred.
+//! Two real Godot clients in a crowd of 100 players.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Compared with renet, without an engine.
+//! The comparison with renet, without an engine.
 
 use synced_tests::Outcome;
 

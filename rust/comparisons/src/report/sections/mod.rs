@@ -22,5 +22,5 @@ pub const ALL: [Section; 7] = [
     apply::SECTION,
     soak::SECTION,
 ];
-/// The section that takes half an hour, and is only measured where it is asked for.
+/// The name of the 30-minute section, which runs only on request.
 pub const SOAK: &str = soak::SECTION.name;

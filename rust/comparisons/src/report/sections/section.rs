@@ -4,26 +4,27 @@ use synced_tests::Outcome;
 
 use crate::report::{bench::Bench, chart::Chart, samples::Sample, target::FigureTarget};
 
-/// A section: measures, and later makes a chapter from its samples alone, so that the report can be written again without measuring.
+/// A section of the report. Its chapter is built only from its samples, so the report can be
+/// regenerated without measuring.
 #[derive(Debug, Clone, Copy)]
 pub struct Section {
-    /// In options and samples.
+    /// The name used in options and samples.
     pub name: &'static str,
-    /// Measures.
+    /// Runs the measurements.
     pub measure: fn(&mut Bench<'_>) -> Outcome,
-    /// Says what its samples mean.
+    /// Builds the chapter from the samples.
     pub chapter: fn(&[Sample]) -> Outcome<Chapter>,
 }
 
 /// A section's part of the report.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Chapter {
-    /// Its heading.
+    /// The heading.
     pub title: &'static str,
-    /// What was measured, and the tables, in Markdown.
+    /// The description and the tables, in Markdown.
     pub text: String,
-    /// Below the text.
+    /// The charts, shown below the text.
     pub charts: Vec<Chart>,
-    /// For the table of all targets.
+    /// The rows for the table of targets.
     pub targets: Vec<FigureTarget>,
 }

@@ -1,4 +1,4 @@
-//! One server and two players without frames: how long a confirmation takes by itself.
+//! One server and two players without frames: the latency of a confirmation in isolation.
 
 use std::{
     thread,
@@ -37,9 +37,9 @@ const NUMBER: PropertyId = PropertyId(0);
 const OWN: &str = "own confirmation";
 const OTHER: &str = "replication";
 const TARGET_MS: f64 = 0.5;
-/// Between two proposals, so that none waits for another.
+/// The pause between proposals, so that none waits for another.
 const PAUSE: Duration = Duration::from_millis(2);
-/// How many proposals are made before it counts.
+/// The number of warm-up proposals.
 const WARM_UP: u32 = 50;
 const TIME_MAX: Duration = Duration::from_secs(10);
 
@@ -125,7 +125,8 @@ impl TwoPlayers {
         .concat())
     }
 
-    /// How long it took until the proposer knew, and until the other did.
+    /// Returns the latency until the proposer sees the confirmation, and until the other player
+    /// does.
     fn propose_one(&mut self) -> Outcome<[Duration; 2]> {
         self.number += 1;
         let (node, number) = (self.node, self.number);

@@ -1,4 +1,4 @@
-//! Memory over half an hour of play on five servers.
+//! Memory use during 30 minutes of play on five servers.
 
 use std::time::Duration;
 
@@ -22,14 +22,14 @@ pub(super) const SECTION: Section = Section {
 };
 
 const PLAYERS: u32 = 20;
-/// So many that what servers retain on purpose is full in the first half.
+/// High enough that the servers' bounded buffers fill up in the first half.
 const CONFIRMED_HZ: u32 = 6;
-/// How much longer than the measurement it may take.
+/// The time allowed in addition to the measurement itself.
 const MARGIN: Duration = Duration::from_secs(120);
-/// How many points the chart has.
+/// The number of points in the chart.
 const POINTS: u32 = 10;
 const GROWTH: &str = "growth in the second half";
-/// How much a process may grow in the second half, which is what an allocator keeps for later.
+/// The growth allowed per process in the second half, for memory that the allocator retains.
 const GROWTH_MB_MAX: f64 = 4.0;
 
 const ABOUT: &str = "\

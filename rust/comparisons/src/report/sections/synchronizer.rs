@@ -1,4 +1,4 @@
-//! Beside Godot's own `MultiplayerSynchronizer`.
+//! The comparison with Godot's `MultiplayerSynchronizer`.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ pub(super) const SECTION: Section = Section {
 const OURS: Replication = Replication::SyncedNode;
 const THEIRS: Replication = Replication::MultiplayerSynchronizer;
 const BYTES: &str = "IP bytes per update";
-/// Half of what `MultiplayerSynchronizer` takes for [`TYPICAL`] work.
+/// Half of the bytes that `MultiplayerSynchronizer` needs for the [`TYPICAL`] workload.
 const BYTES_TARGET: f64 = 23.0;
 const TYPICAL: MovingObjects = MovingObjects::new(100, 4);
 const WORKS: [MovingObjects; 9] = [

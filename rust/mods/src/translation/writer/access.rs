@@ -1,4 +1,4 @@
-//! Writes the checks before each access to the memory: it lies within, and the program has the right to it.
+//! Emits the bounds and permission checks that precede each memory access.
 
 use cranelift_codegen::ir::{InstBuilder as _, Value, condcodes::IntCC, types::I64};
 
@@ -8,7 +8,7 @@ use crate::{
     memory::{PAGE_BYTES, Page},
 };
 
-/// What the program wants to do.
+/// The kind of a memory access.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Access {
     Read,
@@ -16,7 +16,7 @@ pub(crate) enum Access {
 }
 
 impl Access {
-    /// The bit of a page that allows it.
+    /// The page bit that permits this access.
     const fn right(self) -> u64 {
         match self {
             Self::Read => Page::Readable as u64,
@@ -24,7 +24,8 @@ impl Access {
         }
     }
 
-    /// The bit of a page that allows it without more ado: one that is written must be noted before.
+    /// The page bit that permits this access on the fast path. A write needs a page that is already
+    /// marked as written.
     const fn quick_right(self) -> u64 {
         match self {
             Self::Read => self.right(),
@@ -34,7 +35,8 @@ impl Access {
 }
 
 impl Writer<'_> {
-    /// Where the bytes at an address of the program are, of which the access may begin. Otherwise the program is stopped before `unused` instructions.
+    /// Emits the checks for an access, and returns the host pointer for a guest address. On a
+    /// fault, the fuel for `unused` instructions is refunded.
     pub(crate) fn pointer(
         &mut self,
         address: Value,
@@ -45,7 +47,8 @@ impl Writer<'_> {
         let inside = self.new_block(false);
         let allowed = self.new_block(false);
         let unusual = self.new_block(true);
-        // Turned to the right, an address that is not a multiple of `bytes` is too large, too: it may need two pages.
+        // Rotating right makes a misaligned address fail the bounds check too. It takes the slow
+        // path, because it may span two pages.
         let shift = bytes.trailing_zeros();
         let (turn, end) = (
             self.number(shift.into()),
@@ -74,7 +77,8 @@ impl Writer<'_> {
         self.builder.ins().iadd(self.given.bytes, address)
     }
 
-    /// Checks the first and the last of some bytes, and notes their pages if they are to be written.
+    /// The slow path: checks the first and last byte of an access, and marks their pages if it is a
+    /// write.
     fn check_bytes(&mut self, address: Value, bytes: usize, access: Access, unused: u32) {
         let (inside, allowed) = (self.new_block(true), self.new_block(true));
         let last_start = self.number((MEMORY_BYTES - bytes) as u64);
@@ -101,7 +105,7 @@ impl Writer<'_> {
         }
     }
 
-    /// Some of the bits of a page.
+    /// Loads a page's state, masked with `bits`.
     fn rights(&mut self, page: Value, bits: u64) -> Value {
         let place = self.builder.ins().iadd(self.given.pages, page);
         let rights = self.builder.ins().uload8(I64, TRUSTED, place, 0);
@@ -109,7 +113,7 @@ impl Writer<'_> {
         self.builder.ins().band(rights, bits)
     }
 
-    /// Notes that a page is written, as `Memory::open` does.
+    /// Marks a page as written, like `Memory::open`.
     fn open(&mut self, page: Value) {
         let written = self.given.written;
         let count = self.builder.ins().uload32(TRUSTED, written, 0);

@@ -1,4 +1,4 @@
-//! Writes what instructions compute, with the results of the interpreter's `compute`.
+//! Emits arithmetic instructions, with the same results as the interpreter's `compute`.
 
 use cranelift_codegen::ir::{
     InstBuilder as _, Value,
@@ -10,7 +10,7 @@ use super::Writer;
 use crate::instruction::Operation::{self, *};
 
 impl Writer<'_> {
-    /// The result of an instruction that neither jumps nor uses the memory.
+    /// Emits an instruction that neither jumps nor accesses memory, and returns its result.
     pub(crate) fn compute(&mut self, operation: Operation, one: Value, other: Value) -> Value {
         match operation {
             Add => self.builder.ins().iadd(one, other),
@@ -27,7 +27,7 @@ impl Writer<'_> {
             MultiplyHigh => self.builder.ins().smulhi(one, other),
             MultiplyHighU => self.builder.ins().umulhi(one, other),
             MultiplyHighMixed => {
-                // A negative number is by 2 to the 64th smaller than its bits say.
+                // A negative operand is 2^64 less than its unsigned value.
                 let high = self.builder.ins().umulhi(one, other);
                 let last_bit = self.number(63);
                 let sign = self.builder.ins().sshr(one, last_bit);
@@ -54,7 +54,7 @@ impl Writer<'_> {
             DivideUW => self.divide(DivideU, one, other),
             RemainderW => self.divide(Remainder, one, other),
             RemainderUW => self.divide(RemainderU, one, other),
-            // AddW: all others are written elsewhere.
+            // `AddW`. All other operations are handled elsewhere.
             _ => self.builder.ins().iadd(one, other),
         }
     }
@@ -64,7 +64,8 @@ impl Writer<'_> {
         self.builder.ins().uextend(I64, result)
     }
 
-    /// Divides by 1 instead of what a processor cannot divide by: 0, and -1 if the result is too large.
+    /// Emits a division. The divisor is replaced with 1 where the processor would trap: for 0, and
+    /// for -1 if the result overflows.
     fn divide(&mut self, operation: Operation, one: Value, other: Value) -> Value {
         let kind = self.builder.func.dfg.value_type(one);
         let [zero, unit, all] = [0, 1, u64::MAX].map(|number| self.number_of(kind, number));

@@ -1,4 +1,4 @@
-//! Writes instructions for Cranelift that read and change what a program's own instructions do.
+//! Helpers for emitting Cranelift IR that accesses a guest's registers and fuel.
 
 mod access;
 mod arithmetic;
@@ -16,20 +16,21 @@ use crate::{instruction::NOWHERE, interpreter::State};
 
 pub(super) use access::Access;
 
-/// Numbers that are aligned, at addresses that are always there.
+/// Flags for aligned accesses that cannot fault.
 const TRUSTED: MemFlagsData = MemFlagsData::trusted();
 
-/// The function that is written, and its variables.
+/// The function being emitted, and its variables.
 pub(super) struct Writer<'a> {
     builder: FunctionBuilder<'a>,
     given: Given,
     registers: Vec<Variable>,
     fuel: Variable,
-    /// Ends the function after a fault, with what is left of the fuel.
+    /// The block that exits after a fault. Its parameter is the remaining fuel.
     fault: ir::Block,
 }
 
-/// The arguments of the function: the [`State`], and the addresses of a [`RawMemory`](crate::memory::RawMemory).
+/// The function's arguments: pointers to the [`State`] and to the parts of a
+/// [`RawMemory`](crate::memory::RawMemory).
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Given {
     pub(super) state: Value,
@@ -59,7 +60,7 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// Ends the function.
+    /// Emits the fault block and finalizes the function.
     pub(super) fn finish(mut self, target: cranelift_codegen::isa::TargetFrontendConfig) {
         self.builder.switch_to_block(self.fault);
         let left = self.builder.block_params(self.fault)[0];
@@ -96,7 +97,7 @@ impl<'a> Writer<'a> {
         self.number_of(I64, number)
     }
 
-    /// A number of which only the bits count that a type has.
+    /// A constant, truncated to the width of `kind`.
     pub(super) fn number_of(&mut self, kind: Type, number: u64) -> Value {
         let bits = number & (u64::MAX >> (u64::BITS - kind.bits()));
         self.builder.ins().iconst(kind, bits.cast_signed())
@@ -116,7 +117,7 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// Reads registers as they were when the function was called.
+    /// Loads registers from the state.
     pub(super) fn load(&mut self, registers: Registers) {
         for register in members(registers) {
             let (state, offset) = (self.given.state, offset_of_register(register));
@@ -135,7 +136,7 @@ impl<'a> Writer<'a> {
         self.builder.def_var(self.fuel, left);
     }
 
-    /// Returns to the caller, with the registers that were changed.
+    /// Stores the changed registers and the fuel, and returns to the caller.
     pub(super) fn leave(&mut self, changed: Registers, leaving: Value) {
         let state = self.given.state;
         for register in members(changed) {
@@ -148,7 +149,8 @@ impl<'a> Writer<'a> {
         self.builder.ins().return_(&[leaving]);
     }
 
-    /// Goes on in a block if a condition holds. Otherwise the program is stopped, with the fuel that it had before `unused` instructions.
+    /// Continues at `then` if the condition holds. Otherwise faults, refunding the fuel for
+    /// `unused` instructions.
     pub(super) fn require(&mut self, condition: Value, then: ir::Block, unused: u32) {
         let (fuel, unused) = (self.fuel(), self.number(unused.into()));
         let left = self.builder.ins().iadd(fuel, unused);
@@ -161,7 +163,7 @@ impl<'a> Writer<'a> {
         self.builder.ins().ireduce(I32, number)
     }
 
-    /// A number of 32 bits, extended by its sign.
+    /// Sign-extends a 32-bit value.
     pub(super) fn extended(&mut self, word: Value) -> Value {
         self.builder.ins().sextend(I64, word)
     }

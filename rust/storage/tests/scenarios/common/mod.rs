@@ -1,4 +1,5 @@
-//! Shared by the tests: temporary folders, and random histories of writes with the expected content after each.
+//! Test helpers: temporary folders, and random write histories with the expected contents after
+//! each write.
 
 #![expect(clippy::unwrap_used, reason = "so a test fails")]
 #![allow(dead_code, reason = "each test uses some of it")]
@@ -32,12 +33,12 @@ pub(crate) const GROUPS: [GroupId; 2] = [GroupId(0), GroupId(7)];
 pub(crate) struct Folder(PathBuf);
 
 impl Folder {
-    /// For tests in which the disk matters.
+    /// For tests that depend on a real disk.
     pub(crate) fn on_disk(name: &str) -> Self {
         Self::below(&std::env::temp_dir(), name)
     }
 
-    /// For tests that open thousands of stores, each of which waits for the disk.
+    /// For tests that open thousands of stores, each of which syncs.
     pub(crate) fn in_memory(name: &str) -> Self {
         let shared_memory = Path::new("/dev/shm");
         if shared_memory.is_dir() {
@@ -65,7 +66,7 @@ impl Folder {
         self.0.join("replica-0")
     }
 
-    /// The content of every file of the first replica, as a process that is killed now would leave it.
+    /// The contents of the first replica's files, as a process killed now would leave them.
     pub(crate) fn image(&self) -> Image {
         let files = fs::read_dir(self.replica()).unwrap();
         let named = files.map(|file| file.unwrap()).map(|file| {
@@ -85,7 +86,7 @@ impl Folder {
     }
 }
 
-/// Files with their content.
+/// File contents by name.
 pub(crate) type Image = BTreeMap<String, Vec<u8>>;
 
 /// The names of an image's log segments, in order.
@@ -98,7 +99,7 @@ pub(crate) fn segments(image: &Image) -> Vec<&String> {
     names
 }
 
-/// The files after the machine was started again.
+/// Simulates a reboot by changing the boot id in the mark.
 pub(crate) fn rebooted(mut image: Image) -> Image {
     const OPENED: &[u8] = b"opened in boot ";
     let mark = image.get_mut("mark").unwrap();
@@ -126,7 +127,7 @@ pub(crate) fn identity(durability: Durability) -> StoreIdentity {
     }
 }
 
-/// A new store, as it is when it was opened.
+/// Creates and opens a new store.
 pub(crate) fn created(folder: &Folder, durability: Durability) -> OpenedStore {
     let groups = History::new(0).state();
     Store::create(folder.path(), &identity(durability), &groups).unwrap();
@@ -170,7 +171,7 @@ pub(crate) fn nothing(group: GroupId) -> StoreWrite {
     }
 }
 
-/// A write of entries alone.
+/// A write with only entries.
 pub(crate) fn append(group: GroupId, entries: Vec<RaftEntry>) -> StoreWrite {
     StoreWrite {
         entries,
@@ -178,7 +179,7 @@ pub(crate) fn append(group: GroupId, entries: Vec<RaftEntry>) -> StoreWrite {
     }
 }
 
-/// A write of a snapshot without content, as of an entry of term 1.
+/// A write with an empty snapshot at `index`, in term 1.
 pub(crate) fn compaction(group: GroupId, index: u64) -> StoreWrite {
     let snapshot = LogSnapshot {
         index: LogIndex(index),
@@ -191,13 +192,13 @@ pub(crate) fn compaction(group: GroupId, index: u64) -> StoreWrite {
     }
 }
 
-/// Opens a folder and returns only its content.
+/// Opens a folder and returns only its groups.
 pub(crate) fn found_in(folder: &Folder) -> Vec<StoredGroup> {
     Store::open(folder.path()).unwrap().groups
 }
 
-/// Whether this was found where that was written last. A snapshot that only shortens the log may have been lost with the process: then the log
-/// is longer.
+/// Whether `found` matches `written`. A snapshot that only compacts the log may have been lost with
+/// the process, in which case the log is longer.
 pub(crate) fn is_same(found: &[StoredGroup], written: &[StoredGroup]) -> bool {
     let shortened = found.iter().zip(written).map(|(found, written)| {
         let (mut found, snapshot) = (found.clone(), &written.snapshot);
@@ -211,7 +212,7 @@ pub(crate) fn is_same(found: &[StoredGroup], written: &[StoredGroup]) -> bool {
     found.len() == written.len() && shortened.eq(written.iter().cloned())
 }
 
-/// Random valid writes, and the content after each, as the disks of the simulator have it.
+/// Generates random valid writes, and tracks the expected contents with the simulator's disk model.
 #[derive(Clone)]
 pub(crate) struct History {
     random: Random,
@@ -242,7 +243,8 @@ impl History {
         range.start + self.random.below(range.end - range.start)
     }
 
-    /// The next write: mostly new entries, at times replaced ones, a compaction, or another replica's snapshot.
+    /// The next write: usually new entries, and sometimes replaced entries, a compaction or another
+    /// replica's snapshot.
     pub(crate) fn next(&mut self) -> StoreWrite {
         let mut write = nothing(GROUPS[usize::from(self.random(0..4) == 0)]);
         let before = self.groups[&write.group].clone();
