@@ -130,7 +130,7 @@ platforms_serve_arm64() {
   set=$(arm64_set) || exit
   platforms_serve "$1" "$set/run" ./synced
   (CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_RUNNER=$set/run cross_cargo aarch64-unknown-linux-gnu test --profile dist --package synced-mods \
-    --test sandbox --test translated) || fail "the mod sandbox tests failed on arm64 (see above)"
+    --test sandbox --test jit) || fail "the mod sandbox tests failed on arm64 (see above)"
 }
 
 platforms_serve_windows() {
@@ -147,5 +147,5 @@ platforms_try_windows() {
   ZIG_GLOBAL_CACHE_DIR=$CROSS/zig-cache "$ZIG" cc -g -fno-sanitize=all -target x86_64-windows-gnu "$CROSS_FILES/load.c" -o "$loader"
   "$wine" "$loader" "Z:\\machine${1//\//\\}" >&2 || fail "the library for Windows does not load (see above)"
   (CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER=$wine cross_cargo x86_64-pc-windows-gnu test --profile dist --package synced-transport --package synced-mods \
-    --lib --test sandbox --test translated) || fail "the tests of QUIC or of the sandbox do not pass in Wine (see above)"
+    --lib --test sandbox --test jit) || fail "the tests of QUIC or of the sandbox do not pass in Wine (see above)"
 }

@@ -136,14 +136,14 @@ fn main() {
     ] {
         let file = elf(&code);
         let interpreted = time(&mut Mod::load(&file).unwrap());
-        let mut translated = Mod::load(&file).unwrap();
+        let mut compiled = Mod::load(&file).unwrap();
         let began = Instant::now();
-        translated.translate().unwrap();
-        let translating = began.elapsed();
-        let translated = time(&mut translated);
+        compiled.jit_compile().unwrap();
+        let compile_time = began.elapsed();
+        let compiled = time(&mut compiled);
         println!(
             "{name}: {interpreted:?} interpreted, {compiled:?} compiled ({:.1} times as fast, compiled in {compile_time:?})",
-            interpreted.div_duration_f64(translated)
+            interpreted.div_duration_f64(compiled)
         );
     }
 }

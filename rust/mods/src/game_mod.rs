@@ -13,7 +13,7 @@ use synced_world::World;
 
 use crate::{
     calling::Fault,
-    guest::{GuestMemory, Pen},
+    guest::{GuestMemory, GuestWriter},
     limits::{FUEL, MAX_REASON_BYTES, MESSAGE_ADDRESSES},
     machine::Machine,
     message::{self, Message},
@@ -101,10 +101,10 @@ impl Mod {
     /// # Errors
     /// Returns a message if the mod cannot be compiled on this machine. It is then still
     /// interpreted.
-    #[cfg(feature = "translation")]
-    pub fn translate(&mut self) -> Result<(), String> {
+    #[cfg(feature = "jit")]
+    pub fn jit_compile(&mut self) -> Result<(), String> {
         let functions = [self.on_propose, self.on_event, self.tick];
-        self.machine.translate(functions.into_iter().flatten())
+        self.machine.jit_compile(functions.into_iter().flatten())
     }
 
     /// Decides on a player's transaction, and may modify its values. `world` is the state that the
@@ -139,15 +139,15 @@ impl Mod {
         Some(self.act(|it, used, changes| {
             let steps = &transaction.steps;
             for (index, mutation) in steps.iter().enumerate() {
-                if message::is_asked_about(mutation) {
+                if message::is_passed_to_mods(mutation) {
                     let calls = Calls {
                         world,
                         used,
                         changes: Some(changes),
                     };
-                    let write = |pen: &mut Pen<'_>| {
+                    let write = |writer: &mut GuestWriter<'_>| {
                         let message =
-                            Message::write(pen, world, player, &steps[..index], mutation)?;
+                            Message::write(writer, world, player, &steps[..index], mutation)?;
                         Some((message.address, ()))
                     };
                     it.call(function, calls, write)?;
@@ -210,7 +210,8 @@ impl Mod {
         let mut is_changed = false;
         for index in 0..transaction.steps.len() {
             let (earlier, rest) = transaction.steps.split_at_mut(index);
-            let Some(mutation) = rest.first_mut().filter(|it| message::is_asked_about(it)) else {
+            let Some(mutation) = rest.first_mut().filter(|it| message::is_passed_to_mods(it))
+            else {
                 continue;
             };
             let calls = Calls {
@@ -240,8 +241,8 @@ impl Mod {
         mutation: &mut Mutation,
     ) -> Result<Option<Answer>, Fault> {
         let world = calls.world;
-        let write = |pen: &mut Pen<'_>| {
-            let message = Message::write(pen, world, player, earlier, mutation)?;
+        let write = |writer: &mut GuestWriter<'_>| {
+            let message = Message::write(writer, world, player, earlier, mutation)?;
             Some((message.address, message))
         };
         let (returned, message) = self.call(function, calls, write)?;
@@ -261,11 +262,11 @@ impl Mod {
         &mut self,
         function: u64,
         calls: Calls<'_>,
-        write: impl FnOnce(&mut Pen<'_>) -> Option<(u64, M)>,
+        write: impl FnOnce(&mut GuestWriter<'_>) -> Option<(u64, M)>,
     ) -> Result<(u64, M), Fault> {
-        let mut pen = self.machine.begin_message();
-        let (argument, message) = write(&mut pen).ok_or(Fault::Message)?;
-        let free = pen.next();
+        let mut writer = self.machine.begin_message();
+        let (argument, message) = write(&mut writer).ok_or(Fault::Message)?;
+        let free = writer.next();
         let copied = free - MESSAGE_ADDRESSES.start;
         calls.used.instructions += (copied / BYTES_PER_INSTRUCTION) as u64;
         let fuel = FUEL.saturating_sub(calls.used.instructions);

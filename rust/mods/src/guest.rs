@@ -32,14 +32,14 @@ impl<'a> GuestMemory<'a> {
 }
 
 /// A bump allocator that writes to the server's region of a guest's memory.
-pub(crate) struct Pen<'a> {
+pub(crate) struct GuestWriter<'a> {
     memory: &'a mut Memory,
     next: usize,
     /// A reusable buffer.
     scratch: Vec<u8>,
 }
 
-impl<'a> Pen<'a> {
+impl<'a> GuestWriter<'a> {
     pub(crate) const fn new(memory: &'a mut Memory, next: usize) -> Self {
         Self {
             memory,

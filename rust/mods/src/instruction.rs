@@ -181,11 +181,11 @@ const fn decode_word(word: u32) -> Instruction {
             (word & !0xfff).cast_signed(),
         ),
         0x6f => {
-            let way = bits(word, 31, 1, 20)
+            let offset = bits(word, 31, 1, 20)
                 | bits(word, 12, 8, 12)
                 | bits(word, 20, 1, 11)
                 | bits(word, 21, 10, 1);
-            Instruction::new(Jump, destination, 0, 0, signed(way, 21))
+            Instruction::new(Jump, destination, 0, 0, signed(offset, 21))
         }
         0x67 if function == 0 => Instruction::new(JumpToRegister, destination, first, 0, immediate),
         0x63 => {
@@ -199,7 +199,7 @@ const fn decode_word(word: u32) -> Instruction {
                 BranchLessU,
                 BranchNotLessU,
             ];
-            let way = bits(word, 31, 1, 12)
+            let offset = bits(word, 31, 1, 12)
                 | bits(word, 7, 1, 11)
                 | bits(word, 25, 6, 5)
                 | bits(word, 8, 4, 1);
@@ -208,7 +208,7 @@ const fn decode_word(word: u32) -> Instruction {
                 0,
                 first,
                 second,
-                signed(way, 13),
+                signed(offset, 13),
             )
         }
         0x03 => {
@@ -377,7 +377,7 @@ impl Compressed {
             3 if number != 0 => Instruction::new(Add, register, 0, 0, number << 12),
             4 => self.computation(number),
             5 => {
-                let way = self.bits(12, 1, 11)
+                let offset = self.bits(12, 1, 11)
                     | self.bits(11, 1, 4)
                     | self.bits(9, 2, 8)
                     | self.bits(8, 1, 10)
@@ -385,7 +385,7 @@ impl Compressed {
                     | self.bits(6, 1, 7)
                     | self.bits(3, 3, 1)
                     | self.bits(2, 1, 5);
-                Instruction::new(Jump, 0, 0, 0, signed(way, 12))
+                Instruction::new(Jump, 0, 0, 0, signed(offset, 12))
             }
             6 | 7 => {
                 let branch = if self.0 >> 13 == 6 {
@@ -393,12 +393,12 @@ impl Compressed {
                 } else {
                     BranchUnequal
                 };
-                let way = self.bits(12, 1, 8)
+                let offset = self.bits(12, 1, 8)
                     | self.bits(10, 2, 3)
                     | self.bits(5, 2, 6)
                     | self.bits(3, 2, 1)
                     | self.bits(2, 1, 5);
-                Instruction::new(branch, 0, self.short_register(7), 0, signed(way, 9))
+                Instruction::new(branch, 0, self.short_register(7), 0, signed(offset, 9))
             }
             _ => INVALID,
         }

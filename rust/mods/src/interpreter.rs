@@ -300,7 +300,7 @@ impl<'a> Interpreter<'a> {
     }
 
     /// Lends the registers and the memory to machine code.
-    #[cfg(feature = "translation")]
+    #[cfg(feature = "jit")]
     pub(crate) fn state_and_memory(&mut self) -> (&mut State, &mut Memory) {
         (&mut self.state, self.memory)
     }

@@ -15,14 +15,14 @@ mod game_mod;
 mod guest;
 mod instruction;
 mod interpreter;
+#[cfg(feature = "jit")]
+mod jit;
 mod limits;
 mod machine;
 mod memory;
 mod message;
 mod program;
 mod server_calls;
-#[cfg(feature = "translation")]
-mod translation;
 mod variant;
 
 pub use crate::{

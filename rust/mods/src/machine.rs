@@ -2,7 +2,7 @@
 
 use crate::{
     calling::{Ended, Host},
-    guest::Pen,
+    guest::GuestWriter,
     interpreter::{Interpreter, MachineCode},
     limits::MESSAGE_ADDRESSES,
     memory::Memory,
@@ -29,11 +29,14 @@ impl Machine {
     }
 
     /// JIT-compiles the program. `functions` are the addresses of its entry points.
-    #[cfg(feature = "translation")]
-    pub(crate) fn translate(&mut self, functions: impl Iterator<Item = u64>) -> Result<(), String> {
+    #[cfg(feature = "jit")]
+    pub(crate) fn jit_compile(
+        &mut self,
+        functions: impl Iterator<Item = u64>,
+    ) -> Result<(), String> {
         let parts = self.memory.parts();
-        let translation = crate::translation::Translation::new(&self.code, parts, functions)?;
-        self.machine_code = Some(Box::new(translation));
+        let compiled = crate::jit::CompiledProgram::new(&self.code, parts, functions)?;
+        self.machine_code = Some(Box::new(compiled));
         Ok(())
     }
 
@@ -68,8 +71,8 @@ impl Machine {
     }
 
     /// Resets the memory to its initial contents, and returns a writer for the next message.
-    pub(crate) fn begin_message(&mut self) -> Pen<'_> {
+    pub(crate) fn begin_message(&mut self) -> GuestWriter<'_> {
         self.memory.reset();
-        Pen::new(&mut self.memory, MESSAGE_ADDRESSES.start)
+        GuestWriter::new(&mut self.memory, MESSAGE_ADDRESSES.start)
     }
 }

@@ -118,14 +118,14 @@ impl Memory {
     }
 
     /// The initial contents.
-    #[cfg(feature = "translation")]
+    #[cfg(feature = "jit")]
     pub(crate) fn parts(&self) -> &[MemoryPart] {
         &self.parts
     }
 
     /// Raw pointers for JIT-compiled code, which must uphold this module's invariant: a page is
     /// marked as written before it is modified.
-    #[cfg(feature = "translation")]
+    #[cfg(feature = "jit")]
     pub(crate) fn raw(&mut self) -> RawMemory {
         RawMemory {
             bytes: self.bytes.as_mut_ptr(),
@@ -197,7 +197,7 @@ impl Memory {
 }
 
 /// Pointers to a memory's `MEMORY_BYTES` bytes, its table of [`Page`]s, and its [`WrittenPages`].
-#[cfg(feature = "translation")]
+#[cfg(feature = "jit")]
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct RawMemory {
     pub(crate) bytes: *mut u8,

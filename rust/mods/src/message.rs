@@ -8,7 +8,7 @@ use synced_protocol::{
 use synced_world::{Node, World};
 
 use crate::{
-    guest::{GuestMemory, Pen},
+    guest::{GuestMemory, GuestWriter},
     variant::{self, VARIANT_BYTES},
 };
 
@@ -46,7 +46,7 @@ struct Values {
 
 /// Whether a mutation is passed to mods. Simulation claims follow from physics, and only the host
 /// can end a scene, so those are not.
-pub(crate) const fn is_asked_about(mutation: &Mutation) -> bool {
+pub(crate) const fn is_passed_to_mods(mutation: &Mutation) -> bool {
     !matches!(
         mutation,
         Mutation::Simulate { .. } | Mutation::EndScene { .. }
@@ -57,7 +57,7 @@ impl Message {
     /// Writes a mutation. `earlier` holds the preceding steps of its transaction. Returns `None` if
     /// it does not fit.
     pub(crate) fn write(
-        pen: &mut Pen<'_>,
+        writer: &mut GuestWriter<'_>,
         world: &World,
         player: PlayerId,
         earlier: &[Mutation],
@@ -85,33 +85,33 @@ impl Message {
             present: world.node(node),
             spawned,
         };
-        let address = pen.take(MUTATION_BYTES)?;
-        pen.put(address, &[0; MUTATION_BYTES]);
-        let name = pen.text(target.name())?;
-        pen.put(address, &(kind as u32).to_le_bytes());
-        pen.put(address + 4, &player.0.to_le_bytes());
-        pen.put(address + 8, &node.0.to_le_bytes());
-        pen.put(address + 16, &name.to_le_bytes());
-        pen.put(address + 24, &target.owner().0.to_le_bytes());
-        pen.put(address + 28, &new_owner.0.to_le_bytes());
-        pen.put(address + 32, &parent.0.to_le_bytes());
+        let address = writer.take(MUTATION_BYTES)?;
+        writer.put(address, &[0; MUTATION_BYTES]);
+        let name = writer.text(target.name())?;
+        writer.put(address, &(kind as u32).to_le_bytes());
+        writer.put(address + 4, &player.0.to_le_bytes());
+        writer.put(address + 8, &node.0.to_le_bytes());
+        writer.put(address + 16, &name.to_le_bytes());
+        writer.put(address + 24, &target.owner().0.to_le_bytes());
+        writer.put(address + 28, &new_owner.0.to_le_bytes());
+        writer.put(address + 32, &parent.0.to_le_bytes());
         let values = match mutation {
             Mutation::Spawn(spawn) => {
                 let properties = spawn.properties.iter();
                 let named = properties.map(|property| (property.path.as_str(), &property.value));
-                Values::write_properties(pen, address, named)?
+                Values::write_properties(writer, address, named)?
             }
             Mutation::SetProperties { properties, .. } => {
                 let properties = properties.iter();
                 let named = properties.map(|(id, value)| (target.property(*id), value));
-                Values::write_properties(pen, address, named)?
+                Values::write_properties(writer, address, named)?
             }
             Mutation::Call {
                 method, arguments, ..
             } => {
-                let method = pen.text(method)?;
-                pen.put(address + 40, &method.to_le_bytes());
-                Values::write_arguments(pen, address, arguments)?
+                let method = writer.text(method)?;
+                writer.put(address + 40, &method.to_le_bytes());
+                Values::write_arguments(writer, address, arguments)?
             }
             _ => Values::default(),
         };
@@ -159,40 +159,47 @@ impl Message {
 
 impl Values {
     fn write_properties<'v>(
-        pen: &mut Pen<'_>,
+        writer: &mut GuestWriter<'_>,
         mutation: usize,
         properties: impl ExactSizeIterator<Item = (&'v str, &'v Value)>,
     ) -> Option<Self> {
         let count = properties.len();
-        let first = pen.take(PROPERTY_BYTES * count)?;
+        let first = writer.take(PROPERTY_BYTES * count)?;
         for (index, (name, value)) in properties.enumerate() {
             let at = first + PROPERTY_BYTES * index;
-            let name = pen.text(name)?;
-            pen.put(at, &name.to_le_bytes());
-            variant::write(pen, at + 8, value)?;
+            let name = writer.text(name)?;
+            writer.put(at, &name.to_le_bytes());
+            variant::write(writer, at + 8, value)?;
         }
-        pen.put(mutation + 56, &(first as u64).to_le_bytes());
-        Self::written(pen, mutation, first, PROPERTY_BYTES, count)
+        writer.put(mutation + 56, &(first as u64).to_le_bytes());
+        Self::written(writer, mutation, first, PROPERTY_BYTES, count)
     }
 
-    fn write_arguments(pen: &mut Pen<'_>, mutation: usize, arguments: &[Value]) -> Option<Self> {
-        let first = pen.take(VARIANT_BYTES * arguments.len())?;
+    fn write_arguments(
+        writer: &mut GuestWriter<'_>,
+        mutation: usize,
+        arguments: &[Value],
+    ) -> Option<Self> {
+        let first = writer.take(VARIANT_BYTES * arguments.len())?;
         for (index, value) in arguments.iter().enumerate() {
-            variant::write(pen, first + VARIANT_BYTES * index, value)?;
+            variant::write(writer, first + VARIANT_BYTES * index, value)?;
         }
-        pen.put(mutation + 64, &(first as u64).to_le_bytes());
-        Self::written(pen, mutation, first, VARIANT_BYTES, arguments.len())
+        writer.put(mutation + 64, &(first as u64).to_le_bytes());
+        Self::written(writer, mutation, first, VARIANT_BYTES, arguments.len())
     }
 
     fn written(
-        pen: &mut Pen<'_>,
+        writer: &mut GuestWriter<'_>,
         mutation: usize,
         first: usize,
         distance: usize,
         count: usize,
     ) -> Option<Self> {
-        pen.put(mutation + 48, &u32::try_from(count).ok()?.to_le_bytes());
-        let before = pen.memory().get(first..first + distance * count)?.to_vec();
+        writer.put(mutation + 48, &u32::try_from(count).ok()?.to_le_bytes());
+        let before = writer
+            .memory()
+            .get(first..first + distance * count)?
+            .to_vec();
         Some(Self {
             first,
             distance,

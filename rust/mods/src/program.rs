@@ -62,15 +62,15 @@ impl Code {
     }
 
     /// The instruction index for an address, if the address is aligned and within the code.
-    #[cfg(feature = "translation")]
-    pub(crate) fn place_of(&self, address: u64) -> Option<usize> {
+    #[cfg(feature = "jit")]
+    pub(crate) fn checked_index_of(&self, address: u64) -> Option<usize> {
         let is_between = address.wrapping_sub(self.start) % 2 == 1;
-        let place = self.index_of(address).filter(|_| !is_between)?;
-        (place < self.instructions.len()).then_some(place)
+        let index = self.index_of(address).filter(|_| !is_between)?;
+        (index < self.instructions.len()).then_some(index)
     }
 
     /// Whether `part` is the code segment.
-    #[cfg(feature = "translation")]
+    #[cfg(feature = "jit")]
     pub(crate) const fn is_in(&self, part: &MemoryPart) -> bool {
         part.addresses.start as u64 == self.start
     }

@@ -9,7 +9,7 @@ use synced_world::{Node, Player, World};
 
 use crate::{
     calling::{Host, Registers},
-    guest::{GuestMemory, Pen},
+    guest::{GuestMemory, GuestWriter},
     limits::MAX_PRINTED_BYTES,
     memory::Memory,
     variant::{self, VARIANT_BYTES},
@@ -124,9 +124,9 @@ impl<'a> ServerCalls<'a> {
         let Some((_, property)) = found else {
             return Some((0, LOOKUP_COST));
         };
-        let mut pen = Pen::new(memory, self.free);
-        variant::write(&mut pen, to, property.value())?;
-        let bytes = pen.next() - self.free;
+        let mut writer = GuestWriter::new(memory, self.free);
+        variant::write(&mut writer, to, property.value())?;
+        let bytes = writer.next() - self.free;
         self.free += bytes;
         Some((1, LOOKUP_COST + (bytes / BYTES_PER_INSTRUCTION) as u64))
     }

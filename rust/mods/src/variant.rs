@@ -10,7 +10,7 @@ use synced_protocol::{
     value::{BodyState, Value},
 };
 
-use crate::guest::{GuestMemory, Pen};
+use crate::guest::{GuestMemory, GuestWriter};
 
 pub(crate) const VARIANT_BYTES: usize = 56;
 const CONTENT: usize = 8;
@@ -66,52 +66,52 @@ const TYPES: [(u32, Layout); 30] = [
 ];
 
 /// Writes a value to the variant at an address. Returns `None` if it does not fit.
-pub(crate) fn write(pen: &mut Pen<'_>, at: usize, value: &Value) -> Option<()> {
+pub(crate) fn write(writer: &mut GuestWriter<'_>, at: usize, value: &Value) -> Option<()> {
     match value {
-        Value::Body(body) => return write(pen, at, &transform(body)),
+        Value::Body(body) => return write(writer, at, &transform(body)),
         Value::PackedStringArray(texts) => {
-            let pointers = pen.take(8 * texts.len())?;
+            let pointers = writer.take(8 * texts.len())?;
             for (index, text) in texts.iter().enumerate() {
-                let text = pen.text(text)?;
-                pen.put(pointers + 8 * index, &text.to_le_bytes());
+                let text = writer.text(text)?;
+                writer.put(pointers + 8 * index, &text.to_le_bytes());
             }
-            return head(pen, at, 23, texts.len(), Some(pointers));
+            return head(writer, at, 23, texts.len(), Some(pointers));
         }
         Value::Array(items) => {
-            let variants = pen.take(VARIANT_BYTES * items.len())?;
+            let variants = writer.take(VARIANT_BYTES * items.len())?;
             for (index, item) in items.iter().enumerate() {
-                write(pen, variants + VARIANT_BYTES * index, item)?;
+                write(writer, variants + VARIANT_BYTES * index, item)?;
             }
-            return head(pen, at, 28, items.len(), Some(variants));
+            return head(writer, at, 28, items.len(), Some(variants));
         }
         Value::Dictionary(pairs) => {
-            let variants = pen.take(2 * VARIANT_BYTES * pairs.len())?;
+            let variants = writer.take(2 * VARIANT_BYTES * pairs.len())?;
             for (index, item) in pairs
                 .iter()
                 .flat_map(|(key, value)| [key, value])
                 .enumerate()
             {
-                write(pen, variants + VARIANT_BYTES * index, item)?;
+                write(writer, variants + VARIANT_BYTES * index, item)?;
             }
-            return head(pen, at, 29, pairs.len(), Some(variants));
+            return head(writer, at, 29, pairs.len(), Some(variants));
         }
         _ => {}
     }
-    pen.with_scratch(|pen, encoded| {
+    writer.with_scratch(|writer, encoded| {
         value.encode(encoded);
-        write_encoded(pen, at, encoded)
+        write_encoded(writer, at, encoded)
     })
 }
 
 /// Writes a non-nested value from its wire encoding: a tag, a count for arrays and strings, and the
 /// content.
-fn write_encoded(pen: &mut Pen<'_>, at: usize, encoded: &[u8]) -> Option<()> {
+fn write_encoded(writer: &mut GuestWriter<'_>, at: usize, encoded: &[u8]) -> Option<()> {
     let (&tag, content) = encoded.split_first()?;
     let (_, layout) = *TYPES.get(usize::from(tag))?;
     let item_bytes = match layout {
         Layout::Inline(_) => {
-            head(pen, at, tag, 0, None)?;
-            pen.put(at + CONTENT, content);
+            head(writer, at, tag, 0, None)?;
+            writer.put(at + CONTENT, content);
             return Some(());
         }
         Layout::Packed(bytes) => bytes,
@@ -120,19 +120,25 @@ fn write_encoded(pen: &mut Pen<'_>, at: usize, encoded: &[u8]) -> Option<()> {
     let digits = 1 + content.iter().take_while(|byte| **byte >= 0x80).count();
     let content = content.get(digits..)?;
     // One more byte for a string's NUL terminator.
-    let place = pen.take(content.len() + 1)?;
-    pen.put(place, content);
-    pen.put(place + content.len(), &[0]);
-    head(pen, at, tag, content.len() / item_bytes, Some(place))
+    let place = writer.take(content.len() + 1)?;
+    writer.put(place, content);
+    writer.put(place + content.len(), &[0]);
+    head(writer, at, tag, content.len() / item_bytes, Some(place))
 }
 
-fn head(pen: &mut Pen<'_>, at: usize, tag: u8, count: usize, place: Option<usize>) -> Option<()> {
+fn head(
+    writer: &mut GuestWriter<'_>,
+    at: usize,
+    tag: u8,
+    count: usize,
+    place: Option<usize>,
+) -> Option<()> {
     let (kind, _) = *TYPES.get(usize::from(tag))?;
-    pen.put(at, &kind.to_le_bytes());
-    pen.put(at + 4, &u32::try_from(count).ok()?.to_le_bytes());
-    pen.put(at + CONTENT, &[0; VARIANT_BYTES - CONTENT]);
+    writer.put(at, &kind.to_le_bytes());
+    writer.put(at + 4, &u32::try_from(count).ok()?.to_le_bytes());
+    writer.put(at + CONTENT, &[0; VARIANT_BYTES - CONTENT]);
     if let Some(place) = place {
-        pen.put(at + CONTENT, &(place as u64).to_le_bytes());
+        writer.put(at + CONTENT, &(place as u64).to_le_bytes());
     }
     Some(())
 }
@@ -218,9 +224,9 @@ mod tests {
 
     fn through_memory(value: &Value) -> Option<Value> {
         let mut memory = Memory::new(Vec::new());
-        let mut pen = Pen::new(&mut memory, MESSAGE_ADDRESSES.start);
-        let at = pen.take(VARIANT_BYTES).unwrap();
-        write(&mut pen, at, value).unwrap();
+        let mut writer = GuestWriter::new(&mut memory, MESSAGE_ADDRESSES.start);
+        let at = writer.take(VARIANT_BYTES).unwrap();
+        write(&mut writer, at, value).unwrap();
         read(GuestMemory(memory.bytes()), at as u64)
     }
 
@@ -268,9 +274,9 @@ mod tests {
     fn an_array_that_contains_itself_is_refused() {
         let mut memory = Memory::new(Vec::new());
         let at = MESSAGE_ADDRESSES.start;
-        let mut pen = Pen::new(&mut memory, at);
+        let mut writer = GuestWriter::new(&mut memory, at);
         for index in 0..2 {
-            head(&mut pen, at + VARIANT_BYTES * index, 28, 2, Some(at)).unwrap();
+            head(&mut writer, at + VARIANT_BYTES * index, 28, 2, Some(at)).unwrap();
         }
         assert_eq!(read(GuestMemory(memory.bytes()), at as u64), None);
     }

@@ -87,7 +87,7 @@ impl ModFiles {
             Some(keys) => keys.check(path, &program),
             None => Err("--mod-key is not set".to_owned()),
         };
-        match trusted.map(|()| game_mod.translate()) {
+        match trusted.map(|()| game_mod.jit_compile()) {
             Ok(Ok(())) => tracing::info!(
                 "the mod {} is JIT-compiled, since its signature is valid",
                 path.display()

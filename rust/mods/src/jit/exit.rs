@@ -2,7 +2,7 @@
 
 /// The action after compiled code exits. Compiled code returns it encoded as one integer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Leaving {
+pub(super) enum Exit {
     /// Continue at this address, which is even.
     Jump(u64),
     /// Continue at this instruction index.
@@ -17,24 +17,24 @@ pub(super) enum Leaving {
 const AT: u64 = 0b001;
 const LOW_FUEL: u64 = 0b011;
 const MEMORY_FAULT: u64 = 0b101;
-const PLACE_SHIFT: u32 = 3;
+const INDEX_SHIFT: u32 = 3;
 
-impl Leaving {
+impl Exit {
     pub(super) const fn to_number(self) -> u64 {
         match self {
             Self::Jump(address) => address & !1,
-            Self::At(place) => (place as u64) << PLACE_SHIFT | AT,
-            Self::LowFuel(place) => (place as u64) << PLACE_SHIFT | LOW_FUEL,
+            Self::At(index) => (index as u64) << INDEX_SHIFT | AT,
+            Self::LowFuel(index) => (index as u64) << INDEX_SHIFT | LOW_FUEL,
             Self::MemoryFault => MEMORY_FAULT,
         }
     }
 
     #[inline]
     pub(super) const fn from_number(number: u64) -> Self {
-        let place = (number >> PLACE_SHIFT) as usize;
-        match number & ((1 << PLACE_SHIFT) - 1) {
-            AT => Self::At(place),
-            LOW_FUEL => Self::LowFuel(place),
+        let index = (number >> INDEX_SHIFT) as usize;
+        match number & ((1 << INDEX_SHIFT) - 1) {
+            AT => Self::At(index),
+            LOW_FUEL => Self::LowFuel(index),
             MEMORY_FAULT => Self::MemoryFault,
             _ => Self::Jump(number),
         }

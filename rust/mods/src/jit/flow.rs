@@ -15,7 +15,7 @@ use crate::{
 
 /// The control flow after an instruction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Way {
+pub(super) enum Flow {
     /// Falls through to the next instruction.
     On,
     /// Continues at the target or at the next instruction.
@@ -33,7 +33,7 @@ pub(super) enum Way {
     End,
 }
 
-impl Way {
+impl Flow {
     pub(super) fn after(instruction: &Instruction, at: usize) -> Self {
         let is_call = instruction.destination != NOWHERE;
         match instruction.operation {
@@ -50,7 +50,7 @@ impl Way {
 }
 
 /// The starts of a program's blocks and functions, as instruction indices.
-pub(super) struct Places<'a> {
+pub(super) struct CodeMap<'a> {
     code: &'a Code,
     /// The starts of all basic blocks.
     blocks: BTreeSet<usize>,
@@ -62,7 +62,7 @@ pub(super) struct Places<'a> {
     open: Vec<usize>,
 }
 
-impl<'a> Places<'a> {
+impl<'a> CodeMap<'a> {
     /// Traverses a program from its entry points, and from every word in its data that may be a
     /// code address, as in a jump table. Code that is not found this way is interpreted.
     pub(super) fn find(
@@ -70,7 +70,7 @@ impl<'a> Places<'a> {
         parts: &[MemoryPart],
         functions: impl Iterator<Item = u64>,
     ) -> Self {
-        let mut places = Self {
+        let mut map = Self {
             code,
             blocks: BTreeSet::new(),
             entries: BTreeSet::new(),
@@ -78,35 +78,35 @@ impl<'a> Places<'a> {
             seen: vec![false; code.instructions.len()],
             open: Vec::new(),
         };
-        for place in functions.filter_map(|address| code.place_of(address)) {
-            places.functions.insert(place);
-            places.enter(place);
+        for index in functions.filter_map(|address| code.checked_index_of(address)) {
+            map.functions.insert(index);
+            map.enter(index);
         }
         for part in parts.iter().filter(|part| !code.is_in(part)) {
             for word in part.initial.as_chunks().0 {
-                places.enter_address(u32::from_le_bytes(*word).into());
+                map.enter_address(u32::from_le_bytes(*word).into());
             }
         }
-        while let Some(block) = places.open.pop() {
-            places.follow(block);
+        while let Some(block) = map.open.pop() {
+            map.follow(block);
         }
-        places
+        map
     }
 
-    fn begin(&mut self, place: usize) {
-        if place < self.seen.len() && self.blocks.insert(place) {
-            self.open.push(place);
+    fn begin(&mut self, index: usize) {
+        if index < self.seen.len() && self.blocks.insert(index) {
+            self.open.push(index);
         }
     }
 
-    fn enter(&mut self, place: usize) {
-        self.begin(place);
-        self.entries.insert(place);
+    fn enter(&mut self, index: usize) {
+        self.begin(index);
+        self.entries.insert(index);
     }
 
     fn enter_address(&mut self, address: u64) {
-        if let Some(place) = self.code.place_of(address) {
-            self.enter(place);
+        if let Some(index) = self.code.checked_index_of(address) {
+            self.enter(index);
         }
     }
 
@@ -116,31 +116,31 @@ impl<'a> Places<'a> {
             && !mem::replace(&mut self.seen[at], true)
         {
             let next = instruction.next(at);
-            match Way::after(instruction, at) {
-                Way::On => {
+            match Flow::after(instruction, at) {
+                Flow::On => {
                     known = self.constant(instruction, next, known);
                     at = next;
                     continue;
                 }
-                Way::Branch(target) => {
+                Flow::Branch(target) => {
                     self.begin(target);
                     self.begin(next);
                 }
-                Way::Jump(target) => self.begin(target),
-                Way::Call(target) => {
+                Flow::Jump(target) => self.begin(target),
+                Flow::Call(target) => {
                     self.functions.insert(target);
                     self.enter(target);
                     self.enter(next);
                 }
-                Way::Computed { is_call } => {
+                Flow::Computed { is_call } => {
                     // A far call uses an address that the previous instruction has computed.
                     self.constant(instruction, next, known);
                     if is_call {
                         self.enter(next);
                     }
                 }
-                Way::Interpreted => self.enter(next),
-                Way::End => {}
+                Flow::Interpreted => self.enter(next),
+                Flow::End => {}
             }
             return;
         }
@@ -184,8 +184,8 @@ impl<'a> Places<'a> {
         let numbers: BTreeMap<usize, usize> = blocks.keys().copied().zip(0..).collect();
         let mut groups = Groups((0..numbers.len()).collect());
         for (start, block) in &blocks {
-            for (target, way) in self.ways_of(block) {
-                let is_call = matches!(way, Way::Jump(_)) && self.functions.contains(&target);
+            for (target, way) in self.successors(block) {
+                let is_call = matches!(way, Flow::Jump(_)) && self.functions.contains(&target);
                 if let Some(other) = numbers.get(&target).filter(|_| !is_call) {
                     groups.join(numbers[start], *other);
                 }
@@ -204,12 +204,12 @@ impl<'a> Places<'a> {
     fn block(&self, start: usize) -> Option<Block> {
         let mut block = Block::new(start, self.entries.contains(&start));
         while let Some(instruction) = self.code.instructions.get(block.end) {
-            let way = Way::after(instruction, block.end);
-            if matches!(way, Way::Interpreted | Way::End) {
+            let way = Flow::after(instruction, block.end);
+            if matches!(way, Flow::Interpreted | Flow::End) {
                 break;
             }
             block = block.with(instruction);
-            if way != Way::On || self.blocks.contains(&block.end) {
+            if way != Flow::On || self.blocks.contains(&block.end) {
                 break;
             }
         }
@@ -217,12 +217,12 @@ impl<'a> Places<'a> {
     }
 
     /// The direct successors of a block.
-    fn ways_of(&self, block: &Block) -> impl Iterator<Item = (usize, Way)> + use<> {
-        let way = Way::after(&self.code.instructions[block.last], block.last);
+    fn successors(&self, block: &Block) -> impl Iterator<Item = (usize, Flow)> + use<> {
+        let way = Flow::after(&self.code.instructions[block.last], block.last);
         let (target, next) = match way {
-            Way::Branch(target) => (Some(target), Some(block.end)),
-            Way::Jump(target) => (Some(target), None),
-            Way::On => (None, Some(block.end)),
+            Flow::Branch(target) => (Some(target), Some(block.end)),
+            Flow::Jump(target) => (Some(target), None),
+            Flow::On => (None, Some(block.end)),
             _ => (None, None),
         };
         target.into_iter().chain(next).map(move |to| (to, way))
@@ -313,14 +313,14 @@ impl Block {
 }
 
 impl Region {
-    fn new(places: &Places<'_>, blocks: BTreeMap<usize, Block>) -> Self {
+    fn new(map: &CodeMap<'_>, blocks: BTreeMap<usize, Block>) -> Self {
         let length = blocks.values().map(|block| block.length).sum();
         let mut region = Self { blocks, length };
         let starts: Vec<usize> = region.blocks.keys().copied().collect();
         let ways: BTreeMap<usize, Vec<usize>> = region
             .blocks
             .iter()
-            .map(|(start, block)| (*start, places.ways_of(block).map(|(to, _)| to).collect()))
+            .map(|(start, block)| (*start, map.successors(block).map(|(to, _)| to).collect()))
             .collect();
         let mut arrived = BTreeSet::new();
         for target in ways.values().flatten() {

@@ -14,7 +14,7 @@ use cranelift_frontend::{FunctionBuilder, FunctionBuilderContext};
 use cranelift_jit::{JITBuilder, JITModule};
 use cranelift_module::{Module as _, default_libcall_names};
 
-use super::{flow::Region, function, leaving::Leaving};
+use super::{exit::Exit, flow::Region, function};
 use crate::{interpreter::State, memory::RawMemory, program::Code};
 
 /// Cranelift settings for fast, self-contained code.
@@ -115,7 +115,7 @@ impl Functions {
 
     /// Runs a compiled function from one of its entries.
     #[inline]
-    pub(super) fn call(&self, entry: &Entry, state: &mut State, memory: RawMemory) -> Leaving {
+    pub(super) fn call(&self, entry: &Entry, state: &mut State, memory: RawMemory) -> Exit {
         let RawMemory {
             bytes,
             pages,
@@ -123,8 +123,8 @@ impl Functions {
         } = memory;
         // SAFETY: the function lives as long as `self`. It accesses only the state, and the memory
         // that the checks in `access` allow.
-        let leaving = unsafe { (entry.function)(state, bytes, pages, written, entry.number) };
-        Leaving::from_number(leaving)
+        let exit = unsafe { (entry.function)(state, bytes, pages, written, entry.number) };
+        Exit::from_number(exit)
     }
 }
 

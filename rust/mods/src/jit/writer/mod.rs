@@ -11,7 +11,7 @@ use cranelift_codegen::ir::{
 };
 use cranelift_frontend::{FuncInstBuilder, FunctionBuilder, Switch, Variable};
 
-use super::{flow::Registers, leaving::Leaving};
+use super::{exit::Exit, flow::Registers};
 use crate::{instruction::NOWHERE, interpreter::State};
 
 pub(super) use access::Access;
@@ -22,7 +22,7 @@ const TRUSTED: MemFlagsData = MemFlagsData::trusted();
 /// The function being emitted, and its variables.
 pub(super) struct Writer<'a> {
     builder: FunctionBuilder<'a>,
-    given: Given,
+    parameters: Parameters,
     registers: Vec<Variable>,
     fuel: Variable,
     /// The block that exits after a fault. Its parameter is the remaining fuel.
@@ -32,7 +32,7 @@ pub(super) struct Writer<'a> {
 /// The function's arguments: pointers to the [`State`] and to the parts of a
 /// [`RawMemory`](crate::memory::RawMemory).
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Given {
+pub(super) struct Parameters {
     pub(super) state: Value,
     pub(super) bytes: Value,
     pub(super) pages: Value,
@@ -40,7 +40,7 @@ pub(super) struct Given {
 }
 
 impl<'a> Writer<'a> {
-    pub(super) fn new(mut builder: FunctionBuilder<'a>, given: Given) -> Self {
+    pub(super) fn new(mut builder: FunctionBuilder<'a>, parameters: Parameters) -> Self {
         let registers = (0..Registers::BITS)
             .map(|_| builder.declare_var(I64))
             .collect();
@@ -49,11 +49,11 @@ impl<'a> Writer<'a> {
         builder.set_cold_block(fault);
         builder.append_block_param(fault, I64);
         let offset = offset_of!(State, fuel) as i32;
-        let left = builder.ins().load(I64, TRUSTED, given.state, offset);
+        let left = builder.ins().load(I64, TRUSTED, parameters.state, offset);
         builder.def_var(fuel, left);
         Self {
             builder,
-            given,
+            parameters,
             registers,
             fuel,
             fault,
@@ -65,8 +65,8 @@ impl<'a> Writer<'a> {
         self.builder.switch_to_block(self.fault);
         let left = self.builder.block_params(self.fault)[0];
         self.builder.def_var(self.fuel, left);
-        let leaving = self.number(Leaving::MemoryFault.to_number());
-        self.leave(0, leaving);
+        let exit = self.number(Exit::MemoryFault.to_number());
+        self.leave(0, exit);
         self.builder.seal_all_blocks();
         self.builder.finalize(target);
     }
@@ -120,7 +120,7 @@ impl<'a> Writer<'a> {
     /// Loads registers from the state.
     pub(super) fn load(&mut self, registers: Registers) {
         for register in members(registers) {
-            let (state, offset) = (self.given.state, offset_of_register(register));
+            let (state, offset) = (self.parameters.state, offset_of_register(register));
             let value = self.builder.ins().load(I64, TRUSTED, state, offset);
             self.set_register(register, value);
         }
@@ -137,8 +137,8 @@ impl<'a> Writer<'a> {
     }
 
     /// Stores the changed registers and the fuel, and returns to the caller.
-    pub(super) fn leave(&mut self, changed: Registers, leaving: Value) {
-        let state = self.given.state;
+    pub(super) fn leave(&mut self, changed: Registers, exit: Value) {
+        let state = self.parameters.state;
         for register in members(changed) {
             let value = self.register(register);
             let offset = offset_of_register(register);
@@ -146,7 +146,7 @@ impl<'a> Writer<'a> {
         }
         let (fuel, offset) = (self.fuel(), offset_of!(State, fuel) as i32);
         self.builder.ins().store(TRUSTED, fuel, state, offset);
-        self.builder.ins().return_(&[leaving]);
+        self.builder.ins().return_(&[exit]);
     }
 
     /// Continues at `then` if the condition holds. Otherwise faults, refunding the fuel for

@@ -2,13 +2,13 @@
 //! registers, memory, faults and fuel use.
 //!
 //! Only common instructions are compiled. The interpreter executes host calls, atomic instructions,
-//! code that was not [discovered](flow::Places::find), and the last instructions before the fuel
+//! code that was not [discovered](flow::CodeMap::find), and the last instructions before the fuel
 //! runs out.
 
+mod exit;
 mod flow;
 mod function;
 mod functions;
-mod leaving;
 #[cfg(test)]
 mod tests;
 mod writer;
@@ -20,20 +20,20 @@ use crate::{
     interpreter::{self, Interpreter, Next},
     program::{Code, MemoryPart},
 };
-use flow::Places;
+use exit::Exit;
+use flow::CodeMap;
 use functions::{Entry, Functions};
-use leaving::Leaving;
 
 /// The machine code of a program.
 #[derive(Debug)]
-pub(crate) struct Translation {
+pub(crate) struct CompiledProgram {
     /// For each instruction index, 1 plus the index of its entry, or 0 if it has none.
     entry_at: Vec<u32>,
     entries: Vec<Entry>,
     functions: Functions,
 }
 
-impl Translation {
+impl CompiledProgram {
     /// Compiles a program. `functions` are the addresses of its entry points.
     ///
     /// # Errors
@@ -44,7 +44,7 @@ impl Translation {
         parts: &[MemoryPart],
         functions: impl Iterator<Item = u64>,
     ) -> Result<Self, String> {
-        let regions = Places::find(code, parts, functions).regions();
+        let regions = CodeMap::find(code, parts, functions).regions();
         // A bug in Cranelift must not take down a running server.
         let compiled = panic::catch_unwind(|| Functions::compile(code, &regions));
         let compiled = compiled.map_err(|_| "the JIT compiler panicked".to_owned())??;
@@ -64,13 +64,13 @@ impl Translation {
     }
 
     #[inline]
-    fn entry(&self, place: usize) -> Option<&Entry> {
-        let entry = *self.entry_at.get(place)? as usize;
+    fn entry(&self, index: usize) -> Option<&Entry> {
+        let entry = *self.entry_at.get(index)? as usize;
         self.entries.get(entry.wrapping_sub(1))
     }
 }
 
-impl interpreter::MachineCode for Translation {
+impl interpreter::MachineCode for CompiledProgram {
     fn call(
         &self,
         interpreter: &mut Interpreter<'_>,
@@ -89,10 +89,10 @@ impl interpreter::MachineCode for Translation {
             };
             let (state, memory) = interpreter.state_and_memory();
             next = match self.functions.call(entry, state, memory.raw()) {
-                Leaving::Jump(address) => interpreter.landing(address)?,
-                Leaving::At(place) => Next::At(place),
-                Leaving::LowFuel(place) => return interpreter.finish(place, host),
-                Leaving::MemoryFault => return Err(Fault::Memory),
+                Exit::Jump(address) => interpreter.landing(address)?,
+                Exit::At(index) => Next::At(index),
+                Exit::LowFuel(index) => return interpreter.finish(index, host),
+                Exit::MemoryFault => return Err(Fault::Memory),
             };
         }
     }

@@ -9,9 +9,9 @@ use cranelift_codegen::{
 use cranelift_frontend::{FunctionBuilder, Switch};
 
 use super::{
-    flow::{Block, Region, Way},
-    leaving::Leaving,
-    writer::{Access, Given, Writer},
+    exit::Exit,
+    flow::{Block, Flow, Region},
+    writer::{Access, Parameters, Writer},
 };
 use crate::{
     instruction::{
@@ -24,8 +24,8 @@ use crate::{
 /// Flags for guest memory accesses, which may be misaligned.
 const GUEST: MemFlagsData = MemFlagsData::new().with_notrap();
 
-/// Emits a region. The function's arguments are the pointers in [`Given`] and the number of the
-/// entry to start at.
+/// Emits a region. The function's arguments are the pointers in [`Parameters`] and the number of
+/// the entry to start at.
 pub(super) fn write(
     mut builder: FunctionBuilder<'_>,
     target: TargetFrontendConfig,
@@ -38,13 +38,13 @@ pub(super) fn write(
     let [state, bytes, pages, written, entry] = *builder.block_params(start) else {
         return;
     };
-    let given = Given {
+    let parameters = Parameters {
         state,
         bytes,
         pages,
         written,
     };
-    let mut writer = Writer::new(builder, given);
+    let mut writer = Writer::new(builder, parameters);
     let blocks = region.blocks();
     let blocks = blocks.map(|block| (block.start, writer.new_block(false)));
     let mut function = Function {
@@ -101,8 +101,8 @@ impl Function<'_> {
             let instruction = &self.code.instructions[at];
             unused -= 1;
             let next = instruction.next(at);
-            match Way::after(instruction, at) {
-                Way::On => {
+            match Flow::after(instruction, at) {
+                Flow::On => {
                     self.write_instruction(instruction, next, unused);
                     if next == block.end {
                         self.go_to(next, block.changed_at_end());
@@ -128,61 +128,61 @@ impl Function<'_> {
         let ways = self.writer.ins();
         ways.brif(is_enough, enough, &[], too_little, &[]);
         self.writer.switch_to_block(too_little);
-        self.leave(Leaving::LowFuel(block.start), block.changed);
+        self.leave(Exit::LowFuel(block.start), block.changed);
         self.writer.switch_to_block(enough);
     }
 
     /// Emits a jump to an instruction index, or an exit if it is outside this function. An exit
     /// stores the `changed` registers.
-    fn go_to(&mut self, place: usize, changed: u32) {
-        if let Some(block) = self.blocks.get(&place) {
+    fn go_to(&mut self, index: usize, changed: u32) {
+        if let Some(block) = self.blocks.get(&index) {
             self.writer.ins().jump(*block, &[]);
         } else {
             // All indices past the end of the code fault in the same way.
-            let place = place.min(self.code.instructions.len());
-            self.leave(Leaving::At(place), changed);
+            let index = index.min(self.code.instructions.len());
+            self.leave(Exit::At(index), changed);
         }
     }
 
-    fn leave(&mut self, leaving: Leaving, changed: u32) {
-        let leaving = self.writer.number(leaving.to_number());
-        self.writer.leave(changed, leaving);
+    fn leave(&mut self, exit: Exit, changed: u32) {
+        let exit = self.writer.number(exit.to_number());
+        self.writer.leave(changed, exit);
     }
 
     /// Emits the control transfer that ends a block.
-    fn write_end(&mut self, instruction: &Instruction, way: Way, next: usize, block: &Block) {
+    fn write_end(&mut self, instruction: &Instruction, way: Flow, next: usize, block: &Block) {
         let changed = block.changed_at_end();
         let first = self.writer.register(instruction.first);
         match way {
-            Way::Branch(target) => {
+            Flow::Branch(target) => {
                 let second = self.writer.register(instruction.second);
                 let comparison = comparison(instruction.operation);
                 let is_taken = self.writer.ins().icmp(comparison, first, second);
                 let [taken, not_taken] = [(); 2].map(|()| self.writer.new_block(false));
                 let ways = self.writer.ins();
                 ways.brif(is_taken, taken, &[], not_taken, &[]);
-                for (block, place) in [(taken, target), (not_taken, next)] {
+                for (block, index) in [(taken, target), (not_taken, next)] {
                     self.writer.switch_to_block(block);
-                    self.go_to(place, changed);
+                    self.go_to(index, changed);
                 }
             }
-            Way::Computed { .. } => {
+            Flow::Computed { .. } => {
                 let address = self.sum(first, instruction.number);
                 let even = self.writer.number(!1);
                 let address = self.writer.ins().band(address, even);
                 self.link(instruction, next);
                 self.writer.leave(changed, address);
             }
-            Way::Call(target) | Way::Jump(target) => {
+            Flow::Call(target) | Flow::Jump(target) => {
                 self.link(instruction, next);
                 if instruction.destination == NOWHERE {
                     self.go_to(target, changed);
                 } else {
-                    let place = target.min(self.code.instructions.len());
-                    self.leave(Leaving::At(place), changed);
+                    let index = target.min(self.code.instructions.len());
+                    self.leave(Exit::At(index), changed);
                 }
             }
-            Way::On | Way::Interpreted | Way::End => {}
+            Flow::On | Flow::Interpreted | Flow::End => {}
         }
     }
 

@@ -2,7 +2,7 @@
 
 use synced_protocol::id::mix;
 
-use super::Translation;
+use super::CompiledProgram;
 use crate::{
     calling::{Fault, Host, Registers},
     instruction::{Instruction, Operation},
@@ -66,9 +66,9 @@ impl Random {
             let word = self.word();
             let (low, high) = (word as u16, (word >> 16) as u16);
             let first = Instruction::decode(low, high);
-            let goes_on =
-                goes_on(&first) && (first.bytes == 4 || goes_on(&Instruction::decode(high, 0)));
-            if goes_on || self.below(200) == 0 {
+            let continues =
+                continues(&first) && (first.bytes == 4 || continues(&Instruction::decode(high, 0)));
+            if continues || self.below(200) == 0 {
                 return word;
             }
         }
@@ -96,17 +96,17 @@ impl Random {
             }
             11 | 12 => {
                 // A branch of up to 60 bytes forwards or backwards.
-                let way = (self.below(60) as u32 & !1).wrapping_sub(24);
-                (way >> 12 & 1) << 31
-                    | (way >> 5 & 0x3f) << 25
+                let offset = (self.below(60) as u32 & !1).wrapping_sub(24);
+                (offset >> 12 & 1) << 31
+                    | (offset >> 5 & 0x3f) << 25
                     | second << 20
                     | first << 15
                     | function << 12
-                    | (way >> 1 & 0xf) << 8
-                    | (way >> 11 & 1) << 7
+                    | (offset >> 1 & 0xf) << 8
+                    | (offset >> 11 & 1) << 7
                     | 0x63
             }
-            13 => self.seldom(),
+            13 => self.uncommon(),
             _ => self.compressed() | self.compressed() << 16,
         }
     }
@@ -123,7 +123,7 @@ impl Random {
     }
 
     /// A less common instruction: a call, a jump, `auipc`, an atomic, a host call or a random word.
-    fn seldom(&mut self) -> u32 {
+    fn uncommon(&mut self) -> u32 {
         let (base, destination) = (self.base(), self.destination());
         match self.below(8) {
             0 => 0x73,
@@ -140,8 +140,8 @@ impl Random {
             3 => destination << 7 | 0x17,
             4 | 5 => {
                 // A forward jump of up to 62 bytes, with or without a link.
-                let way = self.below(32) as u32;
-                way << 21 | self.of(&[0, 1, 1]) << 7 | 0x6f
+                let offset = self.below(32) as u32;
+                offset << 21 | self.of(&[0, 1, 1]) << 7 | 0x6f
             }
             // A jump to the address left by the last call or `auipc`.
             6 => {
@@ -191,7 +191,7 @@ impl Random {
 
 /// Whether an instruction usually lets the program continue: it jumps only nearby, and preserves
 /// the address registers.
-fn goes_on(instruction: &Instruction) -> bool {
+fn continues(instruction: &Instruction) -> bool {
     let is_near = match instruction.operation {
         Operation::Invalid => false,
         Operation::Jump | Operation::BranchEqual | Operation::BranchUnequal => {
@@ -205,12 +205,12 @@ fn goes_on(instruction: &Instruction) -> bool {
 /// A host that returns a hash of its arguments, and writes it to memory where possible.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Server {
-    told: Vec<Registers>,
+    calls: Vec<Registers>,
 }
 
 impl Host for Server {
     fn answer(&mut self, memory: &mut Memory, registers: &Registers) -> Option<(u64, u64)> {
-        self.told.push(*registers);
+        self.calls.push(*registers);
         let answer = registers
             .iter()
             .fold(0, |all, register| mix(all ^ register));
@@ -223,7 +223,7 @@ impl Host for Server {
 
 /// The observable result of a call.
 #[derive(Debug, PartialEq, Eq)]
-struct Left {
+struct CallResult {
     returned: Result<u64, Fault>,
     /// `None` after a fault, when the registers are not observable.
     registers: Option<[u64; 32]>,
@@ -264,9 +264,9 @@ impl Program {
         }
     }
 
-    /// Calls the program, compiled if `compiled` is given, with registers and fuel derived from
-    /// `seed`.
-    fn call(&mut self, translation: Option<&Translation>, seed: u64) -> Left {
+    /// Calls the program, compiled if `compiled` is given, with registers and fuel derived
+    /// from `seed`.
+    fn call(&mut self, compiled: Option<&CompiledProgram>, seed: u64) -> CallResult {
         self.memory.reset();
         self.memory
             .open_message(MESSAGE_ADDRESSES.start, MESSAGE_ADDRESSES.start + 100);
@@ -289,12 +289,12 @@ impl Program {
             };
         }
         let mut server = Server::default();
-        let returned = match translation {
-            Some(translation) => translation.call(&mut interpreter, CODE, &mut server),
+        let returned = match compiled {
+            Some(compiled) => compiled.call(&mut interpreter, CODE, &mut server),
             None => interpreter.call(CODE, &mut server),
         };
         let state = interpreter.state().clone();
-        Left {
+        CallResult {
             returned,
             registers: returned.ok().and(state.registers.first_chunk().copied()),
             fuel: state.fuel,
@@ -316,11 +316,11 @@ fn compiled_and_interpreted_programs_agree_on_registers_memory_fuel_and_faults()
     for seed in 0..programs {
         let mut program = Program::new(seed);
         let parts = program.memory.parts();
-        let translation = Translation::new(&program.code, parts, [CODE].into_iter()).unwrap();
+        let compiled = CompiledProgram::new(&program.code, parts, [CODE].into_iter()).unwrap();
         for call in 0..CALLS {
             let seed_of_call = mix(seed ^ call << 50);
             let expected = program.call(None, seed_of_call);
-            let left = program.call(Some(&translation), seed_of_call);
+            let left = program.call(Some(&compiled), seed_of_call);
             assert!(
                 left == expected,
                 "program {seed}, call {call}: {left:?}\ninstead of {expected:?}"

@@ -23,7 +23,7 @@ use synced_mods::{LoadError, Mod};
 /// Loads a JIT-compiled mod.
 fn load(file: &[u8]) -> Result<Mod, LoadError> {
     let mut game_mod = Mod::load(file)?;
-    game_mod.translate().unwrap();
+    game_mod.jit_compile().unwrap();
     Ok(game_mod)
 }
 

@@ -74,7 +74,7 @@ impl Writer<'_> {
         self.builder.ins().jump(allowed, &[]);
 
         self.builder.switch_to_block(allowed);
-        self.builder.ins().iadd(self.given.bytes, address)
+        self.builder.ins().iadd(self.parameters.bytes, address)
     }
 
     /// The slow path: checks the first and last byte of an access, and marks their pages if it is a
@@ -107,7 +107,7 @@ impl Writer<'_> {
 
     /// Loads a page's state, masked with `bits`.
     fn rights(&mut self, page: Value, bits: u64) -> Value {
-        let place = self.builder.ins().iadd(self.given.pages, page);
+        let place = self.builder.ins().iadd(self.parameters.pages, page);
         let rights = self.builder.ins().uload8(I64, TRUSTED, place, 0);
         let bits = self.number(bits);
         self.builder.ins().band(rights, bits)
@@ -115,7 +115,7 @@ impl Writer<'_> {
 
     /// Marks a page as written, like `Memory::open`.
     fn open(&mut self, page: Value) {
-        let written = self.given.written;
+        let written = self.parameters.written;
         let count = self.builder.ins().uload32(TRUSTED, written, 0);
         let two = self.number(2);
         let offset = self.builder.ins().ishl(count, two);
@@ -127,7 +127,7 @@ impl Writer<'_> {
         let new = self.builder.ins().uextend(I64, is_new);
         let count = self.builder.ins().iadd(count, new);
         self.builder.ins().istore32(TRUSTED, count, written, 0);
-        let place = self.builder.ins().iadd(self.given.pages, page);
+        let place = self.builder.ins().iadd(self.parameters.pages, page);
         let open = self.number(Page::Written as u64);
         self.builder.ins().istore8(TRUSTED, open, place, 0);
     }
