@@ -44,15 +44,21 @@ impl Key {
     }
 }
 
+impl<T> Default for EventQueue<T> {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
 impl<T> EventQueue<T> {
-    /// An empty queue with this number of timers.
+    /// Creates an empty queue.
     #[must_use]
-    pub fn new(timers: usize) -> Self {
+    pub const fn new() -> Self {
         Self {
             heap: BinaryHeap::new(),
             slots: Vec::new(),
             free: Vec::new(),
-            timers: vec![Key::NEVER; timers],
+            timers: Vec::new(),
             first: 0,
             scheduled: 0,
         }
@@ -76,6 +82,9 @@ impl<T> EventQueue<T> {
 
     /// Sets or cancels the timer with this index.
     pub fn set_timer(&mut self, index: usize, at: Option<Micros>) {
+        if index >= self.timers.len() {
+            self.timers.resize(index + 1, Key::NEVER);
+        }
         let number = self.next_number();
         let timer = at.map_or(Key::NEVER, |at| Key::new(at, number));
         let is_first = timer < self.timers[self.first];
@@ -155,7 +164,7 @@ mod tests {
 
     #[test]
     fn events_are_ordered_by_time_and_then_by_when_they_were_scheduled() {
-        let mut queue = EventQueue::new(0);
+        let mut queue = EventQueue::new();
         for (at, event) in [(5, 'c'), (3, 'a'), (5, 'd'), (3, 'b'), (9, 'e')] {
             queue.schedule(Micros(at), event);
         }
@@ -167,7 +176,7 @@ mod tests {
 
     #[test]
     fn a_timer_fires_once_at_the_time_that_was_set_last() {
-        let mut queue = EventQueue::new(3);
+        let mut queue = EventQueue::new();
         queue.schedule(Micros(5), 'a');
         queue.set_timer(1, Some(Micros(5)));
         queue.schedule(Micros(5), 'b');

@@ -1,18 +1,23 @@
-//! Virtual time, random numbers, networks, clocks and disks: what surrounds the shipped logic in the simulator and in tests.
+//! Virtual time, random numbers, networks, clocks and disks for tests and the simulator.
 //!
-//! Everything follows from one seed, and the same seed replays the same run. A harness keeps an [`EventQueue`] of its own events, and sends
-//! them over [`Links`], or over a [`NetworkPath`] where it models connections itself.
+//! Everything is derived from one seed, and the same seed replays the same run. Tests run servers
+//! and clients in an [`EventLoop`]. The simulator models connections and disks in more detail, and
+//! builds directly on [`EventQueue`], [`NetworkPath`] and [`SimulatedDisk`].
 
 mod clock;
 mod disk;
+mod event_loop;
 mod event_queue;
 mod link;
+mod members;
 mod path;
 mod random;
 
 pub use clock::VirtualClock;
 pub use disk::{GroupImage, SimulatedDisk, WriteError};
+pub use event_loop::{EventLoop, Machine, NoClient, Timeouts};
 pub use event_queue::{Due, EventQueue};
 pub use link::{ConnectionLane, Links};
+pub use members::{address, initial_group, initial_members, server_at};
 pub use path::{NetworkConditions, NetworkPath};
 pub use random::{Purpose, Random};

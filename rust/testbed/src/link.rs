@@ -2,9 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use synced_protocol::time::Micros;
+use bytes::Bytes;
+use synced_protocol::{
+    id::ServerId,
+    link::{ConnectionId, Event},
+    peer::PeerEvent,
+    time::Micros,
+};
 
-use crate::{NetworkConditions, NetworkPath, Purpose, Random};
+use crate::{
+    path::{NetworkConditions, NetworkPath},
+    random::{Purpose, Random},
+};
 
 /// How bytes travel over a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -17,11 +26,31 @@ pub enum ConnectionLane {
     Datagram,
 }
 
+impl ConnectionLane {
+    /// Returns the event for `bytes` that arrived on this lane from another server.
+    #[must_use]
+    pub const fn peer_event(self, server: ServerId, bytes: Bytes) -> PeerEvent {
+        match self {
+            Self::Frame => PeerEvent::Frame { server, bytes },
+            Self::Bulk => PeerEvent::Bulk { server, bytes },
+            Self::Datagram => PeerEvent::Datagram { server, bytes },
+        }
+    }
+
+    /// Returns the event for `bytes` that arrived on this lane of a client's connection.
+    #[must_use]
+    pub const fn event(self, connection: ConnectionId, bytes: Bytes) -> Event {
+        match self {
+            Self::Frame | Self::Bulk => Event::Frame { connection, bytes },
+            Self::Datagram => Event::Datagram { connection, bytes },
+        }
+    }
+}
+
 /// Links under the same conditions, each with a key that the harness chooses.
 #[derive(Debug)]
 pub struct Links<K> {
-    /// The current conditions. Loss does not affect frames.
-    pub conditions: NetworkConditions,
+    conditions: NetworkConditions,
     links: BTreeMap<K, Link>,
     random: Random,
 }
@@ -44,6 +73,11 @@ impl<K: Ord> Links<K> {
             links: BTreeMap::new(),
             random: Random::new(seed, Purpose::Network),
         }
+    }
+
+    /// Returns the conditions of all links. Packet loss does not affect frames.
+    pub const fn conditions_mut(&mut self) -> &mut NetworkConditions {
+        &mut self.conditions
     }
 
     /// When that which is sent now arrives: not at all, once or twice.

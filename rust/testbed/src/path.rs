@@ -2,7 +2,7 @@
 
 use synced_protocol::time::Micros;
 
-use crate::Random;
+use crate::random::Random;
 
 /// The path from one host to another, in one direction.
 #[derive(Debug, Clone, Default)]

@@ -22,7 +22,7 @@ pub(super) struct DelayQueue {
 impl DelayQueue {
     pub(super) fn new() -> Self {
         Self {
-            packets: Mutex::new(EventQueue::new(0)),
+            packets: Mutex::new(EventQueue::new()),
             changed: Condvar::new(),
             started_at: Instant::now(),
         }

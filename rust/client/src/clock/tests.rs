@@ -231,7 +231,7 @@ impl ClockPair {
             shown: heard,
             leader,
             now: START,
-            pongs: EventQueue::new(0),
+            pongs: EventQueue::new(),
         }
     }
 
@@ -239,7 +239,7 @@ impl ClockPair {
     fn change_leader(&mut self, drift_ppm: i64, off_us: i64) {
         let session_time = self.truth().shifted(off_us);
         self.leader.clock = VirtualClock::new(self.now, session_time, drift_ppm);
-        self.pongs = EventQueue::new(0);
+        self.pongs = EventQueue::new();
         let heard = session_time - self.leader.way_min;
         self.sync.restart(self.now, heard);
     }

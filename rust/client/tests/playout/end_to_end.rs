@@ -15,9 +15,9 @@ fn bursts_of_two_lost_datagrams_in_either_direction_lose_no_sample() {
     for up in [true, false] {
         let mut scene = TrackedHand::new(path(0, 0), 1, false);
         if up {
-            scene.net.filter = bursts_of_two();
+            scene.net.set_filter(bursts_of_two());
         } else {
-            scene.net.filter_down = bursts_of_two();
+            scene.net.set_filter_down(bursts_of_two());
         }
         scene.play(Motion::Circle, Micros::from_secs(4));
         assert_eq!(scene.received(), 4_000);
@@ -32,12 +32,12 @@ fn a_thinned_trajectory_keeps_its_precision_with_bursts_of_two_losses() {
     for motion in [Motion::Circle, Motion::Throw, Motion::Drum] {
         for pace in [4, 10] {
             let mut scene = TrackedHand::new_at(path(0, 0), 1, true, ms(pace));
-            scene.net.filter = bursts_of_two();
+            scene.net.set_filter(bursts_of_two());
             scene.play(motion, Micros::from_secs(4));
             let (way, angle) = scene.screen.drawn;
             assert!(way < max, "{motion:?} every {pace} ms: {way}");
             assert!(angle < most_angle, "{motion:?} every {pace} ms: {angle}");
-            let counters = &scene.net.players[ANN].game.stats.counters;
+            let counters = &scene.net.client(ANN).game.stats.counters;
             assert!(counters.samples_thinned > 2_000, "{counters:?}");
         }
     }
@@ -84,7 +84,7 @@ fn with_5_percent_loss_in_each_direction_one_in_300_samples_is_missing() {
     let mut scene = TrackedHand::new(path(5, 0), 3, false);
     scene.play(Motion::Circle, Micros::from_secs(6));
     assert!(scene.received() >= 5_980, "{}", scene.received());
-    let stats = &scene.net.players[ANN].game.stats.live;
+    let stats = &scene.net.client(ANN).game.stats.live;
     assert!(stats.redundancy <= 3, "{stats:?}");
     assert!(stats.up_loss.abs_diff(500) < 250, "{stats:?}");
     assert!(stats.peers_loss.abs_diff(975) < 350, "{stats:?}");
@@ -94,9 +94,9 @@ fn with_5_percent_loss_in_each_direction_one_in_300_samples_is_missing() {
 #[test]
 fn the_playout_delay_follows_the_jitter_of_the_network() {
     let delay_after = |scene: &mut TrackedHand, jitter_ms, span| {
-        scene.net.links.conditions.jitter = ms(jitter_ms);
+        scene.net.client_conditions_mut().jitter = ms(jitter_ms);
         scene.play(Motion::Circle, span);
-        let stats = &scene.net.players[BOB].game.stats.live;
+        let stats = &scene.net.client(BOB).game.stats.live;
         Micros(stats.playout_delay_us_max)
     };
     let mut scene = TrackedHand::new(path(0, 0), 5, true);
@@ -113,10 +113,10 @@ fn the_playout_delay_follows_the_jitter_of_the_network() {
 /// session time to the motion's time.
 fn seen_by_another(motion: Motion, span: Micros) -> (Trajectory, impl Fn(Micros) -> Micros) {
     let mut scene = TrackedHand::new(path(5, 0), 11, true);
-    let begun = scene.net.now;
+    let begun = scene.net.now();
     scene.play(motion, span);
     let mut trajectory = scene.screen.trajectory;
-    for (_, frame) in scene.net.players[BOB].game.arrivals.drain(..) {
+    for (_, frame) in scene.net.client_mut(BOB).game.arrivals.drain(..) {
         trajectory.insert(frame);
     }
     (trajectory, move |session: Micros| {

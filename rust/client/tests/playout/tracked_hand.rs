@@ -57,10 +57,10 @@ impl TrackedHand {
         net.join_with(config);
         net.join("bob");
         net.run_for(Micros::from_secs(3));
-        let ann = net.players[ANN].game.player();
+        let ann = net.client(ANN).game.player();
         let hand = NodeId::spawned(ann, 1);
         let (samples, taken) = RingBuffer::new(256);
-        let channel = &mut net.players[ANN].channel;
+        let channel = &mut net.client_mut(ANN).channel;
         channel.propose(Mutation::Spawn(cup(hand, ann)));
         channel.attach_tracker(hand, TrackerFeed::new(taken));
         net.run_for(ms(500));
@@ -74,18 +74,18 @@ impl TrackedHand {
 
     /// Moves and shows the hand; errors count after the first second.
     pub(crate) fn play(&mut self, motion: Motion, span: Micros) {
-        let begun = self.net.now;
+        let begun = self.net.now();
         let mut frame_at = begun;
         for index in 1..=span.0 / 1_000 {
-            self.net.run_until(begun + ms(index));
+            self.net.run_for((begun + ms(index)).since(self.net.now()));
             let truth = motion.at(START + ms(index));
-            let sampled_at = self.net.local(ANN);
+            let sampled_at = self.net.client_time(ANN);
             let sample = InputFrame {
                 sampled_at,
                 ..truth
             };
             self.samples.push(sample).unwrap();
-            if self.net.now >= frame_at {
+            if self.net.now() >= frame_at {
                 frame_at = frame_at + FRAME;
                 self.show(motion, begun);
             }
@@ -94,11 +94,11 @@ impl TrackedHand {
     }
 
     fn show(&mut self, motion: Motion, begun: Micros) {
-        let local = self.net.local(BOB);
-        let game = &mut self.net.players[BOB].game;
+        let local = self.net.client_time(BOB);
+        let game = &mut self.net.client_mut(BOB).game;
         let session = local.shifted(game.clock.offset_us);
-        let ann = self.net.players[ANN].game.player();
-        let game = &mut self.net.players[BOB].game;
+        let ann = self.net.client(ANN).game.player();
+        let game = &mut self.net.client_mut(BOB).game;
         for (_, frame) in game.arrivals.drain(..) {
             self.screen.trajectory.insert(frame);
         }
@@ -109,12 +109,12 @@ impl TrackedHand {
             let since = (claimed - EPOCH_OFFSET).since(begun);
             motion.at(START + since)
         };
-        let counts = self.net.now.since(begun) > Micros::from_secs(1);
+        let counts = self.net.now().since(begun) > Micros::from_secs(1);
         self.screen.show(session, motion, counts, truth_at);
     }
 
     pub(crate) fn received(&self) -> usize {
-        self.net.players[BOB].game.inputs[&self.hand].len()
+        self.net.client(BOB).game.inputs[&self.hand].len()
     }
 }
 

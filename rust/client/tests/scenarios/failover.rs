@@ -38,52 +38,52 @@ fn playing() -> SimulatedCluster {
 fn playing_with(config: SessionConfig) -> SimulatedCluster {
     let mut cluster = SimulatedCluster::new(5);
     let player = cluster.join(config);
-    cluster.run_for(after_idle_timeout());
+    cluster.run(after_idle_timeout());
     cluster.propose(player, Mutation::Spawn(authored_cup()));
-    cluster.run_for(ms(100));
+    cluster.run(ms(100));
     let me = cluster.me(player);
     cluster.propose(player, give(authored_cup().node, me));
-    cluster.run_for(ms(100));
-    assert_eq!(cluster.players[0].game.decisions.len(), 2);
+    cluster.run(ms(100));
+    assert_eq!(cluster.client(0).game.decisions.len(), 2);
     cluster
 }
 
 fn is_decided(cluster: &SimulatedCluster, seq: ClientSeq) -> bool {
-    cluster.players[0].game.decisions.contains_key(&seq)
+    cluster.client(0).game.decisions.contains_key(&seq)
 }
 
 /// Kills the leader and elects the next; returns the time until a proposal was confirmed again.
 fn fail_over(cluster: &mut SimulatedCluster, next: usize) -> Micros {
     let leader = cluster.true_leader().unwrap();
-    let killed_at = cluster.now;
+    let killed_at = cluster.now();
     cluster.kill(leader);
     let seq = cluster.propose(0, paint(authored_cup().node, 7));
-    cluster.run_for(ELECTION);
+    cluster.run(ELECTION);
     cluster.elect(next);
     assert!(
-        cluster.run_until(cluster.now + after_idle_timeout(), |cluster| is_decided(
+        cluster.run_until(cluster.now() + after_idle_timeout(), |cluster| is_decided(
             cluster, seq
         ))
     );
-    cluster.now - killed_at
+    cluster.now() - killed_at
 }
 
 #[test]
 fn a_failover_takes_two_round_trips_after_the_election_and_is_no_loss() {
     let mut cluster = playing();
-    let before = cluster.players[0].session.poll_deadline();
+    let before = cluster.client(0).session.poll_deadline();
     assert!(before.is_some());
     let span = fail_over(&mut cluster, 1);
     // The announcement, hello and welcome, the proposal and its confirmation.
     assert_eq!(span, ELECTION + SUSPICION + Micros(5 * LATENCY.0));
-    let game = &cluster.players[0].game;
+    let game = &cluster.client(0).game;
     assert_eq!((game.joins.len(), game.attempts.as_slice()), (1, &[][..]));
     assert_eq!(
         game.leaders,
         [(server_id(0), Term(1)), (server_id(1), Term(2))]
     );
-    cluster.run_for(after_idle_timeout());
-    let stats = &cluster.players[0].game.stats;
+    cluster.run(after_idle_timeout());
+    let stats = &cluster.client(0).game.stats;
     let servers = stats.servers;
     assert_eq!((servers.server, servers.term), (2, 2));
     assert_eq!((servers.known, servers.watched), (5, 2));
@@ -101,10 +101,10 @@ fn several_failovers_in_a_row_take_no_longer_each() {
         let span = fail_over(&mut cluster, next);
         let expected = ELECTION + SUSPICION + Micros(6 * LATENCY.0);
         assert!(span <= expected, "{span:?}");
-        cluster.run_for(ms(600));
+        cluster.run(ms(600));
         cluster.start(next - 1);
     }
-    assert_eq!(cluster.players[0].game.leaders.len(), 4);
+    assert_eq!(cluster.client(0).game.leaders.len(), 4);
 }
 
 #[test]
@@ -115,15 +115,15 @@ fn a_leader_that_is_not_ready_yet_is_joined_as_soon_as_it_is() {
         let seq = cluster.propose(0, paint(authored_cup().node, 7));
         let after = ms(40);
         cluster.elect_to_serve(next, after);
-        let elected_at = cluster.now;
+        let elected_at = cluster.now();
         assert!(
-            cluster.run_until(cluster.now + after_idle_timeout(), |cluster| is_decided(
+            cluster.run_until(cluster.now() + after_idle_timeout(), |cluster| is_decided(
                 cluster, seq
             ))
         );
-        let span = cluster.now - elected_at;
+        let span = cluster.now() - elected_at;
         assert!(span <= after + Micros(7 * LATENCY.0), "{span:?}");
-        assert!(cluster.players[0].attempts.len() < 12);
+        assert!(cluster.client(0).attempts < 12);
     }
 }
 
@@ -134,7 +134,7 @@ fn a_leader_without_a_standby_connection_takes_one_handshake_more() {
     assert!(!cluster.connected_servers(0).contains(&4));
     let span = fail_over(&mut cluster, 4);
     assert_eq!(span, ELECTION + SUSPICION + Micros((5 + 1 + 2) * LATENCY.0));
-    assert_eq!(cluster.players[0].game.attempts, [] as [u32; 0]);
+    assert_eq!(cluster.client(0).game.attempts, [] as [u32; 0]);
 }
 
 #[test]
@@ -145,7 +145,7 @@ fn without_standby_connections_a_failover_takes_the_idle_timeout() {
     assert_eq!(cluster.connected_servers(0).len(), 1);
     let span = fail_over(&mut cluster, 3);
     assert!(span > ms(1_000) && span < ms(1_400), "{span:?}");
-    assert!(cluster.players[0].connections_max <= 2);
+    assert!(cluster.client(0).connections_max <= 2);
 }
 
 #[test]
@@ -153,12 +153,12 @@ fn a_deposed_leader_redirects_its_players_without_a_loss() {
     let mut cluster = playing();
     let seq = cluster.propose(0, paint(authored_cup().node, 7));
     cluster.elect(2);
-    assert!(cluster.run_until(cluster.now + ms(50), |cluster| is_decided(cluster, seq)));
-    cluster.run_for(after_idle_timeout());
-    let game = &cluster.players[0].game;
+    assert!(cluster.run_until(cluster.now() + ms(50), |cluster| is_decided(cluster, seq)));
+    cluster.run(after_idle_timeout());
+    let game = &cluster.client(0).game;
     assert_eq!(game.leaders.last(), Some(&(server_id(2), Term(2))));
     assert_eq!((game.joins.len(), game.attempts.len()), (1, 0));
-    game.assert_equals(cluster.core.world());
+    game.assert_equals(&cluster.server_world());
 }
 
 #[test]
@@ -168,18 +168,19 @@ fn proposals_made_without_a_leader_are_decided_once_and_in_order() {
     let node = authored_cup().node;
     let seqs: Vec<_> = (0..50)
         .map(|colour| {
-            cluster.run_for(ms(2));
+            cluster.run(ms(2));
             cluster.propose(0, paint(node, colour))
         })
         .collect();
     cluster.elect(1);
-    cluster.run_for(ms(100));
-    let game = &cluster.players[0].game;
+    cluster.run(ms(100));
+    let game = &cluster.client(0).game;
     for seq in seqs {
         assert_eq!(game.decisions.get(&seq), Some(&Decision::Confirmed));
     }
-    game.assert_equals(cluster.core.world());
-    let colours = cluster.core.world().node(node).unwrap().properties();
+    game.assert_equals(&cluster.server_world());
+    let world = cluster.server_world();
+    let colours = world.node(node).unwrap().properties();
     assert_eq!(*colours[0].value(), synced_protocol::value::Value::Int(49));
 }
 
@@ -187,13 +188,13 @@ fn proposals_made_without_a_leader_are_decided_once_and_in_order() {
 fn a_failover_beyond_the_grace_period_is_reported_as_a_reconnection() {
     let mut cluster = playing();
     cluster.kill(0);
-    cluster.run_for(FAILOVER_GRACE - ms(1));
-    assert_eq!(cluster.players[0].game.attempts.len(), 0);
-    cluster.run_for(after_idle_timeout());
-    assert_eq!(cluster.players[0].game.attempts.first(), Some(&1));
+    cluster.run(FAILOVER_GRACE - ms(1));
+    assert_eq!(cluster.client(0).game.attempts.len(), 0);
+    cluster.run(after_idle_timeout());
+    assert_eq!(cluster.client(0).game.attempts.first(), Some(&1));
     cluster.elect(1);
-    cluster.run_for(ms(50));
-    let joins = &cluster.players[0].game.joins;
+    cluster.run(ms(50));
+    let joins = &cluster.client(0).game.joins;
     assert_eq!(
         joins.iter().map(|join| join.resumed).collect::<Vec<_>>(),
         [false, true]
@@ -204,19 +205,19 @@ fn a_failover_beyond_the_grace_period_is_reported_as_a_reconnection() {
 fn after_the_loss_of_all_servers_a_player_resumes_over_any_of_them() {
     let mut cluster = playing();
     (0..5).for_each(|server| cluster.kill(server));
-    cluster.run_for(Micros::from_secs(3));
+    cluster.run(Micros::from_secs(3));
     let me = cluster.me(0);
-    assert_eq!(cluster.players[0].game.attempts.first(), Some(&1));
+    assert_eq!(cluster.client(0).game.attempts.first(), Some(&1));
     (2..5).for_each(|server| cluster.start(server));
     cluster.elect(3);
-    cluster.run_for(Micros::from_secs(6));
-    let game = &cluster.players[0].game;
+    cluster.run(Micros::from_secs(6));
+    let game = &cluster.client(0).game;
     assert_eq!(
         game.joins.last().map(|join| (join.resumed, join.player)),
         Some((true, me))
     );
     assert_eq!(game.ended, None);
-    game.assert_equals(cluster.core.world());
+    game.assert_equals(&cluster.server_world());
 }
 
 #[test]
@@ -225,15 +226,15 @@ fn without_a_new_leader_the_session_ends_after_the_time_limit() {
     config.retry.give_up_after = Some(Micros::from_secs(20));
     let mut cluster = playing_with(config);
     cluster.kill(0);
-    cluster.run_for(Micros::from_secs(30));
-    let player = &cluster.players[0];
+    cluster.run(Micros::from_secs(30));
+    let player = cluster.client(0);
     assert!(matches!(player.game.ended, Some(EndReason::Closed(_))));
     assert_eq!(
         cluster.connected_servers(0).len(),
         0,
         "and leaves nothing behind"
     );
-    assert!(player.attempts.len() < 60, "{}", player.attempts.len());
+    assert!(player.attempts < 60, "{}", player.attempts);
 }
 
 #[test]
@@ -241,10 +242,10 @@ fn a_player_may_connect_to_any_server_and_is_redirected() {
     for leader in 0..5 {
         let mut cluster = SimulatedCluster::new(5);
         cluster.elect(leader);
-        cluster.run_for(ms(10));
+        cluster.run(ms(10));
         cluster.join(config());
-        cluster.run_for(ms(200));
-        let game = &cluster.players[0].game;
+        cluster.run(ms(200));
+        let game = &cluster.client(0).game;
         assert_eq!((game.joins.len(), game.attempts.len()), (1, 0));
         assert_eq!(game.leaders, [(server_id(leader), Term(2))]);
         assert_eq!(game.servers.len(), 5);
@@ -256,10 +257,10 @@ fn leaving_closes_every_connection() {
     let mut cluster = playing();
     assert_eq!(cluster.connected_servers(0).len(), 3);
     cluster.command(0, SessionCommand::Leave);
-    cluster.run_for(ms(100));
+    cluster.run(ms(100));
     assert_eq!(cluster.connected_servers(0).len(), 0);
-    assert!(cluster.players[0].session.is_finished());
-    assert_eq!(cluster.players[0].game.ended, Some(EndReason::Left));
+    assert!(cluster.client(0).session.is_finished());
+    assert_eq!(cluster.client(0).game.ended, Some(EndReason::Left));
 }
 
 #[test]
@@ -268,7 +269,7 @@ fn a_restarted_server_becomes_a_standby_again_without_constant_retries() {
     [1, 2, 3]
         .into_iter()
         .for_each(|server| cluster.kill(server));
-    cluster.run_for(Micros::from_secs(60));
+    cluster.run(Micros::from_secs(60));
     assert_eq!(
         cluster
             .connected_servers(0)
@@ -277,10 +278,10 @@ fn a_restarted_server_becomes_a_standby_again_without_constant_retries() {
             .count(),
         1
     );
-    let tries = cluster.players[0].attempts.len();
+    let tries = cluster.client(0).attempts;
     assert!(tries < 40, "{tries}");
     cluster.start(2);
-    cluster.run_for(Micros::from_secs(10));
+    cluster.run(Micros::from_secs(10));
     let mut connected_servers = cluster.connected_servers(0);
     connected_servers.sort_unstable();
     assert_eq!(connected_servers, [0, 2, 4]);
@@ -296,20 +297,20 @@ fn a_rolling_restart_loses_no_proposal_and_is_no_loss() {
             cluster.elect((server + 1) % 5);
         }
         seqs.push(cluster.propose(0, paint(node, server as i64)));
-        cluster.run_for(ms(30));
+        cluster.run(ms(30));
         cluster.kill(server);
         seqs.push(cluster.propose(0, paint(node, 10 + server as i64)));
-        cluster.run_for(Micros::from_secs(2));
+        cluster.run(Micros::from_secs(2));
         cluster.start(server);
-        cluster.run_for(Micros::from_secs(9));
+        cluster.run(Micros::from_secs(9));
     }
-    let game = &cluster.players[0].game;
+    let game = &cluster.client(0).game;
     assert_eq!((game.attempts.len(), game.joins.len()), (0, 1));
     assert!(
         seqs.iter()
             .all(|seq| game.decisions[seq] == Decision::Confirmed)
     );
-    game.assert_equals(cluster.core.world());
+    game.assert_equals(&cluster.server_world());
 }
 
 /// A fault or an action.
@@ -342,7 +343,7 @@ fn befall(cluster: &mut SimulatedCluster, fault: &Fault) {
         Fault::Propose(colour) => {
             cluster.propose(0, paint(authored_cup().node, colour));
         }
-        Fault::Wait(us) => cluster.run_for(Micros(us)),
+        Fault::Wait(us) => cluster.run(Micros(us)),
         _ => {}
     }
 }
@@ -361,13 +362,13 @@ proptest! {
         (0..5).filter(|server| !cluster.is_alive(*server)).collect::<Vec<_>>()
             .into_iter().for_each(|server| cluster.start(server));
         cluster.elect(2);
-        cluster.run_for(Micros::from_secs(9));
+        cluster.run(Micros::from_secs(9));
         let last = cluster.propose(0, paint(authored_cup().node, 1));
-        cluster.run_for(Micros::from_secs(1));
-        let player = &cluster.players[0];
+        cluster.run(Micros::from_secs(1));
+        let player = cluster.client(0);
         prop_assert_eq!(&player.game.ended, &None);
         prop_assert_eq!(player.game.decisions.len() as u64, last.0);
-        player.game.assert_equals(cluster.core.world());
+        player.game.assert_equals(&cluster.server_world());
         prop_assert!(player.connections_max <= standby + DISCOVERY_CONNECTIONS_MAX + 2, "{} connections", player.connections_max);
         prop_assert_eq!(cluster.connected_servers(0).len(), standby + 1);
         prop_assert_eq!(player.game.leaders.last().map(|leader| leader.0), Some(server_id(2)));

@@ -32,7 +32,7 @@ impl HandFailover {
             config.live.thinning = false;
             cluster.join(config);
         }
-        cluster.run_for(after_idle_timeout());
+        cluster.run(after_idle_timeout());
         let ann = cluster.me(ANN);
         let node = NodeId::spawned(ann, 1);
         let (samples, taken) = RingBuffer::new(256);
@@ -52,8 +52,8 @@ impl HandFailover {
     /// Moves the hand for so many milliseconds.
     fn swing(&mut self, millis: u64) {
         for _ in 0..millis {
-            self.cluster.run_for(ms(1));
-            let frame = hand(self.cluster.now, self.taken * 1_000);
+            self.cluster.run(ms(1));
+            let frame = hand(self.cluster.now(), self.taken * 1_000);
             self.samples.push(frame).unwrap();
             self.taken += 1;
         }
@@ -69,7 +69,7 @@ impl HandFailover {
 
     /// The longest time between two samples that the other player received, since a session time.
     fn longest_gap(&self, from: Micros) -> Micros {
-        let frames = &self.cluster.players[BOB].game.inputs[&self.node];
+        let frames = &self.cluster.client(BOB).game.inputs[&self.node];
         let times = frames.iter().map(|frame| frame.sampled_at);
         let times: Vec<_> = times.filter(|at| *at >= from).collect();
         let gaps = times.windows(2).map(|pair| pair[1] - pair[0]);
@@ -83,7 +83,7 @@ fn a_failover_loses_only_samples_sent_to_the_dead_leader() {
         let mut test = HandFailover::new();
         let begun = test.cluster.session_time();
         test.fail_over(next);
-        let newest = test.cluster.players[BOB].game.inputs[&test.node].last();
+        let newest = test.cluster.client(BOB).game.inputs[&test.node].last();
         let behind = test.cluster.session_time() - newest.unwrap().sampled_at;
         assert!(behind < ms(15), "{behind:?}");
         let gap = test.longest_gap(begun - ms(50));
@@ -101,26 +101,26 @@ fn a_value_sent_to_a_dead_server_is_seen_as_soon_as_there_is_another() {
         mark: TeleportMark::default(),
         node: test.node,
         property: POSE,
-        at: test.cluster.now,
+        at: test.cluster.now(),
         value: value.clone(),
     };
     test.cluster.command(ANN, set);
     test.swing(5 * ELECTION);
     test.cluster.elect(1);
     test.swing(100);
-    let seen = &test.cluster.players[BOB].game.live;
+    let seen = &test.cluster.client(BOB).game.live;
     assert_eq!(seen.get(&(test.node, POSE)).map(|it| &it.1), Some(&value));
 }
 
 #[test]
 fn a_failover_keeps_the_playout_delay_and_is_not_reported_as_a_loss() {
     let mut test = HandFailover::new();
-    let before = test.cluster.players[BOB].game.delays.clone();
+    let before = test.cluster.client(BOB).game.delays.clone();
     assert_eq!(before.len(), 1);
     for next in [1, 2, 3] {
         test.fail_over(next);
     }
-    let game = &test.cluster.players[BOB].game;
+    let game = &test.cluster.client(BOB).game;
     for (player, delay) in before {
         let now = game.delays[&player];
         assert!(now <= delay + ms(2), "{delay:?} became {now:?}");
@@ -129,6 +129,6 @@ fn a_failover_keeps_the_playout_delay_and_is_not_reported_as_a_loss() {
     assert_eq!(game.leaders.len(), 4);
     assert_eq!(game.leaders[3].0, server_id(3));
     test.swing(1_000);
-    let counters = test.cluster.players[BOB].game.stats.counters;
+    let counters = test.cluster.client(BOB).game.stats.counters;
     assert_eq!((counters.failovers, counters.live_lost), (3, 0));
 }

@@ -36,7 +36,7 @@ fn with_hand(path: NetworkConditions, seed: u64) -> (Network, Hand) {
     let (samples, samples_out) = RingBuffer::new(256);
     let (aim, aim_out) = RingBuffer::new(16);
     let (joints, joints_out) = RingBuffer::new(16);
-    let channel = &mut net.players[ANN].channel;
+    let channel = &mut net.client_mut(ANN).channel;
     channel.propose(Mutation::Spawn(cup(node, ann)));
     let feed = TrackerFeed {
         samples: samples_out,
@@ -60,7 +60,7 @@ impl Hand {
     fn swing(&mut self, net: &mut Network, millis: u64) {
         for at in 0..millis {
             net.run_for(ms(1));
-            let sampled_at = net.local(ANN);
+            let sampled_at = net.client_time(ANN);
             self.samples.push(hand(sampled_at, at * 1_000)).unwrap();
         }
     }
@@ -82,7 +82,7 @@ fn a_changed_aim_reaches_others_and_a_resting_one_is_repeated_rarely() {
             hand.aim.push(aim).unwrap();
             hand.swing(&mut net, 20);
         }
-        let received = &net.players[BOB].game.aims[&hand.node];
+        let received = &net.client(BOB).game.aims[&hand.node];
         let newest = received.last().unwrap();
         assert!(newest.position.distance(aim.position) < 1e-3);
         assert!(newest.orientation.angle_between(aim.orientation) < 1e-2);
@@ -91,7 +91,7 @@ fn a_changed_aim_reaches_others_and_a_resting_one_is_repeated_rarely() {
             "{received:?}"
         );
     }
-    assert!(net.players[ANN].game.aims.is_empty());
+    assert!(net.client(ANN).game.aims.is_empty());
 }
 
 #[test]
@@ -101,7 +101,7 @@ fn an_aim_from_before_a_reconnection_reaches_everyone_who_joins() {
     let node = NodeId::spawned(ann, 1);
     let (_samples, samples_out) = RingBuffer::new(16);
     let (mut aim, aim_out) = RingBuffer::new(16);
-    let channel = &mut net.players[ANN].channel;
+    let channel = &mut net.client_mut(ANN).channel;
     channel.propose(Mutation::Spawn(cup(node, ann)));
     let feed = TrackerFeed {
         aim: aim_out,
@@ -117,13 +117,13 @@ fn an_aim_from_before_a_reconnection_reaches_everyone_who_joins() {
         net.run_for(Micros::from_secs(3));
         let joined = net.join(name);
         net.run_for(Micros::from_secs(1));
-        let received = &net.players[joined].game.aims.get(&node);
+        let received = &net.client(joined).game.aims.get(&node);
         assert!(
             received.is_some_and(|received| !received.is_empty()),
             "{name}"
         );
     }
-    assert_eq!(net.players[ANN].game.joins.len(), 4);
+    assert_eq!(net.client(ANN).game.joins.len(), 4);
 }
 
 #[test]
@@ -131,17 +131,17 @@ fn the_newest_joints_reach_others() {
     let (mut net, mut hand) = with_hand(GOOD, 2);
     for index in 0..30_u16 {
         let mut joints = HandJoints {
-            sampled_at: net.local(ANN),
+            sampled_at: net.client_time(ANN),
             ..HandJoints::default()
         };
         joints.joints[4].pose.position = Vec3::Y * 1e-2 * f32::from(index);
         hand.joints.push(joints).unwrap();
         hand.swing(&mut net, 40);
     }
-    let received = &net.players[BOB].game.joints[&hand.node];
+    let received = &net.client(BOB).game.joints[&hand.node];
     let there = received.joints[4].pose.position;
     assert!(there.distance(Vec3::Y * 0.29) < 2e-3, "{there}");
-    let sent = net.now - ms(40) + crate::common::network::EPOCH_OFFSET;
+    let sent = net.now() - ms(40) + crate::common::network::EPOCH_OFFSET;
     assert!(received.sampled_at.offset_from(sent).abs() < 1_000);
 }
 
@@ -150,10 +150,10 @@ fn a_late_joiner_sees_a_resting_hand() {
     let (mut net, mut hand) = with_hand(GOOD, 3);
     hand.swing(&mut net, 100);
     net.run_for(Micros::from_secs(5));
-    let last = *net.players[BOB].game.inputs[&hand.node].last().unwrap();
+    let last = *net.client(BOB).game.inputs[&hand.node].last().unwrap();
     let cat = net.join("cat");
     net.run_for(ms(500));
-    let received = &net.players[cat].game.inputs[&hand.node];
+    let received = &net.client(cat).game.inputs[&hand.node];
     assert_eq!(received.last(), Some(&last));
 }
 
@@ -198,24 +198,26 @@ fn a_snapshots_hands_of_others_are_emitted_and_invalid_ones_counted() {
 fn unsubscribed_live_data_is_not_sent_even_after_a_reconnection() {
     let (mut net, mut hand) = with_hand(GOOD, 5);
     let subscribe = |net: &mut Network, subscribed| {
-        net.players[BOB].channel.set_interest(hand.node, subscribed);
+        net.client_mut(BOB)
+            .channel
+            .set_interest(hand.node, subscribed);
         net.run_for(ms(100));
     };
     let mut stream = |net: &mut Network| {
         let before =
-            net.players[BOB].game.arrivals.len() + net.players[BOB].game.live_values_received;
-        let at = net.local(ANN);
-        let channel = &mut net.players[ANN].channel;
+            net.client(BOB).game.arrivals.len() + net.client(BOB).game.live_values_received;
+        let at = net.client_time(ANN);
+        let channel = &mut net.client_mut(ANN).channel;
         channel.set_live(hand.node, POSE, at, Value::Float(at.0 as f64));
         for at in 0..100 {
             net.run_for(ms(1));
-            let sampled_at = net.local(ANN);
+            let sampled_at = net.client_time(ANN);
             hand.samples
                 .push(crate::common::hand(sampled_at, at * 1_000))
                 .unwrap();
         }
         net.run_for(ms(200));
-        let game = &net.players[BOB].game;
+        let game = &net.client(BOB).game;
         game.arrivals.len() + game.live_values_received - before
     };
     assert!(stream(&mut net) > 20);
@@ -223,7 +225,7 @@ fn unsubscribed_live_data_is_not_sent_even_after_a_reconnection() {
     assert_eq!(stream(&mut net), 0);
     net.break_connections(BOB);
     net.run_for(Micros::from_secs(3));
-    assert!(net.players[BOB].game.joins[1].resumed);
+    assert!(net.client(BOB).game.joins[1].resumed);
     assert_eq!(stream(&mut net), 0);
     subscribe(&mut net, true);
     assert!(stream(&mut net) > 20);

@@ -26,7 +26,7 @@ fn with_cup(path: NetworkConditions, seed: u64) -> (Network, NodeId, [PlayerId; 
     let mut net = Network::new(path, seed);
     let players = net.joined(["ann", "bob"]);
     let cup = authored_cup();
-    let channel = &mut net.players[ANN].channel;
+    let channel = &mut net.client_mut(ANN).channel;
     channel.propose(Mutation::Spawn(cup.clone()));
     channel.propose(give(cup.node, players[ANN]));
     net.run_for(ms(200));
@@ -34,14 +34,14 @@ fn with_cup(path: NetworkConditions, seed: u64) -> (Network, NodeId, [PlayerId; 
 }
 
 fn move_cup(net: &mut Network, player: usize, node: NodeId, x: f32) {
-    let at = net.local(player);
-    let channel = &mut net.players[player].channel;
+    let at = net.client_time(player);
+    let channel = &mut net.client_mut(player).channel;
     channel.set_live(node, POSE, at, Value::Vector3([x, 0.0, 0.0]));
     net.run_for(ms(1));
 }
 
 fn rest_cup(net: &mut Network, player: usize, node: NodeId, x: f32) {
-    let channel = &mut net.players[player].channel;
+    let channel = &mut net.client_mut(player).channel;
     channel.propose(Mutation::SetProperties {
         node,
         properties: vec![(POSE, Value::Vector3([x, 0.0, 0.0]))],
@@ -50,7 +50,7 @@ fn rest_cup(net: &mut Network, player: usize, node: NodeId, x: f32) {
 }
 
 fn seen(net: &Network, player: usize, node: NodeId) -> Option<&Value> {
-    net.players[player]
+    net.client(player)
         .game
         .live
         .get(&(node, POSE))
@@ -62,7 +62,7 @@ fn a_live_pose_takes_17_bytes_and_comes_to_rest_exactly() {
     let (mut net, cup, _) = with_cup(GOOD, 3);
     let sizes = Arc::new(Mutex::new(Vec::new()));
     let kept = sizes.clone();
-    net.filter = Box::new(move |from, datagram| {
+    net.set_filter(Box::new(move |from, datagram| {
         if let (ANN, Datagram::Up(live)) = (from, datagram) {
             let blocks = live.blocks().map(Result::unwrap);
             kept.lock()
@@ -70,10 +70,10 @@ fn a_live_pose_takes_17_bytes_and_comes_to_rest_exactly() {
                 .extend(blocks.map(|block| block.raw.len()));
         }
         true
-    });
+    }));
     let pose = |x| Value::Transform3D([1.0, 0.0, 0.0, 0.0, 1.0, 0.0, 0.0, 0.0, 1.0, x, 1.5, -2.0]);
-    let at = net.local(ANN);
-    let channel = &mut net.players[ANN].channel;
+    let at = net.client_time(ANN);
+    let channel = &mut net.client_mut(ANN).channel;
     channel.set_live(cup, POSE, at, pose(0.123_456));
     net.run_for(ms(100));
     assert_eq!(*sizes.lock().unwrap(), [1 + 3 + 1 + 12]);
@@ -83,7 +83,7 @@ fn a_live_pose_takes_17_bytes_and_comes_to_rest_exactly() {
     let off = (shown[9] - 0.123_456).abs();
     assert!(off > 0.0 && off < 1e-4, "{off}");
 
-    let channel = &mut net.players[ANN].channel;
+    let channel = &mut net.client_mut(ANN).channel;
     channel.propose(Mutation::SetProperties {
         node: cup,
         properties: vec![(POSE, pose(0.123_456))],
@@ -91,7 +91,7 @@ fn a_live_pose_takes_17_bytes_and_comes_to_rest_exactly() {
     channel.forget_live(cup);
     net.run_for(ms(200));
     for player in [ANN, BOB] {
-        let node = &net.players[player].game.nodes[&cup];
+        let node = &net.client(player).game.nodes[&cup];
         let (value, _) = &node.values[usize::from(POSE.0)];
         assert_eq!(value, &pose(0.123_456));
     }
@@ -102,13 +102,13 @@ fn a_live_pose_takes_17_bytes_and_comes_to_rest_exactly() {
 fn live_sent(net: &mut Network, player: usize) -> usize {
     let count = Arc::new(AtomicUsize::new(0));
     let counted = count.clone();
-    net.filter = Box::new(move |from, datagram| {
+    net.set_filter(Box::new(move |from, datagram| {
         counted.fetch_add(
             usize::from(from == player && is_live(datagram)),
             Ordering::Relaxed,
         );
         true
-    });
+    }));
     net.run_for(Micros::from_secs(3));
     count.load(Ordering::Relaxed)
 }
@@ -118,14 +118,14 @@ fn a_lost_live_value_is_repeated_within_the_interval() {
     let (mut net, node, _) = with_cup(GOOD, 5);
     move_cup(&mut net, ANN, node, 1.0);
     net.run_for(ms(50));
-    net.filter = Box::new(|_, datagram| !is_live(datagram));
+    net.set_filter(Box::new(|_, datagram| !is_live(datagram)));
     move_cup(&mut net, ANN, node, 2.0);
     net.run_for(ms(20));
     assert_eq!(
         seen(&net, BOB, node),
         Some(&Value::Vector3([1.0, 0.0, 0.0]))
     );
-    net.filter = Box::new(|_, _| true);
+    net.set_filter(Box::new(|_, _| true));
     net.run_for(Micros::from_secs(1));
     assert_eq!(
         seen(&net, BOB, node),
@@ -138,7 +138,7 @@ fn a_late_joiner_sees_live_values_at_once() {
     let (mut net, node, _) = with_cup(GOOD, 6);
     move_cup(&mut net, ANN, node, 7.0);
     net.run_for(ms(20));
-    net.filter = Box::new(|_, datagram| !is_live(datagram));
+    net.set_filter(Box::new(|_, datagram| !is_live(datagram)));
     let late = net.join("cleo");
     net.run_for(ms(50));
     assert_eq!(
@@ -158,7 +158,7 @@ fn a_cup_rests_where_it_was_confirmed_whatever_arrives_late() {
         rest_cup(&mut net, ANN, node, 99.0);
         net.run_for(Micros::from_secs(3));
         net.assert_all_agree();
-        let value = &net.players[BOB].game.nodes[&node].values[1].0;
+        let value = &net.client(BOB).game.nodes[&node].values[1].0;
         assert_eq!(value, &Value::Vector3([99.0, 0.0, 0.0]));
     }
 }
@@ -169,7 +169,7 @@ fn after_a_transfer_only_the_new_owner_moves_a_cup() {
     let cleo = net.join("cleo");
     net.run_for(ms(300));
     move_cup(&mut net, ANN, node, 1.0);
-    net.players[ANN].channel.propose(give(node, bob));
+    net.client_mut(ANN).channel.propose(give(node, bob));
     net.run_for(ms(200));
     // Both are unaware: the old owner still moves the cup, the new one does not yet.
     for index in 0..50 {
@@ -192,16 +192,16 @@ fn after_a_transfer_only_the_new_owner_moves_a_cup() {
 #[test]
 fn values_set_before_a_grab_is_confirmed_are_resent_when_it_is() {
     let (mut net, node, [_, bob]) = with_cup(GOOD, 8);
-    net.players[ANN]
+    net.client_mut(ANN)
         .channel
         .propose(give(node, PlayerId::SERVER));
     net.run_for(ms(100));
     let mut number = 0;
-    net.filter = Box::new(move |player, datagram| {
+    net.set_filter(Box::new(move |player, datagram| {
         number += u64::from(player == BOB && is_live(datagram));
         number != 1 || !is_live(datagram)
-    });
-    net.players[BOB].channel.propose(give(node, bob));
+    }));
+    net.client_mut(BOB).channel.propose(give(node, bob));
     move_cup(&mut net, BOB, node, 3.0);
     net.run_for(ms(30));
     assert_eq!(
@@ -215,15 +215,19 @@ fn the_values_of_a_held_cup_are_refreshed_until_it_rests_or_is_despawned() {
     let (mut net, node, _) = with_cup(GOOD, 11);
     move_cup(&mut net, ANN, node, 1.0);
     assert!((3..=12).contains(&live_sent(&mut net, ANN)));
-    net.players[ANN].channel.propose(Mutation::SetProperties {
-        node,
-        properties: vec![(POSE, Value::Nil)],
-    });
+    net.client_mut(ANN)
+        .channel
+        .propose(Mutation::SetProperties {
+            node,
+            properties: vec![(POSE, Value::Nil)],
+        });
     net.run_for(ms(50));
     assert_eq!(live_sent(&mut net, ANN), 0, "it rests");
 
     move_cup(&mut net, ANN, node, 2.0);
-    net.players[ANN].channel.propose(Mutation::Despawn { node });
+    net.client_mut(ANN)
+        .channel
+        .propose(Mutation::Despawn { node });
     net.run_for(ms(50));
     assert_eq!(live_sent(&mut net, ANN), 0, "it is gone");
 }
@@ -232,7 +236,7 @@ fn the_values_of_a_held_cup_are_refreshed_until_it_rests_or_is_despawned() {
 fn the_values_of_a_cup_that_was_given_away_are_not_sent() {
     let (mut net, node, [_, bob]) = with_cup(GOOD, 14);
     move_cup(&mut net, ANN, node, 1.0);
-    net.players[ANN].channel.propose(give(node, bob));
+    net.client_mut(ANN).channel.propose(give(node, bob));
     net.run_for(ms(50));
     assert_eq!(live_sent(&mut net, ANN), 0);
 }
@@ -240,14 +244,16 @@ fn the_values_of_a_cup_that_was_given_away_are_not_sent() {
 #[test]
 fn a_value_from_the_future_counts_as_set_now_and_can_come_to_rest() {
     let (mut net, node, _) = with_cup(GOOD, 13);
-    let later = net.local(ANN) + Micros::from_secs(3_600);
-    let channel = &mut net.players[ANN].channel;
+    let later = net.client_time(ANN) + Micros::from_secs(3_600);
+    let channel = &mut net.client_mut(ANN).channel;
     channel.set_live(node, POSE, later, Value::Nil);
     net.run_for(ms(50));
-    net.players[ANN].channel.propose(Mutation::SetProperties {
-        node,
-        properties: vec![(POSE, Value::Nil)],
-    });
+    net.client_mut(ANN)
+        .channel
+        .propose(Mutation::SetProperties {
+            node,
+            properties: vec![(POSE, Value::Nil)],
+        });
     net.run_for(ms(50));
     assert_eq!(live_sent(&mut net, ANN), 0);
 }
@@ -262,13 +268,13 @@ fn the_values_of_a_cup_that_was_lost_while_away_are_not_sent() {
     let node = NodeId::spawned(ann, 1);
     let mut spawn = cup(node, ann);
     spawn.policy.transfer = Transfer::Always;
-    net.players[ANN].channel.propose(Mutation::Spawn(spawn));
+    net.client_mut(ANN).channel.propose(Mutation::Spawn(spawn));
     net.run_for(ms(50));
     move_cup(&mut net, ANN, node, 1.0);
     net.break_connections(ANN);
-    net.players[BOB].channel.propose(give(node, bob));
+    net.client_mut(BOB).channel.propose(give(node, bob));
     net.run_for(Micros::from_secs(2));
-    assert_eq!(net.players[ANN].game.nodes[&node].owner, bob);
+    assert_eq!(net.client(ANN).game.nodes[&node].owner, bob);
     assert_eq!(live_sent(&mut net, ANN), 0);
 }
 
@@ -281,16 +287,16 @@ fn what_a_killed_player_held_comes_to_rest_in_one_place_for_everyone() {
         move_cup(&mut net, ANN, cup, x as f32);
     }
     net.break_connections(ANN);
-    net.players[ANN].channel.leave();
+    net.client_mut(ANN).channel.leave();
     net.run_for(server_config().resume_grace + Micros::from_secs(1));
     let late = net.join("late");
     net.run_for(Micros::from_secs(1));
     net.assert_all_agree();
-    let rested = net.server.world().node(cup).unwrap();
+    let rested = net.server_world().node(cup).unwrap();
     let rested = rested.property(POSE).unwrap().value();
     assert_ne!(*rested, Value::Vector3([0.0; 3]));
     for player in [BOB, cleo, late] {
-        let (shown, _) = &net.players[player].game.nodes[&cup].values[1];
+        let (shown, _) = &net.client(player).game.nodes[&cup].values[1];
         assert_eq!(shown, rested);
         assert_eq!(seen(&net, player, cup), None, "nothing is shown over it");
     }

@@ -59,11 +59,11 @@ fn dropping_the_games_end_leaves_the_session() {
     let mut net = Network::new(GOOD, 3);
     let [ann, _] = net.joined(["ann", "bob"]);
     let (other, _, _) = channel_pair();
-    drop(std::mem::replace(&mut net.players[0].channel, other));
+    drop(std::mem::replace(&mut net.client_mut(0).channel, other));
     net.run_for(Micros::from_secs(2));
-    assert!(net.players[0].session.is_finished());
-    assert!(net.server.world().player(ann).is_none());
-    assert!(!net.players[1].game.players.contains_key(&ann));
+    assert!(net.client(0).session.is_finished());
+    assert!(net.server_world().player(ann).is_none());
+    assert!(!net.client(1).game.players.contains_key(&ann));
 }
 
 #[test]
@@ -79,7 +79,7 @@ fn commands_beyond_the_ring_buffer_arrive_in_order() {
     let mut net = Network::new(GOOD, 1);
     let [ann] = net.joined(["ann"]);
     let count = COMMAND_RING as u64 + 500;
-    let channel = &mut net.players[0].channel;
+    let channel = &mut net.client_mut(0).channel;
     let seqs: Vec<_> = (1..=count)
         .map(|counter| {
             let node = NodeId::spawned(ann, counter as u32);
@@ -88,8 +88,9 @@ fn commands_beyond_the_ring_buffer_arrive_in_order() {
         .collect();
     assert_eq!(seqs, (1..=count).map(ClientSeq).collect::<Vec<_>>());
     net.run_for(Micros::from_secs(5));
-    assert_eq!(net.server.world().nodes().len() as u64, count);
-    let own: Vec<_> = net.players[0]
+    assert_eq!(net.server_world().nodes().len() as u64, count);
+    let own: Vec<_> = net
+        .client(0)
         .game
         .commits
         .iter()
@@ -102,20 +103,20 @@ fn commands_beyond_the_ring_buffer_arrive_in_order() {
 fn a_game_that_pauses_misses_no_commit_and_catches_up() {
     let mut net = Network::new(GOOD, 2);
     let [ann, _] = net.joined(["ann", "bob"]);
-    net.players[1].reads = false;
+    net.client_mut(1).reads = false;
     let node = NodeId::spawned(ann, 1);
-    net.players[0]
+    net.client_mut(0)
         .channel
         .propose(Mutation::Spawn(cup(node, ann)));
     for colour in 0..3 * EVENT_RING as i64 {
-        net.players[0].channel.propose(paint(node, colour));
+        net.client_mut(0).channel.propose(paint(node, colour));
         if colour % 400 == 0 {
             net.run_for(Micros::from_secs(1));
         }
     }
     net.run_for(Micros::from_secs(10));
-    assert!(net.players[1].session.session().queued_events() > EVENT_RING);
-    net.players[1].reads = true;
+    assert!(net.client(1).session.session().queued_events() > EVENT_RING);
+    net.client_mut(1).reads = true;
     net.run_for(Micros::from_secs(1));
     net.assert_all_agree();
 }

@@ -25,7 +25,7 @@ fn all_players_see_each_others_actions_even_a_late_joiner() {
     let mut net = Network::new(GOOD, 1);
     let [ann, _] = net.joined(["ann", "bob"]);
     let [table, mug] = [1, 2].map(|counter| NodeId::spawned(ann, counter));
-    let channel = &mut net.players[0].channel;
+    let channel = &mut net.client_mut(0).channel;
     channel.propose(Mutation::Spawn(cup(table, ann)));
     channel.propose(Mutation::Spawn(cup(mug, ann)));
     channel.propose(paint(mug, 3));
@@ -43,13 +43,13 @@ fn all_players_see_each_others_actions_even_a_late_joiner() {
     net.join("cleo");
     net.run_for(ms(100));
     net.assert_all_agree();
-    assert_eq!(net.server.world().nodes().len(), 2);
-    assert_eq!(net.players[1].game.calls, ["ring"]);
+    assert_eq!(net.server_world().nodes().len(), 2);
+    assert_eq!(net.client(1).game.calls, ["ring"]);
     assert!(
-        net.players[2].game.calls.is_empty(),
+        net.client(2).game.calls.is_empty(),
         "a call is over when it is done"
     );
-    assert_eq!(net.players[0].game.decisions.len(), 5);
+    assert_eq!(net.client(0).game.decisions.len(), 5);
 }
 
 #[test]
@@ -58,17 +58,19 @@ fn exactly_one_of_many_players_grabs_a_cup_and_all_learn_the_outcome() {
         let mut net = Network::new(BAD, seed);
         let players = net.joined(["ann", "bob", "cleo", "dan"]);
         let cup = authored_cup();
-        net.players[0].channel.propose(Mutation::Spawn(cup.clone()));
+        net.client_mut(0)
+            .channel
+            .propose(Mutation::Spawn(cup.clone()));
         net.run_for(ms(200));
         let seqs = [0, 1, 2, 3].map(|index| {
             let me = players[index];
-            net.players[index].channel.propose(give(cup.node, me))
+            net.client_mut(index).channel.propose(give(cup.node, me))
         });
         net.run_for(ms(300));
         net.assert_all_agree();
-        let owner = net.server.world().node(cup.node).unwrap().owner();
+        let owner = net.server_world().node(cup.node).unwrap().owner();
         for (index, seq) in seqs.into_iter().enumerate() {
-            let decision = net.players[index].game.decisions[&seq];
+            let decision = net.client(index).game.decisions[&seq];
             let expected = if players[index] == owner {
                 Decision::Confirmed
             } else {
@@ -106,7 +108,7 @@ fn play_through_losses(seed: u64, config: ServerConfig) -> Network {
             },
             _ => Mutation::Despawn { node },
         };
-        net.players[index].channel.propose(mutation);
+        net.client_mut(index).channel.propose(mutation);
         if net.random.below(12) == 0 {
             let unlucky = net.random.index(3);
             net.break_connections(unlucky);
@@ -119,15 +121,14 @@ fn play_through_losses(seed: u64, config: ServerConfig) -> Network {
 }
 
 fn assert_every_proposal_was_decided_once(net: &Network) {
-    for player in &net.players {
+    for player in net.clients() {
         let decided: Vec<_> = player.game.decisions.keys().map(|seq| seq.0).collect();
         let count = decided.len() as u64;
         assert_eq!(decided, (1..=count).collect::<Vec<_>>());
         assert_eq!(player.game.stats.counters.divergences, 0);
     }
     let proposed: usize = net
-        .players
-        .iter()
+        .clients()
         .map(|player| player.game.decisions.len())
         .sum();
     assert_eq!(proposed, 120);
@@ -139,11 +140,10 @@ fn with_broken_links_every_proposal_is_decided_exactly_once() {
         let net = play_through_losses(seed, server_config());
         net.assert_all_agree();
         assert_every_proposal_was_decided_once(&net);
-        let resumed = net.players.iter().any(|player| player.game.joins.len() > 1);
+        let resumed = net.clients().any(|player| player.game.joins.len() > 1);
         let settled = |decision: &Decision| *decision == Decision::Unknown;
         let unknown = net
-            .players
-            .iter()
+            .clients()
             .any(|player| player.game.decisions.values().any(settled));
         assert!(
             resumed && !unknown,
@@ -159,7 +159,7 @@ fn assert_what_came_too_fast_never_happens(seed: u64, config: ServerConfig) -> u
     let [ann, _] = net.joined(["ann", "bob"]);
     for counter in 1..=60 {
         let spawn = cup(NodeId::spawned(ann, counter), ann);
-        net.players[0].channel.propose(Mutation::Spawn(spawn));
+        net.client_mut(0).channel.propose(Mutation::Spawn(spawn));
         if net.random.below(12) == 0 {
             net.break_connections(0);
         }
@@ -168,11 +168,11 @@ fn assert_what_came_too_fast_never_happens(seed: u64, config: ServerConfig) -> u
     }
     net.run_for(Micros::from_secs(10));
     net.assert_all_agree();
-    let decisions = &net.players[0].game.decisions;
+    let decisions = &net.client(0).game.decisions;
     assert_eq!(decisions.len(), 60, "each is decided");
     for (seq, decision) in decisions {
         let node = NodeId::spawned(ann, seq.0 as u32);
-        let is_there = net.server.world().node(node).is_some();
+        let is_there = net.server_world().node(node).is_some();
         match decision {
             Decision::Confirmed => assert!(is_there, "seed {seed}, {seq}"),
             Decision::Rejected(_) => assert!(!is_there, "seed {seed}, {seq}"),
@@ -204,12 +204,12 @@ const _: () = assert!(Limits::DEFAULT.proposals.per_second >= PROPOSALS_PER_SECO
 
 /// Delays everything that is sent in this time until its end.
 fn hold_up(net: &mut Network, span: Micros) {
-    let release = net.now + span;
-    while net.now < release {
-        net.links.conditions.delay = release - net.now;
+    let release = net.now() + span;
+    while net.now() < release {
+        net.client_conditions_mut().delay = release - net.now();
         net.run_for(ms(1));
     }
-    net.links.conditions = GOOD;
+    *net.client_conditions_mut() = GOOD;
 }
 
 #[test]
@@ -220,14 +220,14 @@ fn delayed_bursts_of_a_client_stay_within_the_leaders_limits() {
         let proposed = 1_000 * seconds;
         for counter in 1..=proposed {
             let spawn = cup(NodeId::spawned(ann, counter), ann);
-            net.players[0].channel.propose(Mutation::Spawn(spawn));
+            net.client_mut(0).channel.propose(Mutation::Spawn(spawn));
         }
         for _ in 0..seconds {
             hold_up(&mut net, Micros::from_secs(1));
             net.run_for(ms(100));
         }
         net.run_for(Micros::from_secs(10));
-        let decisions = &net.players[0].game.decisions;
+        let decisions = &net.client(0).game.decisions;
         let confirmed = decisions.values().filter(|it| **it == Decision::Confirmed);
         assert_eq!(
             confirmed.count(),
@@ -246,10 +246,9 @@ fn a_player_away_too_long_for_the_stream_gets_the_difference() {
         let net = play_through_losses(seed, config.clone());
         net.assert_all_agree();
         assert_every_proposal_was_decided_once(&net);
-        assert!(net.players.iter().any(|player| player.game.skips > 0));
+        assert!(net.clients().any(|player| player.game.skips > 0));
         let decisions = net
-            .players
-            .iter()
+            .clients()
             .flat_map(|player| player.game.decisions.values());
         settled += decisions
             .filter(|decision| **decision == Decision::Unknown)
@@ -262,15 +261,15 @@ fn a_player_away_too_long_for_the_stream_gets_the_difference() {
 fn an_unreachable_server_is_retried_with_backoff_until_it_returns() {
     let mut net = Network::new(GOOD, 3);
     net.joined(["ann"]);
-    net.server_is_reachable = false;
+    net.set_server_reachable(false);
     net.break_connections(0);
     net.run_for(Micros::from_secs(5));
-    let tries = net.players[0].game.attempts.clone();
+    let tries = net.client(0).game.attempts.clone();
     assert_eq!(tries, (1..=tries.len() as u32).collect::<Vec<_>>());
     assert!((3..8).contains(&tries.len()), "{tries:?}");
-    net.server_is_reachable = true;
+    net.set_server_reachable(true);
     net.run_for(Micros::from_secs(5));
-    let game = &net.players[0].game;
+    let game = &net.client(0).game;
     assert!(game.joins[1].resumed);
     assert_eq!((game.joins.len(), game.ended.as_ref()), (2, None));
     assert_eq!(game.joins[1].player, game.joins[0].player);
@@ -279,11 +278,11 @@ fn an_unreachable_server_is_retried_with_backoff_until_it_returns() {
 #[test]
 fn without_retries_an_unreachable_server_ends_the_session() {
     let mut net = Network::new(GOOD, 3);
-    net.server_is_reachable = false;
+    net.set_server_reachable(false);
     net.join("ann");
     net.run_for(ms(100));
     assert!(matches!(
-        net.players[0].game.ended,
+        net.client(0).game.ended,
         Some(EndReason::Closed(_))
     ));
 }
@@ -291,7 +290,7 @@ fn without_retries_an_unreachable_server_ends_the_session() {
 #[test]
 fn a_first_connection_is_retried_if_configured_until_the_time_limit() {
     let mut net = Network::new(GOOD, 3);
-    net.server_is_reachable = false;
+    net.set_server_reachable(false);
     let mut config = SessionConfig::new(game(), "ann");
     config.retry = RetryPolicy {
         first_connect: true,
@@ -300,17 +299,17 @@ fn a_first_connection_is_retried_if_configured_until_the_time_limit() {
     };
     net.join_with(config.clone());
     net.run_for(Micros::from_secs(11));
-    assert!(net.players[0].game.attempts.len() > 3);
+    assert!(net.client(0).game.attempts.len() > 3);
     assert!(matches!(
-        net.players[0].game.ended,
+        net.client(0).game.ended,
         Some(EndReason::Closed(_))
     ));
 
     let late = net.join_with(config);
     net.run_for(Micros::from_secs(3));
-    net.server_is_reachable = true;
+    net.set_server_reachable(true);
     net.run_for(Micros::from_secs(5));
-    assert_eq!(net.players[late].game.joins.len(), 1);
+    assert_eq!(net.client(late).game.joins.len(), 1);
 }
 
 #[test]
@@ -319,11 +318,11 @@ fn a_server_restarted_without_its_state_ends_the_session() {
     net.joined(["zoe", "ann"]);
     net.restart_server();
     net.run_for(Micros::from_secs(5));
-    for player in &net.players {
+    for player in net.clients() {
         assert_eq!(player.game.ended, Some(EndReason::Expired));
     }
     assert_eq!(
-        net.server.world().players().len(),
+        net.server_world().players().len(),
         0,
         "expired players leave no trace"
     );
@@ -333,20 +332,21 @@ fn a_server_restarted_without_its_state_ends_the_session() {
 fn others_see_a_player_leave_and_the_player_gets_a_confirmation() {
     let mut net = Network::new(GOOD, 5);
     let [_, bob] = net.joined(["ann", "bob"]);
-    let last = net.players[1]
+    let last = net
+        .client_mut(1)
         .channel
         .propose(Mutation::Spawn(cup(NodeId::spawned(bob, 1), bob)));
-    net.players[1].channel.leave();
+    net.client_mut(1).channel.leave();
     net.run_for(ms(100));
-    let game = &net.players[1].game;
+    let game = &net.client(1).game;
     assert_eq!(game.ended, Some(EndReason::Left));
     assert!(
         !game.decisions.contains_key(&last),
         "its answer arrived too late"
     );
-    assert!(net.players[1].session.session().world().is_some());
+    assert!(net.client(1).session.session().world().is_some());
     net.assert_all_agree();
-    let world = net.server.world();
+    let world = net.server_world();
     assert!(world.player(bob).is_none());
     assert_eq!(
         world.node(NodeId::spawned(bob, 1)).unwrap().owner(),
@@ -369,8 +369,8 @@ fn another_game_is_refused_and_both_are_reported() {
         server: game(),
         client: mine,
     };
-    assert_eq!(net.players[0].game.ended, Some(EndReason::Refused(refusal)));
-    assert!(net.players[0].game.attempts.is_empty());
+    assert_eq!(net.client(0).game.ended, Some(EndReason::Refused(refusal)));
+    assert!(net.client(0).game.attempts.is_empty());
 }
 
 #[test]
@@ -378,9 +378,9 @@ fn all_clocks_agree_with_the_servers_within_a_millisecond() {
     let mut net = Network::new(GOOD, 7);
     net.joined(["ann", "bob"]);
     for index in 0..2 {
-        let offset_us = net.players[index].game.clock.offset_us;
-        let session = net.local(index).shifted(offset_us);
-        let truth = net.now + crate::common::network::EPOCH_OFFSET;
+        let offset_us = net.client(index).game.clock.offset_us;
+        let session = net.client_time(index).shifted(offset_us);
+        let truth = net.now() + crate::common::network::EPOCH_OFFSET;
         assert!(
             session.offset_from(truth).abs() < 1_000,
             "{session:?} for {truth:?}"
@@ -399,11 +399,11 @@ fn a_world_of_a_thousand_nodes_arrives_complete() {
         } else {
             below(NodeId::spawned(ann, counter - 1))
         };
-        net.players[0].channel.propose(Mutation::Spawn(spawn));
+        net.client_mut(0).channel.propose(Mutation::Spawn(spawn));
     }
     net.run_for(Micros::from_secs(5));
     net.join("bob");
     net.run_for(Micros::from_secs(2));
-    assert_eq!(net.server.world().nodes().len(), 1_000);
+    assert_eq!(net.server_world().nodes().len(), 1_000);
     net.assert_all_agree();
 }

@@ -21,10 +21,10 @@ fn with_hand(path: NetworkConditions, seed: u64) -> (Network, NodeId, Producer<I
     net.join_with(config);
     net.join("bob");
     net.run_for(ms(1_500));
-    let ann = net.players[ANN].game.player();
+    let ann = net.client(ANN).game.player();
     let node = NodeId::spawned(ann, 1);
     let (samples, taken) = RingBuffer::new(256);
-    let channel = &mut net.players[ANN].channel;
+    let channel = &mut net.client_mut(ANN).channel;
     channel.propose(Mutation::Spawn(cup(node, ann)));
     channel.attach_tracker(node, TrackerFeed::new(taken));
     net.run_for(ms(200));
@@ -35,7 +35,7 @@ fn with_hand(path: NetworkConditions, seed: u64) -> (Network, NodeId, Producer<I
 fn swing(net: &mut Network, samples: &mut Producer<InputFrame>, interval: Micros, count: u64) {
     for index in 0..count {
         net.run_for(interval);
-        let sampled_at = net.local(ANN);
+        let sampled_at = net.client_time(ANN);
         samples.push(hand(sampled_at, index * interval.0)).unwrap();
     }
 }
@@ -45,13 +45,13 @@ fn losing_every_third_datagram_loses_no_sample_and_counts_as_healed() {
     for (interval, count) in [(ms(1), 900), (ms(11), 90)] {
         let (mut net, node, mut samples) = with_hand(GOOD, 1);
         let mut number = 0;
-        net.filter = Box::new(move |_, datagram| {
+        net.set_filter(Box::new(move |_, datagram| {
             number += u64::from(is_live(datagram));
             !is_live(datagram) || number % 3 != 0
-        });
+        }));
         swing(&mut net, &mut samples, interval, count);
         net.run_for(ms(200));
-        let game = &net.players[BOB].game;
+        let game = &net.client(BOB).game;
         let frames = &game.inputs[&node];
         assert_eq!(frames.len() as u64, count);
         for (index, frame) in frames.iter().enumerate() {
@@ -59,7 +59,7 @@ fn losing_every_third_datagram_loses_no_sample_and_counts_as_healed() {
             assert!(frame.position.distance(truth.position) < 1e-3);
         }
         net.run_for(Micros::from_secs(1));
-        let counters = net.players[BOB].game.stats.counters;
+        let counters = net.client(BOB).game.stats.counters;
         assert!(counters.live_lost > 20, "{counters:?}");
         // The last repetition has a single sample, which does not show the source's interval.
         assert!(
@@ -78,7 +78,7 @@ fn with_10_percent_loss_one_in_500_samples_is_missing() {
     let (mut net, node, mut samples) = with_hand(path, 2);
     swing(&mut net, &mut samples, ms(1), 5_000);
     net.run_for(ms(500));
-    let count = net.players[BOB].game.inputs[&node].len();
+    let count = net.client(BOB).game.inputs[&node].len();
     assert!(count >= 4_990, "{count} of 5000");
 }
 
@@ -88,7 +88,7 @@ fn reordered_datagrams_cause_no_duplicates_and_hardly_any_missing_samples() {
     swing(&mut net, &mut samples, ms(1), 1_000);
     net.run_for(Micros::from_secs(1));
     // The mirror fails if a sample arrives twice.
-    let game = &net.players[BOB].game;
+    let game = &net.client(BOB).game;
     assert!(
         game.inputs[&node].len() > 950,
         "{}",
@@ -101,9 +101,9 @@ fn reordered_datagrams_cause_no_duplicates_and_hardly_any_missing_samples() {
 fn sample_times_in_session_time_are_exact_to_a_millisecond() {
     let (mut net, node, mut samples) = with_hand(GOOD, 3);
     swing(&mut net, &mut samples, ms(1), 100);
-    let last = net.now + crate::common::network::EPOCH_OFFSET;
+    let last = net.now() + crate::common::network::EPOCH_OFFSET;
     net.run_for(ms(100));
-    let received = net.players[BOB].game.inputs[&node]
+    let received = net.client(BOB).game.inputs[&node]
         .last()
         .unwrap()
         .sampled_at;
@@ -118,7 +118,7 @@ fn the_latency_of_each_stage_is_measured() {
     let (mut net, _, mut samples) = with_hand(GOOD, 4);
     swing(&mut net, &mut samples, ms(1), 1_500);
     net.run_for(Micros::from_secs(1));
-    let [ann, bob] = [ANN, BOB].map(|index| net.players[index].game.stats.clone());
+    let [ann, bob] = [ANN, BOB].map(|index| net.client(index).game.stats.clone());
     let near = |actual: u64, expected: Micros| actual.abs_diff(expected.0) < 1_000;
     assert!(
         ann.capture.count > 1_400 && ann.capture.max_us <= 4_200,
@@ -128,7 +128,7 @@ fn the_latency_of_each_stage_is_measured() {
     assert!(near(bob.relay.p50_us, GOOD.delay), "{bob:?}");
     assert!(near(bob.publish.p50_us, GOOD.delay), "{bob:?}");
     assert!(near(ann.confirm.p50_us, GOOD.delay + GOOD.delay), "{ann:?}");
-    assert_eq!(bob.world.digest, net.server.world().digest());
+    assert_eq!(bob.world.digest, net.server_world().digest());
     assert_eq!(
         ann.counters.datagrams_malformed + bob.counters.datagrams_malformed,
         0
@@ -143,13 +143,13 @@ fn after_a_broken_link_outdated_samples_are_not_sent() {
     net.break_connections(ANN);
     swing(&mut net, &mut samples, ms(10), 200);
     net.run_for(ms(100));
-    let away = net.players[BOB].game.inputs[&node].len() as u64;
-    assert!(net.players[ANN].game.joins[1].resumed);
+    let away = net.client(BOB).game.inputs[&node].len() as u64;
+    assert!(net.client(ANN).game.joins[1].resumed);
     // Samples of the first second or so were lost, and are not sent late.
     assert!((100..200).contains(&away), "{away}");
     swing(&mut net, &mut samples, ms(1), 50);
     net.run_for(ms(100));
-    let game = &net.players[BOB].game;
+    let game = &net.client(BOB).game;
     assert_eq!(game.inputs[&node].len() as u64, away + 50);
 }
 
@@ -159,11 +159,11 @@ fn datagrams_missed_while_away_count_neither_as_lost_nor_as_late() {
     swing(&mut net, &mut samples, ms(1), 100);
     net.break_connections(BOB);
     for colour in 0..10 {
-        net.players[ANN].channel.propose(paint(node, colour));
+        net.client_mut(ANN).channel.propose(paint(node, colour));
         swing(&mut net, &mut samples, ms(10), 20);
     }
     net.run_for(Micros::from_secs(2));
-    let game = &net.players[BOB].game;
+    let game = &net.client(BOB).game;
     assert!(game.joins[1].resumed);
     net.assert_all_agree();
     assert_eq!(game.stats.counters.live_lost, 0);

@@ -7,10 +7,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use crate::{
-    cluster::{GROUP, TestCluster, server},
-    server::addresses,
-};
+use crate::cluster::{GROUP, TestCluster, addresses, server};
 
 /// Seeds per test, unless the environment variable `SYNCED_SEEDS` says otherwise.
 const SEEDS: u64 = 40;
@@ -32,9 +29,9 @@ fn chaotic(seed: u64, groups: &[GroupId], durability: Durability) -> TestCluster
         config.log_bytes_kept_max = 64 * 1024;
     };
     let mut cluster = TestCluster::with(5, seed, groups, set);
-    cluster.network.conditions.loss_ppm = 50_000;
-    cluster.network.conditions.duplication_ppm = 50_000;
-    cluster.loses_frames = seed.is_multiple_of(2);
+    cluster.network().conditions_mut().loss_ppm = 50_000;
+    cluster.network().conditions_mut().duplication_ppm = 50_000;
+    cluster.shared().loses_frames = seed.is_multiple_of(2);
     cluster.set_delay_us([50, if seed.is_multiple_of(3) { 5_000 } else { 400 }]);
     for id in 1..=5 {
         let drift_ppm = i64::try_from(cluster.random.below(10_001)).unwrap() - 5_000;
@@ -58,18 +55,19 @@ fn propose_somewhere(cluster: &mut TestCluster, groups: &[GroupId]) {
 }
 
 fn inject_fault(cluster: &mut TestCluster) {
-    let all: Vec<ServerId> = cluster.servers.keys().copied().collect();
+    let all: Vec<ServerId> = cluster.server_ids();
     let [one, other] = [(); 2].map(|()| *cluster.random.choose(&all).unwrap());
-    let alive = cluster.servers[&one].consensus.is_some();
+    let alive = cluster.is_alive(one);
     match cluster.random.below(12) {
         0 | 1 if alive && cluster.alive().len() > 2 => cluster.kill(one),
         0..=3 if !alive => cluster.start(one),
-        4 => cluster.network.block((one, other)),
-        5 => cluster.network.isolate(one, all),
-        6 | 7 => cluster.network.heal(),
+        4 => cluster.network().block((one, other)),
+        5 => cluster.network().isolate(one, all),
+        6 | 7 => cluster.network().heal(),
         8 => {
             let span = Micros(cluster.random.between([1_000, 60_000]));
-            cluster.servers.get_mut(&one).unwrap().paused_until = cluster.now + span;
+            let until = cluster.now() + span;
+            cluster.pause(one, until);
         }
         9 if alive => {
             let _ = cluster.act(one, |consensus, _| consensus.transfer(GROUP, None));
@@ -98,13 +96,13 @@ fn replicas(cluster: &TestCluster) -> Vec<(ServerId, GroupId)> {
 }
 
 fn repair(cluster: &mut TestCluster) {
-    cluster.network.heal();
-    cluster.network.conditions.loss_ppm = 0;
-    cluster.network.conditions.duplication_ppm = 0;
-    cluster.loses_frames = false;
+    cluster.network().heal();
+    cluster.network().conditions_mut().loss_ppm = 0;
+    cluster.network().conditions_mut().duplication_ppm = 0;
+    cluster.shared().loses_frames = false;
     cluster.set_delay_us([100, 300]);
-    for id in cluster.servers.keys().copied().collect::<Vec<_>>() {
-        if cluster.servers[&id].consensus.is_none() {
+    for id in cluster.server_ids() {
+        if !cluster.is_alive(id) {
             cluster.start(id);
         }
     }
@@ -162,8 +160,8 @@ fn run_membership_faults(seed: u64) {
         cluster.add(server(id), 1, |c| c.log_bytes_kept_max = 64 * 1024);
         cluster.start(server(id));
     }
-    cluster.network.conditions.loss_ppm = 30_000;
-    cluster.loses_frames = seed.is_multiple_of(2);
+    cluster.network().conditions_mut().loss_ppm = 30_000;
+    cluster.shared().loses_frames = seed.is_multiple_of(2);
     let mut incarnation = 1;
     for _ in 0..FAULTS {
         change(&mut cluster, &mut incarnation);
@@ -179,7 +177,7 @@ fn run_membership_faults(seed: u64) {
 }
 
 fn change(cluster: &mut TestCluster, incarnation: &mut u32) {
-    let all: Vec<ServerId> = cluster.servers.keys().copied().collect();
+    let all: Vec<ServerId> = cluster.server_ids();
     let [one, other] = [(); 2].map(|()| *cluster.random.choose(&all).unwrap());
     match cluster.random.below(8) {
         0 | 1 => {
@@ -199,8 +197,8 @@ fn change(cluster: &mut TestCluster, incarnation: &mut u32) {
             cluster.kill(one);
             cluster.start(one);
         }
-        4 => cluster.network.block((one, other)),
-        _ => cluster.network.heal(),
+        4 => cluster.network().block((one, other)),
+        _ => cluster.network().heal(),
     }
 }
 
@@ -219,7 +217,7 @@ fn everybody_votes(cluster: &TestCluster) -> bool {
         return false;
     };
     let status = cluster.status(leader);
-    let latest = |voter: &ReplicaId| cluster.servers[&voter.server()].config.replica == *voter;
+    let latest = |voter: &ReplicaId| cluster.configs[&voter.server()].replica == *voter;
     let has_all = |peer: &ReplicaStatus| !peer.voter || peer.matched == status.last;
     status.leader == Some(leader)
         && status.members.outgoing.is_empty()
@@ -229,7 +227,7 @@ fn everybody_votes(cluster: &TestCluster) -> bool {
 }
 
 fn all_seven(cluster: &mut TestCluster) {
-    let all: Vec<ServerId> = cluster.servers.keys().copied().collect();
+    let all: Vec<ServerId> = cluster.server_ids();
     let settled = |cluster: &TestCluster| {
         cluster.leader().is_some_and(|leader| {
             let members = cluster.status(leader).members;
@@ -267,7 +265,7 @@ fn the_same_seed_reproduces_the_same_run() {
             propose_somewhere(&mut cluster, &[GROUP, OTHER]);
             cluster.run_ms(5);
         }
-        cluster.transcript
+        cluster.shared().transcript
     };
     assert_eq!(transcript(9), transcript(9));
     assert_ne!(transcript(9), transcript(10));

@@ -1,51 +1,64 @@
-//! A simulated cluster: servers, network and clock.
+//! A simulated cluster in virtual time.
 
-use std::collections::BTreeMap;
+use std::{
+    cell::{RefCell, RefMut},
+    collections::BTreeMap,
+    ops::{Deref, DerefMut},
+    rc::Rc,
+};
 
 use bytes::Bytes;
-use synced_consensus::{GroupStatus, ProposeError, RaftConfig, RaftRole};
+use synced_consensus::{Consensus, GroupStatus, ProposeError, RaftConfig, RaftRole};
 use synced_protocol::{
     id::{GroupId, LogIndex, ReplicaId, ServerId},
+    store::{Durability, MemberAddress, StoredGroup},
     time::Micros,
 };
-use synced_testbed::{EventQueue, Links, NetworkConditions, Purpose, Random, VirtualClock};
-
-use crate::{
-    events::SimulationEvent,
-    invariants::Invariants,
-    server::{AppliedEntries, ReportedRole, TestServer},
+use synced_testbed::{
+    EventLoop, NetworkConditions, Purpose, Random, SimulatedDisk, Timeouts, VirtualClock, address,
+    initial_members,
 };
 
+use crate::server::{AppliedEntries, ReportedRole, Shared, TestServer};
+
 pub(crate) const GROUP: GroupId = GroupId(0);
+const TIMEOUTS: Timeouts = Timeouts {
+    idle: Micros::from_millis(150),
+    connect: Micros::ZERO,
+};
+/// The duration of a write with `Durability::Disk`.
+const DISK_DELAY: Micros = Micros(2_000);
 
-/// How long connections to a dead server stay up.
-const IDLE_TIMEOUT: Micros = Micros::from_millis(150);
-/// The highest id of a server.
-const SERVERS_MAX: usize = 7;
-
-/// A cluster in virtual time.
 pub(crate) struct TestCluster {
-    pub(crate) now: Micros,
+    event_loop: EventLoop<TestServer>,
+    shared: Rc<RefCell<Shared>>,
     pub(crate) random: Random,
-    pub(crate) network: Links<(ServerId, ServerId)>,
-    /// Whether frames too are lost, duplicated and reordered, as if each had a connection of its own.
-    pub(crate) loses_frames: bool,
-    pub(crate) servers: BTreeMap<ServerId, TestServer>,
-    pub(crate) invariants: Invariants,
-    pub(crate) initial_servers: Vec<ServerId>,
+    /// The configuration of each server at its next start.
+    pub(crate) configs: BTreeMap<ServerId, RaftConfig>,
     pub(crate) groups: Vec<GroupId>,
-    /// The timers are the servers' deadlines.
-    pub(crate) events: EventQueue<SimulationEvent>,
-    /// Number of messages sent, by lane.
-    pub(crate) sent: BTreeMap<&'static str, u64>,
-    /// Bytes sent on the bulk lane.
-    pub(crate) bulk_bytes: usize,
-    /// Hash of all messages, with their time, sender and receiver.
-    pub(crate) transcript: u64,
+    initial_servers: u16,
+}
+
+impl Deref for TestCluster {
+    type Target = EventLoop<TestServer>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.event_loop
+    }
+}
+
+impl DerefMut for TestCluster {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut self.event_loop
+    }
 }
 
 pub(crate) fn server(number: u16) -> ServerId {
     ServerId(number)
+}
+
+pub(crate) fn addresses(servers: &[ServerId]) -> Vec<MemberAddress> {
+    servers.iter().copied().map(address).collect()
 }
 
 impl TestCluster {
@@ -59,114 +72,73 @@ impl TestCluster {
         groups: &[GroupId],
         set: impl Fn(&mut RaftConfig),
     ) -> Self {
-        let initial_servers: Vec<ServerId> = (1..=servers).map(ServerId).collect();
         let mut cluster = Self {
-            now: Micros::from_secs(1),
+            event_loop: EventLoop::new(seed, NetworkConditions::CALM, TIMEOUTS),
+            shared: Rc::default(),
             random: Random::new(seed, Purpose::Faults),
-            network: Links::new(seed, NetworkConditions::CALM),
-            loses_frames: false,
-            servers: BTreeMap::new(),
-            invariants: Invariants::default(),
-            initial_servers: initial_servers.clone(),
+            configs: BTreeMap::new(),
             groups: groups.to_vec(),
-            events: EventQueue::new(SERVERS_MAX + 1),
-            sent: BTreeMap::new(),
-            bulk_bytes: 0,
-            transcript: 0,
+            initial_servers: servers,
         };
+        cluster.set_invariant(|cluster| {
+            TestServer::check_leases(&cluster.running().collect::<Vec<_>>())
+        });
         cluster.set_delay_us([100, 300]);
-        for id in initial_servers {
+        for id in (1..=servers).map(server) {
             cluster.add(id, 0, &set);
             // The servers' ticks must not coincide.
             let ahead = Micros(cluster.random.below(1_000));
             cluster.set_clock(id, ahead, 0);
-        }
-        for id in cluster.initial_servers.clone() {
             cluster.start(id);
         }
         cluster
     }
 
-    /// Adds a server without starting it.
+    /// Adds the next server without starting it.
     pub(crate) fn add(&mut self, id: ServerId, incarnation: u32, set: impl Fn(&mut RaftConfig)) {
         let mut config = RaftConfig::new(ReplicaId::new(id, incarnation));
         set(&mut config);
-        self.servers.insert(
-            id,
-            TestServer::new(config, &self.groups, &self.initial_servers),
-        );
+        assert_eq!(self.event_loop.add_server(self.initial_groups()), id);
+        if config.durability == Durability::Disk {
+            self.machine_mut(id).disk_delay = DISK_DELAY;
+        }
+        self.configs.insert(id, config);
     }
 
-    /// Sets the clock of a server that does not run.
+    fn initial_groups(&self) -> Vec<StoredGroup> {
+        let stored =
+            |group: &GroupId| StoredGroup::new(*group, initial_members(self.initial_servers));
+        self.groups.iter().map(stored).collect()
+    }
+
+    pub(crate) fn shared(&self) -> RefMut<'_, Shared> {
+        self.shared.borrow_mut()
+    }
+
+    /// Sets the clock of a stopped server.
     pub(crate) fn set_clock(&mut self, id: ServerId, ahead: Micros, drift_ppm: i64) {
-        let clock = VirtualClock::new(Micros::ZERO, ahead, drift_ppm);
-        self.servers.get_mut(&id).unwrap().clock = clock;
+        self.machine_mut(id).clock = VirtualClock::new(Micros::ZERO, ahead, drift_ppm);
     }
 
-    /// Sets the least and the greatest one-way delay.
+    /// Sets the minimum and maximum one-way delay.
     pub(crate) fn set_delay_us(&mut self, [min, max]: [u64; 2]) {
-        self.network.conditions.delay = Micros(min);
-        self.network.conditions.jitter = Micros(max - min);
+        let conditions = self.network().conditions_mut();
+        (conditions.delay, conditions.jitter) = (Micros(min), Micros(max - min));
     }
 
-    /// Starts a server from its disk and connects it to all others that run.
+    /// Starts a server from its disk and connects it to all running servers.
     pub(crate) fn start(&mut self, id: ServerId) {
-        let now = self.now;
-        self.servers.get_mut(&id).unwrap().start(now);
-        for other in self.alive() {
-            if other != id {
-                self.connect(id, other);
-                self.connect(other, id);
-            }
-        }
-        self.run_outputs(id);
+        self.event_loop.start_with(id, |stored, now| {
+            let consensus = Consensus::new(self.configs[&id].clone(), now, stored).unwrap();
+            TestServer::new(id, now, consensus, &self.groups, self.shared.clone())
+        });
     }
 
-    fn connect(&mut self, id: ServerId, peer: ServerId) {
-        let now = self.now;
-        let server = self.servers.get_mut(&id).unwrap();
-        let local = server.clock.read(now);
-        server.consensus_mut().peer_down(local, peer);
-        server.consensus_mut().peer_up(local, peer);
-        self.run_outputs(id);
-    }
-
-    /// Kills a process: unstored writes are lost. Its peers notice after [`IDLE_TIMEOUT`].
-    pub(crate) fn kill(&mut self, id: ServerId) {
-        let server = self.servers.get_mut(&id).unwrap();
-        server.consensus = None;
-        let peer_run_number = server.run_number;
-        self.events.set_timer(usize::from(id.0), None);
-        for other in self.alive() {
-            let run_number = self.servers[&other].run_number;
-            self.events.schedule(
-                self.now + IDLE_TIMEOUT,
-                SimulationEvent::Down {
-                    server: other,
-                    peer: id,
-                    run_number,
-                    peer_run_number,
-                },
-            );
-        }
-    }
-
-    /// Kills a process and deletes its store: it comes back as a new incarnation.
+    /// Kills a server and deletes its store. The server restarts with the given incarnation.
     pub(crate) fn kill_and_lose_store(&mut self, id: ServerId, incarnation: u32) {
         self.kill(id);
-        let initial_servers = self.initial_servers.clone();
-        self.servers
-            .get_mut(&id)
-            .unwrap()
-            .recreate_store(&initial_servers, incarnation);
-    }
-
-    pub(crate) fn alive(&self) -> Vec<ServerId> {
-        let alive = self
-            .servers
-            .iter()
-            .filter(|(_, server)| server.consensus.is_some());
-        alive.map(|(id, _)| *id).collect()
+        self.configs.get_mut(&id).unwrap().replica = ReplicaId::new(id, incarnation);
+        self.machine_mut(id).disk = SimulatedDisk::new(self.initial_groups());
     }
 
     pub(crate) fn status(&self, id: ServerId) -> GroupStatus {
@@ -174,23 +146,24 @@ impl TestCluster {
     }
 
     pub(crate) fn status_of(&self, id: ServerId, group: GroupId) -> GroupStatus {
-        self.servers[&id].consensus().status(group).unwrap()
+        self.server(id).consensus().status(group).unwrap()
     }
 
     pub(crate) fn state(&self, id: ServerId) -> &AppliedEntries {
-        &self.servers[&id].groups[&GROUP].state
+        self.server(id).state(GROUP)
     }
 
-    pub(crate) fn reported_role(&self, id: ServerId, group: GroupId) -> Option<ReportedRole> {
-        self.servers[&id].groups[&group].reported_role
+    pub(crate) fn holds_lease(&self, id: ServerId) -> bool {
+        self.server(id)
+            .consensus()
+            .holds_lease(GROUP, self.local(id))
     }
 
-    /// The server that reported `Leading` in the latest term.
+    /// Returns the server that reported `Leading` in the latest term.
     pub(crate) fn leader_of(&self, group: GroupId) -> Option<ServerId> {
         let leading =
-            self.alive()
-                .into_iter()
-                .filter_map(|id| match self.reported_role(id, group) {
+            self.running()
+                .filter_map(|(id, server, _)| match server.reported_role(group) {
                     Some(ReportedRole::Leading(term)) => Some((term, id)),
                     _ => None,
                 });
@@ -207,55 +180,38 @@ impl TestCluster {
         group: GroupId,
         data: impl Into<Bytes>,
     ) -> Result<LogIndex, ProposeError> {
-        let index = self
-            .servers
-            .get_mut(&id)
-            .unwrap()
-            .consensus_mut()
-            .propose(group, data.into());
-        self.run_outputs(id);
-        index
+        self.act(id, |consensus, _| consensus.propose(group, data.into()))
     }
 
-    /// Calls a server's consensus now.
+    /// Calls `act` with a server's `Consensus` and local time.
     pub(crate) fn act<T>(
         &mut self,
         id: ServerId,
-        act: impl FnOnce(&mut synced_consensus::Consensus, Micros) -> T,
+        act: impl FnOnce(&mut Consensus, Micros) -> T,
     ) -> T {
-        let now = self.now;
-        let server = self.servers.get_mut(&id).unwrap();
-        let local = server.clock.read(now);
-        let result = act(server.consensus_mut(), local);
-        self.run_outputs(id);
-        result
-    }
-
-    pub(crate) fn run(&mut self, span: Micros) {
-        let end = self.now + span;
-        while self.step(end) {}
-        self.now = end;
+        self.event_loop
+            .act(id, |server, now| act(server.consensus_mut(), now))
     }
 
     pub(crate) fn run_ms(&mut self, span_ms: u64) {
         self.run(Micros::from_millis(span_ms));
     }
 
-    /// Runs until `done`, for at most `limit`; returns how long it took.
+    /// Runs until `done` returns true, and returns the elapsed time. Panics after `limit`.
     pub(crate) fn run_until(
         &mut self,
         limit: Micros,
         mut done: impl FnMut(&Self) -> bool,
     ) -> Micros {
-        let (start, end) = (self.now, self.now + limit);
+        let start = self.now();
         while !done(self) {
             assert!(
-                self.step(end),
+                self.step(start + limit),
                 "not done within {limit:?}: {}",
                 self.describe()
             );
         }
-        self.now.since(start)
+        self.now().since(start)
     }
 
     /// Runs until there is a leader.
@@ -294,10 +250,10 @@ impl TestCluster {
 
     /// Runs until all running servers have the same log and leader.
     pub(crate) fn converge(&mut self, limit: Micros) {
-        let end = self.now + limit;
+        let end = self.now() + limit;
         while !self.has_converged() {
             assert!(
-                self.now < end,
+                self.now() < end,
                 "not converged within {limit:?}: {}",
                 self.describe()
             );

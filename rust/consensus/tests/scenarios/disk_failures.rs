@@ -14,8 +14,7 @@ fn a_leader_with_a_full_disk_transfers_its_leadership_and_fails() {
         let leader = cluster.elect();
         cluster.run_ms(20);
         let index = cluster.commit("before");
-        cluster.servers.get_mut(&leader).unwrap().disk_fails =
-            Some("disk full: data/log".to_owned());
+        cluster.machine_mut(leader).disk.fill();
         let _ = cluster.propose(leader, GROUP, "x");
         let elapsed = cluster.run_until(Micros::from_millis(50), |c| {
             c.leader().is_some_and(|id| id != leader)
@@ -31,7 +30,7 @@ fn a_leader_with_a_full_disk_transfers_its_leadership_and_fails() {
         let status = cluster.status(leader);
         assert_eq!(
             (status.role, status.failure.as_deref()),
-            (RaftRole::Failed, Some("disk full: data/log"))
+            (RaftRole::Failed, Some("no space left on the disk"))
         );
         assert_eq!(status.counters.leaderships_lost, 0);
         assert_eq!(status.leader, cluster.leader(), "it still knows who leads");
@@ -50,7 +49,7 @@ fn a_leader_with_a_full_disk_transfers_its_leadership_and_fails() {
 fn a_follower_with_a_failed_disk_neither_votes_nor_acknowledges() {
     let mut cluster = TestCluster::new(3, 71);
     let leader = cluster.elect();
-    cluster.servers.get_mut(&server(3)).unwrap().disk_fails = Some("input/output error".to_owned());
+    cluster.machine_mut(server(3)).disk.fill();
     cluster.commit("x");
     cluster.run_ms(10);
     assert_eq!(cluster.status(server(3)).role, RaftRole::Failed);

@@ -13,12 +13,15 @@ fn the_first_server_is_elected_and_all_others_follow_it() {
     let mut cluster = TestCluster::new(5, 1);
     assert_eq!(cluster.elect(), server(1));
     cluster.run_ms(5);
-    let Some(ReportedRole::Leading(term)) = cluster.reported_role(server(1), GROUP) else {
+    let Some(ReportedRole::Leading(term)) = cluster.server(server(1)).reported_role(GROUP) else {
         panic!()
     };
     for other in 2..=5 {
         let follows = ReportedRole::Following(term, Some(server(1)));
-        assert_eq!(cluster.reported_role(server(other), GROUP), Some(follows));
+        assert_eq!(
+            cluster.server(server(other)).reported_role(GROUP),
+            Some(follows)
+        );
         assert_eq!(cluster.status(server(other)).role, RaftRole::Follower);
     }
 }
@@ -30,9 +33,10 @@ fn a_single_server_leads_and_commits() {
     let index = cluster.commit("alone");
     assert_eq!(cluster.state(server(1)).entries[&index.0], "alone");
     assert!(
-        cluster.servers[&server(1)]
+        cluster
+            .server(server(1))
             .consensus()
-            .holds_lease(GROUP, cluster.now + Micros(1_000))
+            .holds_lease(GROUP, cluster.now() + Micros(1_000))
     );
 }
 
@@ -73,16 +77,14 @@ fn at_most_two_missed_ticks_are_run_after_a_stall() {
     let mut cluster = TestCluster::new(3, 4);
     let leader = cluster.elect();
     cluster.run_ms(10);
-    cluster.servers.get_mut(&leader).unwrap().paused_until = cluster.now + Micros(3_500);
+    let until = cluster.now() + Micros(3_500);
+    cluster.pause(leader, until);
     cluster.run(Micros(3_490));
-    cluster.sent.clear();
+    cluster.shared().sent.clear();
     cluster.run(Micros(20));
     // Two heartbeats to each of two followers. Their times are equal, so they share one datagram or two.
-    assert!(
-        (2..=4).contains(&cluster.sent["datagrams"]),
-        "{:?}",
-        cluster.sent
-    );
+    let datagrams = cluster.shared().sent["datagrams"];
+    assert!((2..=4).contains(&datagrams), "{datagrams}");
     cluster.run_ms(50);
     assert_eq!(cluster.leader(), Some(leader));
     assert_eq!(cluster.status(leader).counters.leaderships_lost, 0);

@@ -26,15 +26,16 @@ impl Durations {
 
 /// Proposes 2 KiB every 2 ms.
 fn load(cluster: &mut TestCluster, span: Micros) {
-    let end = cluster.now + span;
-    while cluster.now < end {
+    let end = cluster.now() + span;
+    while cluster.now() < end {
         if let Some(leader) = cluster.leader() {
             match cluster.propose(leader, GROUP, vec![7; 2048]) {
                 Ok(_) | Err(ProposeError::NotLeader { .. }) => {}
                 Err(error) => panic!("{error}"),
             }
         }
-        cluster.run(Micros(2_000).min(end.since(cluster.now)));
+        let span = Micros(2_000).min(end.since(cluster.now()));
+        cluster.run(span);
     }
 }
 
@@ -101,13 +102,13 @@ fn leader_rejoins(cluster: &mut TestCluster, leader: ServerId) -> u64 {
     let second = *cluster.random.choose(&others).unwrap();
     for one in [leader, second] {
         cluster
-            .network
+            .network()
             .isolate(one, others.iter().copied().filter(|id| *id != second));
     }
     until_another_leads(cluster, leader);
     let span = Micros(cluster.random.below(100_001));
     load(cluster, span);
-    cluster.network.heal();
+    cluster.network().heal();
     let healed_at = cluster.status(cluster.leader().unwrap()).committed;
     let rejoined = |cluster: &TestCluster, id| {
         let status = cluster.status(id);
@@ -124,12 +125,12 @@ fn leader_rejoins(cluster: &mut TestCluster, leader: ServerId) -> u64 {
 fn nobody_led(cluster: &mut TestCluster) -> u64 {
     let all = cluster.alive();
     for id in &all {
-        cluster.network.isolate(*id, all.iter().copied());
+        cluster.network().isolate(*id, all.iter().copied());
     }
     let term = cluster.status(all[0]).term;
     let span = Micros(cluster.random.between([30_000, 300_000]));
     cluster.run(span);
-    cluster.network.heal();
+    cluster.network().heal();
     cluster
         .run_until(Micros::from_millis(500), |c| {
             c.leader().is_some_and(|id| c.status(id).term > term)
@@ -148,7 +149,7 @@ fn a_leader_that_hears_no_quorum_steps_down() {
         cut_inward(&mut cluster, leader);
         durations.0.push(until_another_leads(&mut cluster, leader));
         assert_eq!(cluster.status(leader).counters.leaderships_lost, 1);
-        cluster.network.heal();
+        cluster.network().heal();
         cluster.converge(Micros::from_millis(100));
     }
     durations.print("100 leaders that hear nobody, to the first commit of another leader");
@@ -158,7 +159,7 @@ fn a_leader_that_hears_no_quorum_steps_down() {
 
 fn cut_inward(cluster: &mut TestCluster, leader: ServerId) {
     for other in cluster.alive() {
-        cluster.network.block((other, leader));
+        cluster.network().block((other, leader));
     }
 }
 
@@ -171,7 +172,7 @@ fn a_leader_that_nobody_hears_is_replaced_like_a_dead_one() {
         let span = Micros(cluster.random.between([10_000, 12_000]));
         cluster.run(span);
         for other in cluster.alive() {
-            cluster.network.block((leader, other));
+            cluster.network().block((leader, other));
         }
         durations.0.push(until_another_leads(&mut cluster, leader));
         cluster.run_ms(2);

@@ -1,26 +1,19 @@
 //! Leader transfers.
 
 use synced_consensus::{ChangeError, ProposeError};
-use synced_protocol::{id::ServerId, time::Micros};
+use synced_protocol::time::Micros;
 
 use crate::cluster::{GROUP, TestCluster, server};
-
-fn holds_lease(cluster: &TestCluster, id: ServerId) -> bool {
-    let server = &cluster.servers[&id];
-    server
-        .consensus()
-        .holds_lease(GROUP, server.clock.read(cluster.now))
-}
 
 #[test]
 fn a_transfer_takes_two_round_trips_and_ends_the_lease_at_once() {
     let mut cluster = TestCluster::new(5, 40);
     let leader = cluster.elect();
     cluster.run_ms(10);
-    assert!(holds_lease(&cluster, leader));
+    assert!(cluster.holds_lease(leader));
     let to = cluster.act(leader, |c, _| c.transfer(GROUP, Some(server(4))));
     assert_eq!(to, Ok(server(4)));
-    assert!(!holds_lease(&cluster, leader));
+    assert!(!cluster.holds_lease(leader));
     assert_eq!(
         cluster.propose(leader, GROUP, "x"),
         Err(ProposeError::NotLeader { leader: None })
@@ -158,7 +151,7 @@ fn a_second_transfer_does_not_restore_the_lease() {
             let result = cluster.act(leader, |c, _| c.transfer(GROUP, Some(id)));
             assert_eq!(result, Ok(id));
         };
-        cluster.network.block((leader, server(4)));
+        cluster.network().block((leader, server(4)));
         cluster.propose(leader, GROUP, "4 lacks it").unwrap();
         cluster.run_ms(1);
         // TimeoutNow is delayed. A transferee that lacks entries is not sent one at all.
@@ -168,13 +161,13 @@ fn a_second_transfer_does_not_restore_the_lease() {
         cluster.run_ms(1);
         to(&mut cluster, second);
         let term = cluster.status(leader).term;
-        let end = cluster.now + Micros::from_millis(40);
-        while cluster.now < end {
+        let end = cluster.now() + Micros::from_millis(40);
+        while cluster.now() < end {
             let led = cluster.status(leader).term == term;
-            assert!(!(led && holds_lease(&cluster, leader)), "{second}");
+            assert!(!(led && cluster.holds_lease(leader)), "{second}");
             cluster.run(Micros(100));
         }
-        cluster.network.heal();
+        cluster.network().heal();
         cluster.converge(Micros::from_millis(100));
         cluster.commit("on");
     }

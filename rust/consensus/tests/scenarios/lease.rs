@@ -4,13 +4,6 @@ use synced_protocol::{id::ServerId, time::Micros};
 
 use crate::cluster::{GROUP, TestCluster, server};
 
-fn holds(cluster: &TestCluster, id: ServerId) -> bool {
-    let server = &cluster.servers[&id];
-    server
-        .consensus()
-        .holds_lease(GROUP, server.clock.read(cluster.now))
-}
-
 #[test]
 fn a_connected_leader_always_holds_its_lease() {
     let mut cluster = TestCluster::new(5, 30);
@@ -18,7 +11,7 @@ fn a_connected_leader_always_holds_its_lease() {
     cluster.run_ms(5);
     for _ in 0..2_000 {
         cluster.run(Micros(137));
-        assert!(holds(&cluster, leader));
+        assert!(cluster.holds_lease(leader));
     }
     assert_eq!(cluster.status(leader).counters.leaderships_lost, 0);
 }
@@ -36,7 +29,7 @@ fn a_leader_whose_heartbeats_are_late_holds_its_lease_all_the_same() {
         held += u32::from(
             cluster
                 .leader()
-                .is_some_and(|leader| holds(&cluster, leader)),
+                .is_some_and(|leader| cluster.holds_lease(leader)),
         );
     }
     assert!(100 * held >= 99 * steps, "{held} of {steps}");
@@ -49,8 +42,8 @@ fn an_isolated_leader_loses_its_lease_before_the_next_election() {
         let leader = cluster.elect();
         let span = Micros(cluster.random.between([10_000, 12_000]));
         cluster.run(span);
-        cluster.network.isolate(leader, (3..=5).map(server));
-        cluster.run_until(Micros::from_millis(10), |c| !holds(c, leader));
+        cluster.network().isolate(leader, (3..=5).map(server));
+        cluster.run_until(Micros::from_millis(10), |c| !c.holds_lease(leader));
         assert_eq!(cluster.leader(), Some(leader), "nobody else leads yet");
         cluster.run_until(Micros::from_millis(10), |c| c.leader() != Some(leader));
         cluster.run_ms(50);
@@ -74,13 +67,13 @@ fn one_way_partitions_and_clock_drift_never_cause_two_leases() {
             let all: Vec<ServerId> = cluster.alive();
             let [one, other] = [(); 2].map(|()| *cluster.random.choose(&all).unwrap());
             match cluster.random.below(4) {
-                0 => cluster.network.heal(),
-                _ => cluster.network.block((one, other)),
+                0 => cluster.network().heal(),
+                _ => cluster.network().block((one, other)),
             }
             let span = Micros(cluster.random.between([500, 15_000]));
             cluster.run(span);
         }
-        seen += cluster.invariants.leases_seen;
+        seen += cluster.shared().invariants.leases_seen;
     }
     assert!(seen > 100_000, "leases are held most of the time: {seen}");
 }
@@ -90,10 +83,10 @@ fn a_leader_has_no_lease_after_a_long_stall() {
     let mut cluster = TestCluster::new(5, 31);
     let leader = cluster.elect();
     cluster.run_ms(10);
-    let until = cluster.now + Micros::from_millis(40);
-    cluster.servers.get_mut(&leader).unwrap().paused_until = until;
+    let until = cluster.now() + Micros::from_millis(40);
+    cluster.pause(leader, until);
     cluster.run_until(Micros::from_millis(20), |c| c.leader() != Some(leader));
-    assert!(!holds(&cluster, leader));
+    assert!(!cluster.holds_lease(leader));
     cluster.run_ms(60);
     cluster.converge(Micros::from_millis(100));
     assert_eq!(
@@ -119,11 +112,11 @@ fn a_lease_is_as_short_as_the_followers_election_timeout() {
             .unwrap();
         cluster.run_until(Micros::from_millis(20), |c| c.leader() == Some(server(1)));
         cluster.run_ms(10);
-        assert!(holds(&cluster, server(1)));
-        cluster.network.isolate(server(1), (2..=5).map(server));
+        assert!(cluster.holds_lease(server(1)));
+        cluster.network().isolate(server(1), (2..=5).map(server));
         cluster.run_until(Micros::from_millis(20), |c| c.leader() != Some(server(1)));
         // Every event checks that nobody else holds a lease.
-        assert!(!holds(&cluster, server(1)));
+        assert!(!cluster.holds_lease(server(1)));
         cluster.run_ms(100);
     }
 }
@@ -139,8 +132,8 @@ fn the_leader_stays_if_all_servers_stall_at_once() {
         // As when their common machine pauses; they continue at slightly different times.
         for id in cluster.alive() {
             let late = Micros(cluster.random.below(1_001));
-            cluster.servers.get_mut(&id).unwrap().paused_until =
-                cluster.now + Micros::from_millis(100) + late;
+            let until = cluster.now() + Micros::from_millis(100) + late;
+            cluster.pause(id, until);
         }
         cluster.run_ms(150);
         cluster.converge(Micros::from_millis(100));
@@ -155,7 +148,7 @@ fn a_follower_that_alone_misses_the_leader_does_not_depose_it() {
     let leader = cluster.elect();
     cluster.run_ms(10);
     let term = cluster.status(leader).term;
-    cluster.network.block((leader, server(3)));
+    cluster.network().block((leader, server(3)));
     cluster.run_ms(200);
     assert_eq!(
         (cluster.leader(), cluster.status(leader).term),
@@ -170,7 +163,7 @@ fn a_follower_that_alone_misses_the_leader_does_not_depose_it() {
         "the others stick to the leader"
     );
     assert_eq!(cluster.status(leader).counters.leaderships_lost, 0);
-    assert!(holds(&cluster, leader));
+    assert!(cluster.holds_lease(leader));
 }
 
 /// Two followers do not hear the leader and would elect another. The two that do hear it restart and forget that.
@@ -182,7 +175,7 @@ fn restarted_voters_do_not_break_the_lease() {
         assert_eq!(leader, server(1));
         cluster.run_ms(10);
         for id in [4, 5].map(server) {
-            cluster.network.isolate(leader, [id]);
+            cluster.network().isolate(leader, [id]);
         }
         let span = Micros(cluster.random.between([20_000, 30_000]));
         cluster.run(span);
@@ -190,12 +183,12 @@ fn restarted_voters_do_not_break_the_lease() {
         for id in [2, 3].map(server) {
             cluster.kill(id);
             cluster.start(id);
-            cluster.network.isolate(leader, [id]);
+            cluster.network().isolate(leader, [id]);
         }
         // Every event checks that there is at most one lease.
-        assert!(holds(&cluster, leader));
+        assert!(cluster.holds_lease(leader));
         cluster.run_until(Micros::from_millis(30), |c| c.leader() != Some(leader));
         cluster.run_ms(5);
-        assert!(!holds(&cluster, leader));
+        assert!(!cluster.holds_lease(leader));
     }
 }

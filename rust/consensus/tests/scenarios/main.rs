@@ -5,9 +5,7 @@
 mod chaos;
 mod cluster;
 mod disk_failures;
-mod driver;
 mod elections;
-mod events;
 mod failover;
 mod invariants;
 mod leader_transfer;

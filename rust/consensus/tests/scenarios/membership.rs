@@ -3,10 +3,7 @@
 use synced_consensus::{ChangeError, RaftRole, TargetMembers};
 use synced_protocol::{id::ServerId, time::Micros};
 
-use crate::{
-    cluster::{GROUP, TestCluster, server},
-    server::addresses,
-};
+use crate::cluster::{GROUP, TestCluster, addresses, server};
 
 fn target(servers: impl IntoIterator<Item = u16>) -> TargetMembers {
     let servers: Vec<ServerId> = servers.into_iter().map(server).collect();
@@ -216,7 +213,7 @@ fn voters_are_not_removed_while_one_of_the_rest_is_being_replaced() {
     let (first, second) = (others[0], others[1]);
     cluster.kill_and_lose_store(first, 77);
     // The leader hears it, but it does not hear the leader.
-    cluster.network.block((leader, first));
+    cluster.network().block((leader, first));
     cluster.start(first);
     cluster.run_ms(300);
     let three = target([leader.0, first.0, second.0]);
@@ -227,7 +224,7 @@ fn voters_are_not_removed_while_one_of_the_rest_is_being_replaced() {
     // Of the three alone, the leader would be the only voter now.
     cluster.kill_and_lose_store(second, 78);
     cluster.start(second);
-    cluster.network.heal();
+    cluster.network().heal();
     cluster.run_until(Micros::from_secs(2), |cluster| {
         let members = cluster.status(leader).members;
         members.are_settled() && members.voters.len() == 3
@@ -261,7 +258,7 @@ fn a_new_incarnation_that_cannot_catch_up_stays_a_learner() {
     cluster.commit("x");
     cluster.kill_and_lose_store(server(5), 99);
     // The leader hears it, but it does not hear the leader.
-    cluster.network.block((leader, server(5)));
+    cluster.network().block((leader, server(5)));
     cluster.start(server(5));
     cluster.run_ms(300);
     let members = cluster.status(leader).members;
@@ -275,7 +272,7 @@ fn a_new_incarnation_that_cannot_catch_up_stays_a_learner() {
         members.voters.iter().all(|voter| voter.incarnation() == 0),
         "{members:?}"
     );
-    cluster.network.heal();
+    cluster.network().heal();
     cluster.run_until(Micros::from_secs(1), |c| {
         c.status(leader)
             .members

@@ -23,7 +23,12 @@ fn quiesce(cluster: &mut TestCluster, leader: ServerId) {
 }
 
 fn datagrams(cluster: &TestCluster) -> u64 {
-    cluster.sent.get("datagrams").copied().unwrap_or_default()
+    cluster
+        .shared()
+        .sent
+        .get("datagrams")
+        .copied()
+        .unwrap_or_default()
 }
 
 #[test]

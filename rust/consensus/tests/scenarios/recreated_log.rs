@@ -9,8 +9,8 @@ use synced_protocol::{
 use synced_testbed::SimulatedDisk;
 
 use crate::{
-    cluster::{GROUP, TestCluster, server},
-    server::{AppliedEntries, addresses},
+    cluster::{GROUP, TestCluster, addresses, server},
+    server::AppliedEntries,
 };
 
 const INCARNATION: u32 = 1_700_000_000;
@@ -35,7 +35,7 @@ fn stopped_cluster(seed: u64, set: impl Fn(&mut RaftConfig)) -> TestCluster {
 }
 
 fn stored(cluster: &TestCluster, id: ServerId) -> StoredGroup {
-    cluster.servers[&id].disk.stored(GROUP).unwrap()
+    cluster.machine(id).disk.stored(GROUP).unwrap()
 }
 
 /// The store that all servers start with, recreated from one server's former store.
@@ -43,14 +43,11 @@ fn recreated(cluster: &TestCluster, from: ServerId) -> StoredGroup {
     let former = stored(cluster, from);
     let last = former.entries.last();
     let last = last.map_or(former.snapshot.index, |entry| entry.index);
-    let voters = cluster
-        .initial_servers
-        .iter()
-        .map(|id| ReplicaId::new(*id, INCARNATION));
+    let voters = (1..=5).map(|id| ReplicaId::new(server(id), INCARNATION));
     let recreated = RecreatedLog {
         members: Members {
             voters: voters.collect(),
-            addresses: addresses(&cluster.initial_servers),
+            addresses: addresses(&cluster.server_ids()),
             ..Members::default()
         },
         index: LogIndex(last.0 + INDEX_GAP),
@@ -61,9 +58,8 @@ fn recreated(cluster: &TestCluster, from: ServerId) -> StoredGroup {
 
 fn store_on(cluster: &mut TestCluster, ids: impl IntoIterator<Item = u16>, stored: &StoredGroup) {
     for id in ids.into_iter().map(server) {
-        let server = cluster.servers.get_mut(&id).unwrap();
-        server.config.replica = ReplicaId::new(id, INCARNATION);
-        server.disk = SimulatedDisk::new(vec![stored.clone()]);
+        cluster.configs.get_mut(&id).unwrap().replica = ReplicaId::new(id, INCARNATION);
+        cluster.machine_mut(id).disk = SimulatedDisk::new(vec![stored.clone()]);
     }
 }
 
@@ -106,7 +102,7 @@ fn uncommitted_entries_are_kept_but_membership_changes_are_not() {
     let position = former.entries.len() / 2;
     former.entries[position].kind = EntryKind::Membership;
     let lost = former.entries[position].data[0];
-    cluster.servers.get_mut(&server(2)).unwrap().disk = SimulatedDisk::new(vec![former]);
+    cluster.machine_mut(server(2)).disk = SimulatedDisk::new(vec![former]);
     let recreated = recreated(&cluster, server(2));
     store_on(&mut cluster, 1..=5, &recreated);
     start(&mut cluster, 1..=5);

@@ -15,9 +15,9 @@ fn an_entry_is_committed_after_one_round_trip() {
     let mut cluster = TestCluster::new(5, 10);
     let leader = cluster.elect();
     cluster.run_ms(10);
-    let start = cluster.now;
+    let start = cluster.now();
     let index = cluster.commit("x");
-    assert!(cluster.now.since(start) <= Micros(600));
+    assert!(cluster.now().since(start) <= Micros(600));
     cluster.run(Micros(1_300));
     for id in cluster.alive() {
         assert_eq!(cluster.state(id).entries[&index.0], "x");
@@ -55,13 +55,17 @@ fn proposals_are_batched_while_others_are_in_flight() {
     let leader = cluster.elect();
     cluster.run_ms(10);
     cluster.set_delay_us([3_000, 3_000]);
-    cluster.sent.clear();
+    cluster.shared().sent.clear();
     for _ in 0..100 {
         cluster.propose(leader, GROUP, "x").unwrap();
     }
     cluster.run(Micros(6_500));
     // The first entry, its responses and commit, then the other 99 in one batch.
-    assert!(cluster.sent["frames"] <= 7, "{:?}", cluster.sent);
+    assert!(
+        cluster.shared().sent["frames"] <= 7,
+        "{:?}",
+        cluster.shared().sent
+    );
     cluster.converge(Micros::from_millis(200));
     assert_eq!(cluster.state(leader).entries.len(), 100);
 }
@@ -89,7 +93,7 @@ fn entries_up_to_the_maximum_size_are_replicated() {
 fn bytes_in_flight_are_limited_until_they_are_committed() {
     let mut cluster = TestCluster::new(3, 14);
     let leader = cluster.elect();
-    cluster.network.isolate(leader, [server(2), server(3)]);
+    cluster.network().isolate(leader, [server(2), server(3)]);
     let entry = vec![1; MAX_FRAME_BYTES];
     let fits = ENTRIES_IN_FLIGHT_BYTES_MAX / MAX_FRAME_BYTES;
     for _ in 0..fits {
@@ -99,7 +103,7 @@ fn bytes_in_flight_are_limited_until_they_are_committed() {
         cluster.propose(leader, GROUP, entry.clone()),
         Err(ProposeError::InFlight)
     );
-    cluster.network.heal();
+    cluster.network().heal();
     cluster.converge(Micros::from_millis(500));
     let leader = cluster.leader().unwrap();
     assert!(cluster.propose(leader, GROUP, entry).is_ok());
@@ -126,7 +130,7 @@ fn uncommitted_entries_of_a_deposed_leader_are_replaced() {
     let mut cluster = TestCluster::new(5, 16);
     let old = cluster.elect();
     cluster.commit("common");
-    cluster.network.isolate(old, (2..=5).map(server));
+    cluster.network().isolate(old, (2..=5).map(server));
     for _ in 0..20 {
         cluster.propose(old, GROUP, "lost").unwrap();
     }
@@ -135,7 +139,7 @@ fn uncommitted_entries_of_a_deposed_leader_are_replaced() {
     });
     let index = cluster.commit("kept");
     assert!(index <= LogIndex(10), "at the index of a lost entry");
-    cluster.network.heal();
+    cluster.network().heal();
     cluster.converge(Micros::from_millis(100));
     assert_eq!(cluster.state(old).entries[&index.0], "kept");
     assert!(
@@ -151,9 +155,9 @@ fn uncommitted_entries_of_a_deposed_leader_are_replaced() {
 fn replication_survives_lost_duplicated_and_reordered_frames() {
     let mut cluster = TestCluster::new(5, 17);
     cluster.elect();
-    cluster.loses_frames = true;
-    cluster.network.conditions.loss_ppm = 100_000;
-    cluster.network.conditions.duplication_ppm = 100_000;
+    cluster.shared().loses_frames = true;
+    cluster.network().conditions_mut().loss_ppm = 100_000;
+    cluster.network().conditions_mut().duplication_ppm = 100_000;
     cluster.set_delay_us([50, 2_000]);
     let mut committed = Vec::new();
     for number in 0..200_u32 {
@@ -164,7 +168,7 @@ fn replication_survives_lost_duplicated_and_reordered_frames() {
         }
         cluster.run_ms(3);
     }
-    cluster.network.conditions.loss_ppm = 0;
+    cluster.network().conditions_mut().loss_ppm = 0;
     cluster.converge(Micros::from_secs(1));
     assert!(committed.len() > 150);
 }
@@ -182,16 +186,16 @@ fn heartbeats_of_many_groups_to_one_server_share_a_datagram() {
             .iter()
             .all(|group| cluster.leader_of(*group) == Some(server(1)))
     );
-    cluster.sent.clear();
+    cluster.shared().sent.clear();
     cluster.run_ms(100);
     // To each of two followers and back, every tick.
-    let datagrams = cluster.sent["datagrams"];
+    let datagrams = cluster.shared().sent["datagrams"];
     assert!(
         (380..=420).contains(&datagrams),
         "{datagrams} datagrams in 100 ticks"
     );
     assert_eq!(
-        cluster.sent.get("frames"),
+        cluster.shared().sent.get("frames"),
         None,
         "idle groups send nothing else"
     );

@@ -5,14 +5,13 @@ use std::sync::Arc;
 use synced_consensus::{Consensus, ConsensusError, RaftConfig, RaftRole};
 use synced_protocol::{
     id::{LogIndex, ReplicaId, Term},
-    store::{Durability, EntryKind, HardState, LogSnapshot, RaftEntry, StoredGroup},
+    store::{Durability, EntryKind, HardState, LogSnapshot, Members, RaftEntry, StoredGroup},
     time::Micros,
 };
 
-use crate::{
-    cluster::{GROUP, TestCluster, server},
-    server::new_store,
-};
+use synced_testbed::initial_group;
+
+use crate::cluster::{GROUP, TestCluster, addresses, server};
 
 fn with_disk(config: &mut RaftConfig) {
     config.durability = Durability::Disk;
@@ -46,19 +45,19 @@ fn committed_entries_survive_a_restart_of_all_servers() {
 #[test]
 fn nothing_is_committed_before_it_is_stored() {
     let mut cluster = TestCluster::with(3, 21, &[GROUP], with_disk);
-    for server in cluster.servers.values_mut() {
-        server.write_takes = Micros(8_000);
+    for id in cluster.alive() {
+        cluster.machine_mut(id).disk_delay = Micros(8_000);
     }
     let leader = cluster.elect();
     cluster.run_ms(50);
-    let start = cluster.now;
+    let start = cluster.now();
     cluster.propose(leader, GROUP, "x").unwrap();
     cluster.run(Micros(7_900));
     assert_eq!(cluster.state(leader).entries.len(), 0, "no disk has it yet");
     cluster.run_until(Micros::from_millis(5), |c| {
         !c.state(leader).entries.is_empty()
     });
-    assert!(cluster.now.since(start) >= Micros(8_000));
+    assert!(cluster.now().since(start) >= Micros(8_000));
     assert_eq!(
         cluster.leader(),
         Some(leader),
@@ -71,7 +70,7 @@ fn a_leader_with_a_slow_disk_commits_once_a_quorum_has_stored() {
     let mut cluster = TestCluster::with(3, 22, &[GROUP], with_disk);
     let leader = cluster.elect();
     cluster.run_ms(50);
-    cluster.servers.get_mut(&leader).unwrap().write_takes = Micros(30_000);
+    cluster.machine_mut(leader).disk_delay = Micros(30_000);
     cluster.propose(leader, GROUP, "x").unwrap();
     cluster.run_ms(20);
     let status = cluster.status(leader);
@@ -143,14 +142,8 @@ fn a_replica_that_lost_acknowledged_entries_fails() {
         cluster.commit(vec![n]);
     }
     cluster.run_ms(5);
-    cluster.kill(server(3));
     // Its store is reset but keeps its incarnation, and it restarts before anyone notices.
-    let initial_servers = cluster.initial_servers.clone();
-    cluster
-        .servers
-        .get_mut(&server(3))
-        .unwrap()
-        .recreate_store(&initial_servers, 0);
+    cluster.kill_and_lose_store(server(3), 0);
     cluster.start(server(3));
     cluster.run_ms(20);
     let status = cluster.status(server(3));
@@ -169,12 +162,8 @@ fn restarted_followers_elect_nobody_while_a_lease_may_hold() {
     cluster.kill(server(2));
     cluster.start(server(2));
     cluster.run_ms(1);
-    assert!(
-        cluster.servers[&server(1)]
-            .consensus()
-            .holds_lease(GROUP, cluster.servers[&server(1)].clock.read(cluster.now))
-    );
-    cluster.network.isolate(server(1), [server(2), server(3)]);
+    assert!(cluster.holds_lease(server(1)));
+    cluster.network().isolate(server(1), [server(2), server(3)]);
     cluster.kill(server(3));
     cluster.start(server(3));
     cluster.run(Micros(3_000));
@@ -206,7 +195,7 @@ fn entry(index: u64, term: u64) -> RaftEntry {
 }
 
 fn stored(entries: Vec<RaftEntry>, committed: u64) -> StoredGroup {
-    let new = new_store(GROUP, &[server(1), server(2), server(3)]);
+    let new = initial_group(3);
     let snapshot = LogSnapshot {
         index: LogIndex(1),
         term: Term(1),
@@ -231,6 +220,11 @@ fn an_invalid_stored_log_is_rejected_with_the_reason() {
         kind: EntryKind::Membership,
         ..entry(2, 2)
     };
+    let twice = Members {
+        voters: vec![ReplicaId::new(server(1), 0); 2],
+        addresses: addresses(&[server(1); 2]),
+        ..Members::default()
+    };
     let invalid = [
         (
             stored(vec![entry(2, 2), entry(4, 4)], 2),
@@ -252,11 +246,11 @@ fn an_invalid_stored_log_is_rejected_with_the_reason() {
         (
             StoredGroup {
                 entries: vec![entry(1, 1)],
-                ..new_store(GROUP, &[server(1)])
+                ..initial_group(1)
             },
             "has no initial snapshot",
         ),
-        (new_store(GROUP, &[server(1), server(1)]), "listed twice"),
+        (StoredGroup::new(GROUP, twice), "listed twice"),
     ];
     for (stored, expected) in invalid {
         let error = start(stored).unwrap_err().to_string();

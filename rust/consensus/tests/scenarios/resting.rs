@@ -21,7 +21,14 @@ fn set_idle(cluster: &mut TestCluster, leader: ServerId, is_idle: bool) {
 }
 
 fn datagrams_in_a_second(cluster: &mut TestCluster) -> u64 {
-    let sent = |cluster: &TestCluster| cluster.sent.get("datagrams").copied().unwrap_or_default();
+    let sent = |cluster: &TestCluster| {
+        cluster
+            .shared()
+            .sent
+            .get("datagrams")
+            .copied()
+            .unwrap_or_default()
+    };
     let before = sent(cluster);
     cluster.run_ms(1_000);
     sent(cluster) - before
@@ -49,9 +56,7 @@ fn a_resting_leader_always_holds_its_lease() {
             set_idle(&mut cluster, leader, is_idle);
             for _ in 0..500 {
                 cluster.run(Micros(137));
-                let server = &cluster.servers[&leader];
-                let now = server.clock.read(cluster.now);
-                assert!(server.consensus().holds_lease(GROUP, now));
+                assert!(cluster.holds_lease(leader));
             }
         }
     }

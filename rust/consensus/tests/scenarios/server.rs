@@ -1,17 +1,27 @@
-//! A simulated server: consensus, disk, clock, and a state machine for each group.
+//! A simulated server: Raft with a state machine for each group.
 
-use std::collections::BTreeMap;
+use std::{
+    cell::RefCell,
+    collections::BTreeMap,
+    hash::{DefaultHasher, Hash, Hasher},
+    rc::Rc,
+};
 
 use bytes::Bytes;
-use synced_consensus::{Consensus, RaftConfig};
+use synced_consensus::{Consensus, PeerLane, RaftEvent, RaftOutput};
 use synced_protocol::{
-    id::{GroupId, LogIndex, ReplicaId, ServerId, Term},
+    id::{GroupId, LogIndex, ServerId, Term},
     limits::MAX_FRAME_BYTES,
-    peer::PeerAddress,
-    store::{MemberAddress, Members, StoredGroup},
+    link::{Event, Logic, Output},
+    peer::{PeerEvent, PeerLogic, PeerOutput},
     time::Micros,
 };
-use synced_testbed::{SimulatedDisk, VirtualClock};
+use synced_testbed::address;
+
+use crate::invariants::Invariants;
+
+/// The highest id of a server.
+const SERVERS_MAX: u16 = 7;
 
 /// The state machine: it stores the entries themselves.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
@@ -59,112 +69,209 @@ pub(crate) enum ReportedRole {
     Following(Term, Option<ServerId>),
 }
 
-/// A group's state machine and last reported role.
+/// State that all servers of a cluster share with the test.
 #[derive(Debug, Default)]
-pub(crate) struct TestGroup {
-    pub(crate) state: AppliedEntries,
-    pub(crate) reported_role: Option<ReportedRole>,
+pub(crate) struct Shared {
+    pub(crate) invariants: Invariants,
+    /// The number of messages sent, by lane.
+    pub(crate) sent: BTreeMap<&'static str, u64>,
+    pub(crate) bulk_bytes: usize,
+    /// A hash of all messages, with their time, sender and receiver.
+    pub(crate) transcript: u64,
+    /// Whether frames are lost, duplicated and reordered like datagrams.
+    pub(crate) loses_frames: bool,
+    /// Whether snapshots have too many parts.
+    pub(crate) has_oversized_snapshots: bool,
 }
 
-/// A simulated server.
+/// The process of a server.
 pub(crate) struct TestServer {
-    pub(crate) config: RaftConfig,
-    pub(crate) clock: VirtualClock,
-    /// `None` while it is stopped.
-    pub(crate) consensus: Option<Consensus>,
-    pub(crate) groups: BTreeMap<GroupId, TestGroup>,
-    pub(crate) disk: SimulatedDisk,
-    /// Duration of a write with `Durability::Disk`.
-    pub(crate) write_takes: Micros,
-    /// How often it was started.
-    pub(crate) run_number: u32,
-    /// Receives nothing before this time.
-    pub(crate) paused_until: Micros,
-    /// The error of all writes from now on.
-    pub(crate) disk_fails: Option<String>,
-    /// Whether its snapshots have too many parts.
-    pub(crate) oversized: bool,
-}
-
-/// Addresses for the servers.
-pub(crate) fn addresses(servers: &[ServerId]) -> Vec<MemberAddress> {
-    let address = |server: &ServerId| MemberAddress {
-        peer: PeerAddress {
-            server: *server,
-            address: format!("peer-{}:1", server.0),
-        },
-        players: format!("players-{}:2", server.0),
-    };
-    servers.iter().map(address).collect()
-}
-
-/// The store of a new group.
-pub(crate) fn new_store(group: GroupId, initial_servers: &[ServerId]) -> StoredGroup {
-    let voters = initial_servers
-        .iter()
-        .map(|server| ReplicaId::new(*server, 0))
-        .collect();
-    let members = Members {
-        voters,
-        addresses: addresses(initial_servers),
-        ..Members::default()
-    };
-    StoredGroup::new(group, members)
-}
-
-fn new_disk(groups: &[GroupId], initial_servers: &[ServerId]) -> SimulatedDisk {
-    let stores = groups
-        .iter()
-        .map(|group| new_store(*group, initial_servers));
-    SimulatedDisk::new(stores.collect())
+    id: ServerId,
+    now: Micros,
+    consensus: Consensus,
+    states: BTreeMap<GroupId, AppliedEntries>,
+    roles: BTreeMap<GroupId, ReportedRole>,
+    has_requested_peers: bool,
+    shared: Rc<RefCell<Shared>>,
 }
 
 impl TestServer {
     pub(crate) fn new(
-        config: RaftConfig,
+        id: ServerId,
+        now: Micros,
+        consensus: Consensus,
         groups: &[GroupId],
-        initial_servers: &[ServerId],
+        shared: Rc<RefCell<Shared>>,
     ) -> Self {
+        let states = groups
+            .iter()
+            .map(|group| (*group, AppliedEntries::default()))
+            .collect();
         Self {
-            config,
-            clock: VirtualClock::new(Micros::ZERO, Micros::ZERO, 0),
-            consensus: None,
-            groups: groups
+            id,
+            now,
+            consensus,
+            states,
+            roles: BTreeMap::new(),
+            has_requested_peers: false,
+            shared,
+        }
+    }
+
+    pub(crate) const fn consensus(&self) -> &Consensus {
+        &self.consensus
+    }
+
+    pub(crate) const fn consensus_mut(&mut self) -> &mut Consensus {
+        &mut self.consensus
+    }
+
+    pub(crate) fn state(&self, group: GroupId) -> &AppliedEntries {
+        &self.states[&group]
+    }
+
+    pub(crate) fn reported_role(&self, group: GroupId) -> Option<ReportedRole> {
+        self.roles.get(&group).copied()
+    }
+
+    /// Checks that at most one of the servers holds the lease of each group.
+    pub(crate) fn check_leases(servers: &[(ServerId, &Self, Micros)]) {
+        let Some((_, first, _)) = servers.first() else {
+            return;
+        };
+        for group in first.states.keys() {
+            let holders = servers
                 .iter()
-                .map(|id| (*id, TestGroup::default()))
-                .collect(),
-            disk: new_disk(groups, initial_servers),
-            write_takes: Micros(2_000),
-            run_number: 0,
-            paused_until: Micros::ZERO,
-            disk_fails: None,
-            oversized: false,
+                .filter(|(_, server, now)| server.consensus.holds_lease(*group, *now));
+            let holders: Vec<_> = holders.map(|(id, ..)| *id).collect();
+            first
+                .shared
+                .borrow_mut()
+                .invariants
+                .leases(*group, &holders);
         }
     }
 
-    /// Starts from what its disk has; writes in progress are lost.
-    pub(crate) fn start(&mut self, now: Micros) {
-        self.run_number += 1;
-        self.disk.crash(0);
-        for group in self.groups.values_mut() {
-            *group = TestGroup::default();
+    fn apply(&mut self, group: GroupId, event: RaftEvent) {
+        let (id, state) = (self.id, self.states.get_mut(&group).unwrap());
+        let shared = &mut *self.shared.borrow_mut();
+        match event {
+            RaftEvent::Committed { index, term, data } => {
+                assert!(index > state.last(), "{id} applied {index} out of order");
+                shared.invariants.commit(group, index, term, &data);
+                state.entries.insert(index.0, data);
+            }
+            RaftEvent::Restored { index, parts } => {
+                *state = AppliedEntries::from_parts(&parts);
+                assert!(state.last() <= index);
+                let log = &shared.invariants.committed;
+                let is_committed = |(index, data): (&u64, &Bytes)| {
+                    log.get(&(group, *index))
+                        .is_some_and(|known| known.1 == *data)
+                };
+                assert!(
+                    state.entries.iter().all(is_committed),
+                    "{id} restored uncommitted entries"
+                );
+            }
+            RaftEvent::Leading { term } => {
+                shared.invariants.lead(group, term, id);
+                self.roles.insert(group, ReportedRole::Leading(term));
+            }
+            RaftEvent::Following { term, leader } => {
+                self.roles
+                    .insert(group, ReportedRole::Following(term, leader));
+            }
+            RaftEvent::MembersChanged(_) => {}
+            RaftEvent::SnapshotWanted => {
+                let parts = if shared.has_oversized_snapshots {
+                    vec![Bytes::new(); 5_000]
+                } else {
+                    state.parts()
+                };
+                self.consensus.snapshot(group, state.last(), parts);
+            }
         }
-        let (local, stored) = (self.clock.read(now), self.disk.open());
-        self.consensus = Some(Consensus::new(self.config.clone(), local, stored).unwrap());
     }
 
-    /// Replaces its stores by new ones and gives it a new incarnation.
-    pub(crate) fn recreate_store(&mut self, initial_servers: &[ServerId], incarnation: u32) {
-        self.config.replica = ReplicaId::new(self.config.replica.server(), incarnation);
-        let groups: Vec<GroupId> = self.groups.keys().copied().collect();
-        self.disk = new_disk(&groups, initial_servers);
+    fn send(&self, server: ServerId, lane: PeerLane, bytes: Bytes) -> PeerOutput {
+        let shared = &mut *self.shared.borrow_mut();
+        let name = match lane {
+            PeerLane::Frame => "frames",
+            PeerLane::Bulk => "bulk",
+            PeerLane::Datagram => "datagrams",
+        };
+        *shared.sent.entry(name).or_default() += 1;
+        if name == "bulk" {
+            shared.bulk_bytes += bytes.len();
+        }
+        let mut hasher = DefaultHasher::new();
+        (shared.transcript, self.now.0, self.id, server, &bytes).hash(&mut hasher);
+        shared.transcript = hasher.finish();
+        match lane {
+            PeerLane::Frame if !shared.loses_frames => PeerOutput::Frame { server, bytes },
+            PeerLane::Bulk if !shared.loses_frames => PeerOutput::Bulk { server, bytes },
+            _ => PeerOutput::Datagram { server, bytes },
+        }
+    }
+}
+
+impl Logic for TestServer {
+    fn handle(&mut self, now: Micros, _: Event) {
+        self.now = now;
+        self.consensus.advance(now);
     }
 
-    pub(crate) fn consensus(&self) -> &Consensus {
-        self.consensus.as_ref().unwrap()
+    fn poll_output(&mut self) -> Option<Output> {
+        None
     }
 
-    pub(crate) fn consensus_mut(&mut self) -> &mut Consensus {
-        self.consensus.as_mut().unwrap()
+    fn poll_deadline(&self) -> Option<Micros> {
+        self.consensus.poll_deadline()
+    }
+
+    fn is_finished(&self) -> bool {
+        false
+    }
+}
+
+impl PeerLogic for TestServer {
+    fn handle_peer(&mut self, now: Micros, event: PeerEvent) {
+        self.now = now;
+        match event {
+            PeerEvent::Up { server } => {
+                self.consensus.peer_down(now, server);
+                self.consensus.peer_up(now, server);
+            }
+            PeerEvent::Down { server } => self.consensus.peer_down(now, server),
+            PeerEvent::Frame { server, bytes }
+            | PeerEvent::Bulk { server, bytes }
+            | PeerEvent::Datagram { server, bytes } => {
+                self.consensus.receive(now, server, bytes).unwrap()
+            }
+            PeerEvent::Stored { write } => self.consensus.stored(now, write),
+            PeerEvent::StoreFailed { reason } => self.consensus.store_failed(now, reason),
+            PeerEvent::Request { .. } => {}
+        }
+    }
+
+    fn poll_peer_output(&mut self) -> Option<PeerOutput> {
+        // All servers are connected, so that servers outside the group get a chance to disturb it.
+        if !std::mem::replace(&mut self.has_requested_peers, true) {
+            let peers = (1..=SERVERS_MAX)
+                .map(|id| address(ServerId(id)).peer)
+                .collect();
+            return Some(PeerOutput::Connect { peers });
+        }
+        loop {
+            while let Some((group, event)) = self.consensus.poll_event() {
+                self.apply(group, event);
+            }
+            match self.consensus.poll_output()? {
+                RaftOutput::Send { to, lane, bytes } => return Some(self.send(to, lane, bytes)),
+                RaftOutput::Store(write) => return Some(PeerOutput::Store(write)),
+                RaftOutput::Connect { .. } => {}
+            }
+        }
     }
 }

@@ -20,7 +20,7 @@ fn led(seed: u64) -> (TestCluster, ServerId) {
 #[test]
 fn append_entries_alone_prevent_a_campaign() {
     let (mut cluster, leader) = led(60);
-    cluster.network.conditions.loss_ppm = 1_000_000;
+    cluster.network().conditions_mut().loss_ppm = 1_000_000;
     let before = elections_started(&cluster);
     for _ in 0..300 {
         cluster.propose(leader, GROUP, "data").unwrap();
@@ -38,7 +38,7 @@ fn append_entries_alone_prevent_a_campaign() {
 #[test]
 fn heartbeats_are_sent_every_tick_under_any_load() {
     let (mut cluster, leader) = led(61);
-    let conditions = cluster.network.conditions;
+    let conditions = *cluster.network().conditions_mut();
     let delay_max = conditions.delay + conditions.jitter;
     let before = elections_started(&cluster);
     for _ in 0..30 {
@@ -62,8 +62,8 @@ fn a_follower_that_stalls_alone_does_not_campaign() {
         let term = cluster.status(leader).term;
         let before = elections_started(&cluster);
         for id in [2, 5].map(server) {
-            let until = cluster.now + Micros::from_millis(stall_ms);
-            cluster.servers.get_mut(&id).unwrap().paused_until = until;
+            let until = cluster.now() + Micros::from_millis(stall_ms);
+            cluster.pause(id, until);
             cluster.run_ms(stall_ms + 20);
         }
         assert_eq!(cluster.leader(), Some(leader));
@@ -77,11 +77,11 @@ fn a_follower_that_campaigned_in_vain_rejoins_in_the_same_term() {
     for deaf in 2..=5 {
         let (mut cluster, leader) = led(63);
         let term = cluster.status(leader).term;
-        cluster.network.block((leader, server(deaf)));
+        cluster.network().block((leader, server(deaf)));
         cluster.run_ms(60);
         let tried = cluster.status(server(deaf)).counters.elections_started;
         assert!(tried > 2, "{tried}");
-        cluster.network.heal();
+        cluster.network().heal();
         cluster.converge(Micros::from_millis(20));
         for id in cluster.alive() {
             let status = cluster.status(id);
@@ -99,8 +99,8 @@ fn the_election_timeout_adapts_to_a_leader_that_stalls_often() {
     let (mut cluster, leader) = led(64);
     let stall = |cluster: &mut TestCluster, stall_ms| {
         let before = elections_started(cluster);
-        let until = cluster.now + Micros::from_millis(stall_ms);
-        cluster.servers.get_mut(&leader).unwrap().paused_until = until;
+        let until = cluster.now() + Micros::from_millis(stall_ms);
+        cluster.pause(leader, until);
         cluster.run_ms(stall_ms + 2);
         elections_started(cluster) - before
     };

@@ -35,7 +35,7 @@ fn logs_are_compacted_in_memory_and_on_disk() {
         let status = cluster.status(id);
         assert!(status.log_bytes <= 2 * KEPT, "{}", status.log_bytes);
         assert!(status.snapshot > LogIndex(400), "{}", status.snapshot);
-        let on_disk = cluster.servers[&id].disk.stored(GROUP).unwrap();
+        let on_disk = cluster.machine(id).disk.stored(GROUP).unwrap();
         assert!(on_disk.entries.len() * 8_000 <= 2 * KEPT);
     }
 }
@@ -112,7 +112,7 @@ fn a_snapshot_transfer_resumes_after_a_reconnect() {
             .iter()
             .any(|peer| peer.in_snapshot)
     );
-    cluster.sent.clear();
+    cluster.shared().sent.clear();
     for (one, other) in [(leader, server(5)), (server(5), leader)] {
         cluster.act(one, |c, now| c.peer_down(now, other));
         cluster.act(one, |c, now| c.peer_up(now, other));
@@ -121,9 +121,9 @@ fn a_snapshot_transfer_resumes_after_a_reconnect() {
     assert_eq!(cluster.state(server(5)), cluster.state(leader));
     let parts = cluster.state(leader).parts().len() as u64;
     assert!(
-        parts > 40 && cluster.sent["bulk"] < parts,
+        parts > 40 && cluster.shared().sent["bulk"] < parts,
         "{:?} of {parts}",
-        cluster.sent
+        cluster.shared().sent
     );
 }
 
@@ -134,12 +134,12 @@ fn a_snapshot_transfer_survives_lost_chunks() {
     cluster.kill(server(5));
     load(&mut cluster, 200);
     cluster.start(server(5));
-    cluster.loses_frames = true;
-    cluster.network.conditions.loss_ppm = 50_000;
+    cluster.shared().loses_frames = true;
+    cluster.network().conditions_mut().loss_ppm = 50_000;
     cluster.run_until(Micros::from_secs(10), |c| {
         c.status(server(5)).counters.snapshots_received > 0
     });
-    cluster.network.conditions.loss_ppm = 0;
+    cluster.network().conditions_mut().loss_ppm = 0;
     cluster.converge(Micros::from_secs(1));
     assert_eq!(
         cluster.state(server(5)),
@@ -171,7 +171,7 @@ fn snapshots_that_are_too_large_are_rejected_and_counted() {
     let mut cluster = TestCluster::new(1, 66);
     let leader = cluster.elect();
     let refused = |cluster: &TestCluster| cluster.status(leader).counters.snapshots_refused;
-    cluster.servers.get_mut(&leader).unwrap().oversized = true;
+    cluster.shared().has_oversized_snapshots = true;
     load(&mut cluster, 1_200);
     assert!(refused(&cluster) > 0);
     assert_eq!(cluster.status(leader).snapshot, LogIndex(1));
@@ -189,14 +189,11 @@ fn at_most_eight_snapshot_chunks_are_in_flight() {
     });
     cluster.set_delay_us([2_000, 2_000]);
     cluster.run(Micros(2_500));
-    cluster.bulk_bytes = 0;
+    cluster.shared().bulk_bytes = 0;
     // Less than a round trip, so nothing sent meanwhile is acknowledged.
     cluster.run(Micros(3_900));
-    assert!(
-        cluster.bulk_bytes > 0 && cluster.bulk_bytes <= 9 * 65 * 1024,
-        "{}",
-        cluster.bulk_bytes
-    );
+    let bytes = cluster.shared().bulk_bytes;
+    assert!(bytes > 0 && bytes <= 9 * 65 * 1024, "{bytes}");
     cluster.set_delay_us([100, 300]);
     cluster.converge(Micros::from_secs(1));
 }

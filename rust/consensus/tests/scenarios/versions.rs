@@ -18,14 +18,14 @@ fn servers_are_upgraded_one_by_one_without_interruption() {
     for id in (1..=5).map(server) {
         cluster.commit("before");
         cluster.kill(id);
-        cluster.servers.get_mut(&id).unwrap().config.versions = NEXT;
+        cluster.configs.get_mut(&id).unwrap().versions = NEXT;
         cluster.run_ms(30);
         cluster.start(id);
         cluster.converge(Micros::from_millis(200));
         cluster.commit("after");
     }
     assert_eq!(
-        cluster.servers[&server(1)].consensus().versions(server(5)),
+        cluster.server(server(1)).consensus().versions(server(5)),
         Some(NEXT)
     );
 }
@@ -44,7 +44,7 @@ fn a_server_without_a_common_version_is_sent_nothing() {
     });
     assert_eq!(result, Ok(()));
     assert_eq!(
-        cluster.servers[&leader].consensus().versions(server(3)),
+        cluster.server(leader).consensus().versions(server(3)),
         Some(far)
     );
     cluster.run_ms(2);

@@ -6,11 +6,8 @@ use synced_protocol::{link::CloseCode, time::Micros, value::Value};
 use synced_testbed::{Purpose, Random};
 
 use crate::{
-    failover::assert_same_world,
     messages::{CONFIRMED, set},
-    net::{Net, server},
-    player::Player,
-    server::Skew,
+    net::{Net, Skew, server},
 };
 
 const SEEDS: u64 = 6;
@@ -31,13 +28,18 @@ fn play(seed: u64, is_spread: bool) {
     net.start_all();
     net.wait_for_leader();
     if is_spread && seed % 2 == 1 {
-        net.network.conditions.delay = FAR;
+        net.network().conditions_mut().delay = FAR;
     }
-    let players = ["Ann", "Bob", "Cleo"].map(|name| Player::join(&mut net, name));
-    let cups = players.map(|player| Player::spawn(&mut net, player, 1));
-    for (player, id) in players.iter().zip(1..).filter(|_| is_spread) {
-        net.players[*player].wants = Some(server(id));
-    }
+    let join = |(name, id)| {
+        if is_spread {
+            net.join_at(name, server(id))
+        } else {
+            net.join(name)
+        }
+    };
+    let players = [("Ann", 1), ("Bob", 2), ("Cleo", 3)].map(join);
+    let cups = players.map(|player| net.spawn(player, 1));
+
     let mut down = Vec::new();
     for step in 0..STEPS {
         let who = random.below(3) as usize;
@@ -46,7 +48,7 @@ fn play(seed: u64, is_spread: bool) {
             CONFIRMED,
             Value::Int(step as i64),
         );
-        Player::propose(&mut net, players[who], paint);
+        net.propose(players[who], paint);
         match random.below(60) {
             0 if down.len() < 2 => {
                 let alive = net.alive();
@@ -67,55 +69,57 @@ fn play(seed: u64, is_spread: bool) {
                 net.partition(&[server(apart), server(apart + 1)]);
             }
             7..=9 => net.heal(),
-            10 => Player::disconnect(&mut net, players[who]),
-            11..=13 => players
-                .iter()
-                .for_each(|it| Player::reconnect(&mut net, *it)),
-            14..=16 if net.players.len() < PLAYERS_MAX => {
-                let name = format!("Late {}", net.players.len());
-                Player::begin(&mut net, &name);
+            10 => net.disconnect(players[who]),
+            11..=13 => players.iter().for_each(|it| net.reconnect(*it)),
+            14..=16 if net.clients().len() < PLAYERS_MAX => {
+                let name = format!("Late {}", net.clients().len());
+                net.begin(&name);
             }
             _ => {}
         }
         net.run(Micros(500 + random.below(20_000)));
     }
     for player in players {
-        net.players[player].wants = None;
-        Player::reconnect(&mut net, player);
+        net.reconnect(player);
     }
     net.heal();
     net.start_all();
     net.run(Micros::from_secs(3));
-    for player in &net.players {
-        let decided = player.confirmed.len() + player.rejected.len();
-        let untold = player.last_seq.0 as usize - decided;
+    for player in net.clients() {
         let snapshots = player
+            .received
             .welcomes
             .iter()
-            .filter(|(_, welcome)| !welcome.resumed);
+            .filter(|welcome| !welcome.resumed);
         assert!(
-            untold == 0 || snapshots.count() > 1,
-            "{}: {untold}",
+            player.received.unknown == 0 || snapshots.count() > 1,
+            "{}",
             player.name
         );
-        let is_fair = |(_, code): &(_, CloseCode)| *code == CloseCode::Superseded;
-        assert!(player.closed.iter().all(is_fair), "{:?}", player.closed);
+        let is_fair = |code: &CloseCode| *code == CloseCode::Superseded;
+        assert!(
+            player.received.closed.iter().all(is_fair),
+            "{:?}",
+            player.received.closed
+        );
         let stays = player
+            .received
             .welcomes
             .iter()
-            .map(|(_, welcome)| welcome.incarnation);
+            .map(|welcome| welcome.incarnation);
         assert_eq!(
             stays.collect::<BTreeSet<_>>().len(),
             1,
-            "it stayed who it was"
+            "the player kept its identity"
         );
     }
-    assert_same_world(&net);
-    let home = net
-        .leader()
-        .and_then(|leader| net.servers[&leader].core.as_ref());
-    let there = home.map(|core| core.world().players().len());
-    assert_eq!(there, Some(net.players.len()), "everybody joined once");
+    net.assert_same_world();
+    let world = net.core(net.leader().unwrap()).world();
+    assert_eq!(
+        world.players().len(),
+        net.clients().len(),
+        "each player joined once"
+    );
 }
 
 #[test]

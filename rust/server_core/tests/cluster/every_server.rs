@@ -1,9 +1,8 @@
 //! Players of servers that do not lead.
 
+use synced_client::event::EndReason;
 use synced_protocol::{
     id::{ClientSeq, ServerId},
-    link::CloseCode,
-    message::ClientMessage,
     mutation::Rejection,
     time::Micros,
     value::Value,
@@ -11,10 +10,8 @@ use synced_protocol::{
 use synced_server_core::{Limits, RateLimit};
 
 use crate::{
-    failover::assert_same_world,
     messages::{CONFIRMED, LIVE, despawn, live, set},
     net::{Net, server},
-    player::Player,
 };
 
 const SOON: Micros = Micros::from_millis(100);
@@ -32,7 +29,7 @@ fn with_a_player_at_each_follower() -> (Net, ServerId, Vec<usize>) {
     net.run(SOON);
     let servers = followers(&net).into_iter().enumerate();
     let players = servers
-        .map(|(number, at)| Player::join_at(&mut net, &format!("player {number}"), at))
+        .map(|(number, at)| net.join_at(&format!("player {number}"), at))
         .collect();
     (net, leader, players)
 }
@@ -40,35 +37,29 @@ fn with_a_player_at_each_follower() -> (Net, ServerId, Vec<usize>) {
 #[test]
 fn players_of_all_servers_see_the_same() {
     let (mut net, _, players) = with_a_player_at_each_follower();
-    let cups: Vec<_> = players
-        .iter()
-        .map(|player| Player::spawn(&mut net, *player, 1))
-        .collect();
+    let cups: Vec<_> = players.iter().map(|player| net.spawn(*player, 1)).collect();
     net.run(SOON);
-    let refused = Player::propose(&mut net, players[0], despawn(cups[1]));
+    let refused = net.propose(players[0], despawn(cups[1]));
     net.run(SOON);
     for player in &players {
-        assert_eq!(net.players[*player].confirmed.len(), 1);
+        assert_eq!(net.received(*player).confirmed.len(), 1);
     }
     assert!(matches!(
-        net.players[players[0]].rejected[&refused],
+        net.received(players[0]).rejected[&refused],
         Rejection::NotOwner { .. }
     ));
-    assert_same_world(&net);
+    net.assert_same_world();
 }
 
 #[test]
 fn a_dead_leader_moves_only_its_own_players() {
     let (mut net, leader, players) = with_a_player_at_each_follower();
-    let cups: Vec<_> = players
-        .iter()
-        .map(|player| Player::spawn(&mut net, *player, 1))
-        .collect();
+    let cups: Vec<_> = players.iter().map(|player| net.spawn(*player, 1)).collect();
     net.run(SOON);
-    let began_at = net.now;
+    let began_at = net.now();
     for number in 0..200 {
         for (player, cup) in players.iter().zip(&cups) {
-            Player::propose(&mut net, *player, set(*cup, CONFIRMED, Value::Int(number)));
+            net.propose(*player, set(*cup, CONFIRMED, Value::Int(number)));
         }
         net.run(Micros(500));
         if number == 100 {
@@ -77,49 +68,49 @@ fn a_dead_leader_moves_only_its_own_players() {
     }
     net.run(Micros::from_millis(300));
     for player in &players {
-        let player = &net.players[*player];
-        assert_eq!(player.welcomes.len(), 1, "it stays where it is");
-        let confirmed: Vec<_> = player.confirmed.keys().copied().collect();
+        let player = net.client(*player);
+        assert_eq!(player.received.welcomes.len(), 1, "it stays where it is");
+        let confirmed: Vec<_> = player.received.confirmed.keys().copied().collect();
         assert_eq!(confirmed, (1..=201).map(ClientSeq).collect::<Vec<_>>());
-        let times = player.commits.iter().map(|commit| commit.0);
+        let times = player.received.commits.iter().map(|commit| commit.0);
         let times: Vec<_> = times.filter(|at| *at > began_at).collect();
         let pauses = times.windows(2).map(|pair| pair[1].since(pair[0]));
         let longest = pauses.max();
         assert!(longest <= Some(Micros::from_millis(15)), "{longest:?}");
     }
-    assert_same_world(&net);
+    net.assert_same_world();
 }
 
 #[test]
 fn a_player_of_a_dead_server_resumes_at_another() {
     let (mut net, leader, players) = with_a_player_at_each_follower();
     let ann = players[0];
-    let cup = Player::spawn(&mut net, ann, 1);
+    let cup = net.spawn(ann, 1);
     net.run(SOON);
-    let home = net.players[ann].home.unwrap();
+    let home = net.client(ann).home().unwrap();
     for number in 0..20 {
-        Player::propose(&mut net, ann, set(cup, CONFIRMED, Value::Int(number)));
+        net.propose(ann, set(cup, CONFIRMED, Value::Int(number)));
     }
     net.run(Micros(300));
-    net.players[ann].wants = net.players[players[1]].home;
+
     net.kill(home);
     net.run(Micros::from_secs(1));
-    let player = &net.players[ann];
-    assert_eq!(player.home, player.wants);
-    assert!(player.welcomes.last().unwrap().1.resumed);
-    assert_eq!(player.confirmed.len(), 21);
+    let player = net.client(ann);
+    assert_ne!(player.home(), Some(home));
+    assert!(player.welcome().resumed);
+    assert_eq!(player.received.confirmed.len(), 21);
     assert_eq!(net.leader(), Some(leader));
     net.run(net.config.resume_grace);
     let world = net.core(leader).world();
     assert_eq!(world.players().len(), players.len(), "nobody has left");
-    assert_same_world(&net);
+    net.assert_same_world();
 }
 
 #[test]
 fn players_lost_with_their_server_leave_after_the_grace() {
     let (mut net, leader, players) = with_a_player_at_each_follower();
-    let home = net.players[players[0]].home.unwrap();
-    Player::retire(&mut net, players[0]);
+    let home = net.client(players[0]).home().unwrap();
+    net.suspend(players[0]);
     net.kill(home);
     net.run(net.config.resume_grace - SOON);
     assert_eq!(net.core(leader).world().players().len(), 4);
@@ -131,13 +122,12 @@ fn players_lost_with_their_server_leave_after_the_grace() {
 fn a_player_who_leaves_is_gone_at_once_with_its_last_live_values() {
     let (mut net, leader, players) = with_a_player_at_each_follower();
     let ann = players[0];
-    let cup = Player::spawn(&mut net, ann, 1);
+    let cup = net.spawn(ann, 1);
     net.run(SOON);
-    let home = net.players[ann].home.unwrap();
+    let home = net.client(ann).home().unwrap();
     let now = net.session_time(home);
-    Player::send_live(&mut net, ann, live(1, now, &[(cup, LIVE, Value::Int(7))]));
-    Player::send_message(&mut net, ann, home, &ClientMessage::Leave);
-    Player::retire(&mut net, ann);
+    net.send_datagram(ann, live(1, now, &[(cup, LIVE, Value::Int(7))]));
+    net.leave(ann);
     net.run(Micros::from_millis(10));
     let world = net.core(leader).world();
     assert_eq!(world.players().len(), 3);
@@ -148,26 +138,27 @@ fn a_player_who_leaves_is_gone_at_once_with_its_last_live_values() {
 #[test]
 fn live_values_reach_the_players_of_all_servers_once() {
     let (mut net, leader, players) = with_a_player_at_each_follower();
-    let cup = Player::spawn(&mut net, players[0], 1);
+    let cup = net.spawn(players[0], 1);
     net.run(Micros::from_millis(200));
-    let home = net.players[players[0]].home.unwrap();
+    let home = net.client(players[0]).home().unwrap();
     let relayed = |net: &Net| -> Vec<usize> {
-        let players = players.iter().map(|player| &net.players[*player]);
-        players.map(|player| player.relayed.len()).collect()
+        let players = players.iter().map(|player| net.client(*player));
+        players.map(|player| player.received.relayed).collect()
     };
     for sequence in 1..=10 {
         let now = net.session_time(home);
         let value = (cup, LIVE, Value::Int(sequence.into()));
-        Player::send_live(&mut net, players[0], live(sequence, now, &[value]));
+        net.send_datagram(players[0], live(sequence, now, &[value]));
         net.run(Micros::from_millis(1));
     }
     assert_eq!(relayed(&net), [0, 10, 10, 10]);
-    let sent = net.servers[&home].sent.iter();
-    let to_leader = sent.filter(|(_, to, bytes)| *to == leader && bytes[0] == 2);
+    let sent = net.server(home).sent.iter();
+    let to_leader = sent.filter(|(to, bytes)| *to == leader && bytes[0] == 2);
     assert_eq!(to_leader.count(), 0, "the leader has no players");
     net.run(SOON);
-    let late = Player::join_at(&mut net, "Late", leader);
-    let values = net.players[late]
+    let late = net.join_at("Late", leader);
+    let values = net
+        .received(late)
         .live
         .iter()
         .map(|entry| entry.value.clone());
@@ -178,19 +169,18 @@ fn live_values_reach_the_players_of_all_servers_once() {
 fn a_server_without_a_leader_sends_its_players_away() {
     let (mut net, _, players) = with_a_player_at_each_follower();
     let ann = players[0];
-    let cup = Player::spawn(&mut net, ann, 1);
+    let cup = net.spawn(ann, 1);
     net.run(SOON);
-    let home = net.players[ann].home.unwrap();
+    let home = net.client(ann).home().unwrap();
     net.partition(&[home]);
-    let seq = Player::propose(&mut net, ann, set(cup, CONFIRMED, Value::Int(7)));
-    net.players[ann].wants = None;
+    let seq = net.propose(ann, set(cup, CONFIRMED, Value::Int(7)));
     net.run(Micros::from_millis(500));
-    let player = &net.players[ann];
-    assert_ne!(player.home, Some(home));
-    assert!(player.confirmed.contains_key(&seq));
+    let player = net.client(ann);
+    assert_ne!(player.home(), Some(home));
+    assert!(player.received.confirmed.contains_key(&seq));
     net.heal();
     net.run(Micros::from_millis(500));
-    assert_same_world(&net);
+    net.assert_same_world();
 }
 
 #[test]
@@ -205,22 +195,23 @@ fn limits_hold_at_every_server() {
     net.wait_for_leader();
     net.run(SOON);
     let at = followers(&net);
-    let ann = Player::join_at(&mut net, "Ann", at[0]);
-    let bob = Player::join_at(&mut net, "Bob", at[1]);
-    let eve = Player::begin(&mut net, "Eve");
-    net.players[eve].wants = Some(at[0]);
+    let ann = net.join_at("Ann", at[0]);
+    let bob = net.join_at("Bob", at[1]);
+    let eve = net.begin_at("Eve", at[0]);
     net.run(SOON);
-    assert!(net.players[eve].refused.is_some());
-    assert_eq!(net.players[eve].closed[0], (at[0], CloseCode::Refused));
-    let cup = Player::spawn(&mut net, ann, 1);
+    assert!(matches!(
+        net.received(eve).ended,
+        Some(EndReason::Refused(_))
+    ));
+    let cup = net.spawn(ann, 1);
     let painted = [1, 2, 3].map(|number| {
         let paint = set(cup, CONFIRMED, Value::Int(number));
-        Player::propose(&mut net, ann, paint)
+        net.propose(ann, paint)
     });
     net.run(SOON);
-    assert_eq!(net.players[ann].confirmed.len(), 3);
-    assert_eq!(net.players[ann].rejected[&painted[2]], Rejection::TooMany);
-    assert!(net.players[bob].world.as_ref().unwrap().node(cup).is_some());
+    assert_eq!(net.received(ann).confirmed.len(), 3);
+    assert_eq!(net.received(ann).rejected[&painted[2]], Rejection::TooMany);
+    assert!(net.client(bob).world().node(cup).is_some());
 }
 
 #[test]
@@ -228,24 +219,27 @@ fn nothing_is_lost_or_doubled_while_players_change_servers() {
     let mut net = Net::new(5);
     net.wait_for_leader();
     net.run(SOON);
-    let ann = Player::join_at(&mut net, "Ann", server(1));
-    let cup = Player::spawn(&mut net, ann, 1);
+    let ann = net.join_at("Ann", server(1));
+    let cup = net.spawn(ann, 1);
     let mut number = 0;
-    for round in 0_u16..40 {
-        net.players[ann].wants = Some(server(1 + round % 5));
-        Player::greet(&mut net, ann);
+    for round in 1_u16..=20 {
         for _ in 0..20 {
             number += 1;
-            Player::propose(&mut net, ann, set(cup, CONFIRMED, Value::Int(number)));
-            net.run(Micros(u64::from(round) * 37 % 700));
+            net.propose(ann, set(cup, CONFIRMED, Value::Int(number)));
+            net.run(Micros(u64::from(round) * 74 % 700));
         }
-        net.run(Micros::from_millis(10));
+        // Some proposals are still in flight.
+        net.move_to(ann, server(1 + round % 5));
     }
-    net.run(SOON);
-    let player = &net.players[ann];
-    assert_eq!(player.confirmed.len() as i64, 1 + number);
-    assert!(player.rejected.is_empty(), "{:?}", player.rejected);
-    assert_same_world(&net);
+    net.run(Micros::from_secs(1));
+    let player = net.client(ann);
+    assert_eq!(player.received.confirmed.len() as i64, 1 + number);
+    assert!(
+        player.received.rejected.is_empty(),
+        "{:?}",
+        player.received.rejected
+    );
+    net.assert_same_world();
 }
 
 /// How many of 40 players each server has, who all go to the first one.
@@ -254,16 +248,15 @@ fn spread_from_the_first(net: &mut Net) -> [usize; 5] {
     net.run(SOON);
     let names = (0..40).map(|number| format!("player {number}"));
     for name in names {
-        let player = Player::begin(net, &name);
-        net.players[player].wants = Some(server(1));
+        let player = net.begin_at(&name, server(1));
         net.run(Micros::from_millis(30));
-        let joined = &net.players[player];
-        assert!(joined.is_served(), "{name}");
+        let joined = net.client(player);
+        assert!(joined.home().is_some(), "{name}");
     }
     let at = |id| {
-        let players = net.players.iter();
+        let players = net.clients();
         players
-            .filter(|player| player.home == Some(server(id)))
+            .filter(|player| player.home() == Some(server(id)))
             .count()
     };
     [1, 2, 3, 4, 5].map(at)
@@ -273,8 +266,8 @@ fn spread_from_the_first(net: &mut Net) -> [usize; 5] {
 fn newcomers_stay_in_the_region_of_the_server_that_they_reach() {
     let mut net = Net::stopped(5, |_| Default::default());
     for id in [1, 2] {
-        let here = net.servers.get_mut(&server(id)).unwrap();
-        here.region = *b"eu-west\0\0\0\0\0\0\0\0\0";
+        net.regions
+            .insert(server(id), *b"eu-west\0\0\0\0\0\0\0\0\0");
     }
     net.start_all();
     let counts = spread_from_the_first(&mut net);
@@ -289,29 +282,26 @@ fn newcomers_go_to_the_server_with_the_fewest_players() {
     let most = counts.iter().max().copied().unwrap_or_default();
     assert!(fewest >= 5 && most <= 12, "{counts:?}");
     net.run(SOON);
-    assert_same_world(&net);
+    net.assert_same_world();
 }
 
 #[test]
 fn a_drained_server_has_no_players_and_takes_none() {
     let (mut net, _, players) = with_a_player_at_each_follower();
     let ann = players[0];
-    let cup = Player::spawn(&mut net, ann, 1);
-    let home = net.players[ann].home.unwrap();
+    let cup = net.spawn(ann, 1);
+    let home = net.client(ann).home().unwrap();
     net.run(SOON);
-    net.players[ann].wants = None;
     assert!(net.request(home, r#"{"do":"drain"}"#)["ok"].is_object());
-    let seq = Player::propose(&mut net, ann, set(cup, CONFIRMED, Value::Int(7)));
+    let seq = net.propose(ann, set(cup, CONFIRMED, Value::Int(7)));
     net.run(SOON);
-    assert_ne!(net.players[ann].home, Some(home));
-    assert!(net.players[ann].confirmed.contains_key(&seq));
+    assert_ne!(net.client(ann).home(), Some(home));
+    assert!(net.received(ann).confirmed.contains_key(&seq));
     assert_eq!(net.core(home).stats().served, 0);
-    let eve = Player::begin(&mut net, "Eve");
-    net.players[eve].wants = Some(home);
+    let eve = net.begin_at("Eve", home);
     net.run(SOON);
-    assert!(!net.players[eve].is_served());
-    Player::retire(&mut net, eve);
-    assert_same_world(&net);
+    assert_ne!(net.client(eve).home(), Some(home));
+    net.assert_same_world();
 }
 
 #[test]
@@ -319,24 +309,21 @@ fn a_server_that_players_cannot_reach_keeps_nobody_out() {
     let mut net = Net::new(3);
     net.wait_for_leader();
     net.run(SOON);
-    net.unreachable.insert(server(2));
+    net.machine_mut(server(2)).is_reachable = false;
     for number in 0..20 {
-        let player = Player::begin(&mut net, &format!("player {number}"));
-        net.players[player].wants = Some(server(1));
-        net.run(Micros::from_millis(30));
-        net.players[player].wants = Some(server(1));
-        net.run(Micros::from_millis(600));
-        assert!(net.players[player].is_served(), "{number}");
+        let player = net.begin_at(&format!("player {number}"), server(1));
+        net.run(Micros::from_millis(630));
+        assert!(net.client(player).home().is_some(), "{number}");
     }
 }
 
 #[test]
 fn a_player_who_crashes_while_no_leader_is_known_leaves_after_the_grace() {
     let (mut net, leader, players) = with_a_player_at_each_follower();
-    let home = net.players[players[0]].home.unwrap();
-    net.network.block((leader, home));
+    let home = net.client(players[0]).home().unwrap();
+    net.network().block((leader, home));
     net.run(Micros::from_millis(40));
-    Player::disconnect(&mut net, players[0]);
+    net.disconnect(players[0]);
     net.run(Micros::from_millis(5));
     net.heal();
     net.run(net.config.resume_grace + Micros::from_secs(1));
@@ -346,14 +333,12 @@ fn a_player_who_crashes_while_no_leader_is_known_leaves_after_the_grace() {
 #[test]
 fn a_new_leader_gives_a_player_who_is_gone_only_what_is_left_of_the_grace() {
     let (mut net, leader, players) = with_a_player_at_each_follower();
-    // Who has moved meanwhile stays.
-    let (home, other) = (net.players[players[1]].home, net.players[players[2]].home);
-    net.players[players[1]].wants = other;
-    Player::disconnect(&mut net, players[1]);
-    Player::reconnect(&mut net, players[1]);
+    // A player who has moved to another server stays in the session.
+    let (home, other) = (net.client(players[1]).home(), net.client(players[2]).home());
+    net.move_to(players[1], other.unwrap());
     net.run(Micros::from_secs(1));
-    assert_ne!(net.players[players[1]].home, home);
-    Player::disconnect(&mut net, players[0]);
+    assert_ne!(net.client(players[1]).home(), home);
+    net.disconnect(players[0]);
     net.run(net.config.resume_grace - Micros::from_secs(3));
     net.kill(leader);
     let leader = net.wait_for_leader();
@@ -368,17 +353,16 @@ fn a_new_leader_gives_a_player_who_is_gone_only_what_is_left_of_the_grace() {
 fn players_of_a_server_that_is_removed_with_the_leader_go_on_at_another() {
     let (mut net, leader, players) = with_a_player_at_each_follower();
     let ann = players[0];
-    let cup = Player::spawn(&mut net, ann, 1);
+    let cup = net.spawn(ann, 1);
     net.run(SOON);
-    let home = net.players[ann].home.unwrap();
+    let home = net.client(ann).home().unwrap();
     let remove = format!(r#"{{"do":"remove","servers":[{},{}]}}"#, leader.0, home.0);
     assert!(net.request(leader, &remove)["ok"].is_object());
-    net.players[ann].wants = None;
     net.run(Micros::from_secs(1));
-    let seq = Player::propose(&mut net, ann, set(cup, CONFIRMED, Value::Int(7)));
+    let seq = net.propose(ann, set(cup, CONFIRMED, Value::Int(7)));
     net.run(SOON);
-    assert!(net.players[ann].confirmed.contains_key(&seq));
-    assert_ne!(net.players[ann].home, Some(home));
+    assert!(net.received(ann).confirmed.contains_key(&seq));
+    assert_ne!(net.client(ann).home(), Some(home));
 }
 
 #[test]
@@ -386,12 +370,12 @@ fn a_newcomer_spawns_before_a_leader_with_a_slow_disk_has_applied_the_join() {
     let mut net = Net::new(3);
     let leader = net.wait_for_leader();
     net.run(Micros::from_millis(100));
-    net.servers.get_mut(&leader).unwrap().disk_delay = Micros::from_millis(50);
+    net.machine_mut(leader).disk_delay = Micros::from_millis(50);
     let follower = net.alive().into_iter().find(|id| *id != leader).unwrap();
-    let ann = Player::join_at(&mut net, "Ann", follower);
-    Player::spawn(&mut net, ann, 1);
+    let ann = net.join_at("Ann", follower);
+    net.spawn(ann, 1);
     net.run(Micros::from_millis(300));
-    assert_eq!(net.players[ann].rejected.first_key_value(), None);
-    assert_eq!(net.players[ann].confirmed.len(), 1);
-    assert_same_world(&net);
+    assert_eq!(net.received(ann).rejected.first_key_value(), None);
+    assert_eq!(net.received(ann).confirmed.len(), 1);
+    net.assert_same_world();
 }

@@ -2,37 +2,10 @@
 
 use bytes::Bytes;
 use proptest::prelude::*;
-use synced_protocol::{id::ServerId, peer::PeerEvent, time::Micros};
+use synced_protocol::time::Micros;
+use synced_testbed::ConnectionLane as Lane;
 
-use crate::{
-    failover::assert_same_world,
-    net::{Net, server},
-    player::Player,
-};
-
-#[derive(Debug, Clone, Copy)]
-enum Lane {
-    Frame,
-    Bulk,
-    Datagram,
-}
-
-fn event(lane: Lane, from: ServerId, bytes: Bytes) -> PeerEvent {
-    match lane {
-        Lane::Frame => PeerEvent::Frame {
-            server: from,
-            bytes,
-        },
-        Lane::Bulk => PeerEvent::Bulk {
-            server: from,
-            bytes,
-        },
-        Lane::Datagram => PeerEvent::Datagram {
-            server: from,
-            bytes,
-        },
-    }
-}
+use crate::net::{Net, server};
 
 fn lane() -> impl Strategy<Value = Lane> {
     prop_oneof![Just(Lane::Frame), Just(Lane::Bulk), Just(Lane::Datagram)]
@@ -57,23 +30,23 @@ proptest! {
     ) {
         let mut net = Net::new(3);
         net.wait_for_leader();
-        let ann = Player::join(&mut net, "Ann");
+        let ann = net.join("Ann");
         for (lane, bytes) in &junk {
             for id in net.alive() {
                 let bytes = Bytes::copy_from_slice(bytes);
-                net.handle_peer(id, event(*lane, server(from), bytes));
+                net.handle_peer(id, lane.peer_event( server(from), bytes));
             }
             net.run(Micros(700));
         }
-        Player::spawn(&mut net, ann, 1);
+        net.spawn(ann, 1);
         net.run(Micros::from_millis(100));
-        prop_assert_eq!(net.players[ann].confirmed.len(), 1);
+        prop_assert_eq!(net.received(ann).confirmed.len(), 1);
         let refused = |id| {
             let stats = net.stats(id);
             stats.counters.malformed + stats.messages_refused
         };
         prop_assert!(net.alive().into_iter().all(|id| refused(id) > 0) || may_all_mean_something(&junk));
-        assert_same_world(&net);
+        net.assert_same_world();
     }
 }
 
@@ -87,23 +60,23 @@ fn may_all_mean_something(junk: &[(Lane, Vec<u8>)]) -> bool {
 fn truncated_messages_between_servers_are_counted_and_harmless() {
     let mut net = Net::new(3);
     let leader = net.wait_for_leader();
-    let ann = Player::join(&mut net, "Ann");
+    let ann = net.join("Ann");
     let cup_and_more = 40;
     (1..=cup_and_more).for_each(|counter| {
-        Player::spawn(&mut net, ann, counter);
+        net.spawn(ann, counter);
         net.run(Micros::from_millis(2));
     });
-    let sent = net.servers[&leader].sent.clone();
-    let to = sent.last().unwrap().1;
+    let sent = net.server(leader).sent.clone();
+    let to = sent.last().unwrap().0;
     let before = net.stats(to);
     let messages: Vec<_> = sent
         .iter()
-        .filter(|(_, receiver, _)| *receiver == to)
+        .filter(|(receiver, _)| *receiver == to)
         .collect();
     let mut cut = 0;
-    for (_, _, bytes) in messages.iter().rev().take(200) {
+    for (_, bytes) in messages.iter().rev().take(200) {
         for length in 0..bytes.len() {
-            net.handle_peer(to, event(Lane::Frame, leader, bytes.slice(..length)));
+            net.handle_peer(to, Lane::Frame.peer_event(leader, bytes.slice(..length)));
             cut += 1;
         }
     }
@@ -112,8 +85,8 @@ fn truncated_messages_between_servers_are_counted_and_harmless() {
         - before.counters.malformed
         - before.messages_refused;
     assert!(refused > cut / 2, "{refused} of {cut}");
-    Player::spawn(&mut net, ann, cup_and_more + 1);
+    net.spawn(ann, cup_and_more + 1);
     net.run(Micros::from_millis(200));
-    assert_eq!(net.players[ann].confirmed.len() as u32, cup_and_more + 1);
-    assert_same_world(&net);
+    assert_eq!(net.received(ann).confirmed.len() as u32, cup_and_more + 1);
+    net.assert_same_world();
 }

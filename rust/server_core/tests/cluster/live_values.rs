@@ -4,16 +4,13 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     input::{InputFrame, Precision},
     live::{Fit, LiveWriter},
-    message::ClientMessage,
     time::Micros,
     value::Value,
 };
 
 use crate::{
-    failover::assert_same_world,
     messages::{LIVE, live, set},
     net::{Net, server},
-    player::Player,
 };
 
 const TOLD_BY: Micros = Micros::from_millis(150);
@@ -22,17 +19,17 @@ const TOLD_BY: Micros = Micros::from_millis(150);
 fn with_a_cup(servers: u16) -> (Net, usize, NodeId) {
     let mut net = Net::new(servers);
     net.wait_for_leader();
-    let ann = Player::join(&mut net, "Ann");
-    let cup = Player::spawn(&mut net, ann, 1);
+    let ann = net.join("Ann");
+    let cup = net.spawn(ann, 1);
     net.run(Micros::from_millis(50));
     (net, ann, cup)
 }
 
 fn stream(net: &mut Net, player: usize, cup: NodeId, number: i64) {
-    let home = net.players[player].home.unwrap();
+    let home = net.client(player).home().unwrap();
     let now = net.session_time(home);
     let value = (cup, LIVE, Value::Int(number));
-    Player::send_live(net, player, live(number as u32, now, &[value]));
+    net.send_datagram(player, live(number as u32, now, &[value]));
     net.run(Micros(500));
 }
 
@@ -44,7 +41,7 @@ fn kill_the_leader(net: &mut Net) {
 
 fn confirmed_value(net: &Net, node: NodeId) -> Value {
     let leader = net.leader().unwrap();
-    let world = net.servers[&leader].core.as_ref().unwrap().world();
+    let world = net.core(leader).world();
     let node = world.node(node).unwrap();
     node.property(LIVE).unwrap().value().clone()
 }
@@ -52,12 +49,12 @@ fn confirmed_value(net: &Net, node: NodeId) -> Value {
 #[test]
 fn late_joiners_at_the_next_leader_get_the_last_ones_live_values() {
     let (mut net, ann, cup) = with_a_cup(5);
-    let hand = Player::spawn(&mut net, ann, 2);
+    let hand = net.spawn(ann, 2);
     net.run(Micros::from_millis(20));
     stream(&mut net, ann, cup, 1);
     net.run(TOLD_BY);
     stream(&mut net, ann, cup, 2);
-    let home = net.players[ann].home.unwrap();
+    let home = net.client(ann).home().unwrap();
     let now = net.session_time(home);
     let mut writer = LiveWriter::default();
     writer.begin(9, now);
@@ -66,16 +63,16 @@ fn late_joiners_at_the_next_leader_get_the_last_ones_live_values() {
         ..InputFrame::default()
     };
     assert_eq!(writer.input(hand, &[frame], Precision::Fine), Fit::Written);
-    Player::send_live(&mut net, ann, writer.bytes().to_vec());
+    net.send_datagram(ann, writer.bytes().to_vec());
     net.run(TOLD_BY);
     kill_the_leader(&mut net);
-    let bob = Player::join(&mut net, "Bob");
-    let values = net.players[bob].live.iter();
+    let bob = net.join("Bob");
+    let values = net.received(bob).live.iter();
     let values: Vec<_> = values
         .map(|entry| (entry.node, entry.value.clone()))
         .collect();
     assert_eq!(values, [(cup, Value::Int(2))]);
-    let poses = net.players[bob].poses.iter();
+    let poses = net.received(bob).poses.iter();
     let poses: Vec<_> = poses.map(|pose| (pose.node, pose.sent_at)).collect();
     assert_eq!(poses, [(hand, now)]);
 }
@@ -85,27 +82,25 @@ fn the_next_leader_commits_live_values_of_players_who_never_return() {
     let (mut net, ann, cup) = with_a_cup(5);
     stream(&mut net, ann, cup, 7);
     net.run(TOLD_BY);
-    Player::disconnect(&mut net, ann);
+    net.disconnect(ann);
     kill_the_leader(&mut net);
     assert_eq!(confirmed_value(&net, cup), Value::Int(0));
     net.run(net.config.resume_grace);
     net.run(Micros::from_millis(100));
     assert_eq!(confirmed_value(&net, cup), Value::Int(7));
-    assert_same_world(&net);
+    net.assert_same_world();
 }
 
 #[test]
 fn a_committed_value_is_not_undone_by_older_live_ones() {
     let (mut net, ann, cup) = with_a_cup(3);
     stream(&mut net, ann, cup, 1);
-    Player::propose(&mut net, ann, set(cup, LIVE, Value::Int(2)));
+    net.propose(ann, set(cup, LIVE, Value::Int(2)));
     net.run(TOLD_BY);
     kill_the_leader(&mut net);
-    let bob = Player::join(&mut net, "Bob");
-    assert!(net.players[bob].live.is_empty());
-    let home = net.players[ann].home.unwrap();
-    Player::send_message(&mut net, ann, home, &ClientMessage::Leave);
-    Player::retire(&mut net, ann);
+    let bob = net.join("Bob");
+    assert!(net.received(bob).live.is_empty());
+    net.leave(ann);
     net.run(Micros::from_millis(100));
     assert_eq!(confirmed_value(&net, cup), Value::Int(2));
 }
@@ -129,8 +124,8 @@ fn a_restarted_server_is_sent_all_live_values_again() {
     assert!(net.request(leader, &request)["ok"].is_object());
     net.run(Micros::from_millis(200));
     assert_eq!(net.leader(), Some(late));
-    let bob = Player::join(&mut net, "Bob");
-    assert_eq!(net.players[bob].live.len(), 1);
+    let bob = net.join("Bob");
+    assert_eq!(net.received(bob).live.len(), 1);
 }
 
 #[test]
@@ -150,14 +145,14 @@ fn each_change_is_replicated_once_and_nothing_in_between() {
 #[test]
 fn players_lost_with_the_leader_lose_their_nodes_after_the_grace() {
     let (mut net, ann, cup) = with_a_cup(3);
-    Player::disconnect(&mut net, ann);
+    net.disconnect(ann);
     kill_the_leader(&mut net);
     let leader = net.leader().unwrap();
     let owner = |net: &Net| {
-        let core = net.servers[&leader].core.as_ref().unwrap();
+        let core = net.core(leader);
         core.world().node(cup).unwrap().owner()
     };
-    assert_eq!(owner(&net), net.players[ann].id);
+    assert_eq!(owner(&net), net.client(ann).id());
     net.run(net.config.resume_grace);
     assert_eq!(owner(&net), PlayerId::SERVER);
 }

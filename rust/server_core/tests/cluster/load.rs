@@ -4,9 +4,7 @@ use synced_protocol::{id::ServerId, time::Micros, value::Value};
 
 use crate::{
     messages::{CONFIRMED, LIVE, live, set},
-    net::{Net, server},
-    player::Player,
-    server::Skew,
+    net::{Net, Skew, server},
 };
 
 /// How often each player moves what it holds.
@@ -24,9 +22,9 @@ struct Sent {
 
 impl Sent {
     fn by(net: &Net, id: ServerId) -> Self {
-        let server = &net.servers[&id];
-        let to_players = server.core.as_ref().unwrap().stats().sent;
-        let to_servers = server.sent.iter().map(|(_, _, bytes)| bytes.len() as u64);
+        let server = net.server(id);
+        let to_players = server.core.stats().sent;
+        let to_servers = server.sent.iter().map(|(_, bytes)| bytes.len() as u64);
         Self {
             messages: to_players.frames + to_players.datagrams + server.sent.len() as u64,
             bytes: to_players.frame_bytes + to_players.datagram_bytes + to_servers.sum::<u64>(),
@@ -43,8 +41,8 @@ fn play(servers: u16, players: usize) -> Sent {
     net.run(Micros::from_millis(100));
     let join = |number: usize| {
         let at = server(1 + (number % usize::from(servers)) as u16);
-        let player = Player::join_at(&mut net, &format!("player {number}"), at);
-        Player::spawn(&mut net, player, 1);
+        let player = net.join_at(&format!("player {number}"), at);
+        net.spawn(player, 1);
         // The servers tell each other how many players they have.
         net.run(Micros::from_millis(10));
         player
@@ -57,15 +55,11 @@ fn play(servers: u16, players: usize) -> Sent {
     let before = sent(&net);
     for frame in 1..=FRAMES {
         for (player, cup) in players.iter().zip(&cups) {
-            let now = net.session_time(net.players[*player].home.unwrap());
+            let now = net.session_time(net.client(*player).home().unwrap());
             let value = Value::Int(frame.into());
-            Player::send_live(
-                &mut net,
-                *player,
-                live(frame, now, &[(*cup, LIVE, value.clone())]),
-            );
+            net.send_datagram(*player, live(frame, now, &[(*cup, LIVE, value.clone())]));
             if frame % CHANGE_FRAMES == 0 {
-                Player::propose(&mut net, *player, set(*cup, CONFIRMED, value));
+                net.propose(*player, set(*cup, CONFIRMED, value));
             }
             net.run(Micros(FRAME.0 / players.len() as u64));
         }

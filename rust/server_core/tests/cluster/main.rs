@@ -8,7 +8,6 @@
 )]
 
 mod chaos;
-mod disk;
 #[path = "../scenarios/common/letters.rs"]
 mod letters;
 #[path = "../scenarios/common/messages.rs"]
@@ -16,9 +15,9 @@ mod letters;
 mod messages;
 mod net;
 mod player;
+mod server;
 
 mod concurrent;
-mod event_loop;
 mod every_server;
 mod failover;
 mod hostile;
@@ -26,11 +25,9 @@ mod lease;
 mod live_values;
 mod load;
 mod members;
-mod player_events;
 mod rejections;
 mod requests;
 mod restart;
-mod server;
 mod time;
 mod tokens;
 mod wall_clock;

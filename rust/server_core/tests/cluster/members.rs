@@ -4,19 +4,14 @@ use serde_json::json;
 use synced_protocol::{id::ServerId, time::Micros, value::Value};
 
 use crate::{
-    disk,
     messages::{CONFIRMED, set},
     net::{Net, server},
-    player::Player,
 };
 
 /// Three servers with a leader, and two more that are to be added.
 fn three_and_two_more() -> (Net, ServerId) {
     let mut net = Net::stopped(5, |_| Default::default());
-    let three = disk::initial_members(3);
-    for server in net.servers.values_mut() {
-        server.disk = disk::new_disk(three.clone());
-    }
+    (1..=5).for_each(|id| net.wipe_disk(server(id), 3));
     (1..=3).for_each(|id| net.start(server(id)));
     let leader = net.wait_for_leader();
     (4..=5).for_each(|id| net.start(server(id)));
@@ -25,8 +20,8 @@ fn three_and_two_more() -> (Net, ServerId) {
 
 fn add_two(net: &mut Net, leader: ServerId) {
     let add = json!({ "do": "add", "servers": [
-        { "server": 4, "peer": "peer-4:1", "players": "players-4:1" },
-        { "server": 5, "peer": "peer-5:1", "players": "players-5:1" },
+        { "server": 4, "peer": "peer4:1", "players": "play4:1" },
+        { "server": 5, "peer": "peer5:1", "players": "play5:1" },
     ]});
     let answer = net.request(leader, &add.to_string());
     assert_eq!(answer["ok"]["voters"], json!([1, 2, 3, 4, 5]), "{answer}");
@@ -35,12 +30,12 @@ fn add_two(net: &mut Net, leader: ServerId) {
 #[test]
 fn a_cluster_grows_and_shrinks_while_players_play() {
     let (mut net, leader) = three_and_two_more();
-    let ann = Player::join(&mut net, "Ann");
-    let cup = Player::spawn(&mut net, ann, 1);
+    let ann = net.join("Ann");
+    let cup = net.spawn(ann, 1);
     net.run(Micros::from_millis(20));
     add_two(&mut net, leader);
     for number in 0..300 {
-        Player::propose(&mut net, ann, set(cup, CONFIRMED, Value::Int(number)));
+        net.propose(ann, set(cup, CONFIRMED, Value::Int(number)));
         net.run(Micros::from_millis(1));
     }
     assert_eq!(net.stats(server(5)).voters, [1, 2, 3, 4, 5]);
@@ -49,17 +44,17 @@ fn a_cluster_grows_and_shrinks_while_players_play() {
     let answer = net.request(leader, remove);
     assert_eq!(answer["ok"]["voters"], json!([3, 4, 5]), "{answer}");
     for number in 0..300 {
-        Player::propose(&mut net, ann, set(cup, CONFIRMED, Value::Int(number)));
+        net.propose(ann, set(cup, CONFIRMED, Value::Int(number)));
         net.run(Micros::from_millis(1));
     }
     let left = |id: &ServerId| id.0 > 2;
     let leader = net.leader().unwrap();
     assert!(left(&leader));
     assert_eq!(net.stats(leader).voters, [3, 4, 5]);
-    let player = &net.players[ann];
-    assert_eq!(player.confirmed.len(), 601);
-    assert!(player.rejected.is_empty());
-    let mut updates = player.leader_updates.iter().map(|update| &update.2);
+    let player = net.client(ann);
+    assert_eq!(player.received.confirmed.len(), 601);
+    assert!(player.received.rejected.is_empty());
+    let mut updates = player.received.leader_updates.iter();
     let update = updates
         .rfind(|update| update.leader == Some(leader))
         .unwrap();
@@ -83,7 +78,7 @@ fn a_server_with_a_wiped_disk_rejoins_under_a_leader_it_never_knew() {
     net.run_until(second, |net| net.leader() == Some(server(4)));
     net.kill(server(1));
     net.run(Micros::from_millis(300));
-    net.wipe_disk(server(1), disk::initial_members(3));
+    net.wipe_disk(server(1), 3);
     net.start(server(1));
     net.run_until(second, |net| {
         let known = net.stats(server(1));

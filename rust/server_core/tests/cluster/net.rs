@@ -1,70 +1,106 @@
-//! The simulated network with its servers, disks and clocks.
+//! A cluster and its players in the test event loop.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::BTreeMap,
+    ops::{Deref, DerefMut},
+};
 
 use bytes::Bytes;
+use synced_client::{RetryPolicy, Session, SessionConfig, command::SessionCommand};
 use synced_consensus::RaftConfig;
 use synced_protocol::{
-    id::{LogIndex, NodeId, ReplicaId, ServerId},
-    link::{CloseReason, ConnectionId, Event},
-    peer::{PeerEvent, RequestId},
-    store::Members,
+    id::{ClientSeq, NodeId, ReplicaId, ServerId},
+    link::{Event, Logic},
+    mutation::{Mutation, Transaction},
     time::Micros,
 };
-use synced_server_core::{ClusterConfig, ClusterStats, Server, ServerConfig};
-use synced_testbed::{EventQueue, Links, NetworkConditions, VirtualClock};
-
-use crate::{
-    disk,
-    event_loop::Delivery,
-    game,
-    player::Player,
-    server::{Skew, TestServer},
+use synced_server_core::{
+    ClusterConfig, ClusterStats, Server, ServerConfig, cluster::config::RegionName,
+};
+use synced_testbed::{
+    EventLoop, NetworkConditions, SimulatedDisk, Timeouts, VirtualClock, initial_group,
 };
 
-/// Session time at the start.
-pub const EPOCH: Micros = Micros::from_secs(1_700_000_000);
-pub const SECRET: [u8; 32] = [9; 32];
-/// For how long each machine ran before the cluster.
-const MACHINE_RAN: Micros = Micros::from_secs(500);
-/// The delay of every message.
-pub const DELAY: Micros = Micros(200);
-/// How long it takes until a lost connection is detected.
-pub const IDLE_TIMEOUT: Micros = Micros::from_millis(150);
+use crate::{
+    game, messages,
+    player::{Player, Received},
+    server::{Digests, TestServer},
+};
 
-#[derive(Debug)]
-pub enum PlayerEvent {
-    Frame(Bytes),
-    Datagram(Bytes),
-    Closed(CloseReason),
+/// The wall-clock time at virtual time zero.
+pub const EPOCH: Micros = Micros::from_secs(1_700_000_000);
+/// The one-way delay of every message.
+pub const DELAY: Micros = Micros(200);
+/// The monotonic clock of each server is this far ahead of virtual time.
+const UPTIME: Micros = Micros::from_secs(500);
+const TIMEOUTS: Timeouts = Timeouts {
+    idle: Micros::from_millis(150),
+    connect: DELAY,
+};
+
+/// The errors of a server's clocks.
+#[derive(Debug, Default, Clone, Copy)]
+pub struct Skew {
+    /// The offset of the wall clock at the start.
+    pub wall_us: i64,
+    pub drift_ppm: i64,
 }
 
 pub struct Net {
-    pub now: Micros,
-    pub servers: BTreeMap<ServerId, TestServer>,
-    pub players: Vec<Player>,
-    /// Between servers.
-    pub network: Links<(ServerId, ServerId)>,
-    /// Servers without a network path to or from players.
-    pub unreachable: BTreeSet<ServerId>,
-    /// Servers that receive from players, but cannot send to them.
-    pub muted: BTreeSet<ServerId>,
-    /// Whether the players are on the servers' machine, where no limit for each network address holds.
-    pub are_players_local: bool,
+    event_loop: EventLoop<TestServer, Player>,
+    /// The settings that servers get at their next start.
     pub config: ServerConfig,
     pub cluster: ClusterConfig,
-    pub connected: BTreeSet<(ServerId, ServerId)>,
-    pub connections: BTreeMap<(ServerId, ConnectionId), usize>,
-    /// The first timer is for players to connect, the others are the servers' deadlines.
-    pub events: EventQueue<Delivery>,
-    /// The digest of the world after each log index, which has to be the same on all servers.
-    pub order: BTreeMap<LogIndex, u64>,
-    last_connection: u64,
-    last_request: u64,
+    pub skews: BTreeMap<ServerId, Skew>,
+    pub regions: BTreeMap<ServerId, RegionName>,
+    /// Whether players connect from localhost, which is exempt from the per-IP limits.
+    pub are_players_local: bool,
+    incarnations: BTreeMap<ServerId, u32>,
+    digests: Digests,
+}
+
+impl Deref for Net {
+    type Target = EventLoop<TestServer, Player>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.event_loop
+    }
+}
+
+impl DerefMut for Net {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut self.event_loop
+    }
 }
 
 pub const fn server(id: u16) -> ServerId {
     ServerId(id)
+}
+
+/// Returns the server that leads and holds the lease, and asserts that there is at most one.
+fn leader(event_loop: &EventLoop<TestServer, Player>) -> Option<ServerId> {
+    let mut leaders = event_loop
+        .running()
+        .filter(|(_, server, now)| server.core.leads(*now))
+        .map(|(id, ..)| id);
+    let leader = leaders.next();
+    assert_eq!(leaders.next(), None, "{leader:?} leads too");
+    leader
+}
+
+/// Returns the configuration of a client that reconnects quickly and never gives up.
+pub fn client_config(name: &str) -> SessionConfig {
+    let retry = RetryPolicy {
+        first_connect: true,
+        initial: Micros::from_millis(10),
+        max: Micros::from_millis(20),
+        give_up_after: None,
+        ..RetryPolicy::default()
+    };
+    SessionConfig {
+        retry,
+        ..SessionConfig::new(game(), name)
+    }
 }
 
 impl Net {
@@ -78,253 +114,270 @@ impl Net {
         net
     }
 
-    /// Starts every server that is not running.
-    pub fn start_all(&mut self) {
-        let all: Vec<_> = self.servers.keys().copied().collect();
-        let down = all.into_iter().filter(|id| !self.is_alive(*id));
-        let down: Vec<_> = down.collect();
-        down.into_iter().for_each(|id| self.start(id));
-    }
-
-    /// The id of a node that a player has spawned.
-    pub fn own(&self, player: usize, counter: u32) -> NodeId {
-        NodeId::spawned(self.players[player].id, counter)
-    }
-
-    /// A cluster that is not started yet.
+    /// Creates a cluster without starting its servers.
     pub fn stopped(servers: u16, skew: impl Fn(u16) -> Skew) -> Self {
-        let members = disk::initial_members(servers);
-        let stopped = |id| TestServer::new(disk::new_disk(members.clone()), skew(id));
         let conditions = NetworkConditions {
             delay: DELAY,
             ..NetworkConditions::CALM
         };
-        let now = Micros::from_secs(1);
-        let mut events = EventQueue::new(usize::from(servers) + 1);
-        events.set_timer(0, Some(now));
+        let mut event_loop = EventLoop::new(0, conditions, TIMEOUTS);
+        event_loop.set_invariant(|event_loop| _ = leader(event_loop));
+        let add = |id| {
+            (
+                event_loop.add_server(vec![initial_group(servers)]),
+                skew(id),
+            )
+        };
         Self {
-            now,
-            servers: (1..=servers).map(|id| (server(id), stopped(id))).collect(),
-            players: Vec::new(),
-            network: Links::new(0, conditions),
-            unreachable: BTreeSet::new(),
-            muted: BTreeSet::new(),
-            are_players_local: false,
+            skews: (1..=servers).map(add).collect(),
+            event_loop,
             config: ServerConfig::new(game()),
             cluster: ClusterConfig::new("test", RaftConfig::new(ReplicaId(0))),
-            connected: BTreeSet::new(),
-            connections: BTreeMap::new(),
-            events,
-            order: BTreeMap::new(),
-            last_connection: 0,
-            last_request: 0,
+            regions: BTreeMap::new(),
+            are_players_local: false,
+            incarnations: BTreeMap::new(),
+            digests: Digests::default(),
+        }
+    }
+
+    /// Starts every server that is not running.
+    pub fn start_all(&mut self) {
+        for id in self.server_ids() {
+            if !self.is_alive(id) {
+                self.start(id);
+            }
         }
     }
 
     pub fn start(&mut self, id: ServerId) {
-        let now = self.now;
-        let server = self.servers.get_mut(&id).unwrap();
-        server.wanted.clear();
-        let local = now + MACHINE_RAN;
-        server.clock = VirtualClock::new(now, local, server.skew.drift_ppm);
-        let wall = (EPOCH + now).shifted(server.skew.wall_us);
+        let (now, skew, digests) = (self.now(), self.skews[&id], self.digests.clone());
+        self.machine_mut(id).clock = VirtualClock::new(now, now + UPTIME, skew.drift_ppm);
         let config = ServerConfig {
-            epoch_offset: wall - local,
+            epoch_offset: (EPOCH - UPTIME).shifted(skew.wall_us),
             ..self.config.clone()
         };
         let mut cluster = self.cluster.clone();
-        cluster.consensus.replica = ReplicaId::new(id, server.incarnation);
-        cluster.region = server.region;
-        let groups = server.disk.open();
-        let core = Server::clustered(config, cluster, groups, SECRET, local);
-        server.core = Some(core.unwrap());
-        self.perform(id);
+        cluster.consensus.replica = ReplicaId::new(id, *self.incarnations.entry(id).or_default());
+        cluster.region = *self.regions.entry(id).or_default();
+        self.start_with(id, |groups, local| TestServer {
+            core: Server::clustered(config, cluster, groups, [9; 32], local).unwrap(),
+            sent: Vec::new(),
+            digests,
+        });
     }
 
-    /// Sets a running server's wall clock, and tells its driver.
+    /// Sets the wall clock of a running server to this offset from the true time.
     pub fn set_wall(&mut self, id: ServerId, wall_us: i64) {
         let wall = self.truth().shifted(wall_us);
-        let server = self.servers.get_mut(&id).unwrap();
-        server.skew.wall_us = wall_us;
-        let local = server.clock.read(self.now);
-        let core = server.core.as_mut().unwrap();
-        core.notice_wall_clock(local, wall);
-        self.perform(id);
+        self.skews.get_mut(&id).unwrap().wall_us = wall_us;
+        self.act(id, |server, now| server.core.notice_wall_clock(now, wall));
     }
 
-    /// Ends a server's process. Others notice after [`IDLE_TIMEOUT`].
-    pub fn kill(&mut self, id: ServerId) {
-        self.servers.get_mut(&id).unwrap().core = None;
-        self.close_connections(id);
+    /// Resets the disk of a stopped server to that of a new cluster of this size.
+    pub fn wipe_disk(&mut self, id: ServerId, servers: u16) {
+        self.machine_mut(id).disk = SimulatedDisk::new(vec![initial_group(servers)]);
+        // A server that has never run keeps its first incarnation.
+        self.incarnations
+            .entry(id)
+            .and_modify(|incarnation| *incarnation += 1);
     }
 
-    /// Wipes the disk of a stopped server, and gives it a new incarnation.
-    pub fn wipe_disk(&mut self, id: ServerId, members: Members) {
-        let server = self.servers.get_mut(&id).unwrap();
-        server.disk = disk::new_disk(members);
-        server.incarnation += 1;
-    }
-
-    /// Starts a server's graceful shutdown.
+    /// Starts the graceful shutdown of a server.
     pub fn stop(&mut self, id: ServerId) {
-        let local = self.local(id);
-        self.core(id).begin_stop(local);
-        self.perform(id);
+        self.act(id, |server, now| server.core.begin_stop(now));
     }
 
-    pub fn close_connections(&mut self, id: ServerId) {
-        let pairs: Vec<_> = self.connected.iter().copied().collect();
-        for (a, b) in pairs {
-            if a == id || b == id {
-                self.connected.remove(&(a, b));
-            }
-        }
-        let others: Vec<_> = self.servers.keys().copied().collect();
-        for other in others.into_iter().filter(|other| *other != id) {
-            let down = PeerEvent::Down { server: id };
-            self.post(IDLE_TIMEOUT, Delivery::Peer(other, down));
-        }
-        let lost: Vec<_> = self.connections.keys().copied().collect();
-        for (at, connection) in lost.into_iter().filter(|(at, _)| *at == id) {
-            let player = self.connections.remove(&(at, connection)).unwrap();
-            let closed = PlayerEvent::Closed(CloseReason::TimedOut);
-            self.post(
-                IDLE_TIMEOUT,
-                Delivery::Player(player, (id, connection), closed),
-            );
-        }
-    }
-
-    /// Separates these servers from the others; players still reach all.
+    /// Separates these servers from the others. Players still reach all servers.
     pub fn partition(&mut self, apart: &[ServerId]) {
-        let all: Vec<_> = self.servers.keys().copied().collect();
-        let others = all.into_iter().filter(|id| !apart.contains(id));
+        let others = self
+            .server_ids()
+            .into_iter()
+            .filter(|id| !apart.contains(id));
         for id in apart {
-            self.network.isolate(*id, others.clone());
+            self.network().isolate(*id, others.clone());
         }
     }
 
     pub fn heal(&mut self) {
-        self.network.heal();
-        self.unreachable.clear();
-        self.muted.clear();
+        self.network().heal();
+        for id in self.server_ids() {
+            let machine = self.machine_mut(id);
+            (machine.is_reachable, machine.is_muted) = (true, false);
+        }
     }
 
-    pub fn core(&mut self, id: ServerId) -> &mut Server {
-        self.servers.get_mut(&id).unwrap().core.as_mut().unwrap()
-    }
-
-    pub fn is_alive(&self, id: ServerId) -> bool {
-        self.servers[&id].core.is_some()
-    }
-
-    pub fn alive(&self) -> Vec<ServerId> {
-        let ids = self.servers.keys().copied();
-        ids.filter(|id| self.is_alive(*id)).collect()
+    pub fn core(&self, id: ServerId) -> &Server {
+        &self.server(id).core
     }
 
     pub fn stats(&self, id: ServerId) -> ClusterStats {
-        let core = self.servers[&id].core.as_ref().unwrap();
-        core.stats().cluster.unwrap()
+        self.core(id).stats().cluster.unwrap()
     }
 
-    /// The server that leads, if there is one.
     pub fn leader(&self) -> Option<ServerId> {
-        let serves = |id: &ServerId| {
-            let server = &self.servers[id];
-            let local = server.clock.read(self.now);
-            server.core.as_ref().is_some_and(|core| core.leads(local))
-        };
-        let serving: Vec<_> = self.servers.keys().copied().filter(serves).collect();
-        assert!(serving.len() <= 1, "{serving:?} all lead");
-        serving.first().copied()
+        leader(self)
     }
 
-    pub fn local(&self, id: ServerId) -> Micros {
-        self.servers[&id].clock.read(self.now)
-    }
-
-    /// Session time as a server knows it.
+    /// Returns a server's estimate of session time.
     pub fn session_time(&self, id: ServerId) -> Micros {
-        let server = &self.servers[&id];
-        let core = server.core.as_ref().unwrap();
-        core.session_time(server.clock.read(self.now))
+        self.core(id).session_time(self.local(id))
     }
 
+    /// Returns the true wall-clock time.
     pub fn truth(&self) -> Micros {
-        EPOCH + self.now
+        EPOCH + self.now()
     }
 
     pub fn request(&mut self, id: ServerId, request: &str) -> serde_json::Value {
-        self.last_request += 1;
-        let request_id = RequestId(self.last_request);
-        let event = PeerEvent::Request {
-            request: request_id,
-            bytes: Bytes::copy_from_slice(request.as_bytes()),
-        };
-        self.handle_peer(id, event);
-        let answer = self
-            .servers
-            .get_mut(&id)
-            .unwrap()
-            .answers
-            .remove(&request_id);
-        serde_json::from_slice(&answer.expect("every request is answered")).unwrap()
-    }
-
-    /// Connects a player to a server.
-    pub fn connect(&mut self, player: usize, to: ServerId) -> Option<ConnectionId> {
-        if !self.is_alive(to) || self.unreachable.contains(&to) {
-            return None;
-        }
-        self.last_connection += 1;
-        let connection = ConnectionId(self.last_connection);
-        self.connections.insert((to, connection), player);
-        let address = if self.are_players_local {
-            [127, 0, 0, 1]
-        } else {
-            [192, 0, 2, player as u8]
-        };
-        let remote = (address, 4433).into();
-        let event = Event::Connected { connection, remote };
-        self.post(DELAY, Delivery::Server(to, event));
-        Some(connection)
-    }
-
-    pub fn send_frame(&mut self, to: ServerId, connection: ConnectionId, bytes: Bytes) {
-        let event = Event::Frame { connection, bytes };
-        self.post(DELAY, Delivery::Server(to, event));
-    }
-
-    pub fn send_datagram(&mut self, to: ServerId, connection: ConnectionId, bytes: Vec<u8>) {
-        let bytes = bytes.into();
-        let event = Event::Datagram { connection, bytes };
-        self.post(DELAY, Delivery::Server(to, event));
-    }
-
-    pub fn lose(&mut self, at: ServerId, connection: ConnectionId) {
-        self.connections.remove(&(at, connection));
-        let reason = CloseReason::TimedOut;
-        let event = Event::Closed { connection, reason };
-        self.post(Micros::ZERO, Delivery::Server(at, event));
+        let response = self.admin_request(id, Bytes::copy_from_slice(request.as_bytes()));
+        serde_json::from_slice(&response.expect("every request gets a response")).unwrap()
     }
 
     pub fn run(&mut self, span: Micros) {
-        let end = self.now + span;
-        while self.step(end) {}
+        self.event_loop.run(span);
     }
 
-    /// Runs until the condition holds, which must be within this time.
-    pub fn run_until(&mut self, within: Micros, holds: impl Fn(&Self) -> bool) {
-        let end = self.now + within;
+    /// Runs until the condition holds. Panics if that takes longer than `limit`.
+    #[track_caller]
+    pub fn run_until(&mut self, limit: Micros, holds: impl Fn(&Self) -> bool) {
+        let end = self.now() + limit;
         while !holds(self) {
-            assert!(self.step(end), "it did not come about within {within:?}");
+            assert!(self.step(end), "timed out after {limit:?}");
         }
     }
 
-    /// Runs until there is a leader that serves, and returns it.
     pub fn wait_for_leader(&mut self) -> ServerId {
         self.run_until(Micros::from_millis(200), |net| net.leader().is_some());
         self.leader().unwrap()
+    }
+
+    /// Adds a player who starts to connect to `entry`, and returns the player's index.
+    pub fn begin_with(&mut self, config: SessionConfig, entry: Option<ServerId>) -> usize {
+        let (name, index) = (config.player_name.clone(), self.clients().len());
+        let session = Session::new(config, messages::key(&name), index as u64);
+        let address = if self.are_players_local {
+            [127, 0, 0, 1]
+        } else {
+            [192, 0, 2, index as u8]
+        };
+        self.add_client(Player::new(name, session, entry), address, Micros::ZERO)
+    }
+
+    /// Adds a player who starts to connect to the leader.
+    pub fn begin(&mut self, name: &str) -> usize {
+        self.begin_with(client_config(name), self.leader())
+    }
+
+    pub fn begin_at(&mut self, name: &str, entry: ServerId) -> usize {
+        self.begin_with(client_config(name), Some(entry))
+    }
+
+    /// Adds a player who connects to the leader, and runs until the player is served.
+    pub fn join(&mut self, name: &str) -> usize {
+        let player = self.begin(name);
+        self.run_until(Micros::from_millis(300), |net| {
+            net.client(player).home().is_some()
+        });
+        player
+    }
+
+    /// Adds a player, and runs until this server serves the player.
+    pub fn join_at(&mut self, name: &str, server: ServerId) -> usize {
+        self.join_with(client_config(name), server)
+    }
+
+    pub fn join_with(&mut self, config: SessionConfig, server: ServerId) -> usize {
+        self.run_until(Micros::from_millis(300), |net| {
+            net.core(server).serves(net.local(server))
+        });
+        let player = self.begin_with(config, Some(server));
+        self.run_until(Micros::from_millis(300), |net| {
+            net.client(player).home() == Some(server)
+        });
+        player
+    }
+
+    pub fn received(&self, player: usize) -> &Received {
+        &self.client(player).received
+    }
+
+    pub fn propose(&mut self, player: usize, transaction: impl Into<Transaction>) -> ClientSeq {
+        self.act_as_client(player, |player, now| {
+            player.propose(now, transaction.into())
+        })
+    }
+
+    /// Spawns a node that the player owns, and returns its id.
+    pub fn spawn(&mut self, player: usize, counter: u32) -> NodeId {
+        let spawn = messages::instance(self.client(player).id(), counter);
+        self.propose(player, Mutation::Spawn(spawn));
+        self.own(player, counter)
+    }
+
+    /// Returns the id of a node that a player has spawned.
+    pub fn own(&self, player: usize, counter: u32) -> NodeId {
+        NodeId::spawned(self.client(player).id(), counter)
+    }
+
+    pub fn send_datagram(&mut self, player: usize, bytes: Vec<u8>) {
+        self.act_as_client(player, |player, _| player.inject_datagram(bytes.into()));
+    }
+
+    pub fn leave(&mut self, player: usize) {
+        self.act_as_client(player, |player, now| {
+            player.command(now, SessionCommand::Leave)
+        });
+        self.suspend(player);
+    }
+
+    /// Suspends a player's client until [`Self::reconnect`]. Its connections stay open.
+    pub fn suspend(&mut self, player: usize) {
+        self.client_mut(player).suspended.get_or_insert_default();
+    }
+
+    /// Suspends a player's client and breaks its connections.
+    pub fn disconnect(&mut self, player: usize) {
+        self.suspend(player);
+        self.break_connections_after(player, Micros::ZERO);
+        self.run(Micros::ZERO);
+    }
+
+    pub fn reconnect(&mut self, player: usize) {
+        self.act_as_client(player, |player, now| {
+            let mut events = player.suspended.take().unwrap_or_default();
+            events.retain(|event| !matches!(event, Event::Woken));
+            for event in events.into_iter().chain([Event::Woken]) {
+                player.handle(now, event);
+            }
+        });
+    }
+
+    /// Breaks a player's connections, and runs until the player has resumed at this server.
+    pub fn move_to(&mut self, player: usize, server: ServerId) {
+        self.disconnect(player);
+        self.client_mut(player).only_reaches = Some(server);
+        self.reconnect(player);
+        self.run_until(Micros::from_secs(3), |net| {
+            net.client(player).home() == Some(server)
+        });
+        self.client_mut(player).only_reaches = None;
+    }
+
+    /// Asserts that all running servers and all active players have the same world.
+    #[track_caller]
+    pub fn assert_same_world(&self) {
+        let world = self.core(self.alive()[0]).world();
+        for (id, server, _) in self.running() {
+            assert_eq!(
+                server.core.world().replica_digest(),
+                world.replica_digest(),
+                "{id}"
+            );
+        }
+        for player in self.clients().filter(|player| player.suspended.is_none()) {
+            assert!(player.home().is_some(), "{} is not served", player.name);
+            assert_eq!(player.world().digest(), world.digest(), "{}", player.name);
+            assert_eq!(player.pending(), 0, "{}", player.name);
+        }
     }
 }

@@ -1,282 +1,295 @@
-//! A player's client as it should behave: it watches every server, joins at the leader, resumes there at its cursor and repeats
-//! undecided proposals. It asserts that it receives each commit once and in order, and never an older world.
+//! The real client, with a record of the messages that it receives and a way to inject its own.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
+use synced_client::{
+    Session,
+    command::SessionCommand,
+    event::{EndReason, SessionEvent},
+};
 use synced_protocol::{
-    control::{self, Message},
+    control::{self, FirstFrame},
     hlc::HlcTimestamp,
-    id::{ClientSeq, LogIndex, NodeId, PlayerId, ServerId, Term},
-    link::{CloseCode, CloseReason, ConnectionId},
-    live::{Loss, Pong, encode_ping},
-    message::{
-        ClientMessage, Hello, Leader, LiveEntry, LivePose, Refusal, Resume, ResumeToken,
-        SignedToken, SnapshotPart, Welcome,
-    },
-    mutation::{Mutation, Rejection, Transaction},
+    id::{ClientSeq, LogIndex, PlayerId, ServerId},
+    link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Output, Target},
+    live::{Datagram, Pong},
+    message::{ClientMessage, Leader, LiveEntry, LivePose, ServerMessage, Welcome},
+    mutation::{Rejection, Transaction},
     time::Micros,
 };
+use synced_testbed::address;
 use synced_world::World;
 
-use crate::{
-    messages,
-    net::{Net, PlayerEvent},
-};
-
-/// After this time without an answer another hello is sent.
-pub const HELLO_RETRY_INTERVAL: Micros = Micros::from_millis(500);
-/// How often missing connections are established.
-pub const CONNECT_INTERVAL: Micros = Micros::from_millis(20);
-
+/// Everything that a player has received.
 #[derive(Debug, Default)]
-pub struct Player {
-    pub name: String,
-    pub links: BTreeMap<ServerId, PlayerLink>,
-    /// The server that serves it.
-    pub home: Option<ServerId>,
-    pub token: Option<ResumeToken>,
-    pub signed_token: String,
-    pub id: PlayerId,
-    pub world: Option<World>,
-    pub last_seq: ClientSeq,
-    pub pending: BTreeMap<ClientSeq, Transaction>,
+pub struct Received {
     pub confirmed: BTreeMap<ClientSeq, LogIndex>,
     pub rejected: BTreeMap<ClientSeq, Rejection>,
-    /// Every commit received, and when.
+    /// The number of proposals whose outcome is hidden in a snapshot.
+    pub unknown: usize,
+    /// Commits, with their time of arrival.
     pub commits: Vec<(Micros, LogIndex, HlcTimestamp)>,
+    /// The live values and poses of snapshots.
     pub live: Vec<LiveEntry>,
     pub poses: Vec<LivePose>,
-    pub relayed: Vec<Bytes>,
-    pub welcomes: Vec<(ServerId, Welcome)>,
-    /// Leader updates received, when and from whom.
-    pub leader_updates: Vec<(Micros, ServerId, Leader)>,
-    /// Pongs received, when and from whom.
+    /// The number of relayed live datagrams.
+    pub relayed: usize,
+    pub welcomes: Vec<Welcome>,
+    pub leader_updates: Vec<Leader>,
+    /// Pongs, with their time of arrival and their sender.
     pub pongs: Vec<(Micros, ServerId, Pong)>,
-    pub refused: Option<Refusal>,
-    /// Servers that closed its connection, and why.
-    pub closed: Vec<(ServerId, CloseCode)>,
-    pub parts: Vec<SnapshotPart>,
-    pub cursor_override: Option<LogIndex>,
-    pub hello_sent_to: Option<ServerId>,
-    pub hello_sent_at: Micros,
-    pub leader: Option<(Term, ServerId)>,
-    /// Whether it stays disconnected.
-    pub is_away: bool,
-    /// The server that it says hello to, whoever leads.
-    pub wants: Option<ServerId>,
-    /// Whether it goes to the leader once it has lost that server.
-    pub falls_back: bool,
+    /// The codes with which servers closed connections.
+    pub closed: Vec<CloseCode>,
+    pub ended: Option<EndReason>,
 }
 
-#[derive(Debug)]
-pub struct PlayerLink {
-    pub connection: ConnectionId,
-    pub has_answered: bool,
+pub struct Player {
+    pub name: String,
+    pub received: Received,
+    pub last_seq: ClientSeq,
+    /// The server of the first connection. Later ones go wherever the client decides.
+    pub entry: Option<ServerId>,
+    /// If set, attempts to connect to any other server fail.
+    pub only_reaches: Option<ServerId>,
+    /// Replaces the cursor when the client resumes.
+    pub false_cursor: Option<LogIndex>,
+    /// While set, the client is suspended and its events are queued here.
+    pub suspended: Option<Vec<Event>>,
+    session: Session,
+    home: Option<(ServerId, ConnectionId)>,
+    is_in_snapshot: bool,
+    /// Connections on which the first frame has arrived.
+    answered: BTreeSet<ConnectionId>,
+    injected: VecDeque<Output>,
 }
 
 impl Player {
-    /// Adds a player who starts to connect; returns its index.
-    pub fn begin(net: &mut Net, name: &str) -> usize {
-        let index = net.players.len();
-        net.players.push(Self {
-            name: name.to_owned(),
-            ..Self::default()
-        });
-        Self::with(net, index, |player, net| player.connect_to_all(net, index));
-        index
-    }
-
-    /// Adds a player, and runs until it is served.
-    pub fn join(net: &mut Net, name: &str) -> usize {
-        let index = Self::begin(net, name);
-        net.run_until(Micros::from_millis(300), |net| {
-            net.players[index].is_served()
-        });
-        index
-    }
-
-    /// Adds a player who is served by this server, whoever leads.
-    pub fn join_at(net: &mut Net, name: &str, server: ServerId) -> usize {
-        let index = Self::begin(net, name);
-        net.players[index].wants = Some(server);
-        net.run_until(Micros::from_millis(300), |net| {
-            net.players[index].home == Some(server) && net.players[index].is_served()
-        });
-        index
-    }
-
-    /// Says hello to the server that the player wants.
-    pub fn greet(net: &mut Net, index: usize) {
-        Self::with(net, index, |player, net| player.say_hello(net));
-    }
-
-    pub fn is_served(&self) -> bool {
-        self.home.is_some() && self.world.is_some()
-    }
-
-    /// Sends a proposal with the next sequence number, and returns that.
-    pub fn propose(net: &mut Net, index: usize, transaction: impl Into<Transaction>) -> ClientSeq {
-        Self::with(net, index, |player, net| {
-            player.last_seq = player.last_seq.next();
-            let seq = player.last_seq;
-            player.pending.insert(seq, transaction.into());
-            player.send_pending(net, seq);
-            seq
-        })
-    }
-
-    /// Spawns an instance of the player's own, and returns its id.
-    pub fn spawn(net: &mut Net, index: usize, counter: u32) -> NodeId {
-        let spawn = messages::instance(net.players[index].id, counter);
-        let node = spawn.node;
-        Self::propose(net, index, Mutation::Spawn(spawn));
-        node
-    }
-
-    pub fn send_message(net: &mut Net, index: usize, to: ServerId, message: &ClientMessage) {
-        Self::with(net, index, |player, net| player.send(net, to, message));
-    }
-
-    pub fn send_live(net: &mut Net, index: usize, datagram: Vec<u8>) {
-        Self::with(net, index, |player, net| {
-            let home = player.home.unwrap();
-            net.send_datagram(home, player.links[&home].connection, datagram);
-        });
-    }
-
-    /// Asks a server for session time.
-    pub fn ping(net: &mut Net, index: usize, to: ServerId) {
-        Self::with(net, index, |player, net| {
-            let ping = encode_ping(net.now, Loss::NONE);
-            net.send_datagram(to, player.links[&to].connection, ping.to_vec());
-        });
-    }
-
-    /// Drops all connections until [`Self::reconnect`].
-    pub fn disconnect(net: &mut Net, index: usize) {
-        Self::with(net, index, |player, net| {
-            player.is_away = true;
-            player.home = None;
-            player.leader = None;
-            player.hello_sent_to = None;
-            for (server, link) in std::mem::take(&mut player.links) {
-                net.lose(server, link.connection);
-            }
-        });
-    }
-
-    /// Ignores all events from now on, after it has left.
-    pub fn retire(net: &mut Net, index: usize) {
-        let player = &mut net.players[index];
-        player.is_away = true;
-        player.home = None;
-    }
-
-    pub fn reconnect(net: &mut Net, index: usize) {
-        net.players[index].is_away = false;
-    }
-
-    /// Makes the player claim another cursor; returns the real one.
-    pub fn set_cursor(net: &mut Net, index: usize, cursor: LogIndex) -> LogIndex {
-        let player = &mut net.players[index];
-        player.cursor_override = Some(cursor);
-        player.cursor()
-    }
-
-    fn cursor(&self) -> LogIndex {
-        let world = self.world.as_ref();
-        world.map_or(LogIndex(u64::MAX), World::log_index)
-    }
-
-    pub fn connect_players(net: &mut Net) {
-        for index in 0..net.players.len() {
-            Self::with(net, index, |player, net| player.connect_to_all(net, index));
+    pub fn new(name: String, session: Session, entry: Option<ServerId>) -> Self {
+        Self {
+            name,
+            received: Received::default(),
+            last_seq: ClientSeq(0),
+            entry,
+            only_reaches: None,
+            false_cursor: None,
+            suspended: None,
+            session,
+            home: None,
+            is_in_snapshot: false,
+            answered: BTreeSet::new(),
+            injected: VecDeque::new(),
         }
     }
 
-    pub fn on_event(net: &mut Net, index: usize, from: ServerId, event: PlayerEvent) {
-        Self::with(net, index, |player, net| match event {
-            _ if player.is_away => {}
-            PlayerEvent::Frame(frame) => player.on_frame(net, from, &frame),
-            PlayerEvent::Datagram(datagram) => player.on_datagram(net, from, datagram),
-            PlayerEvent::Closed(reason) => {
-                if let CloseReason::ByPeer(code) = reason {
-                    player.closed.push((from, code));
+    pub fn id(&self) -> PlayerId {
+        self.welcome().player
+    }
+
+    pub fn welcome(&self) -> &Welcome {
+        self.received.welcomes.last().unwrap()
+    }
+
+    pub fn world(&self) -> &World {
+        self.session.world().unwrap()
+    }
+
+    /// Returns the server that serves this player.
+    pub fn home(&self) -> Option<ServerId> {
+        self.home
+            .filter(|_| !self.is_in_snapshot)
+            .map(|(server, _)| server)
+    }
+
+    /// Returns the number of undecided proposals.
+    pub fn pending(&self) -> usize {
+        let Received {
+            confirmed,
+            rejected,
+            unknown,
+            ..
+        } = &self.received;
+        self.last_seq.0 as usize - confirmed.len() - rejected.len() - unknown
+    }
+
+    pub fn command(&mut self, now: Micros, command: SessionCommand) {
+        self.session.command(now, command);
+        self.handle(now, Event::Woken);
+    }
+
+    pub fn propose(&mut self, now: Micros, transaction: Transaction) -> ClientSeq {
+        self.last_seq = self.last_seq.next();
+        let (seq, transaction) = (self.last_seq, Box::new(transaction));
+        self.command(now, SessionCommand::Propose { seq, transaction });
+        seq
+    }
+
+    /// Sends a message to the player's server, bypassing the client.
+    pub fn inject_message(&mut self, message: &ClientMessage) {
+        let (connection, bytes) = (self.home.unwrap().1, control::encode(message).unwrap());
+        self.injected.push_back(Output::Frame { connection, bytes });
+    }
+
+    /// Sends a datagram to the player's server, bypassing the client.
+    pub fn inject_datagram(&mut self, bytes: Bytes) {
+        let connection = self.home.unwrap().1;
+        self.injected
+            .push_back(Output::Datagram { connection, bytes });
+    }
+
+    fn record_frame(&mut self, connection: ConnectionId, bytes: &[u8]) {
+        let message = match self
+            .answered
+            .insert(connection)
+            .then(|| control::decode_first(bytes).unwrap())
+        {
+            Some(FirstFrame::SameVersion(message)) => message,
+            _ => control::decode(bytes).unwrap(),
+        };
+        match message {
+            ServerMessage::Leader(update) => {
+                self.forget(connection);
+                self.received.leader_updates.push(update);
+            }
+            ServerMessage::Welcome(welcome) => {
+                let known = self
+                    .session
+                    .world()
+                    .map_or(LogIndex::ZERO, World::log_index);
+                assert!(
+                    welcome.log_index >= known,
+                    "{} was sent an older world",
+                    self.name
+                );
+                self.home = Some((welcome.leader.from, connection));
+                self.is_in_snapshot = !welcome.resumed;
+                self.received.welcomes.push(welcome);
+            }
+            ServerMessage::Snapshot(part) => {
+                self.received.live.extend(part.live);
+                self.received.poses.extend(part.poses);
+            }
+            ServerMessage::Rejected { seq, .. } => assert!(
+                !self.received.confirmed.contains_key(&seq),
+                "{seq} was confirmed before"
+            ),
+            ServerMessage::Commit(_) | ServerMessage::Refused(_) => {}
+        }
+    }
+
+    fn record_event(&mut self, event: SessionEvent) {
+        let received = &mut self.received;
+        match event {
+            // A snapshot is reported as one commit.
+            SessionEvent::CommitEnd(_) if self.is_in_snapshot => self.is_in_snapshot = false,
+            SessionEvent::CommitEnd(end) => {
+                received
+                    .commits
+                    .push((end.received_at, end.log_index, end.hlc));
+                received
+                    .confirmed
+                    .extend(end.own.map(|seq| (seq, end.log_index)));
+            }
+            SessionEvent::Rejected { seq, reason } => drop(received.rejected.insert(seq, reason)),
+            SessionEvent::OutcomeUnknown { .. } => received.unknown += 1,
+            SessionEvent::Ended(reason) => received.ended = Some(reason),
+            _ => {}
+        }
+    }
+
+    fn forget(&mut self, connection: ConnectionId) {
+        self.home.take_if(|(_, home)| *home == connection);
+    }
+}
+
+impl Logic for Player {
+    fn handle(&mut self, now: Micros, event: Event) {
+        if let Event::Closed { connection, .. } = event {
+            self.forget(connection);
+        }
+        if let Some(events) = &mut self.suspended {
+            return events.push(event);
+        }
+        match &event {
+            Event::Frame { connection, bytes } => self.record_frame(*connection, bytes),
+            Event::Datagram { bytes, .. } => match Datagram::decode(bytes).unwrap() {
+                Datagram::Pong(pong) => self
+                    .received
+                    .pongs
+                    .extend(self.home().map(|home| (now, home, pong))),
+                Datagram::Down { .. } => self.received.relayed += 1,
+                _ => panic!("servers do not send this datagram"),
+            },
+            Event::Closed {
+                reason: CloseReason::ByPeer(code),
+                ..
+            } => self.received.closed.push(*code),
+            _ => {}
+        }
+        self.session.handle(now, event);
+        while let Some(event) = self.session.poll_event() {
+            self.record_event(event);
+        }
+    }
+
+    fn poll_output(&mut self) -> Option<Output> {
+        let mut output = self
+            .injected
+            .pop_front()
+            .or_else(|| self.session.poll_output())?;
+        match &mut output {
+            Output::Connect { to, .. } => {
+                if let Some(server) = self.entry.take().or(self.only_reaches) {
+                    let target = Target::At(address(server).players);
+                    *to = if *to == Target::Configured || *to == target {
+                        target
+                    } else {
+                        Target::At("unreachable".to_owned())
+                    };
                 }
-                player.on_closed(from);
             }
-        });
-    }
-
-    fn with<T>(net: &mut Net, index: usize, act: impl FnOnce(&mut Self, &mut Net) -> T) -> T {
-        let mut player = std::mem::take(&mut net.players[index]);
-        let result = act(&mut player, net);
-        net.players[index] = player;
-        result
-    }
-
-    fn connect_to_all(&mut self, net: &mut Net, index: usize) {
-        if self.is_away {
-            return;
-        }
-        for server in net.alive() {
-            if !self.links.contains_key(&server)
-                && let Some(connection) = net.connect(index, server)
-            {
-                let link = PlayerLink {
-                    connection,
-                    has_answered: false,
-                };
-                self.links.insert(server, link);
-                let watch = control::encode_first(&ClientMessage::Watch).unwrap();
-                net.send_frame(server, connection, watch);
+            Output::Close { connection, code } => {
+                // The client closes with this code if a commit is repeated, missing or out of order.
+                assert_ne!(
+                    *code,
+                    CloseCode::Malformed,
+                    "a server violated the protocol"
+                );
+                self.forget(*connection);
             }
+            Output::Frame { bytes, .. } => {
+                if let Some(cursor) = self.false_cursor {
+                    replace_cursor(bytes, cursor);
+                }
+            }
+            Output::Datagram { .. } => {}
         }
-        if net.now.since(self.hello_sent_at) >= HELLO_RETRY_INTERVAL {
-            self.hello_sent_to = None;
-            self.say_hello(net);
-        }
+        Some(output)
     }
 
-    /// Sends a hello to the leader, unless one was sent lately.
-    pub fn say_hello(&mut self, net: &mut Net) {
-        if self.falls_back && self.home.is_none() {
-            self.wants = None;
-        }
-        let wanted = self.wants.or(self.leader.map(|(_, leader)| leader));
-        let Some(leader) = wanted.filter(|wanted| self.home != Some(*wanted)) else {
-            return;
-        };
-        if self.hello_sent_to == Some(leader) || !self.links.contains_key(&leader) {
-            return;
-        }
-        self.home = None;
-        self.hello_sent_to = Some(leader);
-        self.hello_sent_at = net.now;
-        let resume = self.token.map(|token| Resume {
-            token,
-            cursor: self.cursor_override.unwrap_or(self.cursor()),
-        });
-        let hello = Hello {
-            resume,
-            token: SignedToken(self.signed_token.clone()),
-            ..messages::hello(&self.name)
-        };
-        self.send(net, leader, &ClientMessage::Hello(hello));
+    fn poll_deadline(&self) -> Option<Micros> {
+        self.session
+            .poll_deadline()
+            .filter(|_| self.suspended.is_none())
     }
 
-    fn send(&mut self, net: &mut Net, to: ServerId, message: &impl Message) {
-        if let Some(link) = self.links.get(&to) {
-            let frame = control::encode(message).unwrap();
-            net.send_frame(to, link.connection, frame);
-        }
+    fn is_finished(&self) -> bool {
+        self.session.is_finished()
     }
+}
 
-    pub fn send_pending(&mut self, net: &mut Net, seq: ClientSeq) {
-        if let (Some(home), Some(transaction)) = (self.home, self.pending.get(&seq)) {
-            let transaction = transaction.clone();
-            self.send(net, home, &ClientMessage::Propose { seq, transaction });
+fn replace_cursor(frame: &mut Bytes, cursor: LogIndex) {
+    let (mut message, is_first) = match control::decode_first(frame) {
+        Ok(FirstFrame::SameVersion(message)) => (message, true),
+        _ => (control::decode(frame).unwrap(), false),
+    };
+    if let ClientMessage::Hello(hello) = &mut message {
+        hello.resume.as_mut().unwrap().cursor = cursor;
+        *frame = if is_first {
+            control::encode_first(&message)
+        } else {
+            control::encode(&message)
         }
+        .unwrap();
     }
 }

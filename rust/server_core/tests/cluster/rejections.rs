@@ -11,10 +11,8 @@ use synced_server_core::{Limits, RateLimit, Rules};
 use synced_world::World;
 
 use crate::{
-    failover::assert_same_world,
     messages::{CONFIRMED, despawn, set},
     net::Net,
-    player::Player,
 };
 
 /// A cluster that allows `burst` proposals at once, and two a second.
@@ -32,94 +30,99 @@ fn net_with_few_proposals(burst: u32) -> Net {
 fn the_next_leader_repeats_early_rejections_that_nobody_received() {
     let mut net = net_with_few_proposals(3);
     let first = net.wait_for_leader();
-    let ann = Player::join(&mut net, "Ann");
-    let cup = Player::spawn(&mut net, ann, 1);
+    let ann = net.join("Ann");
+    let cup = net.spawn(ann, 1);
     net.run(Micros::from_millis(20));
-    net.muted.insert(first);
+    net.machine_mut(first).is_muted = true;
     for number in 2..=5 {
-        Player::propose(&mut net, ann, set(cup, CONFIRMED, Value::Int(number)));
+        net.propose(ann, set(cup, CONFIRMED, Value::Int(number)));
     }
     net.run(Micros::from_millis(600));
-    let last = Player::propose(&mut net, ann, set(cup, CONFIRMED, Value::Int(6)));
+    let last = net.propose(ann, set(cup, CONFIRMED, Value::Int(6)));
     net.run(Micros::from_millis(20));
     net.kill(first);
     net.heal();
     net.run(Micros::from_millis(300));
-    let player = &net.players[ann];
-    assert!(player.welcomes.last().unwrap().1.resumed);
-    let confirmed: Vec<_> = player.confirmed.keys().copied().collect();
+    let player = net.client(ann);
+    assert!(player.welcome().resumed);
+    let confirmed: Vec<_> = player.received.confirmed.keys().copied().collect();
     assert_eq!(confirmed, [1, 2, 3, last.0].map(ClientSeq));
     let rejected: Vec<_> = player
+        .received
         .rejected
         .iter()
         .map(|(seq, why)| (seq.0, *why))
         .collect();
     assert_eq!(rejected, [(4, Rejection::TooMany), (5, Rejection::TooMany)]);
-    assert_same_world(&net);
+    net.assert_same_world();
 }
 
 #[test]
 fn the_next_leader_does_not_apply_what_was_rejected() {
     let mut net = net_with_few_proposals(2);
     let first = net.wait_for_leader();
-    let ann = Player::join(&mut net, "Ann");
-    let cup = Player::spawn(&mut net, ann, 1);
-    Player::propose(&mut net, ann, set(cup, CONFIRMED, Value::Int(2)));
-    let seq = Player::propose(&mut net, ann, set(cup, CONFIRMED, Value::Int(3)));
+    let ann = net.join("Ann");
+    let cup = net.spawn(ann, 1);
+    net.propose(ann, set(cup, CONFIRMED, Value::Int(2)));
+    let seq = net.propose(ann, set(cup, CONFIRMED, Value::Int(3)));
     net.run(Micros::from_millis(20));
-    assert_eq!(net.players[ann].rejected[&seq], Rejection::TooMany);
+    assert_eq!(net.received(ann).rejected[&seq], Rejection::TooMany);
     net.kill(first);
     net.run(Micros::from_millis(300));
-    let node = net.players[ann].world.as_ref().unwrap().node(cup).unwrap();
+    let node = net.client(ann).world().node(cup).unwrap();
     assert_eq!(node.property(CONFIRMED).unwrap().value(), &Value::Int(2));
-    assert_same_world(&net);
+    net.assert_same_world();
 }
 
 #[test]
 fn rejections_in_the_log_reach_their_player_through_any_leader() {
     let mut net = Net::new(5);
     let first = net.wait_for_leader();
-    let ann = Player::join(&mut net, "Ann");
-    let bob = Player::join(&mut net, "Bob");
-    let cup = Player::spawn(&mut net, ann, 1);
+    let ann = net.join("Ann");
+    let bob = net.join("Bob");
+    let cup = net.spawn(ann, 1);
     net.run(Micros::from_millis(20));
-    net.muted.insert(first);
-    let refused = Player::propose(&mut net, bob, despawn(cup));
-    let missing = Player::propose(&mut net, bob, despawn(NodeId(77)));
-    let own = Player::spawn(&mut net, bob, 1);
+    net.machine_mut(first).is_muted = true;
+    let refused = net.propose(bob, despawn(cup));
+    let missing = net.propose(bob, despawn(NodeId(77)));
+    let own = net.spawn(bob, 1);
     net.run(Micros::from_millis(5));
     net.kill(first);
     net.heal();
     net.run(Micros::from_millis(300));
-    let player = &net.players[bob];
-    assert!(player.welcomes.last().unwrap().1.resumed);
+    let player = net.client(bob);
+    assert!(player.welcome().resumed);
     assert!(matches!(
-        player.rejected[&refused],
+        player.received.rejected[&refused],
         Rejection::NotOwner { .. }
     ));
     assert_eq!(
-        player.rejected[&missing],
+        player.received.rejected[&missing],
         Rejection::NodeMissing(NodeId(77))
     );
-    assert!(player.world.as_ref().unwrap().node(own).is_some());
-    assert_same_world(&net);
+    assert!(player.world().node(own).is_some());
+    net.assert_same_world();
 }
 
 #[test]
 fn early_rejections_of_a_partitioned_leader_are_decided_again() {
     let mut net = net_with_few_proposals(2);
     let first = net.wait_for_leader();
-    let ann = Player::join(&mut net, "Ann");
-    let cup = Player::spawn(&mut net, ann, 1);
+    let ann = net.join("Ann");
+    let cup = net.spawn(ann, 1);
     net.run(Micros::from_millis(20));
     net.partition(&[first]);
-    Player::propose(&mut net, ann, set(cup, CONFIRMED, Value::Int(2)));
-    let over = Player::propose(&mut net, ann, set(cup, CONFIRMED, Value::Int(3)));
+    net.propose(ann, set(cup, CONFIRMED, Value::Int(2)));
+    let over = net.propose(ann, set(cup, CONFIRMED, Value::Int(3)));
     net.run(Micros::from_millis(300));
-    let player = &net.players[ann];
-    assert_ne!(player.home, Some(first));
-    assert_eq!(player.rejected.get(&over), None, "it never was told");
-    assert_eq!(player.confirmed.len(), 3);
+    let player = net.client(ann);
+    assert_ne!(player.home(), Some(first));
+    assert_eq!(
+        player.received.rejected.get(&over),
+        None,
+        "it never was told"
+    );
+    assert_eq!(player.received.confirmed.len(), 3);
     net.heal();
     net.run(Micros::from_millis(200));
     let back = net.request(
@@ -128,9 +131,9 @@ fn early_rejections_of_a_partitioned_leader_are_decided_again() {
     );
     assert!(back["ok"].is_object(), "{back}");
     net.run(Micros::from_millis(200));
-    assert_eq!(net.players[ann].home, Some(first));
-    assert_eq!(net.players[ann].confirmed.len(), 3);
-    assert_same_world(&net);
+    net.move_to(ann, first);
+    assert_eq!(net.received(ann).confirmed.len(), 3);
+    net.assert_same_world();
 }
 
 /// Rules by which nobody may change anything.
@@ -171,29 +174,27 @@ fn rules_hold_for_players_of_every_server_and_under_every_leader() {
     let first = net.wait_for_leader();
     net.run(Micros::from_millis(50));
     let follower = net.alive().into_iter().find(|id| *id != first).unwrap();
-    let ann = Player::join_at(&mut net, "Ann", follower);
-    let cup = Player::spawn(&mut net, ann, 1);
+    let ann = net.join_at("Ann", follower);
+    let cup = net.spawn(ann, 1);
     net.run(Micros::from_millis(20));
     for server in net.alive() {
-        net.core(server).set_rules(vec![Box::new(HandsOff)]);
+        net.act(server, |server, _| {
+            server.core.set_rules(vec![Box::new(HandsOff)])
+        });
     }
-    let mut refused = vec![Player::propose(
-        &mut net,
-        ann,
-        set(cup, CONFIRMED, Value::Int(2)),
-    )];
+    let mut refused = vec![net.propose(ann, set(cup, CONFIRMED, Value::Int(2)))];
     net.run(Micros::from_millis(20));
     net.kill(first);
     net.run(Micros::from_millis(100));
-    refused.push(Player::propose(&mut net, ann, despawn(cup)));
+    refused.push(net.propose(ann, despawn(cup)));
     net.run(Micros::from_millis(100));
-    let rejected = &net.players[ann].rejected;
+    let rejected = &net.received(ann).rejected;
     assert_eq!(
         rejected.len(),
         2,
         "{rejected:?} {refused:?} {:?}",
-        net.players[ann].confirmed
+        net.received(ann).confirmed
     );
     assert!(rejected.values().all(|reason| *reason == hands_off()));
-    assert_same_world(&net);
+    net.assert_same_world();
 }

@@ -10,18 +10,16 @@ use synced_protocol::{
 };
 
 use crate::{
-    failover::assert_same_world,
     messages::{CONFIRMED, despawn, give, instance, set},
     net::Net,
-    player::Player,
 };
 
 #[test]
 fn every_server_reports_its_status() {
     let mut net = Net::new(3);
     let leader = net.wait_for_leader();
-    let ann = Player::join(&mut net, "Ann");
-    Player::spawn(&mut net, ann, 1);
+    let ann = net.join("Ann");
+    net.spawn(ann, 1);
     net.run(Micros::from_millis(500));
     for id in net.alive() {
         let answer = net.request(id, r#"{"do":"status"}"#);
@@ -62,7 +60,7 @@ fn a_follower_refers_changes_to_the_leader() {
             "{answer}"
         );
         assert_eq!(answer["leader"], leader.0);
-        assert_eq!(answer["leader_address"], format!("peer-{}:1", leader.0));
+        assert_eq!(answer["leader_address"], format!("peer{}:1", leader.0));
     }
 }
 
@@ -74,9 +72,9 @@ fn what_the_operator_repairs_is_repaired_on_every_server_and_for_every_player() 
     let [follower, other] = net.alive()[..2] else {
         panic!("three servers run");
     };
-    let ben = Player::join_at(&mut net, "Ben", other);
-    let ann = Player::join_at(&mut net, "Ann", follower);
-    Player::spawn(&mut net, ann, 1);
+    let ben = net.join_at("Ben", other);
+    let ann = net.join_at("Ann", follower);
+    net.spawn(ann, 1);
     let door = NodeId::derived(NodeId::ROOT, "Main/Door");
     let mut declared = Spawn {
         node: door,
@@ -86,9 +84,9 @@ fn what_the_operator_repairs_is_repaired_on_every_server_and_for_every_player() 
     };
     declared.policy.players_can_despawn = true;
     let declared = Mutation::Spawn(declared);
-    let me = net.players[ann].id;
+    let me = net.client(ann).id();
     for step in [declared.clone(), give(door, me), despawn(door)] {
-        Player::propose(&mut net, ann, step);
+        net.propose(ann, step);
     }
     net.run(Micros::from_millis(100));
     let follower = net.alive().into_iter().find(|id| *id != leader).unwrap();
@@ -101,12 +99,12 @@ fn what_the_operator_repairs_is_repaired_on_every_server_and_for_every_player() 
         assert_eq!(answer, json!({"ok": {"nodes": 1}}));
     }
     net.run(Micros::from_millis(100));
-    assert_same_world(&net);
+    net.assert_same_world();
     assert_eq!(net.core(leader).stats().nodes, 0);
-    Player::propose(&mut net, ben, declared);
+    net.propose(ben, declared);
     net.run(Micros::from_millis(100));
     assert_eq!(net.core(follower).stats().nodes, 1);
-    assert_same_world(&net);
+    net.assert_same_world();
 }
 
 #[test]
@@ -137,29 +135,28 @@ fn an_invalid_request_is_answered_with_the_valid_ones() {
 fn a_stopping_leader_hands_over_within_milliseconds() {
     let mut net = Net::new(5);
     let first = net.wait_for_leader();
-    let ann = Player::join(&mut net, "Ann");
-    let cup = Player::spawn(&mut net, ann, 1);
+    let ann = net.join("Ann");
+    let cup = net.spawn(ann, 1);
     net.run(Micros::from_millis(50));
     for number in 0..100 {
         if number == 50 {
             net.stop(first);
         }
-        Player::propose(&mut net, ann, set(cup, CONFIRMED, Value::Int(number)));
+        net.propose(ann, set(cup, CONFIRMED, Value::Int(number)));
         net.run(Micros::from_millis(1));
     }
     net.run(Micros::from_millis(100));
     assert!(!net.is_alive(first));
-    let player = &net.players[ann];
-    assert_eq!(player.confirmed.len(), 101);
-    assert!(player.rejected.is_empty());
-    let painted = &player.commits[1..];
+    let player = net.client(ann);
+    assert_eq!(player.received.confirmed.len(), 101);
+    assert!(player.received.rejected.is_empty());
+    let painted = &player.received.commits[1..];
     let gaps = painted.windows(2).map(|pair| pair[1].0.since(pair[0].0));
     let longest = gaps.max().unwrap();
     assert!(longest <= Micros::from_millis(8), "{longest:?}");
-    assert_eq!(player.closed, [(first, CloseCode::ServerStopping)]);
-    let (from, welcome) = player.welcomes.last().unwrap();
-    assert!(*from != first && welcome.resumed);
-    assert_same_world(&net);
+    assert_eq!(player.received.closed, [CloseCode::ServerStopping]);
+    assert!(player.home() != Some(first) && player.welcome().resumed);
+    net.assert_same_world();
 }
 
 #[test]

@@ -1,57 +1,60 @@
-//! One server: its process, disk and clocks.
+//! A server that records its messages to peers, and checks its world against the other servers.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{cell::RefCell, collections::BTreeMap, rc::Rc};
 
 use bytes::Bytes;
-use synced_protocol::{id::ServerId, peer::RequestId, time::Micros};
-use synced_server_core::{Server, cluster::config::RegionName};
-use synced_testbed::{SimulatedDisk, VirtualClock};
+use synced_protocol::{
+    id::{LogIndex, ServerId},
+    link::{Event, Logic, Output},
+    peer::{PeerEvent, PeerLogic, PeerOutput},
+    time::Micros,
+};
+use synced_server_core::Server;
 
-/// The errors of a server's clocks.
-#[derive(Debug, Default, Clone, Copy)]
-pub struct Skew {
-    /// The error of its wall clock at the start.
-    pub wall_us: i64,
-    /// The drift of its clocks, in ppm.
-    pub drift_ppm: i64,
-}
+/// The digest of the world at each log index, which must be the same on all servers.
+pub type Digests = Rc<RefCell<BTreeMap<LogIndex, u64>>>;
 
 pub struct TestServer {
-    pub core: Option<Server>,
-    pub disk: SimulatedDisk,
-    /// How long a write takes.
-    pub disk_delay: Micros,
-    pub region: RegionName,
-    /// How often its disk was wiped.
-    pub incarnation: u32,
-    /// The servers that it wants to be connected to.
-    pub wanted: BTreeSet<ServerId>,
-    pub skew: Skew,
-    /// Its monotonic clock.
-    pub clock: VirtualClock,
-    pub sent: Vec<(Micros, ServerId, Bytes)>,
-    pub answers: BTreeMap<RequestId, Bytes>,
+    pub core: Server,
+    /// All messages sent to peers since the start, with their receivers.
+    pub sent: Vec<(ServerId, Bytes)>,
+    pub digests: Digests,
 }
 
-impl TestServer {
-    /// A server that is not running, with this disk.
-    pub fn new(disk: SimulatedDisk, skew: Skew) -> Self {
-        Self {
-            core: None,
-            disk,
-            disk_delay: Micros::ZERO,
-            region: RegionName::default(),
-            incarnation: 0,
-            wanted: BTreeSet::new(),
-            skew,
-            clock: VirtualClock::new(Micros::ZERO, Micros::ZERO, 0),
-            sent: Vec::new(),
-            answers: BTreeMap::new(),
-        }
+impl Logic for TestServer {
+    fn handle(&mut self, now: Micros, event: Event) {
+        self.core.handle(now, event);
     }
 
-    /// Whether it is running and wants to be connected to `other`.
-    pub fn wants(&self, other: ServerId) -> bool {
-        self.core.is_some() && self.wanted.contains(&other)
+    fn poll_output(&mut self) -> Option<Output> {
+        let (index, digest) = (self.core.world().log_index(), self.core.world().digest());
+        let expected = *self.digests.borrow_mut().entry(index).or_insert(digest);
+        assert_eq!(digest, expected, "the worlds differ at {index}");
+        self.core.poll_output()
+    }
+
+    fn poll_deadline(&self) -> Option<Micros> {
+        self.core.poll_deadline()
+    }
+
+    fn is_finished(&self) -> bool {
+        self.core.is_finished()
+    }
+}
+
+impl PeerLogic for TestServer {
+    fn handle_peer(&mut self, now: Micros, event: PeerEvent) {
+        self.core.handle_peer(now, event);
+    }
+
+    fn poll_peer_output(&mut self) -> Option<PeerOutput> {
+        let output = self.core.poll_peer_output()?;
+        if let PeerOutput::Frame { server, bytes }
+        | PeerOutput::Bulk { server, bytes }
+        | PeerOutput::Datagram { server, bytes } = &output
+        {
+            self.sent.push((*server, bytes.clone()));
+        }
+        Some(output)
     }
 }

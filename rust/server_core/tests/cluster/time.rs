@@ -1,13 +1,16 @@
 //! Session time and timestamps over changes of leader.
 
-use synced_protocol::{hlc::HlcTimestamp, id::ServerId, time::Micros, value::Value};
+use synced_protocol::{
+    hlc::HlcTimestamp,
+    id::ServerId,
+    live::{Loss, encode_ping},
+    time::Micros,
+    value::Value,
+};
 
 use crate::{
-    failover::assert_same_world,
     messages::{CONFIRMED, set},
-    net::{DELAY, EPOCH, Net},
-    player::Player,
-    server::Skew,
+    net::{DELAY, EPOCH, Net, Skew},
 };
 
 /// How far session time may jump for a player at a change of leader, on a symmetric path.
@@ -24,7 +27,7 @@ fn skew(id: u16) -> Skew {
 
 /// The error of session time as a player receives it from its server.
 fn received_offsets(net: &Net, player: usize) -> Vec<(Micros, ServerId, i64)> {
-    let pongs = net.players[player].pongs.iter();
+    let pongs = net.received(player).pongs.iter();
     let received = pongs.map(|(at, from, pong)| {
         let sent_at = *at - DELAY;
         (*at, *from, pong.sent_at.offset_from(sent_at))
@@ -36,12 +39,13 @@ fn received_offsets(net: &Net, player: usize) -> Vec<(Micros, ServerId, i64)> {
 fn session_time_is_continuous_over_changes_of_leader() {
     let mut net = Net::skewed(5, skew);
     net.wait_for_leader();
-    let ann = Player::join(&mut net, "Ann");
+    let ann = net.join("Ann");
     let mut died: Option<ServerId> = None;
     for second in 0..12 {
         for _ in 0..50 {
-            if let Some(home) = net.players[ann].home {
-                Player::ping(&mut net, ann, home);
+            if net.client(ann).home().is_some() {
+                let ping = encode_ping(net.now(), Loss::NONE);
+                net.send_datagram(ann, ping.to_vec());
             }
             net.run(Micros::from_millis(20));
         }
@@ -87,13 +91,13 @@ fn every_follower_knows_session_time_within_a_millisecond() {
 fn commit_timestamps_increase_over_changes_of_leader() {
     let mut net = Net::skewed(5, skew);
     net.wait_for_leader();
-    let ann = Player::join(&mut net, "Ann");
-    let cup = Player::spawn(&mut net, ann, 1);
+    let ann = net.join("Ann");
+    let cup = net.spawn(ann, 1);
     let mut number = 0;
     for _ in 0..6 {
         for _ in 0..40 {
             number += 1;
-            Player::propose(&mut net, ann, set(cup, CONFIRMED, Value::Int(number)));
+            net.propose(ann, set(cup, CONFIRMED, Value::Int(number)));
             net.run(Micros::from_millis(2));
         }
         let leader = net.leader().unwrap();
@@ -102,7 +106,7 @@ fn commit_timestamps_increase_over_changes_of_leader() {
         net.start(leader);
     }
     net.run(Micros::from_millis(300));
-    let commits = &net.players[ann].commits;
+    let commits = &net.received(ann).commits;
     assert_eq!(commits.len(), 241);
     let stamps: Vec<HlcTimestamp> = commits.iter().map(|(_, _, hlc)| *hlc).collect();
     assert!(stamps.is_sorted_by(|a, b| a < b));
@@ -110,7 +114,7 @@ fn commit_timestamps_increase_over_changes_of_leader() {
         let off = stamp.physical().offset_from(EPOCH + *at);
         assert!(off.unsigned_abs() < 200_000, "{off} at {at:?}");
     }
-    assert_same_world(&net);
+    net.assert_same_world();
 }
 
 #[test]
@@ -137,8 +141,7 @@ fn setting_a_running_servers_clock_does_not_move_session_time() {
     net.run(Micros::from_secs(1));
     let follower = net.alive().into_iter().find(|id| *id != leader).unwrap();
     for id in [follower, leader] {
-        let server = net.servers.get_mut(&id).unwrap();
-        server.clock.jump(net.now, Micros::from_secs(10));
+        net.jump_clock(id, Micros::from_secs(10));
         for _ in 0..200 {
             net.run(Micros::from_millis(10));
             let leader = net.leader();
@@ -159,9 +162,9 @@ fn a_suspended_server_syncs_its_time_again() {
     let leader = net.wait_for_leader();
     net.run(Micros::from_secs(1));
     let follower = net.alive().into_iter().find(|id| *id != leader).unwrap();
-    let core = net.servers.get_mut(&follower).unwrap().core.take();
+    let core = net.replace_process(follower, None);
     net.run(Micros::from_secs(20));
-    net.servers.get_mut(&follower).unwrap().core = core;
+    net.replace_process(follower, core);
     net.run(Micros::from_secs(1));
     let off = net.session_time(follower).offset_from(net.truth());
     assert!(off.unsigned_abs() < 5_000, "{off}");
@@ -173,10 +176,11 @@ fn session_time_includes_a_pause_of_all_servers() {
     let mut net = Net::new(3);
     net.wait_for_leader();
     net.run(Micros::from_secs(1));
-    let cores: Vec<_> = net.servers.values_mut().map(|it| it.core.take()).collect();
+    let processes = [1, 2, 3].map(|id| (ServerId(id), net.replace_process(ServerId(id), None)));
     net.run(Micros::from_secs(20));
-    let servers = net.servers.values_mut();
-    servers.zip(cores).for_each(|(it, core)| it.core = core);
+    for (id, process) in processes {
+        net.replace_process(id, process);
+    }
     net.run(Micros::from_secs(1));
     for id in net.alive() {
         let off = net.session_time(id).offset_from(net.truth());
@@ -189,15 +193,14 @@ fn session_time_includes_a_pause_of_all_servers() {
 fn a_jump_of_one_clock_is_not_taken_for_a_pause_when_the_others_restart() {
     let mut net = Net::new(3);
     let leader = net.wait_for_leader();
-    let ann = Player::join_at(&mut net, "Ann", leader);
+    let ann = net.join_at("Ann", leader);
     net.run(Micros::from_secs(1));
     let others: Vec<_> = net.alive().into_iter().filter(|id| *id != leader).collect();
     others.iter().for_each(|id| net.kill(*id));
     // With the longest log, only it can be elected.
-    Player::spawn(&mut net, ann, 1);
+    net.spawn(ann, 1);
     net.run(Micros::from_millis(200));
-    let server = net.servers.get_mut(&leader).unwrap();
-    server.clock.jump(net.now, Micros::from_secs(3));
+    net.jump_clock(leader, Micros::from_secs(3));
     net.start(others[0]);
     net.run(Micros::from_secs(5));
     assert_eq!(net.leader(), Some(leader));

@@ -2,12 +2,7 @@
 
 use synced_protocol::{id::ServerId, time::Micros};
 
-use crate::{
-    failover::assert_same_world,
-    net::{Net, server},
-    player::Player,
-    server::Skew,
-};
+use crate::net::{Net, Skew, server};
 
 const SECOND_US: i64 = 1_000_000;
 /// Slightly more than whole seconds, so that network delays do not change the rounded number.
@@ -30,15 +25,15 @@ fn off_us(net: &Net, id: ServerId) -> i64 {
 fn restart(net: &mut Net, id: ServerId, wall_us: i64) {
     net.kill(id);
     net.run(Micros::from_millis(200));
-    net.servers.get_mut(&id).unwrap().skew.wall_us = wall_us;
+    net.skews.get_mut(&id).unwrap().wall_us = wall_us;
     net.start(id);
 }
 
 fn assert_commits(net: &mut Net, player: usize, counter: u32) {
-    let before = net.players[player].confirmed.len();
-    Player::spawn(net, player, counter);
+    let before = net.received(player).confirmed.len();
+    net.spawn(player, counter);
     net.run(Micros::from_millis(300));
-    assert_eq!(net.players[player].confirmed.len(), before + 1);
+    assert_eq!(net.received(player).confirmed.len(), before + 1);
 }
 
 #[test]
@@ -47,7 +42,7 @@ fn one_wrong_clock_of_five_never_sets_session_time() {
         for wrong in [1, 2] {
             let mut net = with_wrong(5, wrong, wall_us);
             net.wait_for_leader();
-            let ann = Player::join(&mut net, "Ann");
+            let ann = net.join("Ann");
             net.run(Micros::from_secs(4));
             let leader = net.leader().unwrap();
             assert!(off_us(&net, leader).abs() < 10_000, "{wrong} by {wall_us}");
@@ -71,7 +66,7 @@ fn two_servers_of_three_work_although_one_clock_is_wrong() {
             net.start(server(1));
             net.start(server(2));
             net.wait_for_leader();
-            let ann = Player::join(&mut net, "Ann");
+            let ann = net.join("Ann");
             net.run(Micros::from_secs(4));
             assert_commits(&mut net, ann, 1);
         }
@@ -87,7 +82,7 @@ fn a_server_reports_its_wrong_clock_and_joins_once_it_is_set() {
     ] {
         let mut net = Net::new(5);
         net.wait_for_leader();
-        let ann = Player::join(&mut net, "Ann");
+        let ann = net.join("Ann");
         restart(&mut net, server(5), wall_us);
         net.run(Micros::from_secs(1));
         let early = net.stats(server(5)).clock_trouble;
@@ -113,7 +108,7 @@ fn a_server_reports_its_wrong_clock_and_joins_once_it_is_set() {
         net.run(Micros::from_millis(200));
         assert_eq!(net.stats(server(5)).applied, net.stats(leader).committed);
         assert_eq!(net.leader(), Some(leader), "nobody was disturbed");
-        assert_same_world(&net);
+        net.assert_same_world();
     }
 }
 
@@ -124,7 +119,7 @@ fn away(by_us: i64) -> (Net, usize) {
         drift_ppm: 0,
     });
     net.wait_for_leader();
-    let ann = Player::join(&mut net, "Ann");
+    let ann = net.join("Ann");
     net.run(Micros::from_secs(1));
     for id in net.alive() {
         net.set_wall(id, 0);
@@ -157,7 +152,7 @@ fn right_clocks_may_join_although_session_time_is_far_from_them() {
             assert_eq!(net.stats(id).clock_trouble, None);
             assert!(!net.stats(id).counters.disagrees);
         }
-        assert_same_world(&net);
+        net.assert_same_world();
     }
 }
 
@@ -178,7 +173,7 @@ fn one_running_server_passes_session_time_to_all_restarted_ones() {
             assert!(off_us(&net, id).abs_diff(by_us) < 10_000, "{id}");
         }
         assert_commits(&mut net, ann, 1);
-        assert_same_world(&net);
+        net.assert_same_world();
     }
 }
 
@@ -187,7 +182,7 @@ fn a_new_leader_with_a_wrong_clock_steps_down() {
     for wall_us in [WRONG_US, 3_600 * SECOND_US] {
         let mut net = Net::new(3);
         net.wait_for_leader();
-        let ann = Player::join(&mut net, "Ann");
+        let ann = net.join("Ann");
         restart(&mut net, server(2), wall_us);
         net.run(Micros::from_millis(500));
         let first = net.leader().unwrap();

@@ -14,8 +14,9 @@ use synced_protocol::{
     value::Value,
 };
 use synced_server_core::config::{LEADER_QUERIES, SKIPPED_REJECTIONS_MAX};
+use synced_testbed::initial_group;
 
-use crate::common::{TestSession, config, disk, messages::*, raft_config};
+use crate::common::{TestSession, config, messages::*, raft_config};
 
 fn restarted(stored: StoredGroup) -> TestSession {
     TestSession::restarted(config(), raft_config(), stored)
@@ -69,7 +70,7 @@ fn with_a_log_snapshot() -> (TestSession, Arc<LogSnapshot>, u64) {
 fn only(snapshot: LogSnapshot) -> StoredGroup {
     StoredGroup {
         snapshot: Arc::new(snapshot),
-        ..disk::stopped(disk::initial_members(1))
+        ..initial_group(1)
     }
 }
 
@@ -174,7 +175,7 @@ fn rejections_for_skipped_numbers_are_limited() {
 #[test]
 fn a_client_that_asks_too_often_who_leads_is_disconnected() {
     for message in [ClientMessage::Watch, ClientMessage::Hello(hello("Mal"))] {
-        let mut session = restarted(disk::stopped(disk::initial_members(2)));
+        let mut session = restarted(initial_group(2));
         let mal = session.join("Mal");
         assert_eq!(session.client(mal).leader_updates.len(), 1);
         for _ in 0..LEADER_QUERIES.burst {

@@ -96,7 +96,7 @@ impl SimulatedPacketNetwork {
                 last_ports: BTreeMap::new(),
                 last_socket: 0,
                 isolated: BTreeSet::new(),
-                in_flight: EventQueue::new(1),
+                in_flight: EventQueue::new(),
                 packets: Vec::new(),
             }),
             packet_sent: Notify::new(),

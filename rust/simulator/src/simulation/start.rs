@@ -53,7 +53,7 @@ impl<S: SystemUnderTest> Simulation<S> {
             PlayerSlot::new(HostId(PLAYERS_FROM + index), clock)
         });
         let slots: Vec<_> = slots.collect();
-        let hosts = usize::from(PLAYERS_FROM) + slots.len();
+        
         Self {
             network: SimulatedNetwork::new(&plan, seed),
             committed_log: CommittedLog::new(system.oracle(), members),
@@ -62,7 +62,7 @@ impl<S: SystemUnderTest> Simulation<S> {
             bug,
             now: Micros::ZERO,
             end: time,
-            scheduler: Scheduler::new(hosts),
+            scheduler: Scheduler::new(),
             servers,
             slots,
             observations: Observations::default(),

@@ -7,7 +7,6 @@ pub mod mirror;
 pub mod network;
 pub mod scripted;
 
-use bytes::Bytes;
 use glam::{Quat, Vec3};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
@@ -25,22 +24,6 @@ use synced_protocol::{
 
 pub const COLOUR: PropertyId = PropertyId(0);
 pub const POSE: PropertyId = PropertyId(1);
-
-/// What travels over a simulated connection.
-#[derive(Debug, Clone)]
-pub enum Packet {
-    Frame(Bytes),
-    Datagram(Bytes),
-}
-
-impl Packet {
-    pub fn event(self, connection: ConnectionId) -> Event {
-        match self {
-            Self::Frame(bytes) => Event::Frame { connection, bytes },
-            Self::Datagram(bytes) => Event::Datagram { connection, bytes },
-        }
-    }
-}
 
 pub fn connected(connection: ConnectionId) -> Event {
     let remote = ([127, 0, 0, 1], 7_000).into();

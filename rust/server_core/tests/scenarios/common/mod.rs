@@ -4,8 +4,7 @@
 #![allow(unreachable_pub)]
 
 pub mod client;
-#[path = "../../cluster/disk.rs"]
-pub mod disk;
+
 pub mod letters;
 pub mod messages;
 pub mod setups;
@@ -27,7 +26,7 @@ use synced_protocol::{
     time::Micros,
 };
 use synced_server_core::{ClusterConfig, Server, ServerConfig, ServerStats};
-use synced_testbed::GroupImage;
+use synced_testbed::{GroupImage, initial_group};
 
 pub use client::Client;
 
@@ -74,12 +73,12 @@ impl TestSession {
 
     pub fn with(config: ServerConfig) -> Self {
         let server = Server::new(config, [1; 32]).unwrap();
-        Self::on(server, disk::stopped(disk::initial_members(1)))
+        Self::on(server, initial_group(1))
     }
 
     /// The only server of a cluster. Its disk completes a write when [`Self::commit`] says so.
     pub fn with_slow_disk(config: ServerConfig, raft: RaftConfig) -> Self {
-        let mut session = Self::restarted(config, raft, disk::stopped(disk::initial_members(1)));
+        let mut session = Self::restarted(config, raft, initial_group(1));
         session.commit(2);
         assert!(session.server.leads(session.now));
         session
