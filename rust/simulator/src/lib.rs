@@ -8,8 +8,6 @@
 //! |---|---|
 //! | [`plan`] | fault plans: which faults are injected, how often and for how long |
 //! | [`simulation`] | one run: its drivers, the nemesis that injects the faults, and the convergence at the end |
-//! | [`event`] | the events, and the scheduler |
-//! | [`network`] | connections between hosts, with their handshakes and timeouts |
 //! | [`system`] | the system under test: Raft alone, or whole servers and clients |
 //! | [`checker`] | the invariants |
 //! | [`bug`] | bugs injected on purpose, which the checker must find |
@@ -19,15 +17,11 @@
 
 pub mod bug;
 pub mod checker;
-pub mod event;
 
-pub mod network;
 pub mod plan;
-pub mod player_slot;
 pub mod quic;
 pub mod report;
 pub mod runner;
-pub mod server;
 pub mod simulation;
 pub mod system;
 pub mod trace;

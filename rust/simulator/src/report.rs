@@ -7,7 +7,7 @@ use synced_protocol::{id::mix, time::Micros};
 use crate::checker::Violation;
 
 /// The report of one run.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RunReport {
     /// The seed.
     pub seed: u64,
@@ -51,7 +51,7 @@ impl RunReport {
 }
 
 /// The summary of many runs.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Summary {
     /// Number of runs.
     pub runs: u64,
@@ -125,7 +125,7 @@ impl fmt::Display for Summary {
 }
 
 /// Durations in microseconds, for percentiles.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Durations(pub Vec<u64>);
 
 impl Durations {

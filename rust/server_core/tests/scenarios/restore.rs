@@ -53,7 +53,7 @@ fn with_a_log_snapshot() -> (TestSession, Arc<LogSnapshot>, u64) {
     for counter in 1.. {
         let world = session.server.world();
         digests.insert(world.log_index(), world.replica_digest());
-        if !session.stored.snapshot.parts.is_empty() {
+        if !session.stored.snapshot().parts.is_empty() {
             break;
         }
         assert!(counter < 1_000, "it comes to an end");
@@ -61,7 +61,7 @@ fn with_a_log_snapshot() -> (TestSession, Arc<LogSnapshot>, u64) {
         session.advance(Micros::from_millis(1));
         session.commit(2);
     }
-    let snapshot = Arc::clone(&session.stored.snapshot);
+    let snapshot = Arc::clone(session.stored.snapshot());
     let (_, digest) = digests.range(..=snapshot.index).next_back().unwrap();
     assert_ne!(session.server.world().replica_digest(), *digest);
     (session, snapshot, *digest)

@@ -7,7 +7,10 @@ use synced_protocol::{
     store::{EntryKind, Members, RaftEntry},
 };
 
-use super::{GroupLog, Invariant, Violation};
+use super::{
+    group_log::GroupLog,
+    violation::{Invariant, Violation},
+};
 use crate::system::{EntryEffect, Op, Oracle};
 
 /// The committed entries.

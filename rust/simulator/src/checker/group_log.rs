@@ -8,12 +8,12 @@ use synced_protocol::{
     store::{Members, RaftEntry},
 };
 
-use super::{Invariant, Violation};
+use super::violation::{Invariant, Violation};
 use crate::trace::replica_names;
 
 /// The committed entries of a group.
 #[derive(Debug, Default)]
-pub struct GroupLog {
+pub(super) struct GroupLog {
     /// From index 2: the first entry is the creation of the group.
     entries: Vec<CommittedEntry>,
     /// The replicas that have stored each uncommitted entry.
@@ -40,8 +40,7 @@ impl GroupLog {
     }
 
     /// The last committed index.
-    #[must_use]
-    pub const fn last(&self) -> LogIndex {
+    pub(super) const fn last(&self) -> LogIndex {
         LogIndex(self.entries.len() as u64 + 1)
     }
 
@@ -50,7 +49,7 @@ impl GroupLog {
     }
 
     /// A replica has stored entries as durably as configured.
-    pub fn stored(&mut self, replica: ReplicaId, entries: &[RaftEntry]) {
+    pub(super) fn stored(&mut self, replica: ReplicaId, entries: &[RaftEntry]) {
         let last = self.last();
         for entry in entries.iter().filter(|entry| entry.index > last) {
             let holders = self.holders.entry((entry.index, entry.term)).or_default();
@@ -61,14 +60,13 @@ impl GroupLog {
     }
 
     /// Updates the members, from a server that has applied all entries.
-    pub fn set_members(&mut self, members: Members) {
+    pub(super) fn set_members(&mut self, members: Members) {
         self.members.swap(0, 1);
         self.members[0] = members;
     }
 
     /// The current members.
-    #[must_use]
-    pub const fn members(&self) -> &Members {
+    pub(super) const fn members(&self) -> &Members {
         &self.members[0]
     }
 
@@ -115,11 +113,13 @@ impl GroupLog {
     fn check_quorum(&self, entry: &RaftEntry) -> Result<(), Violation> {
         let holders = self.holders.get(&(entry.index, entry.term));
         let holders = holders.map_or(&[][..], Vec::as_slice);
-        let has_quorum = |members: &Members| {
-            is_quorum(&members.voters, holders) && is_quorum(&members.outgoing, holders)
-        };
+
         // Entries right after a membership change may still have been committed by the members before it.
-        if self.members.iter().any(has_quorum) {
+        if self
+            .members
+            .iter()
+            .any(|members| has_quorum(members, holders))
+        {
             return Ok(());
         }
         let (index, term) = (entry.index, entry.term);
@@ -162,6 +162,11 @@ fn chain(before: u64, entry: &RaftEntry) -> u64 {
         hash = mix(hash ^ u64::from_le_bytes(word));
     }
     hash ^ entry.data.len() as u64
+}
+
+/// Returns whether `replicas` are a quorum, of both sets of voters during a membership change.
+pub(crate) fn has_quorum(members: &Members, replicas: &[ReplicaId]) -> bool {
+    is_quorum(&members.voters, replicas) && is_quorum(&members.outgoing, replicas)
 }
 
 fn is_quorum(voters: &[ReplicaId], holders: &[ReplicaId]) -> bool {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use synced_protocol::id::{ReplicaId, Term};
 
-use super::{Invariant, Violation};
+use super::violation::{Invariant, Violation};
 use crate::trace::replica_name;
 
 /// The leader of each term.

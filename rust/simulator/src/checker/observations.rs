@@ -4,7 +4,10 @@ use std::collections::{BTreeMap, VecDeque};
 
 use synced_protocol::{hlc::HlcTimestamp, id::LogIndex};
 
-use super::{CommittedLog, Invariant, Violation};
+use super::{
+    committed_log::CommittedLog,
+    violation::{Invariant, Violation},
+};
 use crate::system::{Observation, Op, Oracle};
 
 /// The observations of all players of a run.

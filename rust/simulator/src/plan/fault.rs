@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use synced_protocol::time::Micros;
 
-use super::{PlanError, probability, within};
+use super::validation::{DRIFT_PPM_MAX, PlanError, probability, within};
 
 /// A fault that is injected repeatedly, or at given times.
 #[derive(Debug, Clone)]
@@ -233,7 +233,7 @@ impl FaultEntry {
             FaultName::ClockJump => FaultKind::ClockJump(self.by()?),
             FaultName::ClockDrift => {
                 let ppm = require("by_ppm", self.by_ppm.take())?;
-                within("by_ppm", u64::from(ppm), 1, u64::from(super::DRIFT_PPM_MAX))?;
+                within("by_ppm", u64::from(ppm), 1, u64::from(DRIFT_PPM_MAX))?;
                 FaultKind::ClockDrift(ppm)
             }
             FaultName::DiskFull => FaultKind::DiskFull,

@@ -1,21 +1,17 @@
 //! Fault plans: TOML files that describe the cluster, its players, network, clocks and disks, and the faults to inject.
 
 mod fault;
-
-use std::fmt;
+mod validation;
 
 use serde::Deserialize;
 use synced_protocol::{limits::MAX_SERVERS, store::Durability, time::Micros};
 
 pub use fault::{DataLoss, FaultKind, FaultTarget, FaultTiming, PartitionShape, PlannedFault};
+pub use validation::{DRIFT_PPM_MAX, PROBABILITY_MAX, PlanError};
+use validation::{probability, within};
 
 /// The most concurrent players in a run.
 pub const PLAYERS_MAX: u16 = 64;
-/// The largest probability in a plan: above it, nothing arrives in time.
-pub const PROBABILITY_MAX: f64 = 0.9;
-/// The largest drift of a clock, in ppm: the lease tolerates as much between two servers.
-pub const DRIFT_PPM_MAX: u32 = 500;
-
 /// A fault plan. Together with a seed, it determines a run.
 #[derive(Debug, Clone)]
 pub struct FaultPlan {
@@ -193,24 +189,6 @@ impl From<DurabilityKind> for Durability {
     }
 }
 
-/// Why a plan is invalid, and what is valid.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PlanError(String);
-
-impl fmt::Display for PlanError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for PlanError {}
-
-impl PlanError {
-    pub(crate) fn new(what: impl Into<String>) -> Self {
-        Self(what.into())
-    }
-}
-
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct PlanFile {
@@ -236,7 +214,8 @@ impl FaultPlan {
     /// # Errors
     /// [`PlanError`], which names the line or the fault, and what is valid there.
     pub fn parse(text: &str) -> Result<Self, PlanError> {
-        let file: PlanFile = toml::from_str(text).map_err(|error| PlanError(error.to_string()))?;
+        let file: PlanFile =
+            toml::from_str(text).map_err(|error| PlanError::new(error.to_string()))?;
         let faults = file.faults.into_iter().enumerate();
         let plan = Self {
             cluster: file.cluster,
@@ -256,7 +235,7 @@ impl FaultPlan {
     fn check(&self) -> Result<(), PlanError> {
         let servers = self.cluster.servers;
         if servers.is_multiple_of(2) || usize::from(servers) > MAX_SERVERS {
-            return Err(PlanError(format!(
+            return Err(PlanError::new(format!(
                 "cluster.servers must be an odd number up to {MAX_SERVERS}, got {servers}"
             )));
         }
@@ -286,31 +265,24 @@ impl FaultPlan {
     pub const fn tick(&self) -> Micros {
         Micros(self.cluster.tick_us)
     }
+
+    /// Returns whether entries are acknowledged only after they are synced to the disk.
+    #[must_use]
+    pub fn is_on_disk(&self) -> bool {
+        self.cluster.durability == DurabilityKind::QuorumDisk
+    }
 }
 
-pub(crate) fn within(name: &str, value: u64, min: u64, max: u64) -> Result<(), PlanError> {
-    if (min..=max).contains(&value) {
-        return Ok(());
-    }
-    Err(PlanError(format!(
-        "{name} must be between {min} and {max}, got {value}"
-    )))
-}
-
-pub(crate) fn probability(name: &str, value: f64) -> Result<(), PlanError> {
-    if (0.0..=PROBABILITY_MAX).contains(&value) {
-        return Ok(());
-    }
-    Err(PlanError(format!(
-        "{name} must be between 0 and {PROBABILITY_MAX}, got {value}"
-    )))
+/// Converts a probability to millionths.
+pub(crate) fn ppm(probability: f64) -> u32 {
+    (probability * 1e6) as u32
 }
 
 fn delay(name: &str, [min, mean]: [u64; 2]) -> Result<(), PlanError> {
     if min <= mean && mean <= 10_000_000 {
         return Ok(());
     }
-    Err(PlanError(format!(
+    Err(PlanError::new(format!(
         "{name} must be [minimum, mean], in this order and up to 10 seconds, got [{min}, {mean}]"
     )))
 }

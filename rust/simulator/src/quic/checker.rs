@@ -25,22 +25,22 @@ pub struct SharedChecker(Arc<Mutex<CheckerState>>);
 #[derive(Debug)]
 pub struct CheckerState {
     /// The committed log.
-    pub committed_log: CommittedLog<WorldOracle>,
+    committed_log: CommittedLog<WorldOracle>,
     /// What players have observed.
-    pub observations: Observations,
+    observations: Observations,
     /// The servers' disks.
-    pub disks: BTreeMap<u16, SimulatedDisk>,
+    disks: BTreeMap<u16, SimulatedDisk>,
     /// The last applied index of each running server.
-    pub applied: BTreeMap<u16, LogIndex>,
+    applied: BTreeMap<u16, LogIndex>,
     /// The state of each player.
-    pub players: BTreeMap<u64, PlayerView>,
+    players: BTreeMap<u64, PlayerView>,
     /// The last server that held a lease.
-    pub serving: Option<u16>,
+    serving: Option<u16>,
     /// Whether players act.
-    pub is_playing: bool,
+    is_playing: bool,
     leaders: Leaders,
     /// The first violation.
-    pub violation: Option<Violation>,
+    violation: Option<Violation>,
 }
 
 /// The state of a player.
@@ -92,6 +92,57 @@ impl SharedChecker {
 }
 
 impl CheckerState {
+    pub(super) const fn last_applied(&self) -> LogIndex {
+        self.committed_log.last()
+    }
+
+    pub(super) const fn resolved(&self) -> u64 {
+        self.observations.resolved()
+    }
+
+    pub(super) const fn observations_mut(&mut self) -> &mut Observations {
+        &mut self.observations
+    }
+
+    pub(super) fn violation(&self) -> Option<Violation> {
+        self.violation.clone()
+    }
+
+    pub(super) const fn leader(&self) -> Option<u16> {
+        self.serving
+    }
+
+    pub(super) const fn is_playing(&self) -> bool {
+        self.is_playing
+    }
+
+    pub(super) const fn stop_playing(&mut self) {
+        self.is_playing = false;
+    }
+
+    pub(super) fn server_killed(&mut self, host: u16) {
+        self.serving = None;
+        self.applied.remove(&host);
+    }
+
+    /// Returns the contents of the disk of a server that starts.
+    pub(super) fn open_disk(&mut self, host: u16) -> Vec<StoredGroup> {
+        self.applied.remove(&host);
+        let groups = self
+            .disks
+            .get_mut(&host)
+            .map(SimulatedDisk::open)
+            .unwrap_or_default();
+        for group in &groups {
+            self.committed_log.stored(replica(host), &group.entries);
+        }
+        groups
+    }
+
+    pub(super) fn check_final(&mut self) {
+        self.note(self.observations.check_final(&self.committed_log));
+    }
+
     /// Keeps the first violation.
     pub fn note(&mut self, checked: Result<(), Violation>) {
         if let (None, Err(violation)) = (&self.violation, checked) {

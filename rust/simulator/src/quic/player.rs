@@ -79,13 +79,16 @@ impl QuicPlayer {
 
     fn act(&mut self, now: Micros) {
         self.acts_at = now + self.random.exponential(ACT_INTERVAL) + Micros(1);
-        if !self.checker.lock().is_playing {
+        if !self.checker.lock().is_playing() {
             return;
         }
         let op = Op(self.number << 32 | (self.acts + 1));
         if self.player.act(now, op, &mut self.random) {
             self.acts += 1;
-            self.checker.lock().observations.proposed(self.number, op);
+            self.checker
+                .lock()
+                .observations_mut()
+                .proposed(self.number, op);
         }
     }
 
@@ -118,8 +121,8 @@ impl Logic for QuicPlayer {
         {
             // It is not known here which server receives the request, so every request counts as one that can be accepted.
             let mut state = self.checker.lock();
-            state.observations.join_sent(self.number, 0);
-            state.observations.join_received(self.number, 0, true);
+            state.observations_mut().join_sent(self.number, 0);
+            state.observations_mut().join_received(self.number, 0, true);
         }
         Some(output)
     }

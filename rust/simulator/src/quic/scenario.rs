@@ -2,7 +2,11 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use synced_protocol::{id::ServerId, store::Members, time::Micros};
+use synced_protocol::{
+    id::ServerId,
+    store::{Members, StoredGroup},
+    time::Micros,
+};
 use synced_testbed::{NetworkConditions, NetworkPath};
 use synced_transport::{
     ServerAddress, clock,
@@ -14,17 +18,17 @@ use tokio::{
 };
 
 use super::{
-    QuicReport,
     checker::{SharedChecker, replica},
     network::SimulatedPacketNetwork,
     player::QuicPlayer,
+    report::QuicReport,
     server::{QuicServer, address, ip, player_address},
 };
 use crate::{
     bug::InjectedBug,
     checker::{Invariant, Violation},
-    network::ppm,
-    system::initial_group,
+    plan::ppm,
+    system::GROUP,
 };
 
 const SERVERS: u16 = 5;
@@ -73,7 +77,7 @@ impl QuicScenario {
             bug,
             authority,
             network: SimulatedPacketNetwork::new(seed, NetworkPath::new(DELAY_US), conditions),
-            checker: SharedChecker::new(&members, &initial_group(&members)),
+            checker: SharedChecker::new(&members, &StoredGroup::new(GROUP, members.clone())),
             servers: BTreeMap::new(),
             players: Vec::new(),
         })
@@ -97,11 +101,11 @@ impl QuicScenario {
         let state = self.checker.lock();
         Ok(QuicReport {
             packets: self.network.packets(),
-            entries: state.committed_log.last().0,
-            resolved: state.observations.resolved(),
+            entries: state.last_applied().0,
+            resolved: state.resolved(),
             leaders: [killed, isolated],
             time: clock::now() - started,
-            violation: state.violation.clone(),
+            violation: state.violation(),
         })
     }
 
@@ -131,14 +135,13 @@ impl QuicScenario {
 
     /// Kills the leader, and restarts it with its disk after a while.
     async fn kill_leader(&mut self) -> Result<Option<u16>, String> {
-        let leader = self.checker.lock().serving;
+        let leader = self.checker.lock().leader();
         if let Some(host) = leader {
-            self.checker.lock().serving = None;
             self.network.kill(ip(host));
             if let Some(running) = self.servers.remove(&host) {
                 running.abort();
             }
-            self.checker.lock().applied.remove(&host);
+            self.checker.lock().server_killed(host);
             sleep(DOWNTIME).await;
             self.start_server(host)?;
         }
@@ -146,7 +149,7 @@ impl QuicScenario {
     }
 
     async fn isolate_leader(&self) -> Option<u16> {
-        let leader = self.checker.lock().serving;
+        let leader = self.checker.lock().leader();
         if let Some(host) = leader {
             self.network.isolate(ip(host), true);
             sleep(PARTITION_TIME).await;
@@ -156,7 +159,7 @@ impl QuicScenario {
     }
 
     async fn converge(&self) {
-        self.checker.lock().is_playing = false;
+        self.checker.lock().stop_playing();
         let deadline = clock::now() + Micros::from_millis(CONVERGENCE_TIMEOUT.as_millis() as u64);
         loop {
             sleep(CHECK_INTERVAL).await;
@@ -172,10 +175,7 @@ impl QuicScenario {
                     let ended = Violation::new(Invariant::Sanity, "somebody has ended by itself");
                     return state.note(Err(ended));
                 }
-                None => {
-                    let checked = state.observations.check_final(&state.committed_log);
-                    return state.note(checked);
-                }
+                None => return state.check_final(),
                 Some(what) if clock::now() > deadline => {
                     return state.note(Err(Violation::new(Invariant::Progress, what)));
                 }

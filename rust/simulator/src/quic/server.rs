@@ -11,7 +11,7 @@ use synced_protocol::{
     time::Micros,
 };
 use synced_server_core::Server;
-use synced_testbed::SimulatedDisk;
+
 use synced_transport::{
     ClusterEndpoint, Disk, DiskReports, PacketNetwork, PeerEndpointConfig, ServerEndpointConfig,
     StopSignal, TransportError, Waker, WriteOutcome, clock,
@@ -104,19 +104,13 @@ impl QuicServer {
 
     fn start(&self, checker: &SharedChecker) -> Result<Server, String> {
         let replica = replica(self.host);
-        let mut state = checker.lock();
-        state.applied.remove(&self.host);
-        let disk = state.disks.get_mut(&self.host);
-        let groups = disk.map(SimulatedDisk::open).unwrap_or_default();
-        for group in &groups {
-            state.committed_log.stored(replica, &group.entries);
-        }
+        let groups = checker.lock().open_disk(self.host);
         let boot = ServerBoot {
             consensus: RaftConfig {
                 tick: TICK,
                 ..RaftConfig::new(replica)
             },
-            address: address(ServerId(self.host)),
+
             groups,
             wall_offset: EPOCH,
             now: clock::now(),

@@ -1,174 +1,133 @@
-//! Convergence: ends all faults, and checks that all servers and players reach the same state in bounded time.
+//! Checks that all servers and players reach the same state after the faults have ended.
 
-use synced_protocol::{id::LogIndex, link::Logic, time::Micros};
+use synced_protocol::link::Logic;
 
-use super::Simulation;
+use super::{
+    cluster::Cluster, environment::Environment, players::Players, server::SimulatedServer,
+};
 use crate::{
     checker::{Invariant, Violation},
-    event::Recovery,
     system::{Player, SystemUnderTest},
     trace::replica_name,
 };
 
-/// The time limit after the last fault.
-pub const CONVERGENCE_TIMEOUT: Micros = Micros::from_secs(20);
-/// How long players continue to act after the last fault.
-const ACT_TIME: Micros = Micros::from_millis(500);
-/// Time between two checks.
-const CHECK_INTERVAL: Micros = Micros::from_millis(20);
-
-impl<S: SystemUnderTest> Simulation<S> {
-    /// Until when players act.
-    pub(super) fn acts_until(&self) -> Micros {
-        self.end + ACT_TIME
+/// Checks that only servers with a full disk have failed.
+pub(super) fn check_failures<S: SystemUnderTest>(cluster: &Cluster<S>) -> Result<(), Violation> {
+    for server in cluster
+        .servers()
+        .iter()
+        .filter(|server| !server.disk().is_full())
+    {
+        if let Some(failure) = server.status().and_then(|status| status.failure) {
+            return Err(Violation::new(
+                Invariant::Sanity,
+                format!("server {} has failed: {failure}", server.host().0),
+            ));
+        }
     }
+    Ok(())
+}
 
-    pub(super) fn converge(&mut self) -> Result<(), Violation> {
-        self.check_failures()?;
-        self.end_all_faults()?;
-        let mut until = self.acts_until();
-        self.run_until(until)?;
-        while let Some(what) = self.not_converged() {
-            if self.now > self.end + CONVERGENCE_TIMEOUT {
-                let what = format!("{what}{}", self.server_summary());
-                return Err(Violation::new(Invariant::Progress, what));
-            }
-            until = until + CHECK_INTERVAL;
-            self.run_until(until)?;
-        }
-        self.check_states()?;
-        self.measure_clock_errors();
-        self.observations.check_final(&self.committed_log)
+/// Describes something that has not converged yet, or returns `None` if everything has.
+pub(super) fn divergence<S: SystemUnderTest>(
+    env: &Environment<S>,
+    cluster: &Cluster<S>,
+    players: &Players<S>,
+) -> Option<String> {
+    let Some((_, status)) = cluster.leader() else {
+        return Some("there is no leader".to_owned());
+    };
+    let servers = initial_servers(env, cluster).iter();
+    let mut voters = status.members.voters.clone();
+    voters.sort_unstable();
+    if !status.members.outgoing.is_empty()
+        || !voters
+            .into_iter()
+            .eq(servers.clone().map(SimulatedServer::replica))
+    {
+        return Some(format!("the members are {:?}", status.members));
     }
-
-    /// A server may fail only if its disk is full.
-    fn check_failures(&mut self) -> Result<(), Violation> {
-        for host in self.hosts() {
-            let failure = self.status(host).and_then(|status| status.failure);
-            let is_full = self
-                .server(host)
-                .is_some_and(|server| server.disk.is_full());
-            if let Some(failure) = failure.filter(|_| !is_full) {
-                let what = format!("server {} takes no part any more: {failure}", host.0);
-                return Err(Violation::new(Invariant::Sanity, what));
-            }
-        }
-        Ok(())
+    let last = cluster
+        .servers()
+        .iter()
+        .map(|server| cluster.applied(server.host()))
+        .max()?;
+    if let Some(host) = servers
+        .map(SimulatedServer::host)
+        .find(|host| cluster.applied(*host) < last)
+    {
+        return Some(format!("server {} has not applied {last}", host.0));
     }
-
-    fn end_all_faults(&mut self) -> Result<(), Violation> {
-        self.is_converging = true;
-        self.wanted = (1..=self.plan.cluster.servers).collect();
-        self.heal_network();
-        for host in self.hosts() {
-            let server = &mut self.servers[host.index() - 1];
-            server.disk_delay = Micros::ZERO;
-            if server.stalls > 0 {
-                server.stalls = 1;
-                self.resume(host)?;
-            }
-            let server = &self.servers[host.index() - 1];
-            if server.is_wanted && server.logic.is_none() {
-                self.recover(Recovery::Restart(host))?;
-            }
+    players.iter().find_map(|(number, player, _)| match player {
+        None => Some(format!("player {number} has not been replaced")),
+        Some(player) if player.is_finished() => None,
+        Some(player) if player.pending() > 0 => Some(format!(
+            "player {number} waits for {} proposals",
+            player.pending()
+        )),
+        Some(player) => {
+            let (index, digest) = player.view()?;
+            (digest != env.log.view(last)?).then(|| {
+                format!("the world of player {number} at {index} differs from the world at {last}")
+            })
         }
-        Ok(())
-    }
+    })
+}
 
-    /// What has not converged yet; `None` if everything has.
-    fn not_converged(&mut self) -> Option<String> {
-        if self.leader().is_none() {
-            return Some("nobody leads".to_owned());
-        }
-        if !self.has_wanted_members() {
-            let members = self.leader().and_then(|leader| self.status(leader));
-            return Some(format!("the members are {:?}", members.map(|s| s.members)));
-        }
-
-        for slot in &self.slots {
-            let Some(logic) = &slot.logic else {
-                return Some(format!("player {} is not back", slot.number));
-            };
-            if logic.pending() > 0 && !logic.is_finished() {
-                let (number, pending) = (slot.number, logic.pending());
-                return Some(format!("player {number} waits for {pending} proposals"));
-            }
-        }
-        let last = self.last_applied();
-        let wanted = self
-            .servers
-            .iter()
-            .filter(|s| self.wanted.contains(&s.host.0));
-        let behind = wanted.filter(|server| server.applied < last);
-        let behind: Vec<_> = behind.map(|s| (s.host.0, s.applied.0)).collect();
-        if !behind.is_empty() {
-            return Some(format!("{last} has not come to {behind:?}"));
-        }
-        self.outdated_player(last)
-    }
-
-    /// The state of all servers, for the report.
-    fn server_summary(&mut self) -> String {
-        let summaries = self.hosts().into_iter().filter_map(|host| {
-            let status = self.status(host)?;
-            let serves = if self.holds_lease(host) {
-                ", serves"
-            } else {
-                ""
-            };
-
-            let (name, term) = (replica_name(status.replica), status.term.0);
-            let (role, last, committed) = (status.role, status.last.0, status.committed.0);
-            Some(format!(
-                "\n  {name}: {role:?} of term {term}{serves}, log {last}, committed {committed}"
-            ))
-        });
-        summaries.collect()
-    }
-
-    /// A player who does not see the final state yet.
-    fn outdated_player(&self, last: LogIndex) -> Option<String> {
-        let expected = self.committed_log.view(last)?;
-        let views = self.slots.iter().filter_map(|slot| {
-            let logic = slot.logic.as_ref().filter(|logic| !logic.is_finished())?;
-            Some((slot.number, logic.view()?))
-        });
-        let mut outdated = views.filter(|(_, (_, digest))| *digest != expected);
-        let (number, (index, _)) = outdated.next()?;
+/// Describes the Raft state of all running servers, one line each.
+pub(super) fn describe<S: SystemUnderTest>(env: &Environment<S>, cluster: &Cluster<S>) -> String {
+    let lines = cluster.servers().iter().filter_map(|server| {
+        let status = server.status()?;
+        let lease = if server.holds_lease(env.now()) {
+            " with the lease"
+        } else {
+            ""
+        };
         Some(format!(
-            "player {number} sees {index}, and not what {last} comes to"
+            "\n  {}: {:?} in term {}{lease}, log {}, committed {}",
+            replica_name(status.replica),
+            status.role,
+            status.term.0,
+            status.last.0,
+            status.committed.0
         ))
-    }
+    });
+    lines.collect()
+}
 
-    fn measure_clock_errors(&mut self) {
-        let now = self.now;
-        let Some(leader) = self.leader().and_then(|leader| self.server(leader)) else {
-            return;
-        };
-        let local = leader.clock.read(now);
-        let logic = leader.logic.as_ref();
-        let Some(truth) = logic.and_then(|logic| S::session_time(logic, local)) else {
-            return;
-        };
-        let errors = self.slots.iter().filter_map(|slot| {
-            let estimate = slot.logic.as_ref()?.session_time(slot.clock.read(now))?;
-            Some(estimate.offset_from(truth).unsigned_abs())
-        });
-        self.report.clock_errors_us = errors.collect();
-    }
-
-    fn check_states(&mut self) -> Result<(), Violation> {
-        for server in &mut self.servers {
-            let Some(logic) = server
-                .logic
-                .as_mut()
-                .filter(|_| self.wanted.contains(&server.host.0))
-            else {
-                continue;
-            };
-            let digest = S::digest(logic);
-            self.committed_log.check_state(server.applied, digest)?;
+/// Checks the final states, and measures each player's error of session time.
+pub(super) fn check_final<S: SystemUnderTest>(
+    env: &mut Environment<S>,
+    cluster: &Cluster<S>,
+    players: &Players<S>,
+) -> Result<(), Violation> {
+    for server in initial_servers(env, cluster) {
+        if let Some(logic) = server.logic() {
+            env.log
+                .check_state(cluster.applied(server.host()), S::digest(logic))?;
         }
-        Ok(())
     }
+    let (now, leader) = (
+        env.now(),
+        cluster.leader().map(|(host, _)| cluster.server(host)),
+    );
+    let truth = leader.and_then(|leader| S::session_time(leader.logic()?, leader.local(now)));
+    let errors = players.iter().filter_map(|(_, player, clock)| {
+        Some(
+            player?
+                .session_time(clock.read(now))?
+                .offset_from(truth?)
+                .unsigned_abs(),
+        )
+    });
+    env.report.clock_errors_us = errors.collect();
+    env.observations.check_final(&env.log)
+}
+
+fn initial_servers<'a, S: SystemUnderTest>(
+    env: &Environment<S>,
+    cluster: &'a Cluster<S>,
+) -> &'a [SimulatedServer<S>] {
+    let count = usize::from(env.config.plan.cluster.servers);
+    &cluster.servers()[..count]
 }

@@ -1,197 +1,176 @@
 //! Measures failover times, and checks that elections take bounded time.
 
 use synced_protocol::{
-    id::{LogIndex, ReplicaId, ServerId, Term},
+    id::{ReplicaId, Term},
     time::Micros,
 };
 use synced_server_core::cluster::config::MAX_OFFSET;
 
-use super::Simulation;
+use super::{environment::Environment, server::SimulatedServer};
 use crate::{
-    checker::{Invariant, Violation},
-    event::HostId,
-    network::{EndState, ppm},
+    checker::{Invariant, Violation, has_quorum},
+    plan::{FaultPlan, ppm},
     system::{GROUP, SystemUnderTest},
 };
 
-/// No lease lasts longer: a leader that still holds one has survived the fault.
+/// The longest lease. A leader that holds a lease this long after a fault has survived the fault.
 const LEASE_TICKS_MAX: u64 = 10;
-
-/// The longest undisturbed election. A leader that reaches only a minority keeps its followers for 20 ticks; then the servers become
-/// candidates in turn, with a timeout that doubles each time. The longest of 7,237 elections took 75 ticks.
+/// The limit for an undisturbed election. A leader that reaches only a minority keeps its followers
+/// for 20 ticks. Then the servers campaign one after another, with a timeout that doubles each
+/// time. The longest of 7,237 elections took 75 ticks.
 const ELECTION_TICKS_MAX: u64 = 200;
-
-/// Servers ignore peers whose clock is ahead by more than `MAX_OFFSET`. This is half of it, since the clocks of both may have jumped.
+/// Servers ignore peers whose clock is more than `MAX_OFFSET` ahead, and both clocks may jump.
 const CLOCK_JUMP_MAX: Micros = Micros(MAX_OFFSET.0 / 2);
-
 /// With more packet loss, elections fail too often for a time limit.
 const BOUNDED_LOSS_MAX: f64 = 0.01;
 
-/// Measures the time without a serving leader.
+/// Measures the time during which no server holds the lease.
 #[derive(Debug, Default)]
 pub(super) struct FailoverTimer {
-    /// The last fault at a server that held a lease.
+    /// The last fault at a server that held the lease.
     leader_fault: Option<LeaderFault>,
-    /// When a partition ended during which nobody held a lease.
+    /// The end of a partition during which no server held the lease.
     healed_at: Option<Micros>,
 }
 
 #[derive(Debug, Clone, Copy)]
 struct LeaderFault {
     at: Micros,
-    /// The term of that leader.
     term: Term,
-    /// Since when a quorum has been able to elect another leader; `None` if it is not.
+    /// Since when a quorum has been able to elect another leader.
     electable_since: Option<Micros>,
 }
 
-impl<S: SystemUnderTest> Simulation<S> {
-    /// A fault is injected at a server. If it holds a lease, this starts the measurement.
-    pub(super) fn note_leader_fault(&mut self, host: HostId) {
-        if self.holds_lease(host)
-            && let Some(status) = self.status(host)
+impl FailoverTimer {
+    /// Starts a measurement if a fault hits the server that holds the lease.
+    pub(super) fn fault_at<S: SystemUnderTest>(&mut self, at: Micros, server: &SimulatedServer<S>) {
+        if server.holds_lease(at)
+            && let Some(status) = server.status()
         {
-            self.failover.leader_fault = Some(LeaderFault {
-                at: self.now,
+            self.leader_fault = Some(LeaderFault {
+                at,
                 term: status.term,
-                electable_since: Some(self.now),
+                electable_since: Some(at),
             });
         }
     }
 
-    /// Updates `electable_since`, after any fault or connection has started or ended.
-    pub(super) fn update_electable(&mut self) {
-        if self.failover.leader_fault.is_none() {
-            return;
-        }
-        let (now, is_electable) = (self.now, self.is_leader_electable());
-        if let Some(fault) = &mut self.failover.leader_fault {
-            let since = fault.electable_since.unwrap_or(now);
-            fault.electable_since = is_electable.then_some(since);
-        }
-    }
-
-    /// A partition has ended. If nobody holds a lease, this starts the measurement of the recovery.
-    pub(super) fn note_partition_healed(&mut self) {
-        let hosts = self.hosts().into_iter();
-        if hosts.filter(|host| self.holds_lease(*host)).count() == 0 {
-            self.failover.healed_at = Some(self.now);
+    /// Must be called whenever a fault or a connection between servers starts or ends.
+    pub(super) fn update<S: SystemUnderTest>(
+        &mut self,
+        env: &Environment<S>,
+        servers: &[SimulatedServer<S>],
+    ) {
+        if let Some(fault) = &mut self.leader_fault {
+            fault.electable_since =
+                can_elect(env, servers).then(|| fault.electable_since.unwrap_or(env.now()));
         }
     }
 
-    /// A server holds a lease: a new leader, or the one that has survived the fault.
-    ///
-    /// # Errors
-    /// When an undisturbed election took too long.
-    pub(super) fn note_serving(&mut self, host: HostId) -> Result<(), Violation> {
-        if self.failover.leader_fault.is_none() && self.failover.healed_at.is_none() {
-            return Ok(());
+    /// Starts a measurement if a partition ends while no server holds the lease.
+    pub(super) fn partition_healed<S: SystemUnderTest>(
+        &mut self,
+        now: Micros,
+        servers: &[SimulatedServer<S>],
+    ) {
+        if !servers.iter().any(|server| server.holds_lease(now)) {
+            self.healed_at = Some(now);
         }
-        let Some(term) = self.term_with_commit(host) else {
+    }
+
+    /// Ends the measurements once `leader` has committed an entry of its term.
+    pub(super) fn lease_held<S: SystemUnderTest>(
+        &mut self,
+        env: &mut Environment<S>,
+        leader: &SimulatedServer<S>,
+    ) -> Result<(), Violation> {
+        let is_measuring = self.leader_fault.is_some() || self.healed_at.is_some();
+        let Some(term) = is_measuring.then(|| term_with_commit(leader)).flatten() else {
             return Ok(());
         };
-        if let Some(at) = self.failover.healed_at.take() {
-            self.report.recoveries_us.push(self.now.since(at).0);
+        let (now, plan, report) = (env.now(), &env.config.plan, &mut env.report);
+        report
+            .recoveries_us
+            .extend(self.healed_at.take().map(|at| now.since(at).0));
+        let is_over = |fault: &mut LeaderFault| {
+            fault.term != term || now.since(fault.at).0 >= LEASE_TICKS_MAX * plan.cluster.tick_us
+        };
+        let Some(fault) = self.leader_fault.take_if(is_over) else {
+            return Ok(());
+        };
+        if fault.term == term {
+            report.count("faults that the leader survived");
+            return Ok(());
         }
-        match self.failover.leader_fault {
-            Some(fault) => self.end_failover(fault, term),
-            None => Ok(()),
-        }
-    }
-
-    fn end_failover(&mut self, fault: LeaderFault, term: Term) -> Result<(), Violation> {
-        if term == fault.term {
-            if self.now >= fault.at + self.ticks(LEASE_TICKS_MAX) {
-                self.report.count("blows that the leader outlived");
-                self.failover.leader_fault = None;
+        report.failovers_us.push(now.since(fault.at).0);
+        let election_us = fault.electable_since.map(|since| now.since(since).0);
+        report.elections_us.extend(election_us);
+        match election_us {
+            Some(us) if us > ELECTION_TICKS_MAX * plan.cluster.tick_us && is_fast(plan) => {
+                Err(Violation::new(
+                    Invariant::Progress,
+                    format!(
+                        "there was no leader for {us} us, although one could have been elected"
+                    ),
+                ))
             }
-            return Ok(());
+            _ => Ok(()),
         }
-        self.failover.leader_fault = None;
-        self.report.failovers_us.push(self.now.since(fault.at).0);
-        let Some(since) = fault.electable_since else {
-            return Ok(());
-        };
-        let took = self.now.since(since);
-        self.report.elections_us.push(took.0);
-        if took <= self.ticks(ELECTION_TICKS_MAX) || !self.has_fast_network() {
-            return Ok(());
-        }
-        let what = format!(
-            "nobody served for {} us, though one could have been elected",
-            took.0
-        );
-        Err(Violation::new(Invariant::Progress, what))
     }
+}
 
-    /// Whether servers answer within a tick in this plan, as the time limit assumes: otherwise elections overlap.
-    fn has_fast_network(&self) -> bool {
-        let round_trip = 2 * self.plan.network.server_delay_us[1];
-        let sync = if self.is_on_disk() {
-            self.plan.disks.sync_us[1]
-        } else {
-            0
-        };
-        round_trip + sync <= self.plan.cluster.tick_us && self.plan.network.loss <= BOUNDED_LOSS_MAX
+/// Returns whether servers respond within a tick. Otherwise elections overlap, and have no limit.
+fn is_fast(plan: &FaultPlan) -> bool {
+    let sync_us = if plan.is_on_disk() {
+        plan.disks.sync_us[1]
+    } else {
+        0
+    };
+    2 * plan.network.server_delay_us[1] + sync_us <= plan.cluster.tick_us
+        && plan.network.loss <= BOUNDED_LOSS_MAX
+}
+
+fn term_with_commit<S: SystemUnderTest>(server: &SimulatedServer<S>) -> Option<Term> {
+    let status = server.status()?;
+    let committed = server.disk().group(GROUP)?.entry(status.committed)?;
+    (committed.term == status.term).then_some(status.term)
+}
+
+/// Returns whether some server is connected, without additional delay or loss, to a quorum whose
+/// logs are not newer than its own.
+fn can_elect<S: SystemUnderTest>(env: &Environment<S>, servers: &[SimulatedServer<S>]) -> bool {
+    let (plan, conditions, members) = (
+        &env.config.plan,
+        env.transport.network().conditions(),
+        env.log.members(),
+    );
+    if conditions.delay_mean > Micros::ZERO
+        || conditions.loss_ppm > ppm(plan.network.loss)
+        || (plan.is_on_disk() && servers.iter().any(SimulatedServer::has_slow_disk))
+    {
+        return false;
     }
-
-    const fn ticks(&self, count: u64) -> Micros {
-        Micros(count * self.plan.cluster.tick_us)
-    }
-
-    /// The current term of a server, once an entry of it is committed.
-    fn term_with_commit(&mut self, host: HostId) -> Option<Term> {
-        let status = self.status(host)?;
-        let image = self.server(host)?.disk.group(GROUP)?;
-        let committed = image.entry(status.committed)?;
-        (committed.term == status.term).then_some(status.term)
-    }
-
-    /// Whether a server could be elected at once: it is connected to a quorum whose logs are not newer than its own, without additional
-    /// delay or loss.
-    fn is_leader_electable(&self) -> bool {
-        let conditions = &self.network.conditions;
-        let is_normal = conditions.delay_mean == Micros::ZERO
-            && conditions.loss_ppm <= ppm(self.plan.network.loss);
-        let is_disk_fast =
-            !self.is_on_disk() || self.servers.iter().all(|s| s.disk_delay == Micros::ZERO);
-        is_normal && is_disk_fast && self.hosts().into_iter().any(|one| self.is_electable(one))
-    }
-
-    fn is_electable(&self, one: HostId) -> bool {
-        let votes_for_it = |voter: &&ReplicaId| {
-            let other = HostId(voter.server().0);
-            let is_voter = self.server(other).is_some_and(|s| s.replica == **voter);
-            let is_up_to_date = self.last_entry(one) >= self.last_entry(other);
-            is_voter && is_up_to_date && self.participates(other) && self.are_connected(one, other)
-        };
-        let is_quorum = |voters: &[ReplicaId]| {
-            voters.is_empty() || voters.iter().filter(votes_for_it).count() > voters.len() / 2
-        };
-        let members = self.committed_log.members();
-        self.participates(one) && is_quorum(&members.voters) && is_quorum(&members.outgoing)
-    }
-
-    /// Last term and index of a server's log, in which order voters compare them.
-    fn last_entry(&self, host: HostId) -> Option<(u64, LogIndex)> {
-        let image = self.server(host)?.disk.group(GROUP)?;
-        Some((image.last_term(), image.last()))
-    }
-
-    /// Whether a server can vote and be elected: peers ignore it if its clock is too far ahead.
-    fn participates(&self, host: HostId) -> bool {
-        let server = self.server(host);
-        server.is_some_and(|server| {
-            server.is_awake() && !server.disk.is_full() && server.jumped <= CLOCK_JUMP_MAX
+    let healthy = || {
+        servers.iter().filter(|server| {
+            server.is_awake() && !server.disk().is_full() && server.jumped() <= CLOCK_JUMP_MAX
         })
-    }
-
-    fn are_connected(&self, one: HostId, other: HostId) -> bool {
-        let is_up = |(number, _)| {
-            let ends = &self.network.connection(number).ends;
-            ends.iter().all(|end| end.state == EndState::Up)
+    };
+    let last_entry = |server: &SimulatedServer<S>| {
+        server
+            .disk()
+            .group(GROUP)
+            .map(|image| (image.last_term(), image.last()))
+    };
+    healthy().any(|candidate| {
+        let is_reachable = |voter: &SimulatedServer<S>| {
+            voter.host() == candidate.host()
+                || env
+                    .transport
+                    .are_connected(env.now(), candidate.host(), voter.host())
         };
-        let end = self.peer_end(one, ServerId(other.0));
-        one == other || (end.is_some_and(is_up) && self.network.is_clear(self.now, one, other))
-    }
+        let votes = healthy()
+            .filter(|voter| last_entry(candidate) >= last_entry(voter) && is_reachable(voter));
+        let votes: Vec<ReplicaId> = votes.map(SimulatedServer::replica).collect();
+        has_quorum(members, &votes)
+    })
 }

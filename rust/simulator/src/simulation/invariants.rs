@@ -1,149 +1,148 @@
 //! Checks the invariants of a server after each of its inputs.
 
-use synced_consensus::{GroupStatus, RaftRole};
-use synced_protocol::id::LogIndex;
+use std::collections::BTreeMap;
 
-use super::Simulation;
+use synced_consensus::RaftRole;
+use synced_protocol::{id::LogIndex, time::Micros};
+
+use super::{environment::Environment, event::HostId, server::SimulatedServer};
 use crate::{
-    checker::{Invariant, Violation},
-    event::HostId,
+    checker::{Invariant, Leaders, Violation},
     system::{GROUP, SystemUnderTest},
-    trace::TraceAction,
 };
 
-impl<S: SystemUnderTest> Simulation<S> {
-    pub(super) fn check_server(&mut self, host: HostId) -> Result<(), Violation> {
-        self.check_applied(host)?;
-        self.check_term(host)?;
-        self.check_lease(host)?;
-        if self.trace.is_some() {
-            self.record(host, TraceAction::Step);
-        }
-        self.crash_in_commit(host);
-        Ok(())
+#[derive(Debug, Default)]
+pub(super) struct ServerChecker {
+    progress: BTreeMap<HostId, Progress>,
+    leaders: Leaders,
+    /// The last server that held the lease.
+    lease_holder: Option<HostId>,
+}
+
+/// How far the current process of a server has been checked.
+#[derive(Debug, Default, Clone, Copy)]
+struct Progress {
+    committed: LogIndex,
+    applied: LogIndex,
+}
+
+impl ServerChecker {
+    pub(super) fn applied(&self, host: HostId) -> LogIndex {
+        self.progress
+            .get(&host)
+            .map_or(LogIndex::ZERO, |progress| progress.applied)
     }
 
-    pub(super) fn check_applied(&mut self, host: HostId) -> Result<(), Violation> {
-        self.check_log(host)
-            .map_err(|violation| violation.found_at(format!("server {}", host.0)))?;
-        let server = &mut self.servers[host.index() - 1];
-        let Some(logic) = &mut server.logic else {
-            return Ok(());
-        };
-        let (before, applied) = (server.applied, S::applied(logic));
-        if applied == before {
-            return Ok(());
-        }
-        if applied < before {
-            let what = format!("server {} went back from {before} to {applied}", host.0);
-            return Err(Violation::new(Invariant::OneHistory, what));
-        }
-        let digest = S::digest(logic);
-        server.applied = applied;
-        self.committed_log
-            .check_state(applied, digest)
-            .map_err(|violation| violation.found_at(server.id()))
+    /// Forgets the progress of a server whose process has ended.
+    pub(super) fn forget(&mut self, host: HostId) {
+        self.progress.remove(&host);
     }
 
-    fn check_log(&mut self, host: HostId) -> Result<(), Violation> {
-        let server = &mut self.servers[host.index() - 1];
-        let Some(logic) = &mut server.logic else {
+    /// Compares a server's new commits and its state with the reference log.
+    pub(super) fn check_log<S: SystemUnderTest>(
+        &mut self,
+        env: &mut Environment<S>,
+        server: &SimulatedServer<S>,
+    ) -> Result<(), Violation> {
+        let Some(logic) = server.logic() else {
             return Ok(());
         };
         let position = S::consensus(logic).position(GROUP);
-        let committed = position.map_or(LogIndex::ZERO, |position| position.applied);
-        let before = std::mem::replace(&mut server.committed, committed);
-        if committed != before {
-            self.check_entries(host, before)?;
+        let (committed, applied) = (
+            position.map_or(LogIndex::ZERO, |position| position.applied),
+            S::applied(logic),
+        );
+        let before = self
+            .progress
+            .insert(server.host(), Progress { committed, applied })
+            .unwrap_or_default();
+        let locate = |violation: Violation| violation.found_at(server.replica().server());
+        if committed != before.committed {
+            check_entries(env, server, before.committed).map_err(locate)?;
+        }
+        if applied < before.applied {
+            let what = format!(
+                "the applied index fell from {} to {applied}",
+                before.applied
+            );
+            return Err(locate(Violation::new(Invariant::OneHistory, what)));
+        }
+        if applied > before.applied {
+            env.log
+                .check_state(applied, S::digest(logic))
+                .map_err(locate)?;
         }
         Ok(())
     }
 
-    /// Compares the newly committed entries of a server with the history .
-    fn check_entries(&mut self, host: HostId, before: LogIndex) -> Result<(), Violation> {
-        let status = self.status(host);
-        let server = &self.servers[host.index() - 1];
-        let disk = &server.disk;
-        let (Some(status), Some(image)) = (status, disk.group(GROUP)) else {
-            return Ok(());
-        };
-        // The server has failed: its last snapshot could not be stored, but is in its state.
-        let is_unstored = disk.is_full() && status.snapshot > image.snapshot.index;
-        let history = &mut self.committed_log;
-        let first = if is_unstored {
-            status.snapshot.min(history.last_committed()).next()
-        } else {
-            image.first_known()
-        };
-        if first > before.next() && before > LogIndex::ZERO {
-            self.report.count("servers restored from a snapshot");
-        }
-        if status.applied > history.last_committed() && status.members != *history.members() {
-            self.report.count("changes of members");
-            history.set_members(status.members);
-        }
-        for index in (first.max(before.next()).0..=status.applied.0).map(LogIndex) {
-            let Some(entry) = image.entry(index) else {
-                let what = format!("{index} was applied, but never stored");
-                return Err(Violation::new(Invariant::SaneStore, what));
-            };
-            history.commit(entry)?;
+    /// Checks Election Safety after a server has stored an entry of a new term.
+    pub(super) fn check_term<S: SystemUnderTest>(
+        &mut self,
+        env: &mut Environment<S>,
+        server: &SimulatedServer<S>,
+    ) -> Result<(), Violation> {
+        if let Some(status) = server
+            .status()
+            .filter(|status| status.role == RaftRole::Leader)
+        {
+            self.leaders.check(status.term, status.replica)?;
+            env.report.count("elections won");
         }
         Ok(())
     }
 
-    /// Checks Election Safety when a server has started a term.
-    fn check_term(&mut self, host: HostId) -> Result<(), Violation> {
-        if std::mem::take(&mut self.servers[host.index() - 1].began_term) {
-            let status = self.status(host);
-            if let Some(status) = status.filter(|status| status.role == RaftRole::Leader) {
-                self.leaders.check(status.term, status.replica)?;
-                self.report.count("elections won");
-            }
+    /// Checks that no server but `holder` holds the lease.
+    pub(super) fn check_lease<S: SystemUnderTest>(
+        &mut self,
+        now: Micros,
+        servers: &[SimulatedServer<S>],
+        holder: HostId,
+    ) -> Result<(), Violation> {
+        if self.lease_holder.replace(holder) != Some(holder)
+            && let Some(other) = servers
+                .iter()
+                .find(|other| other.host() != holder && other.holds_lease(now))
+        {
+            let what = format!(
+                "servers {} and {} both hold the lease",
+                other.host().0,
+                holder.0
+            );
+            return Err(Violation::new(Invariant::OneLeader, what));
         }
         Ok(())
     }
+}
 
-    fn check_lease(&mut self, host: HostId) -> Result<(), Violation> {
-        if !self.holds_lease(host) {
-            return Ok(());
-        }
-        if self.serving != Some(host) {
-            for other in self.hosts() {
-                if other != host && self.holds_lease(other) {
-                    let what = format!("servers {} and {} both serve", other.0, host.0);
-                    return Err(Violation::new(Invariant::OneLeader, what));
-                }
-            }
-            self.serving = Some(host);
-        }
-        self.note_serving(host)
+fn check_entries<S: SystemUnderTest>(
+    env: &mut Environment<S>,
+    server: &SimulatedServer<S>,
+    before: LogIndex,
+) -> Result<(), Violation> {
+    let (Some(status), Some(image)) = (server.status(), server.disk().group(GROUP)) else {
+        return Ok(());
+    };
+    // A server with a full disk may have applied a snapshot that it could not store.
+    let first = if server.disk().is_full() && status.snapshot > image.snapshot().index {
+        status.snapshot.min(env.log.last_committed()).next()
+    } else {
+        image.first_known()
+    };
+    if first > before.next() && before > LogIndex::ZERO {
+        env.report.count("servers restored from a snapshot");
     }
-
-    /// Whether a server holds a lease, by its own clock.
-    pub(super) fn holds_lease(&mut self, host: HostId) -> bool {
-        let now = self.now;
-        let Some(server) = self.server_mut(host) else {
-            return false;
+    if status.applied > env.log.last_committed() && status.members != *env.log.members() {
+        env.report.count("membership changes");
+        env.log.set_members(status.members);
+    }
+    for index in (first.max(before.next()).0..=status.applied.0).map(LogIndex) {
+        let Some(entry) = image.entry(index) else {
+            return Err(Violation::new(
+                Invariant::SaneStore,
+                format!("{index} was applied, but never stored"),
+            ));
         };
-        let local = server.clock.read(now);
-        let logic = server.logic.as_mut();
-        logic.is_some_and(|logic| S::consensus(logic).holds_lease(GROUP, local))
+        env.log.commit(entry)?;
     }
-
-    /// The Raft status of a server in the session's group.
-    pub(super) fn status(&mut self, host: HostId) -> Option<GroupStatus> {
-        let logic = self.server_mut(host)?.logic.as_mut()?;
-        S::consensus(logic).status(GROUP)
-    }
-
-    /// The session's leader of the latest term, if there is one.
-    pub(super) fn leader(&mut self) -> Option<HostId> {
-        let hosts = self.hosts().into_iter();
-        let leads = hosts.filter_map(|host| {
-            let status = self.status(host)?;
-            (status.role == RaftRole::Leader).then_some((status.term, host))
-        });
-        leads.max().map(|(_, host)| host)
-    }
+    Ok(())
 }

@@ -1,217 +1,272 @@
-//! One run: starts a cluster and its players, injects the faults of the plan, ends them all, and waits for convergence.
+//! One run: starts a cluster and its players, injects the faults of the plan, ends them all, and
+//! waits for convergence.
 
-mod commit_crashes;
-mod connections;
+mod cluster;
 mod convergence;
-mod crashes;
+mod environment;
+mod event;
 mod failover;
 mod invariants;
-mod maintenance;
 mod nemesis;
+mod network;
 mod operator;
-mod partitions;
 mod players;
-mod servers;
-mod start;
+mod server;
 mod tracing;
+mod transport;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use synced_protocol::{id::LogIndex, time::Micros};
-use synced_testbed::{Due, Random};
+use synced_protocol::{
+    link::{CloseReason, Event},
+    peer::PeerEvent,
+    time::Micros,
+};
+use synced_testbed::Due;
 
-use crate::{
-    bug::InjectedBug,
-    checker::{CommittedLog, Invariant, Leaders, Observations, Violation},
-    event::{HostId, Scheduler, SimulatorEvent},
-    network::SimulatedNetwork,
-    plan::FaultPlan,
-    player_slot::PlayerSlot,
-    report::RunReport,
+pub use self::environment::SimulationConfig;
+use self::{
+    cluster::Cluster,
+    environment::{ACT_TIME, Environment},
+    event::{End, HostId, NetworkEvent, PLAYERS_FROM, Recovery, SimulatorEvent},
+    operator::Operator,
+    players::Players,
     server::SimulatedServer,
+    transport::{Delivery, Input},
+};
+use crate::{
+    checker::{Invariant, Violation},
+    report::RunReport,
     system::SystemUnderTest,
     trace::RaftTrace,
 };
 
-use self::failover::FailoverTimer;
+/// Servers start within this time.
+const START_SPREAD: Micros = Micros::from_millis(20);
+/// Players join within this time after the servers have started.
+const PLAYERS_SPREAD: Micros = Micros::from_millis(500);
+/// The time limit for convergence after the last fault.
+const CONVERGENCE_TIMEOUT: Micros = Micros::from_secs(20);
+const CONVERGENCE_CHECK_INTERVAL: Micros = Micros::from_millis(20);
 
-pub use convergence::CONVERGENCE_TIMEOUT;
-
-/// The state of a simulation.
-pub struct Simulation<S: SystemUnderTest> {
-    system: S,
-    plan: FaultPlan,
-    bug: Option<InjectedBug>,
-    now: Micros,
-    /// When the last fault ends.
-    end: Micros,
-    scheduler: Scheduler,
-    network: SimulatedNetwork,
-    servers: Vec<SimulatedServer<S>>,
-    slots: Vec<PlayerSlot<S>>,
-    committed_log: CommittedLog<S::Oracle>,
-    observations: Observations,
-    random: RandomStreams,
-    last_op: u64,
-    last_number: u64,
-    last_incarnation: u32,
-    last_request: u64,
-    /// The servers that the operator wants as voters.
-    wanted: Vec<u16>,
-    /// The last server that held a lease.
-    serving: Option<HostId>,
-    failover: FailoverTimer,
-    leaders: Leaders,
-    is_converging: bool,
-    trace: Option<RaftTrace>,
-    report: RunReport,
-}
-
-/// A random stream for each purpose.
-#[derive(Debug)]
-struct RandomStreams {
-    faults: Random,
-    players: Random,
-    disks: Random,
-    logic: Random,
-}
-
-/// The parameters of a simulation.
-#[derive(Debug, Clone)]
-pub struct SimulationConfig {
-    /// The seed of all random numbers.
-    pub seed: u64,
-    /// The fault plan.
-    pub plan: FaultPlan,
-    /// For how long faults are injected.
-    pub time: Micros,
-    /// A bug to inject.
-    pub bug: Option<InjectedBug>,
-}
-
-/// Runs a simulation. Returns the trace with all steps of the replicas, if one was given.
+/// Runs a simulation. If there is a `trace`, adds all steps of the replicas to it and returns it.
 pub fn run<S: SystemUnderTest>(
     system: S,
     config: SimulationConfig,
     trace: Option<RaftTrace>,
 ) -> (RunReport, Option<RaftTrace>) {
-    let seed = config.seed;
-    let mut simulation = Simulation::new(system, config, trace);
-    // A panic is a violation like any other, and its report needs the seed.
-    let outcome = catch_unwind(AssertUnwindSafe(|| simulation.run()));
-    let violation = match outcome {
-        Ok(Ok(())) => None,
-        Ok(Err(violation)) => Some(violation),
-        Err(cause) => Some(Violation::new(
+    let mut env = Environment::new(system, config);
+    let mut simulation = Simulation {
+        cluster: Cluster::new(&mut env, trace),
+        players: Players::new(&mut env),
+        operator: Operator::new(env.config.plan.cluster.servers),
+        env,
+    };
+    // A panic is reported like any other violation, with its seed.
+    let outcome = catch_unwind(AssertUnwindSafe(|| simulation.run())).unwrap_or_else(|cause| {
+        let text = cause.downcast_ref::<String>().map(String::as_str);
+        let text = text.or_else(|| cause.downcast_ref::<&str>().copied());
+        Err(Violation::new(
             Invariant::Sanity,
-            panic_message(cause.as_ref()),
-        )),
-    };
-    let at = simulation.now;
-
+            format!("panic: {}", text.unwrap_or("no message")),
+        ))
+    });
+    let Simulation { env, cluster, .. } = simulation;
+    let at = env.now();
     let report = RunReport {
-        seed,
+        seed: env.config.seed,
         time: at,
-        entries: simulation.committed_log.last().0,
-        resolved: simulation.observations.resolved(),
-        hash: simulation.report.hash ^ simulation.committed_log.chain(),
-        violation: violation.map(|violation| Violation { at, ..violation }),
-        ..simulation.report
+        entries: env.log.last().0,
+        resolved: env.observations.resolved(),
+        hash: env.report.hash ^ env.log.chain(),
+        violation: outcome.err().map(|violation| Violation { at, ..violation }),
+        ..env.report
     };
-    (report, simulation.trace)
+    (report, cluster.into_trace())
 }
 
-fn panic_message(cause: &(dyn std::any::Any + Send)) -> String {
-    let text = cause.downcast_ref::<String>().map(String::as_str);
-    let text = text.or_else(|| cause.downcast_ref::<&str>().copied());
-    format!("the code gave up: {}", text.unwrap_or("without a word"))
+/// Routes each event to the part that handles it.
+struct Simulation<S: SystemUnderTest> {
+    env: Environment<S>,
+    cluster: Cluster<S>,
+    players: Players<S>,
+    operator: Operator,
 }
 
 impl<S: SystemUnderTest> Simulation<S> {
     fn run(&mut self) -> Result<(), Violation> {
-        self.start()?;
-        self.run_until(self.end)?;
-        self.converge()
+        let end = self.env.config.time;
+        self.schedule_start();
+        self.run_until(end)?;
+        convergence::check_failures(&self.cluster)?;
+        nemesis::end_all_faults(&mut self.env, &mut self.cluster, &mut self.operator)?;
+        self.run_until(end + ACT_TIME)?;
+        while let Some(what) = convergence::divergence(&self.env, &self.cluster, &self.players) {
+            if self.env.now() > end + CONVERGENCE_TIMEOUT {
+                return Err(Violation::new(
+                    Invariant::Progress,
+                    what + &convergence::describe(&self.env, &self.cluster),
+                ));
+            }
+            self.run_until(self.env.now() + CONVERGENCE_CHECK_INTERVAL)?;
+        }
+        convergence::check_final(&mut self.env, &self.cluster, &self.players)
     }
 
-    /// Handles all events up to this time.
+    fn schedule_start(&mut self) {
+        let env = &mut self.env;
+        for host in self.cluster.hosts(SimulatedServer::is_enabled) {
+            env.scheduler.at(
+                Micros(env.random.logic.below(START_SPREAD.0)),
+                Recovery::Restart(host),
+            );
+        }
+        for index in 0..env.config.plan.players.count {
+            let at = START_SPREAD + Micros(env.random.players.below(PLAYERS_SPREAD.0));
+            env.scheduler.at(
+                at,
+                SimulatorEvent::Act {
+                    host: HostId(PLAYERS_FROM + index),
+                    generation: 0,
+                },
+            );
+        }
+        nemesis::schedule_faults(env);
+        env.scheduler.at(START_SPREAD, SimulatorEvent::CheckMembers);
+    }
+
     fn run_until(&mut self, until: Micros) -> Result<(), Violation> {
-        while let Some((at, due)) = self.scheduler.pop(until) {
-            self.now = at;
-            self.report.events += 1;
+        while let Some(due) = self.env.scheduler.pop(until) {
+            self.env.report.events += 1;
             match due {
                 Due::Timer(index) => self.wake(HostId(index as u16))?,
                 Due::Event(event) => self.handle(event)?,
             }
         }
-        self.now = until;
         Ok(())
     }
 
+    fn wake(&mut self, host: HostId) -> Result<(), Violation> {
+        if !host.is_server() {
+            return self.players.wake(&mut self.env, host);
+        }
+        self.cluster.server_mut(host).timer_fired();
+        self.cluster
+            .deliver(&mut self.env, host, Input::Player(Event::Woken))
+    }
+
     fn handle(&mut self, event: SimulatorEvent) -> Result<(), Violation> {
+        let Self {
+            env,
+            cluster,
+            players,
+            operator,
+        } = self;
         match event {
-            SimulatorEvent::Deliver {
-                connection,
-                to,
-                lane,
-                bytes,
-            } => self.receive(connection, to, lane, bytes),
-            SimulatorEvent::Connected { connection, at } => self.connected(connection, at),
-            SimulatorEvent::TimedOut { connection, at } => self.timed_out(connection, at),
-            SimulatorEvent::Closed {
-                connection,
-                at,
-                code,
-            } => self.closed(connection, at, code),
-            SimulatorEvent::CloseDone {
-                host,
-                generation,
-                name,
-                code,
-            } => self.close_done(host, generation, name, code),
-            SimulatorEvent::PathIdle { from, to, since } => self.path_idle((from, to), since),
-            SimulatorEvent::Dial { from, to, tries } => {
-                self.dial(from, to, tries);
-                Ok(())
-            }
-            SimulatorEvent::Connect {
-                host,
-                generation,
-                name,
-                to,
-                until,
-            } => self.connect(host, generation, name, to, until),
+            SimulatorEvent::Network(event) => return self.handle_network(event),
             SimulatorEvent::Synced {
                 host,
                 generation,
                 write,
-            } => self.synced(host, generation, write),
-            SimulatorEvent::Act { host, generation } => self.act(host, generation),
-            SimulatorEvent::StartFault { fault } => self.start_fault(fault),
-            SimulatorEvent::Recover(recovery) => self.recover(recovery),
-            SimulatorEvent::CheckMembers => self.check_members(),
+            } => {
+                let stored = cluster.server_mut(host).synced(env, generation, write);
+                return stored.map_or(Ok(()), |input| cluster.deliver(env, host, input));
+            }
+            SimulatorEvent::Act { host, generation } => return players.act(env, host, generation),
+            SimulatorEvent::CheckMembers => return operator.check_members(env, cluster),
+            SimulatorEvent::StartFault(fault) => {
+                nemesis::inject(env, cluster, players, operator, fault)?
+            }
+            SimulatorEvent::Recover(recovery) => {
+                nemesis::recover(env, cluster, operator, recovery)?
+            }
+        }
+        cluster.update_failover(env);
+        Ok(())
+    }
+
+    fn handle_network(&mut self, event: NetworkEvent) -> Result<(), Violation> {
+        let Environment {
+            transport,
+            scheduler,
+            random,
+            ..
+        } = &mut self.env;
+        let delivery = match event {
+            NetworkEvent::Deliver(end, lane, bytes) => {
+                // Data may overtake the last packet of the handshake, and implies that packet.
+                let connected = transport.establish(scheduler, end);
+                self.deliver(connected)?;
+                let delivery = self.env.transport.receive(end, lane, bytes);
+                if let Some((host, Input::Player(Event::Frame { bytes, .. }))) = &delivery
+                    && host.is_server()
+                    && S::is_join_request(bytes)
+                {
+                    self.note_join_request(end, *host);
+                }
+                delivery
+            }
+            NetworkEvent::Connected(end) => transport.establish(scheduler, end),
+            NetworkEvent::TimedOut(end) => transport.time_out(scheduler, end),
+            NetworkEvent::Closed(end, code) => {
+                transport.disconnect(scheduler, end, CloseReason::ByPeer(code))
+            }
+            NetworkEvent::CloseDone {
+                host,
+                generation,
+                id,
+                code,
+            } => transport.finish_close(host, generation, id, code),
+            NetworkEvent::PathIdle(path, since) => {
+                for end in transport.network().idle_ends(scheduler.now(), path, since) {
+                    self.handle_network(NetworkEvent::TimedOut(end))?;
+                }
+                None
+            }
+            NetworkEvent::Dial(path, attempts) => {
+                transport.dial(scheduler, path, attempts, |host| {
+                    self.cluster.server(host).is_awake()
+                });
+                None
+            }
+            NetworkEvent::Connect(attempt) => transport.connect(
+                scheduler,
+                attempt,
+                self.cluster.hosts(SimulatedServer::is_awake),
+                &mut random.players,
+            ),
+        };
+        self.deliver(delivery)
+    }
+
+    fn deliver(&mut self, delivery: Delivery) -> Result<(), Violation> {
+        match delivery {
+            Some((host, Input::Player(event))) if !host.is_server() => {
+                self.players.deliver(&mut self.env, host, event)
+            }
+            Some((host, input)) => {
+                if matches!(
+                    input,
+                    Input::Peer(PeerEvent::Up { .. } | PeerEvent::Down { .. })
+                ) {
+                    self.cluster.update_failover(&self.env);
+                }
+                self.cluster.deliver(&mut self.env, host, input)
+            }
+            None => Ok(()),
         }
     }
 
-    fn server(&self, host: HostId) -> Option<&SimulatedServer<S>> {
-        self.servers.get(host.index().checked_sub(1)?)
-    }
-
-    fn server_mut(&mut self, host: HostId) -> Option<&mut SimulatedServer<S>> {
-        self.servers.get_mut(host.index().checked_sub(1)?)
-    }
-
-    fn slot_index(host: HostId) -> usize {
-        host.index() - usize::from(crate::event::PLAYERS_FROM)
-    }
-
-    fn hosts(&self) -> Vec<HostId> {
-        self.servers.iter().map(|server| server.host).collect()
-    }
-
-    /// The last index that any server has applied.
-    fn last_applied(&self) -> LogIndex {
-        let applied = self.servers.iter().map(|server| server.applied);
-        applied.max().unwrap_or_default()
+    fn note_join_request(&mut self, end: End, host: HostId) {
+        let player = self.env.transport.network().end(network::other(end)).host;
+        let server = self.cluster.server(host);
+        // A stalled server decides later, so it may accept the request.
+        let can_accept = server.is_stalled()
+            || server
+                .logic()
+                .is_some_and(|logic| S::serves(logic, server.local(self.env.now())));
+        self.env
+            .observations
+            .join_received(self.players.number(player), end.0, can_accept);
     }
 }

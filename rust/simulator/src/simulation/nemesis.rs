@@ -1,216 +1,349 @@
 //! The nemesis: injects the faults of the plan, and ends them.
 
 use synced_protocol::time::Micros;
+use synced_testbed::Random;
 
-use super::Simulation;
+use super::{
+    cluster::Cluster,
+    environment::{Environment, symmetric},
+    event::{HostId, PLAYERS_FROM, Path, Recovery, SERVERS_MAX, SimulatorEvent},
+    operator::{Operator, rolling_restart},
+    players::Players,
+    server::SimulatedServer,
+    transport::Input,
+};
 use crate::{
     bug::InjectedBug,
     checker::Violation,
-    event::{HostId, PLAYERS_FROM, Recovery, SimulatorEvent},
-    network::ppm,
-    plan::{FaultKind, FaultTarget, FaultTiming},
-    system::SystemUnderTest,
+    plan::{DataLoss, FaultKind, FaultTarget, FaultTiming, PartitionShape, ppm},
+    system::{AdminRequest, SystemUnderTest},
 };
 
-impl<S: SystemUnderTest> Simulation<S> {
-    pub(super) fn schedule_faults(&mut self) {
-        for fault in 0..self.plan.faults.len() {
-            match &self.plan.faults[fault].timing {
-                FaultTiming::Every(_) | FaultTiming::Each(_) => self.schedule_next_fault(fault),
-                FaultTiming::At(times) => {
-                    for at in times.clone() {
-                        self.scheduler
-                            .schedule(at, SimulatorEvent::StartFault { fault });
-                    }
+/// The range of the downtime after a crash that follows a vote.
+const DOWNTIME_AFTER_VOTE_US: [u64; 2] = [300, 5_000];
+/// The range of the time between two changes of a flapping path.
+const FLAP_PERIOD_US: [u64; 2] = [500, 40_000];
+/// The drift of a clock that has almost stopped.
+const STOPPED_CLOCK_PPM: i64 = -999_000;
+
+/// Schedules the first occurrence of each fault.
+pub(super) fn schedule_faults<S: SystemUnderTest>(env: &mut Environment<S>) {
+    for fault in 0..env.config.plan.faults.len() {
+        if let FaultTiming::At(times) = &env.config.plan.faults[fault].timing {
+            for at in times {
+                env.scheduler.at(*at, SimulatorEvent::StartFault(fault));
+            }
+        }
+        schedule_next(env, fault);
+    }
+}
+
+fn schedule_next<S: SystemUnderTest>(env: &mut Environment<S>, fault: usize) {
+    let wait = match env.config.plan.faults[fault].timing {
+        FaultTiming::Every(mean) => env.random.faults.exponential(mean),
+        FaultTiming::Each(interval) => interval,
+        FaultTiming::At(_) => return,
+    };
+    if env.now() + wait < env.config.time {
+        env.scheduler.after(wait, SimulatorEvent::StartFault(fault));
+    }
+}
+
+/// Injects the fault with this index in the plan, and schedules its end and its next occurrence.
+pub(super) fn inject<S: SystemUnderTest>(
+    env: &mut Environment<S>,
+    cluster: &mut Cluster<S>,
+    players: &mut Players<S>,
+    operator: &mut Operator,
+    index: usize,
+) -> Result<(), Violation> {
+    schedule_next(env, index);
+    if !env.injects_faults() {
+        return Ok(());
+    }
+    let fault = env.config.plan.faults[index].clone();
+    let until = env.now() + Micros(env.random.faults.between(fault.duration_us));
+    env.report.count(fault.kind.name());
+    env.report.mix_into_hash(index as u64 ^ until.0 << 8);
+    let conditions = env.transport.network_mut().conditions_mut();
+    match fault.kind {
+        FaultKind::Loss(more) => {
+            conditions.loss_ppm += ppm(more);
+            env.scheduler.at(until, Recovery::Loss(ppm(more)));
+        }
+        FaultKind::Delay(more) => {
+            conditions.delay_mean = conditions.delay_mean + more;
+            env.scheduler.at(until, Recovery::Delay(more));
+        }
+        FaultKind::Transfer => operator.ask_leader(env, cluster, &AdminRequest::Transfer)?,
+        FaultKind::Grow(servers) => {
+            operator.resize(env, cluster, servers)?;
+            env.scheduler.at(until, Recovery::Shrink);
+        }
+        FaultKind::RollingRestart => env
+            .scheduler
+            .after(Micros::ZERO, Recovery::RollingRestart(1)),
+        FaultKind::PlayerDisconnect => {
+            let host = any_player(env);
+            for end in env.transport.player_ends(host) {
+                if let Some((_, Input::Player(event))) =
+                    env.transport.time_out(&mut env.scheduler, end)
+                {
+                    players.deliver(env, host, event)?;
                 }
             }
         }
-    }
-
-    fn schedule_next_fault(&mut self, fault: usize) {
-        let wait = match self.plan.faults[fault].timing {
-            FaultTiming::Every(mean) => self.random.faults.exponential(mean),
-            FaultTiming::Each(interval) => interval,
-            FaultTiming::At(_) => return,
-        };
-        let at = self.now + wait;
-        if at < self.end {
-            self.scheduler
-                .schedule(at, SimulatorEvent::StartFault { fault });
+        FaultKind::PlayerCrash => {
+            let host = any_player(env);
+            players.crash(env, host);
+        }
+        kind => {
+            let leader = cluster
+                .leader()
+                .filter(|_| fault.target == FaultTarget::Leader);
+            let any = || {
+                env.random
+                    .faults
+                    .choose(&cluster.hosts(SimulatedServer::is_running))
+                    .copied()
+            };
+            if let Some(host) = leader.map(|(host, _)| host).or_else(any) {
+                inject_at(env, cluster, host, &kind, until);
+            }
         }
     }
+    Ok(())
+}
 
-    pub(super) fn start_fault(&mut self, fault: usize) -> Result<(), Violation> {
-        self.inject(fault)?;
-        self.update_electable();
-        Ok(())
-    }
+fn any_player<S: SystemUnderTest>(env: &mut Environment<S>) -> HostId {
+    HostId(
+        PLAYERS_FROM
+            + env
+                .random
+                .faults
+                .below(env.config.plan.players.count.into()) as u16,
+    )
+}
 
-    fn inject(&mut self, index: usize) -> Result<(), Violation> {
-        self.schedule_next_fault(index);
-        if self.now >= self.end {
-            return Ok(());
+fn inject_at<S: SystemUnderTest>(
+    env: &mut Environment<S>,
+    cluster: &mut Cluster<S>,
+    host: HostId,
+    kind: &FaultKind,
+    until: Micros,
+) {
+    let (server, random, scheduler) = (
+        cluster.server_mut(host),
+        &mut env.random.faults,
+        &mut env.scheduler,
+    );
+    let recovery = match *kind {
+        FaultKind::Crash(loss) => return cluster.crash(env, host, loss, until),
+        FaultKind::Partition(shape) => return partition(env, cluster, host, shape, until),
+        FaultKind::ClockJump(max) => {
+            return server.jump_clock(scheduler, Micros(random.between([max.0 / 2, max.0])));
         }
-        let fault = self.plan.faults[index].clone();
-        let duration = Micros(self.random.faults.between(fault.duration_us));
-        let until = self.now + duration;
-        self.report.count(fault.kind.name());
-        self.report.mix_into_hash(index as u64 ^ until.0 << 8);
-        match fault.kind {
-            FaultKind::Loss(more) => {
-                let more = ppm(more);
-                self.network.conditions.loss_ppm += more;
-                self.schedule_recovery(until, Recovery::Loss(more));
-            }
-            FaultKind::Delay(more) => {
-                self.network.conditions.delay_mean = self.network.conditions.delay_mean + more;
-                self.schedule_recovery(until, Recovery::Delay(more));
-            }
-            FaultKind::Transfer => return self.transfer(),
-            FaultKind::Grow(servers) => {
-                self.wanted = (1..=servers).collect();
-                self.start_added_servers()?;
-                self.schedule_recovery(until, Recovery::Shrink);
-            }
-            FaultKind::RollingRestart => {
-                self.schedule_recovery(self.now, Recovery::RollingRestart(1))
-            }
-            FaultKind::PlayerDisconnect => return self.disconnect_player(),
-            FaultKind::PlayerCrash => {
-                let slot = self.random.faults.below(u64::from(self.plan.players.count));
-                self.crash_player(HostId(PLAYERS_FROM + slot as u16));
-            }
-            _ => {
-                if let Some(host) = self.pick_target(fault.target) {
-                    return self.inject_at(host, &fault.kind, until);
-                }
-            }
+        FaultKind::Stall => {
+            server.stall();
+            cluster.note_fault(scheduler.now(), host);
+            env.transport.network().stall_host(scheduler, host, until);
+            Recovery::Resume(host)
         }
-        Ok(())
-    }
-
-    fn pick_target(&mut self, target: FaultTarget) -> Option<HostId> {
-        let leader = match target {
-            FaultTarget::Any => None,
-            FaultTarget::Leader => self.leader(),
-        };
-        if leader.is_some() {
-            return leader;
+        FaultKind::Clog => {
+            let other = HostId(1 + random.below(SERVERS_MAX.into()) as u16);
+            env.transport.network_mut().clog((host, other), until);
+            Recovery::Unclog
         }
-        let alive = self.servers.iter().filter(|server| server.logic.is_some());
-        let alive: Vec<HostId> = alive.map(|server| server.host).collect();
-        self.random.faults.choose(&alive).copied()
-    }
-
-    fn inject_at(
-        &mut self,
-        host: HostId,
-        kind: &FaultKind,
-        until: Micros,
-    ) -> Result<(), Violation> {
-        match *kind {
-            FaultKind::Crash(loss) => self.crash(host, loss, until),
-            FaultKind::Stall => {
-                self.note_leader_fault(host);
-                self.servers[host.index() - 1].stalls += 1;
-                let (scheduler, now) = (&mut self.scheduler, self.now);
-                self.network.pause_host(scheduler, now, host, until);
-                self.schedule_recovery(until, Recovery::Resume(host));
-            }
-            FaultKind::Partition(shape) => self.partition(host, shape, until),
-            FaultKind::Clog => {
-                let hosts = self.hosts();
-                if let Some(other) = self.random.faults.choose(&hosts).copied() {
-                    self.network.clog((host, other), until);
-                    self.schedule_recovery(until, Recovery::Unclog);
-                }
-            }
-            FaultKind::ClockJump(max) => {
-                let by = Micros(self.random.faults.between([max.0 / 2, max.0]));
-                let now = self.now;
-                let server = &mut self.servers[host.index() - 1];
-                server.clock.jump(now, by);
-                server.jumped = server.jumped + by;
-                self.reset_deadline(host);
-            }
-            FaultKind::ClockDrift(max) => {
-                let max = u64::from(max);
-                let drift = self.random.faults.between([0, 2 * max]) as i64 - max as i64;
-                self.set_drift(host, drift);
-                self.schedule_recovery(until, Recovery::Drift(host));
-            }
-
-            FaultKind::DiskFull => {
-                self.servers[host.index() - 1].disk.fill();
-                self.schedule_recovery(until, Recovery::Restart(host));
-            }
-            FaultKind::DiskSlow(more) => {
-                self.servers[host.index() - 1].disk_delay = more;
-                self.schedule_recovery(until, Recovery::DiskSlow(host));
-            }
-            _ => {}
+        FaultKind::ClockDrift(max) => {
+            server.set_drift(scheduler, symmetric(random, max.into()));
+            Recovery::Drift(host)
         }
-        Ok(())
-    }
+        FaultKind::DiskFull => {
+            server.disk_mut().fill();
+            Recovery::Restart(host)
+        }
+        FaultKind::DiskSlow(delay) => {
+            server.set_disk_delay(delay);
+            Recovery::DiskSlow(host)
+        }
+        _ => return,
+    };
+    scheduler.at(until, recovery);
+}
 
-    pub(super) fn schedule_recovery(&mut self, at: Micros, recovery: Recovery) {
-        self.scheduler
-            .schedule(at, SimulatorEvent::Recover(recovery));
+fn partition<S: SystemUnderTest>(
+    env: &mut Environment<S>,
+    cluster: &mut Cluster<S>,
+    host: HostId,
+    shape: PartitionShape,
+    until: Micros,
+) {
+    let paths = partition_paths(host, shape, &mut env.random.faults);
+    if env.has_bug(InjectedBug::StaleRead) && cluster.server(host).holds_lease(env.now()) {
+        cluster
+            .server_mut(host)
+            .set_drift(&mut env.scheduler, STOPPED_CLOCK_PPM);
     }
-
-    pub(super) fn recover(&mut self, recovery: Recovery) -> Result<(), Violation> {
-        self.apply_recovery(recovery)?;
-        self.update_electable();
-        Ok(())
-    }
-
-    fn apply_recovery(&mut self, recovery: Recovery) -> Result<(), Violation> {
-        match recovery {
-            Recovery::Restart(host) => return self.restart(host),
-            Recovery::CrashVoter(host) => self.crash_voter(host),
-            Recovery::Resume(host) => {
-                if self.servers[host.index() - 1].stalls > 0 {
-                    return self.resume(host);
-                }
-            }
-            Recovery::RollingRestart(next) => self.rolling_restart(next)?,
-            Recovery::Unclog => {}
-            // The end of all faults has already undone the following.
-            _ if self.is_converging => {}
-            Recovery::Unblock(paths) => {
-                self.unblock(&paths);
-                if self.bug == Some(InjectedBug::StaleRead) {
-                    self.reset_drifts();
-                }
-            }
+    cluster.note_fault(env.now(), host);
+    block(env, &paths);
+    if shape == PartitionShape::Flapping {
+        let period = Micros(env.random.faults.between(FLAP_PERIOD_US));
+        let left = (until.since(env.now()).0 / period.0) as u32;
+        env.scheduler.after(
+            period,
             Recovery::Flap {
                 paths,
-                is_blocked,
+                is_blocked: true,
                 left,
                 period,
-            } => self.flap(paths, is_blocked, left, period),
-            Recovery::Loss(less) => self.network.conditions.loss_ppm -= less,
-            Recovery::Delay(less) => {
-                self.network.conditions.delay_mean = self.network.conditions.delay_mean - less;
+            },
+        );
+    } else {
+        env.scheduler.at(until, Recovery::Unblock(paths));
+    }
+}
+
+fn partition_paths(host: HostId, shape: PartitionShape, random: &mut Random) -> Vec<Path> {
+    let all = || (1..=SERVERS_MAX).map(HostId);
+    let others: Vec<_> = all().filter(|other| *other != host).collect();
+    let (mut here, there) = match shape {
+        PartitionShape::OneWay => return others.iter().map(|other| (host, *other)).collect(),
+        PartitionShape::Alone => {
+            return all()
+                .flat_map(|one| all().map(move |other| (one, other)))
+                .filter(|(one, other)| one != other)
+                .collect();
+        }
+        PartitionShape::Isolate | PartitionShape::Flapping => (Vec::new(), others),
+        PartitionShape::Pair => (Vec::new(), vec![others[random.index(others.len())]]),
+        PartitionShape::Halves => others.into_iter().partition(|_| random.chance(0.5)),
+    };
+    here.push(host);
+    here.into_iter()
+        .flat_map(|one| {
+            there
+                .iter()
+                .flat_map(move |other| [(one, *other), (*other, one)])
+        })
+        .collect()
+}
+
+fn block<S: SystemUnderTest>(env: &mut Environment<S>, paths: &[Path]) {
+    for path in paths {
+        env.transport.network_mut().block(&mut env.scheduler, *path);
+    }
+}
+
+fn unblock<S: SystemUnderTest>(env: &mut Environment<S>, cluster: &mut Cluster<S>, paths: &[Path]) {
+    for path in paths {
+        env.transport
+            .network_mut()
+            .unblock(&mut env.scheduler, *path);
+    }
+    cluster.note_partition_healed(env.now());
+}
+
+/// Ends a fault, or performs its next step.
+pub(super) fn recover<S: SystemUnderTest>(
+    env: &mut Environment<S>,
+    cluster: &mut Cluster<S>,
+    operator: &mut Operator,
+    recovery: Recovery,
+) -> Result<(), Violation> {
+    let is_converging = env.now() > env.config.time;
+    let conditions = env.transport.network_mut().conditions_mut();
+    match recovery {
+        Recovery::Restart(host) => cluster.restart(env, host)?,
+        Recovery::CrashVoter(host) => {
+            if env.injects_faults() && cluster.server(host).is_awake() {
+                let until = env.now() + Micros(env.random.faults.between(DOWNTIME_AFTER_VOTE_US));
+                cluster.crash(env, host, DataLoss::Nothing, until);
             }
-            Recovery::Drift(host) => self.set_drift(host, 0),
-            Recovery::DiskSlow(host) => self.servers[host.index() - 1].disk_delay = Micros::ZERO,
-            Recovery::Shrink => self.wanted = (1..=self.plan.cluster.servers).collect(),
         }
-        Ok(())
-    }
-
-    pub(super) fn set_drift(&mut self, host: HostId, drift_ppm: i64) {
-        let now = self.now;
-        self.servers[host.index() - 1]
-            .clock
-            .set_drift(now, drift_ppm);
-        self.reset_deadline(host);
-    }
-
-    fn reset_drifts(&mut self) {
-        for host in self.hosts() {
-            self.set_drift(host, 0);
+        Recovery::Resume(host) => resume(env, cluster, host, 1)?,
+        Recovery::RollingRestart(step) => rolling_restart(env, cluster, step)?,
+        Recovery::Unclog => {}
+        // `end_all_faults` has already undone the remaining kinds.
+        _ if is_converging => {}
+        Recovery::Unblock(paths) => {
+            unblock(env, cluster, &paths);
+            if env.has_bug(InjectedBug::StaleRead) {
+                for host in cluster.hosts(|_| true) {
+                    cluster.server_mut(host).set_drift(&mut env.scheduler, 0);
+                }
+            }
+        }
+        Recovery::Flap {
+            paths,
+            is_blocked,
+            left,
+            period,
+        } => {
+            if is_blocked {
+                unblock(env, cluster, &paths);
+            } else if left > 0 {
+                block(env, &paths);
+            }
+            if left > 0 {
+                env.scheduler.after(
+                    period,
+                    Recovery::Flap {
+                        paths,
+                        is_blocked: !is_blocked,
+                        left: left - 1,
+                        period,
+                    },
+                );
+            }
+        }
+        Recovery::Loss(less) => conditions.loss_ppm -= less,
+        Recovery::Delay(less) => conditions.delay_mean = conditions.delay_mean - less,
+        Recovery::Drift(host) => cluster.server_mut(host).set_drift(&mut env.scheduler, 0),
+        Recovery::DiskSlow(host) => cluster.server_mut(host).set_disk_delay(Micros::ZERO),
+        Recovery::Shrink => {
+            let size = env.config.plan.cluster.servers;
+            operator.resize(env, cluster, size)?;
         }
     }
+    Ok(())
+}
+
+fn resume<S: SystemUnderTest>(
+    env: &mut Environment<S>,
+    cluster: &mut Cluster<S>,
+    host: HostId,
+    stalls: u32,
+) -> Result<(), Violation> {
+    if !cluster.server(host).is_stalled() {
+        return Ok(());
+    }
+    cluster.server_mut(host).resume(env, stalls);
+    cluster.settle(env, host)
+}
+
+/// Heals the network, and resumes or restarts all servers.
+pub(super) fn end_all_faults<S: SystemUnderTest>(
+    env: &mut Environment<S>,
+    cluster: &mut Cluster<S>,
+    operator: &mut Operator,
+) -> Result<(), Violation> {
+    let (size, hosts) = (env.config.plan.cluster.servers, cluster.hosts(|_| true));
+    operator.resize(env, cluster, size)?;
+    let network = env.transport.network_mut();
+    for from in &hosts {
+        for to in &hosts {
+            network.heal(&mut env.scheduler, (*from, *to));
+        }
+    }
+    network.conditions_mut().loss_ppm = ppm(env.config.plan.network.loss);
+    network.conditions_mut().delay_mean = Micros::ZERO;
+    for host in hosts {
+        cluster.server_mut(host).set_disk_delay(Micros::ZERO);
+        resume(env, cluster, host, u32::MAX)?;
+        if cluster.server(host).is_enabled() && !cluster.server(host).is_running() {
+            cluster.restart(env, host)?;
+            cluster.update_failover(env);
+        }
+    }
+    Ok(())
 }

@@ -1,114 +1,176 @@
-//! The operator: requests membership changes until the members are those that the plan wants.
+//! The operator: changes the members, transfers the leadership and performs rolling restarts.
 
 use synced_protocol::{
     id::ServerId,
     peer::{PeerEvent, RequestId},
+    store::Members,
     time::Micros,
 };
+use synced_testbed::address;
 
-use super::Simulation;
+use super::{
+    cluster::Cluster,
+    environment::Environment,
+    event::{HostId, Recovery, SimulatorEvent},
+    server::SimulatedServer,
+    transport::Input,
+};
 use crate::{
     checker::Violation,
-    event::{HostId, SimulatorEvent},
-    server::{Incoming, address},
     system::{AddedServer, AdminRequest, SystemUnderTest},
 };
 
-/// Time between two checks of the members.
 const CHECK_INTERVAL: Micros = Micros::from_millis(100);
+/// The time that a server gets for a graceful stop.
+const STOP_TIMEOUT: Micros = Micros::from_millis(50);
+/// The downtime of each server in a rolling restart.
+const DOWNTIME: Micros = Micros::from_millis(100);
+/// The time from stopping one server to stopping the next.
+const NEXT_RESTART: Micros = Micros::from_millis(400);
 
-impl<S: SystemUnderTest> Simulation<S> {
-    pub(super) fn check_members(&mut self) -> Result<(), Violation> {
-        self.scheduler
-            .schedule(self.now + CHECK_INTERVAL, SimulatorEvent::CheckMembers);
-        if let Some((leader, request)) = self.next_request() {
-            self.send_request(leader, &request)?;
+#[derive(Debug)]
+pub(super) struct Operator {
+    /// The servers from 1 to this number should be the voters.
+    size: u16,
+    last_request: u64,
+}
+
+fn is_member(members: &Members, server: u16) -> bool {
+    members
+        .addresses
+        .iter()
+        .any(|address| address.peer.server.0 == server)
+}
+
+impl Operator {
+    pub(super) const fn new(size: u16) -> Self {
+        Self {
+            size,
+            last_request: 0,
         }
-        self.stop_removed_servers()
     }
 
-    /// Sends a request to a server.
-    pub(super) fn send_request(
+    /// Sets the desired number of voters, and starts the servers that are added.
+    pub(super) fn resize<S: SystemUnderTest>(
         &mut self,
-        host: HostId,
-        request: &AdminRequest,
+        env: &mut Environment<S>,
+        cluster: &mut Cluster<S>,
+        size: u16,
     ) -> Result<(), Violation> {
-        self.last_request += 1;
-        let request = PeerEvent::Request {
-            request: RequestId(self.last_request),
-            bytes: request.encode(),
-        };
-        self.deliver(host, Incoming::Peer(request))
-    }
-
-    /// Whether the voters are the current replicas of the wanted servers.
-    pub(super) fn has_wanted_members(&mut self) -> bool {
-        let Some(status) = self.leader().and_then(|leader| self.status(leader)) else {
-            return false;
-        };
-        let members = status.members;
-        let mut voters = members.voters;
-        voters.sort_unstable();
-        let wanted = self.wanted.iter();
-        let wanted = wanted.map(|id| self.servers[usize::from(*id) - 1].replica);
-        members.outgoing.is_empty() && voters == wanted.collect::<Vec<_>>()
-    }
-
-    fn next_request(&mut self) -> Option<(HostId, AdminRequest)> {
-        let leader = self.leader()?;
-        let members = self.status(leader)?.members;
-        if !members.outgoing.is_empty() {
-            return None;
-        }
-        let has = |server: ServerId| {
-            let addresses = &members.addresses;
-            addresses
-                .iter()
-                .any(|address| address.peer.server == server)
-        };
-        let wanted = self.wanted.iter().map(|id| ServerId(*id));
-        let missing = wanted.filter(|id| !has(*id)).map(|server| {
-            let address = address(server);
-            AddedServer {
-                server,
-                peer: address.peer.address,
-                players: address.players,
-            }
-        });
-        let servers: Vec<_> = missing.collect();
-        if !servers.is_empty() {
-            return Some((leader, AdminRequest::Add { servers }));
-        }
-        let addresses = members.addresses.iter().map(|address| address.peer.server);
-        let extra = addresses.filter(|server| !self.wanted.contains(&server.0));
-        let servers: Vec<_> = extra.collect();
-        (!servers.is_empty()).then_some((leader, AdminRequest::Remove { servers }))
-    }
-
-    /// Stops servers that have been removed from the members, once the leader says that this is complete.
-    fn stop_removed_servers(&mut self) -> Result<(), Violation> {
-        let members = self.committed_log.members().clone();
-        let is_complete = self.leader().is_some_and(|leader| {
-            self.status(leader).is_some_and(|it| it.members == members)
-                && !self.servers[leader.index() - 1]
-                    .logic
-                    .as_ref()
-                    .is_some_and(S::is_changing_members)
-        });
-        if !is_complete {
-            return Ok(());
-        }
-        for host in self.hosts() {
-            let is_wanted = self.wanted.contains(&host.0);
-            let is_member = members
-                .addresses
-                .iter()
-                .any(|address| address.peer.server.0 == host.0);
-            if !is_wanted && !is_member && self.server(host).is_some_and(|s| s.logic.is_some()) {
-                self.kill(host);
-                self.servers[host.index() - 1].is_wanted = false;
+        self.size = size;
+        for host in (env.config.plan.cluster.servers + 1..=size).map(HostId) {
+            if !cluster.server(host).is_enabled() {
+                cluster.recreate(env, host);
+                cluster.restart(env, host)?;
             }
         }
         Ok(())
     }
+
+    /// Requests the next membership change, and stops servers whose removal is complete.
+    pub(super) fn check_members<S: SystemUnderTest>(
+        &mut self,
+        env: &mut Environment<S>,
+        cluster: &mut Cluster<S>,
+    ) -> Result<(), Violation> {
+        env.scheduler
+            .after(CHECK_INTERVAL, SimulatorEvent::CheckMembers);
+        if let Some(request) = cluster
+            .leader()
+            .and_then(|(_, status)| self.next_change(&status.members))
+        {
+            self.ask_leader(env, cluster, &request)?;
+        }
+        let Some((leader, status)) = cluster.leader() else {
+            return Ok(());
+        };
+        if status.members == *env.log.members()
+            && !cluster
+                .server(leader)
+                .logic()
+                .is_some_and(S::is_changing_members)
+        {
+            for host in cluster.hosts(SimulatedServer::is_running) {
+                if host.0 > self.size && !is_member(&status.members, host.0) {
+                    cluster.kill(env, host);
+                    cluster.server_mut(host).set_enabled(false);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn ask_leader<S: SystemUnderTest>(
+        &mut self,
+        env: &mut Environment<S>,
+        cluster: &mut Cluster<S>,
+        request: &AdminRequest,
+    ) -> Result<(), Violation> {
+        let Some((leader, _)) = cluster.leader() else {
+            return Ok(());
+        };
+        self.last_request += 1;
+        cluster.deliver(
+            env,
+            leader,
+            Input::Peer(PeerEvent::Request {
+                request: RequestId(self.last_request),
+                bytes: request.encode(),
+            }),
+        )
+    }
+
+    fn next_change(&self, members: &Members) -> Option<AdminRequest> {
+        if !members.outgoing.is_empty() {
+            return None;
+        }
+        let missing = (1..=self.size)
+            .filter(|id| !is_member(members, *id))
+            .map(|id| address(ServerId(id)));
+        let servers: Vec<_> = missing
+            .map(|address| AddedServer {
+                server: address.peer.server,
+                peer: address.peer.address,
+                players: address.players,
+            })
+            .collect();
+        if !servers.is_empty() {
+            return Some(AdminRequest::Add { servers });
+        }
+        let ids = members.addresses.iter().map(|address| address.peer.server);
+        let servers: Vec<_> = ids.filter(|id| id.0 > self.size).collect();
+        (!servers.is_empty()).then_some(AdminRequest::Remove { servers })
+    }
+}
+
+/// Performs one step of a rolling restart: requests a graceful stop, or restarts the server with
+/// another version of the peer protocol.
+pub(super) fn rolling_restart<S: SystemUnderTest>(
+    env: &mut Environment<S>,
+    cluster: &mut Cluster<S>,
+    step: u16,
+) -> Result<(), Violation> {
+    let (host, next) = (HostId(step.div_ceil(2)), Recovery::RollingRestart(step + 1));
+    if host.0 > env.config.plan.cluster.servers {
+        return Ok(());
+    }
+    let server = cluster.server_mut(host);
+    if step % 2 == 1 {
+        if server.is_awake() {
+            server.begin_stop(env.now());
+            cluster.drain(env, host)?;
+        }
+        env.scheduler.after(STOP_TIMEOUT, next);
+        return Ok(());
+    }
+    if server.is_running() || server.is_stopping() {
+        server.toggle_upgrade();
+        cluster.kill(env, host);
+        cluster.server_mut(host).disk_mut().sync_all();
+        env.scheduler.after(DOWNTIME, Recovery::Restart(host));
+    }
+    if env.now() <= env.config.time {
+        env.scheduler.after(NEXT_RESTART, next);
+    }
+    Ok(())
 }

@@ -1,84 +1,55 @@
 //! Writes the steps of the replicas to the trace.
 
 use synced_consensus::RaftRole;
-use synced_protocol::id::ReplicaId;
+use synced_protocol::time::Micros;
 
-use super::Simulation;
+use super::server::SimulatedServer;
 use crate::{
-    event::HostId,
     system::{GROUP, SystemUnderTest},
-    trace::{TraceAction, TraceLine, replica_name, replica_names},
+    trace::{RaftTrace, TraceAction, TraceLine, replica_name, replica_names},
 };
 
-impl<S: SystemUnderTest> Simulation<S> {
-    /// Writes a line about a server's replica, if there is a trace.
-    pub(super) fn record(&mut self, host: HostId, action: TraceAction) {
-        if self.trace.is_none() {
-            return;
-        }
-        let Some(replica) = self.server(host).map(|server| server.replica) else {
-            return;
-        };
-        let line = match action {
-            TraceAction::Start | TraceAction::Step => self.line(host, action),
-            TraceAction::Crash | TraceAction::Lost => self.last_line(replica, action),
-        };
-        if let (Some(trace), Some(line)) = (&mut self.trace, line) {
-            trace.add(replica, line);
-        }
-    }
-
-    fn line(&mut self, host: HostId, action: TraceAction) -> Option<TraceLine> {
-        let status = self.status(host)?;
-        let serving = self.serving_replicas();
-        let server = self.server(host)?;
-        let image = server.disk.group(GROUP)?;
-        let vote = image.hard_state.vote;
-        Some(TraceLine {
-            t: self.now.0,
-            replica: replica_name(server.replica),
-            action,
-            term: status.term.0,
-            vote: vote.map(replica_name).unwrap_or_default(),
-            role: role(status.role, vote == Some(server.replica)),
-            log_len: image.last().0,
-            last_term: image.last_term(),
-            commit: status.committed.0,
-            voters: replica_names(&status.members.voters),
-            outgoing: replica_names(&status.members.outgoing),
-            serving,
-        })
-    }
-
-    fn last_line(&mut self, replica: ReplicaId, action: TraceAction) -> Option<TraceLine> {
-        let serving = self.serving_replicas();
-        let last = self.trace.as_ref()?.last(replica)?.clone();
-        Some(TraceLine {
-            t: self.now.0,
+/// Returns the next line of the trace for `server`.
+pub(super) fn trace_line<S: SystemUnderTest>(
+    trace: &RaftTrace,
+    now: Micros,
+    servers: &[SimulatedServer<S>],
+    server: &SimulatedServer<S>,
+    action: TraceAction,
+) -> Option<TraceLine> {
+    let serving = servers.iter().filter(|server| server.holds_lease(now));
+    let serving = serving
+        .map(|server| replica_name(server.replica()))
+        .collect();
+    if matches!(action, TraceAction::Crash | TraceAction::Lost) {
+        return Some(TraceLine {
+            t: now.0,
             action,
             role: "down",
             serving,
-            ..last
-        })
+            ..trace.last(server.replica())?.clone()
+        });
     }
-
-    fn serving_replicas(&mut self) -> Vec<String> {
-        let hosts = self.hosts().into_iter();
-        let serving: Vec<_> = hosts.filter(|host| self.holds_lease(*host)).collect();
-        let replicas = serving.iter().filter_map(|host| self.server(*host));
-        replicas
-            .map(|server| replica_name(server.replica))
-            .collect()
-    }
-}
-
-/// The role in the specification, which has no pre-vote: a candidate that has not voted for itself is still a follower.
-const fn role(role: RaftRole, votes_for_itself: bool) -> &'static str {
-    match role {
+    let (status, image) = (server.status()?, server.disk().group(GROUP)?);
+    let vote = image.hard_state().vote;
+    // The specification has no pre-vote: a candidate is a follower until it has voted for itself.
+    let role = match status.role {
         RaftRole::Leader => "leader",
-        RaftRole::Candidate if votes_for_itself => "candidate",
-        RaftRole::Candidate | RaftRole::Follower | RaftRole::Learner | RaftRole::Failed => {
-            "follower"
-        }
-    }
+        RaftRole::Candidate if vote == Some(server.replica()) => "candidate",
+        _ => "follower",
+    };
+    Some(TraceLine {
+        t: now.0,
+        replica: replica_name(server.replica()),
+        action,
+        term: status.term.0,
+        vote: vote.map(replica_name).unwrap_or_default(),
+        role,
+        log_len: image.last().0,
+        last_term: image.last_term(),
+        commit: status.committed.0,
+        voters: replica_names(&status.members.voters),
+        outgoing: replica_names(&status.members.outgoing),
+        serving,
+    })
 }

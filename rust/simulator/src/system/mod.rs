@@ -10,7 +10,7 @@ use synced_protocol::{
     id::{GroupId, LogIndex, ServerId},
     link::Logic,
     peer::PeerLogic,
-    store::{MemberAddress, Members, RaftEntry, StoredGroup},
+    store::{RaftEntry, StoredGroup},
     time::Micros,
 };
 
@@ -22,12 +22,6 @@ pub const GROUP: GroupId = GroupId(0);
 /// The id of an operation that a player proposed, unique in a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Op(pub u64);
-
-/// The initial state of the group on each server of a new cluster.
-#[must_use]
-pub fn initial_group(members: &Members) -> StoredGroup {
-    StoredGroup::new(GROUP, members.clone())
-}
 
 /// A kind of cluster with its players.
 pub trait SystemUnderTest {
@@ -48,11 +42,11 @@ pub trait SystemUnderTest {
     /// The oracle before the first entry.
     fn oracle(&self) -> Self::Oracle;
     /// The last applied index of a server.
-    fn applied(server: &mut Self::Server) -> LogIndex;
+    fn applied(server: &Self::Server) -> LogIndex;
     /// The digest of a server's state at this index.
-    fn digest(server: &mut Self::Server) -> u64;
+    fn digest(server: &Self::Server) -> u64;
     /// A server's Raft state.
-    fn consensus(server: &mut Self::Server) -> &Consensus;
+    fn consensus(server: &Self::Server) -> &Consensus;
 
     /// Whether a server tells its operator that a change of members is not complete.
     fn is_changing_members(_server: &Self::Server) -> bool {
@@ -61,7 +55,7 @@ pub trait SystemUnderTest {
     /// A server's session time, if the system has one.
     fn session_time(server: &Self::Server, now: Micros) -> Option<Micros>;
     /// Whether a server lets players join, at its local time.
-    fn serves(server: &mut Self::Server, now: Micros) -> bool {
+    fn serves(server: &Self::Server, now: Micros) -> bool {
         Self::consensus(server).holds_lease(GROUP, now)
     }
     /// Requests a graceful stop.
@@ -112,8 +106,7 @@ impl AdminRequest {
 pub struct ServerBoot {
     /// The configuration of Raft.
     pub consensus: RaftConfig,
-    /// Its addresses.
-    pub address: MemberAddress,
+
     /// The contents of its disk.
     pub groups: Vec<StoredGroup>,
     /// Wall-clock time minus local time.

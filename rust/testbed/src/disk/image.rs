@@ -11,9 +11,9 @@ use synced_protocol::{
 #[derive(Debug, Clone)]
 pub struct GroupImage {
     /// Term and vote.
-    pub hard_state: HardState,
+    hard_state: HardState,
     /// The snapshot before the log.
-    pub snapshot: Arc<LogSnapshot>,
+    snapshot: Arc<LogSnapshot>,
     /// Entries that the snapshot replaced, kept for the checker.
     compacted: VecDeque<RaftEntry>,
     entries: VecDeque<RaftEntry>,
@@ -32,6 +32,22 @@ impl GroupImage {
             compacted: VecDeque::new(),
             entries: group.entries.into(),
         }
+    }
+
+    /// Returns the term, vote and commit index.
+    #[must_use]
+    pub const fn hard_state(&self) -> HardState {
+        self.hard_state
+    }
+
+    /// Returns the snapshot that precedes the log.
+    #[must_use]
+    pub const fn snapshot(&self) -> &Arc<LogSnapshot> {
+        &self.snapshot
+    }
+
+    pub(super) const fn forget_vote(&mut self) {
+        self.hard_state.vote = None;
     }
 
     /// The entry at an index, if it is in the log or was compacted recently.

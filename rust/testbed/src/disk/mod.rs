@@ -167,7 +167,7 @@ impl SimulatedDisk {
     /// Loses the votes, as no disk may: a bug to inject.
     pub fn forget_votes(&mut self) {
         for image in self.latest.values_mut().chain(self.durable.values_mut()) {
-            image.hard_state.vote = None;
+            image.forget_vote();
         }
     }
 }

@@ -57,8 +57,8 @@ fn write(id: u64, entries: Vec<RaftEntry>, snapshot_at: Option<u64>) -> StoreWri
 
 fn summary(disk: &SimulatedDisk) -> (u64, u64, u64) {
     let image = disk.group(GROUP).unwrap();
-    let first = image.snapshot.index.0 + 1;
-    (first, image.last().0, image.hard_state.term.0)
+    let first = image.snapshot().index.0 + 1;
+    (first, image.last().0, image.hard_state().term.0)
 }
 
 #[test]

@@ -71,15 +71,15 @@ impl SystemUnderTest for FullSystem {
         WorldOracle::default()
     }
 
-    fn applied(server: &mut Self::Server) -> LogIndex {
+    fn applied(server: &Self::Server) -> LogIndex {
         server.world().log_index()
     }
 
-    fn digest(server: &mut Self::Server) -> u64 {
+    fn digest(server: &Self::Server) -> u64 {
         server.world().replica_digest()
     }
 
-    fn consensus(server: &mut Self::Server) -> &Consensus {
+    fn consensus(server: &Self::Server) -> &Consensus {
         server.consensus()
     }
 
@@ -94,7 +94,7 @@ impl SystemUnderTest for FullSystem {
         Some(server.session_time(now))
     }
 
-    fn serves(server: &mut Self::Server, now: Micros) -> bool {
+    fn serves(server: &Self::Server, now: Micros) -> bool {
         server.serves(now)
     }
 

@@ -10,7 +10,7 @@ use synced_protocol::{id::LogIndex, store::RaftEntry, time::Micros};
 
 use crate::bug::InjectedBug;
 
-use super::{EntryEffect, GROUP, Oracle, PlayerBoot, ServerBoot, SystemUnderTest};
+use super::{EntryEffect, Oracle, PlayerBoot, ServerBoot, SystemUnderTest};
 
 pub use player::RaftPlayer;
 pub use server::RaftServer;
@@ -40,16 +40,16 @@ impl SystemUnderTest for RaftSystem {
         ListState::default()
     }
 
-    fn applied(server: &mut RaftServer) -> LogIndex {
-        server.applied
+    fn applied(server: &RaftServer) -> LogIndex {
+        server.applied()
     }
 
-    fn digest(server: &mut RaftServer) -> u64 {
-        server.state.digest()
+    fn digest(server: &RaftServer) -> u64 {
+        server.digest()
     }
 
-    fn consensus(server: &mut RaftServer) -> &Consensus {
-        &server.consensus
+    fn consensus(server: &RaftServer) -> &Consensus {
+        server.consensus()
     }
 
     fn session_time(_server: &RaftServer, _now: Micros) -> Option<Micros> {
@@ -57,8 +57,7 @@ impl SystemUnderTest for RaftSystem {
     }
 
     fn begin_stop(server: &mut RaftServer, _now: Micros) {
-        // Fails if there is no successor.
-        let _ = server.consensus.transfer(GROUP, None);
+        server.begin_stop();
     }
 
     fn is_join_request(frame: &[u8]) -> bool {

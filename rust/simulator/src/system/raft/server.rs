@@ -24,9 +24,9 @@ const PADDING_MAX: u64 = 512;
 /// A server.
 #[derive(Debug)]
 pub struct RaftServer {
-    pub(super) consensus: Consensus,
-    pub(super) state: ListState,
-    pub(super) applied: LogIndex,
+    consensus: Consensus,
+    state: ListState,
+    applied: LogIndex,
     leads: bool,
     /// The players by connection, after their `Hello`.
     players: BTreeMap<ConnectionId, u64>,
@@ -53,6 +53,23 @@ impl RaftServer {
         };
         server.handle_raft_events();
         Ok(server)
+    }
+
+    pub(super) const fn consensus(&self) -> &Consensus {
+        &self.consensus
+    }
+
+    pub(super) const fn applied(&self) -> LogIndex {
+        self.applied
+    }
+
+    pub(super) const fn digest(&self) -> u64 {
+        self.state.digest()
+    }
+
+    pub(super) fn begin_stop(&mut self) {
+        // The transfer fails if there is no successor.
+        let _ = self.consensus.transfer(GROUP, None);
     }
 
     fn reply(&mut self, connection: ConnectionId, reply: ServerReply) {

@@ -248,7 +248,7 @@ impl History {
     pub(crate) fn next(&mut self) -> StoreWrite {
         let mut write = nothing(GROUPS[usize::from(self.random(0..4) == 0)]);
         let before = self.groups[&write.group].clone();
-        let (start, last) = (before.snapshot.index.0, before.last().0);
+        let (start, last) = (before.snapshot().index.0, before.last().0);
         let term = before.last_term().max(1);
         match self.random(0..16) {
             0 => {
@@ -260,7 +260,7 @@ impl History {
                 write.snapshot =
                     Some(self.snapshot(index, before.entry(LogIndex(index)).unwrap().term.0));
             }
-            2 => write.hard_state = Some(self.hard_state(before.hard_state)),
+            2 => write.hard_state = Some(self.hard_state(before.hard_state())),
             choice => {
                 let back = if choice == 3 { self.random(0..8) } else { 0 };
                 let first = (last + 1 - back.min(last)).max(start + 1);
@@ -268,7 +268,7 @@ impl History {
                 write.entries = (first..first + self.random(1..4))
                     .map(|index| self.entry(index, term))
                     .collect();
-                write.hard_state = (choice < 8).then(|| self.hard_state(before.hard_state));
+                write.hard_state = (choice < 8).then(|| self.hard_state(before.hard_state()));
             }
         }
         let image = self.groups.get_mut(&write.group).unwrap();

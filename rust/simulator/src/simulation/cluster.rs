@@ -1,0 +1,254 @@
+//! All servers of a run: starts, drives, checks and crashes them.
+
+use synced_consensus::{GroupStatus, RaftRole};
+use synced_protocol::{id::LogIndex, link::Logic, time::Micros};
+
+use super::{
+    environment::Environment,
+    event::{HostId, Recovery, SERVERS_MAX},
+    failover::FailoverTimer,
+    invariants::ServerChecker,
+    server::SimulatedServer,
+    tracing::trace_line,
+    transport::Input,
+};
+use crate::{
+    bug::InjectedBug,
+    checker::{Invariant, Violation, has_quorum},
+    plan::DataLoss,
+    system::SystemUnderTest,
+    trace::{RaftTrace, TraceAction},
+};
+
+/// The range of the downtime after a crash during a commit. Some leaders return before an election.
+const DOWNTIME_IN_COMMIT_US: [u64; 2] = [300, 100_000];
+
+pub(super) struct Cluster<S: SystemUnderTest> {
+    servers: Vec<SimulatedServer<S>>,
+    checker: ServerChecker,
+    failover: FailoverTimer,
+    trace: Option<RaftTrace>,
+    last_incarnation: u32,
+}
+
+impl<S: SystemUnderTest> Cluster<S> {
+    pub(super) fn new(env: &mut Environment<S>, trace: Option<RaftTrace>) -> Self {
+        Self {
+            servers: (1..=SERVERS_MAX)
+                .map(|id| SimulatedServer::new(env, HostId(id)))
+                .collect(),
+            checker: ServerChecker::default(),
+            failover: FailoverTimer::default(),
+            trace,
+            last_incarnation: 0,
+        }
+    }
+
+    pub(super) fn into_trace(self) -> Option<RaftTrace> {
+        self.trace
+    }
+
+    pub(super) fn servers(&self) -> &[SimulatedServer<S>] {
+        &self.servers
+    }
+
+    pub(super) fn server(&self, host: HostId) -> &SimulatedServer<S> {
+        &self.servers[host.index() - 1]
+    }
+
+    pub(super) fn server_mut(&mut self, host: HostId) -> &mut SimulatedServer<S> {
+        &mut self.servers[host.index() - 1]
+    }
+
+    /// Returns the hosts of the servers that match `filter`.
+    pub(super) fn hosts(&self, filter: impl Fn(&SimulatedServer<S>) -> bool) -> Vec<HostId> {
+        self.servers
+            .iter()
+            .filter(|server| filter(server))
+            .map(SimulatedServer::host)
+            .collect()
+    }
+
+    pub(super) fn applied(&self, host: HostId) -> LogIndex {
+        self.checker.applied(host)
+    }
+
+    /// Returns the leader of the latest term, and its status.
+    pub(super) fn leader(&self) -> Option<(HostId, GroupStatus)> {
+        let statuses = self
+            .servers
+            .iter()
+            .filter_map(|server| Some((server.host(), server.status()?)));
+        statuses
+            .filter(|(_, status)| status.role == RaftRole::Leader)
+            .max_by_key(|(_, status)| status.term)
+    }
+
+    /// Starts a server, unless it is running and its disk is not full.
+    pub(super) fn restart(
+        &mut self,
+        env: &mut Environment<S>,
+        host: HostId,
+    ) -> Result<(), Violation> {
+        if self.server(host).is_running() && !self.server(host).disk().is_full() {
+            return Ok(());
+        }
+        self.kill(env, host);
+        self.server_mut(host).boot(env)?;
+        self.record(env.now(), host, TraceAction::Start);
+        self.settle(env, host)
+    }
+
+    pub(super) fn deliver(
+        &mut self,
+        env: &mut Environment<S>,
+        host: HostId,
+        input: Input,
+    ) -> Result<(), Violation> {
+        self.server_mut(host).handle(env, input);
+        self.settle(env, host)
+    }
+
+    /// Carries out the outputs of a server and checks the invariants, unless it is stalled.
+    pub(super) fn settle(
+        &mut self,
+        env: &mut Environment<S>,
+        host: HostId,
+    ) -> Result<(), Violation> {
+        if self.server(host).is_stalled() {
+            return Ok(());
+        }
+        self.drain(env, host)?;
+        let began_term = self.server_mut(host).take_began_term();
+        let server = &self.servers[host.index() - 1];
+        self.checker.check_log(env, server)?;
+        if began_term {
+            self.checker.check_term(env, server)?;
+        }
+        if server.holds_lease(env.now()) {
+            self.checker.check_lease(env.now(), &self.servers, host)?;
+            self.failover.lease_held(env, server)?;
+        }
+        self.record(env.now(), host, TraceAction::Step);
+        if let Some(point) = self.server_mut(host).reached_crash_point(env) {
+            env.report.count(point.name());
+            let until = env.now() + Micros(env.random.faults.between(DOWNTIME_IN_COMMIT_US));
+            self.crash(env, host, DataLoss::Nothing, until);
+            self.update_failover(env);
+        }
+        Ok(())
+    }
+
+    /// Carries out the outputs of a server, and ends its process after a graceful stop.
+    pub(super) fn drain(
+        &mut self,
+        env: &mut Environment<S>,
+        host: HostId,
+    ) -> Result<(), Violation> {
+        let server = &mut self.servers[host.index() - 1];
+        server.drain(env)?;
+        if !server.logic().is_some_and(Logic::is_finished) {
+            server.update_timer(&mut env.scheduler);
+            return Ok(());
+        }
+        if !server.is_stopping() {
+            return Err(Violation::new(
+                Invariant::Sanity,
+                format!("server {} stopped unexpectedly", host.0),
+            ));
+        }
+        self.checker.check_log(env, server)?;
+        self.kill(env, host);
+        Ok(())
+    }
+
+    pub(super) fn kill(&mut self, env: &mut Environment<S>, host: HostId) {
+        if self.server(host).is_running() {
+            self.server_mut(host).kill(env);
+            self.checker.forget(host);
+            self.record(env.now(), host, TraceAction::Crash);
+        }
+    }
+
+    /// Crashes a server and schedules its restart. Does nothing if the cluster would lose
+    /// acknowledged entries on more replicas than it can tolerate.
+    pub(super) fn crash(
+        &mut self,
+        env: &mut Environment<S>,
+        host: HostId,
+        loss: DataLoss,
+        until: Micros,
+    ) {
+        let is_on_disk = env.config.plan.is_on_disk();
+        let (name, loses_acknowledged) = match loss {
+            DataLoss::Nothing => ("processes killed", false),
+            DataLoss::Power => ("power failures", !is_on_disk),
+            DataLoss::Disk => ("lost disks", true),
+            DataLoss::Record => ("corrupt records", true),
+        };
+        if loses_acknowledged && !self.keeps_quorum_without(env, host) {
+            return;
+        }
+        self.note_fault(env.now(), host);
+        env.report.count(name);
+        self.kill(env, host);
+        let unsynced = self.server(host).disk().unsynced();
+        let surviving_writes = match loss {
+            // The operating system has every acknowledged write.
+            DataLoss::Nothing if !is_on_disk => unsynced,
+            DataLoss::Nothing | DataLoss::Power => env.random.disks.index(unsynced + 1),
+            DataLoss::Disk | DataLoss::Record => 0,
+        };
+        if loses_acknowledged && !env.has_bug(InjectedBug::WrongRestart) {
+            self.record(env.now(), host, TraceAction::Lost);
+            self.recreate(env, host);
+        } else {
+            self.server_mut(host).disk_mut().crash(surviving_writes);
+        }
+        if env.has_bug(InjectedBug::LostVote) {
+            self.server_mut(host).disk_mut().forget_votes();
+        }
+        self.server_mut(host).set_enabled(true);
+        env.scheduler.at(until, Recovery::Restart(host));
+    }
+
+    /// Turns a stopped server into a new replica with an empty disk.
+    pub(super) fn recreate(&mut self, env: &Environment<S>, host: HostId) {
+        self.last_incarnation += 1;
+        self.servers[host.index() - 1]
+            .recreate(env.config.plan.cluster.servers, self.last_incarnation);
+    }
+
+    pub(super) fn note_fault(&mut self, now: Micros, host: HostId) {
+        self.failover.fault_at(now, &self.servers[host.index() - 1]);
+    }
+
+    pub(super) fn note_partition_healed(&mut self, now: Micros) {
+        self.failover.partition_healed(now, &self.servers);
+    }
+
+    pub(super) fn update_failover(&mut self, env: &Environment<S>) {
+        self.failover.update(env, &self.servers);
+    }
+
+    /// Returns whether every known membership keeps a quorum of intact replicas without `host`.
+    fn keeps_quorum_without(&self, env: &Environment<S>, host: HostId) -> bool {
+        let intact = self
+            .servers
+            .iter()
+            .filter(|server| server.is_enabled() && server.host() != host);
+        let intact: Vec<_> = intact.map(SimulatedServer::replica).collect();
+        let mut statuses = self.servers.iter().filter_map(SimulatedServer::status);
+        has_quorum(env.log.members(), &intact)
+            && statuses.all(|status| has_quorum(&status.members, &intact))
+    }
+
+    fn record(&mut self, now: Micros, host: HostId, action: TraceAction) {
+        let server = &self.servers[host.index() - 1];
+        if let Some(trace) = &mut self.trace
+            && let Some(line) = trace_line(trace, now, &self.servers, server, action)
+        {
+            trace.add(server.replica(), line);
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! The parts of a run that servers, players and the nemesis all use.
+
+use synced_protocol::time::Micros;
+use synced_testbed::{Purpose, Random, VirtualClock, initial_members};
+
+use super::{
+    event::{HostId, Scheduler},
+    transport::Transport,
+};
+use crate::{
+    bug::InjectedBug,
+    checker::{CommittedLog, Observations},
+    plan::FaultPlan,
+    report::RunReport,
+    system::SystemUnderTest,
+};
+
+/// How long players continue to act after the last fault.
+pub(super) const ACT_TIME: Micros = Micros::from_millis(500);
+
+/// The parameters of a simulation.
+#[derive(Debug, Clone)]
+pub struct SimulationConfig {
+    /// The seed of all random numbers.
+    pub seed: u64,
+    /// The fault plan.
+    pub plan: FaultPlan,
+    /// The virtual time during which faults are injected.
+    pub time: Micros,
+    /// A bug to inject.
+    pub bug: Option<InjectedBug>,
+}
+
+pub(super) struct Environment<S: SystemUnderTest> {
+    pub(super) system: S,
+    pub(super) config: SimulationConfig,
+    pub(super) scheduler: Scheduler,
+    pub(super) transport: Transport,
+    pub(super) log: CommittedLog<S::Oracle>,
+    pub(super) observations: Observations,
+    pub(super) random: RandomStreams,
+    pub(super) report: RunReport,
+}
+
+/// One stream per purpose, so that more draws for one purpose do not affect the others.
+pub(super) struct RandomStreams {
+    pub(super) clocks: Random,
+    pub(super) faults: Random,
+    pub(super) players: Random,
+    pub(super) disks: Random,
+    pub(super) logic: Random,
+}
+
+impl<S: SystemUnderTest> Environment<S> {
+    pub(super) fn new(system: S, config: SimulationConfig) -> Self {
+        let stream = |purpose| Random::new(config.seed, purpose);
+        Self {
+            scheduler: Scheduler::default(),
+            transport: Transport::new(&config.plan, config.seed),
+            log: CommittedLog::new(
+                system.oracle(),
+                initial_members(config.plan.cluster.servers),
+            ),
+            observations: Observations::default(),
+            random: RandomStreams {
+                clocks: stream(Purpose::Clocks),
+                faults: stream(Purpose::Faults),
+                players: stream(Purpose::Players),
+                disks: stream(Purpose::Disks),
+                logic: stream(Purpose::Logic),
+            },
+            report: RunReport::default(),
+            system,
+            config,
+        }
+    }
+
+    pub(super) const fn now(&self) -> Micros {
+        self.scheduler.now()
+    }
+
+    /// Returns whether new faults may still start.
+    pub(super) fn injects_faults(&self) -> bool {
+        self.now() < self.config.time
+    }
+
+    pub(super) fn has_bug(&self, bug: InjectedBug) -> bool {
+        self.config.bug == Some(bug)
+    }
+}
+
+/// Adds the time and the receiver of an input to the hash of the run.
+pub(super) const fn hash_input(report: &mut RunReport, now: Micros, host: HostId) {
+    report.mix_into_hash(now.0 ^ (host.0 as u64) << 56);
+}
+
+/// Returns a clock with a random offset and a random drift within the limit of the plan.
+pub(super) fn random_clock(plan: &FaultPlan, random: &mut Random) -> VirtualClock {
+    let base = Micros(random.below(1 << 40));
+    VirtualClock::new(
+        Micros::ZERO,
+        base,
+        symmetric(random, plan.clocks.drift_ppm_max.into()),
+    )
+}
+
+/// Returns a random number in `-max..=max`.
+pub(super) const fn symmetric(random: &mut Random, max: u64) -> i64 {
+    random.below(2 * max + 1).cast_signed() - max.cast_signed()
+}

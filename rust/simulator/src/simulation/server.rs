@@ -1,0 +1,475 @@
+//! One simulated server across all of its restarts: its process, clock and disk.
+
+use std::collections::VecDeque;
+
+use synced_consensus::{GroupStatus, PeerVersions, RaftConfig};
+use synced_protocol::{
+    id::{LogIndex, ReplicaId, ServerId},
+    link::{Logic, Output},
+    peer::{PeerEvent, PeerLogic, PeerOutput},
+    store::{Durability, EntryKind, StoreWrite, WriteId},
+    time::Micros,
+};
+use synced_testbed::{
+    ConnectionLane, GroupImage, SimulatedDisk, VirtualClock, WriteError, initial_group,
+};
+
+use super::{
+    environment::{Environment, hash_input, random_clock, symmetric},
+    event::{HostId, Recovery, Scheduler, SimulatorEvent},
+    transport::Input,
+};
+use crate::{
+    bug::InjectedBug,
+    checker::{Invariant, Violation},
+    system::{GROUP, ServerBoot, SystemUnderTest},
+};
+
+/// The wall-clock time at the start of a run, since the Unix epoch.
+const EPOCH: Micros = Micros::from_secs(1_800_000_000);
+
+/// The point in the commit of an entry at which the leader crashes.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct CrashPoint {
+    index: LogIndex,
+    /// Whether the crash follows the commit rather than the append.
+    is_committed: bool,
+    /// Whether the messages that result from this step are still sent.
+    sends: bool,
+}
+
+impl CrashPoint {
+    /// Returns the name under which the report counts this crash.
+    pub(super) const fn name(self) -> &'static str {
+        match (self.is_committed, self.sends) {
+            (false, false) => "crashes with an entry appended",
+            (false, true) => "crashes with an entry sent",
+            (true, false) => "crashes with an entry committed",
+            (true, true) => "crashes with a commit announced",
+        }
+    }
+}
+
+pub(super) struct SimulatedServer<S: SystemUnderTest> {
+    host: HostId,
+    replica: ReplicaId,
+    /// `None` while the server is down.
+    logic: Option<S::Server>,
+    /// The number of starts.
+    generation: u32,
+    clock: VirtualClock,
+    wall_error_us: i64,
+    /// The sum of the clock's jumps since the last start.
+    jumped: Micros,
+    disk: SimulatedDisk,
+    /// Additional mean duration of a sync.
+    disk_delay: Micros,
+    is_syncing: bool,
+    /// The number of active stalls, and the inputs that arrived during them.
+    stalls: u32,
+    inbox: VecDeque<Input>,
+    /// The deadline for which the timer is set, in local time.
+    deadline: Option<Micros>,
+    /// Whether the server also supports the next version of the peer protocol.
+    is_upgraded: bool,
+    /// Whether an entry of a new term was stored since the last check.
+    began_term: bool,
+    crash_point: Option<CrashPoint>,
+    is_stopping: bool,
+    /// Whether the server should be running, although it may have crashed.
+    is_enabled: bool,
+}
+
+impl<S: SystemUnderTest> SimulatedServer<S> {
+    /// Creates a stopped server.
+    pub(super) fn new(env: &mut Environment<S>, host: HostId) -> Self {
+        let (plan, random) = (&env.config.plan, &mut env.random.clocks);
+        Self {
+            host,
+            replica: ReplicaId::new(ServerId(host.0), 0),
+            logic: None,
+            generation: 0,
+            clock: random_clock(plan, random),
+            wall_error_us: symmetric(random, plan.clocks.offset_ms_max * 1_000),
+            jumped: Micros::ZERO,
+            disk: SimulatedDisk::new(vec![initial_group(plan.cluster.servers)]),
+            disk_delay: Micros::ZERO,
+            is_syncing: false,
+            stalls: 0,
+            inbox: VecDeque::new(),
+            deadline: None,
+            is_upgraded: false,
+            began_term: false,
+            crash_point: None,
+            is_stopping: false,
+            is_enabled: host.0 <= plan.cluster.servers,
+        }
+    }
+
+    pub(super) const fn host(&self) -> HostId {
+        self.host
+    }
+
+    pub(super) const fn replica(&self) -> ReplicaId {
+        self.replica
+    }
+
+    pub(super) const fn logic(&self) -> Option<&S::Server> {
+        self.logic.as_ref()
+    }
+
+    pub(super) const fn is_running(&self) -> bool {
+        self.logic.is_some()
+    }
+
+    pub(super) const fn is_stalled(&self) -> bool {
+        self.stalls > 0
+    }
+
+    pub(super) const fn is_awake(&self) -> bool {
+        self.is_running() && !self.is_stalled()
+    }
+
+    pub(super) const fn is_stopping(&self) -> bool {
+        self.is_stopping
+    }
+
+    pub(super) const fn is_enabled(&self) -> bool {
+        self.is_enabled
+    }
+
+    pub(super) const fn set_enabled(&mut self, is_enabled: bool) {
+        self.is_enabled = is_enabled;
+    }
+
+    pub(super) const fn local(&self, now: Micros) -> Micros {
+        self.clock.read(now)
+    }
+
+    pub(super) const fn jumped(&self) -> Micros {
+        self.jumped
+    }
+
+    pub(super) const fn disk(&self) -> &SimulatedDisk {
+        &self.disk
+    }
+
+    pub(super) const fn disk_mut(&mut self) -> &mut SimulatedDisk {
+        &mut self.disk
+    }
+
+    pub(super) const fn has_slow_disk(&self) -> bool {
+        self.disk_delay.0 > 0
+    }
+
+    pub(super) const fn set_disk_delay(&mut self, delay: Micros) {
+        self.disk_delay = delay;
+    }
+
+    pub(super) fn status(&self) -> Option<GroupStatus> {
+        S::consensus(self.logic()?).status(GROUP)
+    }
+
+    /// Returns whether the server holds the lease, by its own clock.
+    pub(super) fn holds_lease(&self, now: Micros) -> bool {
+        self.logic()
+            .is_some_and(|logic| S::consensus(logic).holds_lease(GROUP, self.local(now)))
+    }
+
+    /// Returns whether an entry of a new term was stored since the last call.
+    pub(super) const fn take_began_term(&mut self) -> bool {
+        std::mem::replace(&mut self.began_term, false)
+    }
+
+    /// Starts a process from the contents of the disk.
+    pub(super) fn boot(&mut self, env: &mut Environment<S>) -> Result<(), Violation> {
+        let (plan, now) = (&env.config.plan, self.local(env.now()));
+        let mut consensus = RaftConfig {
+            tick: plan.tick(),
+            durability: plan.cluster.durability.into(),
+            log_bytes_kept_max: plan.cluster.log_bytes_kept,
+            ..RaftConfig::new(self.replica)
+        };
+        if self.is_upgraded {
+            let min = PeerVersions::OURS.max;
+            consensus.versions = PeerVersions { min, max: min + 1 };
+        }
+        let groups = self.disk.open();
+        // The disk may have stored more than it had acknowledged before the crash.
+        for group in &groups {
+            env.log.stored(self.replica, &group.entries);
+        }
+        let wall_offset = (EPOCH + env.now()).shifted(self.wall_error_us) - now;
+        let logic = env.system.server(ServerBoot {
+            consensus,
+            groups,
+            wall_offset,
+            now,
+        });
+        self.logic = Some(logic.map_err(|error| {
+            Violation::new(
+                Invariant::Sanity,
+                format!("server {} cannot start: {error}", self.host.0),
+            )
+        })?);
+        self.generation += 1;
+        self.jumped = Micros::ZERO;
+        self.is_enabled = true;
+        env.transport.reset(self.host);
+        env.transport
+            .network_mut()
+            .reset_stale_connections(&mut env.scheduler, self.host);
+        Ok(())
+    }
+
+    /// Ends the process and its connections. The disk is not affected.
+    pub(super) fn kill(&mut self, env: &mut Environment<S>) {
+        // A process that has finished its graceful stop is restarted by the next maintenance step.
+        self.is_stopping &= self.logic.take().is_some_and(|logic| logic.is_finished());
+        self.is_syncing = false;
+        self.stalls = 0;
+        self.inbox.clear();
+        self.deadline = None;
+        self.crash_point = None;
+        env.scheduler.set_timer(self.host, None);
+        env.transport.crash(&mut env.scheduler, self.host);
+    }
+
+    /// Replaces the disk with an empty one, and the replica with a new incarnation.
+    pub(super) fn recreate(&mut self, initial_servers: u16, incarnation: u32) {
+        self.replica = ReplicaId::new(ServerId(self.host.0), incarnation);
+        self.disk = SimulatedDisk::new(vec![initial_group(initial_servers)]);
+    }
+
+    /// Switches the version of the peer protocol that the next process supports.
+    pub(super) const fn toggle_upgrade(&mut self) {
+        self.is_upgraded = !self.is_upgraded;
+    }
+
+    pub(super) fn begin_stop(&mut self, now: Micros) {
+        if let Some(logic) = &mut self.logic {
+            S::begin_stop(logic, self.clock.read(now));
+            self.is_stopping = true;
+        }
+    }
+
+    pub(super) const fn stall(&mut self) {
+        self.stalls += 1;
+    }
+
+    /// Ends up to `count` stalls. After the last one, the server handles its queued inputs.
+    pub(super) fn resume(&mut self, env: &mut Environment<S>, count: u32) {
+        self.stalls = self.stalls.saturating_sub(count);
+        for input in std::mem::take(&mut self.inbox) {
+            self.handle(env, input);
+        }
+    }
+
+    /// Passes an input to the process, or queues it during a stall.
+    pub(super) fn handle(&mut self, env: &mut Environment<S>, input: Input) {
+        if self.is_stalled() {
+            return self.inbox.push_back(input);
+        }
+        let now = env.now();
+        hash_input(&mut env.report, now, self.host);
+        match (&mut self.logic, input) {
+            (Some(logic), Input::Peer(event)) => logic.handle_peer(self.clock.read(now), event),
+            (Some(logic), Input::Player(event)) => logic.handle(self.clock.read(now), event),
+            (None, _) => {}
+        }
+    }
+
+    /// Carries out all outputs of the process.
+    pub(super) fn drain(&mut self, env: &mut Environment<S>) -> Result<(), Violation> {
+        while let Some(logic) = &mut self.logic {
+            if let Some(output) = logic.poll_output() {
+                if matches!(output, Output::Close { .. }) || !self.is_silenced(env) {
+                    env.transport.output(&mut env.scheduler, self.host, output);
+                }
+            } else if let Some(output) = logic.poll_peer_output() {
+                self.peer_output(env, output)?;
+            } else {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) const fn timer_fired(&mut self) {
+        self.deadline = None;
+    }
+
+    pub(super) fn update_timer(&mut self, scheduler: &mut Scheduler) {
+        let deadline = self.logic().and_then(Logic::poll_deadline);
+        if std::mem::replace(&mut self.deadline, deadline) != deadline {
+            scheduler.set_timer(
+                self.host,
+                deadline.map(|deadline| self.clock.virtual_time_of(scheduler.now(), deadline)),
+            );
+        }
+    }
+
+    pub(super) fn jump_clock(&mut self, scheduler: &mut Scheduler, by: Micros) {
+        self.clock.jump(scheduler.now(), by);
+        self.jumped = self.jumped + by;
+        self.deadline = None;
+        self.update_timer(scheduler);
+    }
+
+    pub(super) fn set_drift(&mut self, scheduler: &mut Scheduler, drift_ppm: i64) {
+        self.clock.set_drift(scheduler.now(), drift_ppm);
+        self.deadline = None;
+        self.update_timer(scheduler);
+    }
+
+    /// Completes a sync of the disk. Returns the acknowledgement, if the process waits for one.
+    pub(super) fn synced(
+        &mut self,
+        env: &mut Environment<S>,
+        generation: u32,
+        write: WriteId,
+    ) -> Option<Input> {
+        if self.generation != generation || !self.is_running() {
+            return None;
+        }
+        self.is_syncing = false;
+        let is_on_disk = env.config.plan.is_on_disk();
+        self.disk.sync_with(write, |write| {
+            if is_on_disk {
+                env.log.stored(self.replica, &write.entries);
+            }
+        });
+        self.begin_sync(env);
+        (is_on_disk && !env.has_bug(InjectedBug::EarlyPublish))
+            .then_some(Input::Peer(PeerEvent::Stored { write }))
+    }
+
+    /// Returns the crash point if the server has reached it, with the step that it actually reached.
+    pub(super) fn reached_crash_point(&mut self, env: &Environment<S>) -> Option<CrashPoint> {
+        let point = self.crash_point.filter(|_| env.injects_faults())?;
+        let position = S::consensus(self.logic()?).position(GROUP)?;
+        if position.last_led.is_none() {
+            self.crash_point = None;
+            return None;
+        }
+        let is_committed = position.applied >= point.index;
+        (is_committed || !point.is_committed).then_some(CrashPoint {
+            is_committed,
+            ..point
+        })
+    }
+
+    /// Returns whether the server crashes before it sends anything else.
+    fn is_silenced(&mut self, env: &Environment<S>) -> bool {
+        self.reached_crash_point(env)
+            .is_some_and(|point| !point.sends)
+    }
+
+    /// Decides whether the leader crashes during the commit of the last entry of `write`.
+    fn choose_crash_point(
+        &self,
+        env: &mut Environment<S>,
+        write: &StoreWrite,
+    ) -> Option<CrashPoint> {
+        S::consensus(self.logic()?).position(GROUP)?.last_led?;
+        let entry = write
+            .entries
+            .last()
+            .filter(|entry| entry.kind == EntryKind::Normal && !entry.data.is_empty())?;
+        let random = &mut env.random.faults;
+        random
+            .chance(env.config.plan.crashes.in_commit)
+            .then(|| CrashPoint {
+                index: entry.index,
+                is_committed: random.below(2) == 1,
+                sends: random.chance(0.5),
+            })
+    }
+
+    fn peer_output(
+        &mut self,
+        env: &mut Environment<S>,
+        output: PeerOutput,
+    ) -> Result<(), Violation> {
+        let (to, lane, bytes) = match output {
+            PeerOutput::Frame { server, bytes } => (server, ConnectionLane::Frame, bytes),
+            PeerOutput::Bulk { server, bytes } => (server, ConnectionLane::Bulk, bytes),
+            PeerOutput::Datagram { server, bytes } => (server, ConnectionLane::Datagram, bytes),
+            PeerOutput::Connect { peers } => {
+                env.transport
+                    .set_peers(&mut env.scheduler, self.host, &peers);
+                return Ok(());
+            }
+            PeerOutput::Respond { .. } => return Ok(()),
+            PeerOutput::Store(write) => return self.store(env, write),
+        };
+        if !self.is_silenced(env) {
+            env.transport
+                .send_to_peer(&mut env.scheduler, (self.host, HostId(to.0)), lane, bytes);
+        }
+        Ok(())
+    }
+
+    fn store(&mut self, env: &mut Environment<S>, write: StoreWrite) -> Result<(), Violation> {
+        self.crash_point = self.choose_crash_point(env, &write).or(self.crash_point);
+        let (id, is_memory) = (write.id, write.durability == Durability::Memory);
+        if is_memory {
+            env.log.stored(self.replica, &write.entries);
+        }
+        let last_term = self.disk.group(GROUP).map_or(0, GroupImage::last_term);
+        self.began_term |= write.entries.iter().any(|entry| entry.term.0 > last_term);
+        if self.votes_for_another(&write)
+            && env.random.faults.chance(env.config.plan.crashes.after_vote)
+        {
+            env.scheduler
+                .after(Micros(1), Recovery::CrashVoter(self.host));
+        }
+        let event = match self.disk.write(write) {
+            Ok(()) => (is_memory || env.has_bug(InjectedBug::EarlyPublish))
+                .then_some(PeerEvent::Stored { write: id }),
+            Err(WriteError::Full) => Some(PeerEvent::StoreFailed {
+                reason: WriteError::Full.to_string(),
+            }),
+            Err(WriteError::Invalid(what)) => {
+                return Err(Violation::new(
+                    Invariant::SaneStore,
+                    format!("server {}: {what}", self.host.0),
+                ));
+            }
+        };
+        if let (Some(logic), Some(event)) = (&mut self.logic, event) {
+            logic.handle_peer(self.clock.read(env.now()), event);
+        }
+        self.begin_sync(env);
+        Ok(())
+    }
+
+    fn votes_for_another(&self, write: &StoreWrite) -> bool {
+        let before = self.disk.group(GROUP).map(GroupImage::hard_state);
+        write.hard_state.zip(before).is_some_and(|(new, old)| {
+            (new.term, new.vote) != (old.term, old.vote)
+                && new.vote.is_some_and(|vote| vote != self.replica)
+        })
+    }
+
+    fn begin_sync(&mut self, env: &mut Environment<S>) {
+        if self.is_syncing || self.disk.unsynced() == 0 {
+            return;
+        }
+        self.is_syncing = true;
+        let [min, mean] = env.config.plan.disks.sync_us;
+        let duration = Micros(min)
+            + env
+                .random
+                .disks
+                .exponential(Micros(mean - min) + self.disk_delay);
+        env.scheduler.after(
+            duration,
+            SimulatorEvent::Synced {
+                host: self.host,
+                generation: self.generation,
+                write: self.disk.last(),
+            },
+        );
+    }
+}
