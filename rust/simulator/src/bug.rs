@@ -2,7 +2,7 @@
 
 use std::{fmt, str::FromStr};
 
-/// A bug between the code under test and its environment.
+/// A bug that is injected between the code under test and its environment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum InjectedBug {
     /// The disk acknowledges writes before they are durable.
@@ -33,7 +33,7 @@ impl FromStr for InjectedBug {
         let found = INJECTED_BUGS.iter().find(|(_, name)| *name == text);
         found.map(|(bug, _)| *bug).ok_or_else(|| {
             let names = INJECTED_BUGS.map(|(_, name)| name).join(", ");
-            format!("write one of {names}")
+            format!("expected one of {names}")
         })
     }
 }

@@ -1,8 +1,10 @@
-//! Deterministic simulation testing: clusters with their players in virtual time, with fault injection, all from one seed.
+//! Deterministic simulation testing: clusters with their players in virtual time, with fault
+//! injection, all from one seed.
 //!
-//! The code under test is the shipped logic of servers and clients, which takes time, random numbers and bytes as arguments. This crate
-//! simulates everything around it: wrong clocks, a network with loss and delay, disks that lose unsynced writes, processes that crash. The
-//! same seed replays the same run, to the bit. Clocks, disks and paths are those of [`synced_testbed`], which tests of single crates use too.
+//! The code under test is the production logic of servers and clients, which takes time, random
+//! numbers and bytes as arguments. This crate simulates the environment: inaccurate clocks, a
+//! network with loss and delay, disks that lose unsynced writes, and processes that crash. The same
+//! seed replays exactly the same run. Clocks, disks and paths come from [`synced_testbed`].
 //!
 //! | module | contents |
 //! |---|---|

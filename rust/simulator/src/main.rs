@@ -28,7 +28,8 @@ const VIOLATION: u8 = 1;
 /// The command line, the plan or a file is invalid.
 const USAGE: u8 = 2;
 
-/// Deterministic simulation: runs clusters with their players in virtual time, injects faults, and checks invariants.
+/// Deterministic simulation: runs clusters with their players in virtual time, injects faults, and
+/// checks invariants.
 #[derive(Debug, Parser)]
 struct Options {
     /// The first seed
@@ -37,13 +38,13 @@ struct Options {
     /// The fault plan: a file, or the name of one in rust/simulator/plans
     #[arg(long, default_value = "all")]
     plan: PathBuf,
-    /// For how many ticks faults are injected
+    /// Number of ticks during which faults are injected
     #[arg(long, default_value_t = 60_000)]
     ticks: u64,
     /// Number of consecutive seeds
     #[arg(long, default_value_t = 1)]
     seeds: u64,
-    /// Start no run after this many seconds
+    /// Do not start new runs after this many seconds
     #[arg(long)]
     budget_s: Option<u64>,
     /// Number of parallel runs [default: number of cores]
@@ -52,7 +53,7 @@ struct Options {
     /// Continue after a violation
     #[arg(long)]
     keep_going: bool,
-    /// Print the logs of servers and clients that match this filter of tracing, such as `debug`
+    /// Print the logs of servers and clients that match this tracing filter, such as `debug`
     #[arg(long)]
     log: Option<String>,
     /// Inject a bug, by name
@@ -61,7 +62,8 @@ struct Options {
     /// The simulated layer
     #[arg(long, value_enum, default_value_t = Layer::Model)]
     layer: Layer,
-    /// Write a trace of the one seed to this file: a JSON line for each step of a replica, or over QUIC a line for each packet
+    /// Write a trace of a single seed to this file: one JSON line per step of a replica, or one
+    /// line per packet over QUIC
     #[arg(long, conflicts_with_all = ["seeds", "budget_s"])]
     trace: Option<PathBuf>,
 }
@@ -69,9 +71,10 @@ struct Options {
 /// The layer that is simulated below servers and clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 enum Layer {
-    /// Connections, as a model of the transport
+    /// A model of the transport's connections
     Model,
-    /// Packets below the real transport with QUIC; with a fixed scenario instead of a plan, one run at a time
+    /// UDP packets below the real QUIC transport. Uses a fixed scenario instead of a plan, one run
+    /// at a time
     Quinn,
 }
 
@@ -165,7 +168,7 @@ fn run_over_quic(options: &Options) -> u8 {
         }
         if report.violation.is_some() {
             println!(
-                "again: cargo run --release -p simulator -- --layer quinn --seed {seed} --ticks {}{}",
+                "replay: cargo run --release -p simulator -- --layer quinn --seed {seed} --ticks {}{}",
                 options.ticks,
                 bug_option(options)
             );
@@ -175,7 +178,7 @@ fn run_over_quic(options: &Options) -> u8 {
     let took = started.elapsed().as_secs_f64();
     let speed = virtual_s / took;
     println!(
-        "{runs} runs over QUIC, {virtual_s:.0} virtual seconds, 0 violations; {took:.1} s, {speed:.1} virtual seconds a second"
+        "{runs} runs over QUIC, {virtual_s:.0} virtual seconds, 0 violations; {took:.1} s, {speed:.1} virtual seconds per second"
     );
     SUCCESS
 }
@@ -200,7 +203,7 @@ fn run_seeds(options: &Options, plan: &FaultPlan) -> u8 {
     let took = started.elapsed().as_secs_f64();
     println!("{summary}");
     println!(
-        "{took:.1} s, {:.0} events a second, {:.1} virtual seconds a second",
+        "{took:.1} s, {:.0} events per second, {:.1} virtual seconds per second",
         summary.events as f64 / took,
         summary.time.as_secs_f64() / took
     );
@@ -211,7 +214,7 @@ fn run_seeds(options: &Options, plan: &FaultPlan) -> u8 {
     }
 }
 
-/// Prints a violation and the command that replays it; for a single run also its hash.
+/// Prints a violation and the command that replays it. For a single run, also prints the hash.
 fn print_report(options: &Options, report: &RunReport) {
     if options.seeds == 1 {
         println!("seed {}: hash {:016x}", report.seed, report.hash);
@@ -221,7 +224,7 @@ fn print_report(options: &Options, report: &RunReport) {
     };
     println!("seed {}: {violation}", report.seed);
     println!(
-        "again: cargo run --release -p simulator -- --seed {} --plan {} --ticks {}{}",
+        "replay: cargo run --release -p simulator -- --seed {} --plan {} --ticks {}{}",
         report.seed,
         options.plan.display(),
         options.ticks,
@@ -229,7 +232,7 @@ fn print_report(options: &Options, report: &RunReport) {
     );
 }
 
-/// The injected bug as an option.
+/// Formats the injected bug as a command-line option.
 fn bug_option(options: &Options) -> String {
     let option = options.bug.map(|bug| format!(" --bug {bug}"));
     option.unwrap_or_default()

@@ -1,4 +1,4 @@
-//! Reports: what happened in a run, and summaries of many runs.
+//! Reports of single runs, and summaries of many runs.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -15,21 +15,23 @@ pub struct RunReport {
     pub time: Micros,
     /// Number of events.
     pub events: u64,
-    /// A hash of all events in their order: equal if the run is the same.
+    /// A hash of all events in order, which is equal for identical runs.
     pub hash: u64,
     /// Committed entries.
     pub entries: u64,
     /// Resolved proposals of players.
     pub resolved: u64,
-    /// How often each fault was injected, and each reaction happened.
+    /// How often each fault was injected and each notable event occurred.
     pub counts: EventCounts,
-    /// Failover times: from a fault at the leader until another server serves, in microseconds.
+    /// The times from a fault at the leader until another server holds the lease, in microseconds.
     pub failovers_us: Vec<u64>,
-    /// The part of each since a quorum could elect a leader without disturbance, in microseconds.
+    /// The part of each failover during which a quorum could elect a leader undisturbed, in
+    /// microseconds.
     pub elections_us: Vec<u64>,
-    /// From the end of a partition in which nobody served until a server serves, in microseconds.
+    /// The times from the end of a partition without a leader until a server holds the lease, in
+    /// microseconds.
     pub recoveries_us: Vec<u64>,
-    /// Each player's error of session time at the end, compared to the leader, in microseconds.
+    /// The error of each player's session time at the end, relative to the leader, in microseconds.
     pub clock_errors_us: Vec<u64>,
     /// The violated invariant, if any.
     pub violation: Option<Violation>,
@@ -67,13 +69,13 @@ pub struct Summary {
     pub counts: EventCounts,
     /// Failover times.
     pub failovers_us: Durations,
-    /// Their undisturbed parts.
+    /// The undisturbed parts of the failover times.
     pub elections_us: Durations,
     /// Recovery times after partitions.
     pub recoveries_us: Durations,
     /// Errors of players' session time.
     pub clock_errors_us: Durations,
-    /// The violations by seed, of runs that broke an invariant.
+    /// The violations, by seed.
     pub violations: BTreeMap<u64, Violation>,
 }
 
@@ -117,9 +119,9 @@ impl fmt::Display for Summary {
             self.entries, self.resolved
         )?;
         writeln!(f, "failover: {}", self.failovers_us)?;
-        writeln!(f, "of it with a quorum undisturbed: {}", self.elections_us)?;
-        writeln!(f, "recovery of a partition: {}", self.recoveries_us)?;
-        writeln!(f, "error of players' clocks: {}", self.clock_errors_us)?;
+        writeln!(f, "undisturbed part of failover: {}", self.elections_us)?;
+        writeln!(f, "recovery from a partition: {}", self.recoveries_us)?;
+        writeln!(f, "player clock error: {}", self.clock_errors_us)?;
         write!(f, "{} violations", self.violations.len())
     }
 }
@@ -129,7 +131,7 @@ impl fmt::Display for Summary {
 pub struct Durations(pub Vec<u64>);
 
 impl Durations {
-    /// The duration that this percentage of all does not exceed.
+    /// Returns the given percentile of the durations.
     #[must_use]
     pub fn percentile(&self, percent: usize) -> u64 {
         let mut sorted = self.0.clone();

@@ -1,4 +1,5 @@
-//! Traces of the Raft replicas, checked against the TLA+ specification. `tests/model/README.md` describes the format.
+//! Traces of the Raft replicas, checked against the TLA+ specification. `tests/model/README.md`
+//! describes the format.
 
 use std::{
     collections::BTreeMap,
@@ -67,7 +68,7 @@ impl RaftTrace {
     /// Creates the file.
     ///
     /// # Errors
-    /// The error of the file system.
+    /// Returns an error if the file cannot be created.
     pub fn create(path: &Path) -> io::Result<Self> {
         Ok(Self {
             file: BufWriter::new(File::create(path)?),
@@ -111,7 +112,7 @@ impl RaftTrace {
     /// Flushes the file.
     ///
     /// # Errors
-    /// The error of the file system.
+    /// Returns the first error that occurred while writing.
     pub fn finish(mut self) -> io::Result<()> {
         match self.error.take() {
             Some(error) => Err(error),

@@ -1,5 +1,5 @@
-//! Virtual clocks: each process has a monotonic clock with an offset and drift from virtual time. It may jump ahead, as after a suspended
-//! machine, but never goes back.
+//! Virtual clocks: each process has a monotonic clock with an offset and a drift from virtual time.
+//! A clock may jump ahead, as after a suspend, but never goes back.
 
 use synced_protocol::time::Micros;
 
@@ -15,7 +15,8 @@ pub struct VirtualClock {
 const MILLION: i64 = 1_000_000;
 
 impl VirtualClock {
-    /// A clock that shows `base` at virtual time `since`, and gains `drift_ppm` microseconds per second.
+    /// A clock that shows `base` at virtual time `since`, and gains `drift_ppm` microseconds per
+    /// second.
     #[must_use]
     pub const fn new(since: Micros, base: Micros, drift_ppm: i64) -> Self {
         Self {
@@ -34,7 +35,8 @@ impl VirtualClock {
         Micros(self.base.0 + passed).shifted(gained)
     }
 
-    /// The first virtual time, from `now` on, at which it shows at least `local`.
+    /// Returns the first virtual time, starting at `now`, at which the clock shows at least
+    /// `local`.
     #[must_use]
     pub const fn virtual_time_of(&self, now: Micros, local: Micros) -> Micros {
         let rate = MILLION + self.drift_ppm;
@@ -84,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn drift_adds_up_and_a_jump_stays() {
+    fn drift_accumulates_and_a_jump_persists() {
         let mut clock = VirtualClock::new(Micros::ZERO, Micros::ZERO, 200);
         assert_eq!(clock.read(Micros::from_secs(1)), Micros(1_000_200));
         clock.jump(Micros::from_secs(1), Micros(50));

@@ -1,4 +1,5 @@
-//! The event queue: a priority queue by virtual time. Events at the same time are delivered in the order in which they were scheduled.
+//! The event queue: a priority queue by virtual time. Events at the same time are delivered in the
+//! order in which they were scheduled.
 
 use std::{cmp::Reverse, collections::BinaryHeap};
 
@@ -6,10 +7,11 @@ use synced_protocol::time::Micros;
 
 /// An event queue with timers.
 ///
-/// Deadlines change far more often than they expire, so each host has one timer beside the heap, which a new deadline overwrites.
+/// Deadlines change far more often than they expire, so each host has one timer outside the heap,
+/// which a new deadline overwrites.
 #[derive(Debug)]
 pub struct EventQueue<T> {
-    /// Keys with an index into `slots`, so that sorting moves little.
+    /// Keys with an index into `slots`, so that the heap does not move the events.
     heap: BinaryHeap<Reverse<(Key, u32)>>,
     slots: Vec<Option<T>>,
     free: Vec<u32>,

@@ -1,4 +1,5 @@
-//! Links that are all alike: frames arrive in order; datagrams are lost, duplicated and overtaken.
+//! Links with common conditions. Frames arrive in order; datagrams are lost, duplicated and
+//! reordered.
 
 use std::collections::BTreeMap;
 
@@ -47,7 +48,7 @@ impl ConnectionLane {
     }
 }
 
-/// Links under the same conditions, each with a key that the harness chooses.
+/// Links with common conditions. The caller chooses the key of each link.
 #[derive(Debug)]
 pub struct Links<K> {
     conditions: NetworkConditions,
@@ -59,7 +60,7 @@ pub struct Links<K> {
 #[derive(Debug, Default)]
 struct Link {
     path: NetworkPath,
-    /// When the last frame arrives: later ones must not overtake it.
+    /// The arrival time of the last frame, which later frames must not overtake.
     frames_clear_at: Micros,
     bulk_clear_at: Micros,
 }
@@ -80,7 +81,7 @@ impl<K: Ord> Links<K> {
         &mut self.conditions
     }
 
-    /// When that which is sent now arrives: not at all, once or twice.
+    /// Returns the arrival times of a packet that is sent now: none, one or two.
     pub fn arrivals(&mut self, now: Micros, link: K, lane: ConnectionLane) -> [Option<Micros>; 2] {
         let (conditions, random) = (self.conditions, &mut self.random);
         let link = self.links.entry(link).or_default();
@@ -98,7 +99,7 @@ impl<K: Ord> Links<K> {
         [Some(*clear_at), None]
     }
 
-    /// Blocks a link: all that is sent over it is lost, frames too.
+    /// Blocks a link, so that all of its packets are lost, including frames.
     pub fn block(&mut self, link: K) {
         self.links.entry(link).or_default().path.block(Micros::ZERO);
     }
@@ -133,7 +134,7 @@ mod tests {
         ..NetworkConditions::CALM
     };
 
-    /// When that arrives which is sent every ten microseconds.
+    /// Sends a packet every ten microseconds, and returns the arrival times.
     fn arrivals(links: &mut Links<(u8, u8)>, lane: ConnectionLane) -> Vec<Micros> {
         let sent = (0..100).map(|number| Micros(10 * number));
         let arrivals = sent.flat_map(|now| {

@@ -7,10 +7,10 @@ use crate::random::Random;
 /// The path from one host to another, in one direction.
 #[derive(Debug, Clone, Default)]
 pub struct NetworkPath {
-    /// The number of faults that block it.
+    /// The number of faults that block the path.
     blocks: u16,
     blocked_since: Micros,
-    /// No packet arrives before.
+    /// No packet arrives before this time.
     clogged_until: Micros,
     delay_min: Micros,
     /// Mean of the exponentially distributed delay above the minimum.
@@ -24,18 +24,18 @@ pub struct NetworkConditions {
     pub loss_ppm: u32,
     /// Probability of a duplicated datagram, in millionths.
     pub duplication_ppm: u32,
-    /// Probability of a delayed datagram, which others overtake, in millionths.
+    /// Probability that a datagram is delayed so that later ones overtake it, in millionths.
     pub reordering_ppm: u32,
     /// Additional delay.
     pub delay: Micros,
-    /// The largest delay beyond that, uniformly distributed.
+    /// The maximum random delay in addition to `delay`, uniformly distributed.
     pub jitter: Micros,
     /// Additional mean of the exponentially distributed delay.
     pub delay_mean: Micros,
 }
 
 impl NetworkConditions {
-    /// Nothing is lost, and paths have their own delays alone.
+    /// No loss, and no delay in addition to that of each path.
     pub const CALM: Self = Self {
         loss_ppm: 0,
         duplication_ppm: 0,
@@ -50,7 +50,7 @@ impl NetworkConditions {
 const REORDERING_DELAY_FACTOR: u64 = 10;
 /// The shortest retransmission timeout, without the round trips.
 const RETRANSMIT_MIN: Micros = Micros(1_000);
-/// The most consecutive losses of a frame.
+/// The maximum number of consecutive losses of a frame.
 const LOSSES_MAX: u32 = 8;
 
 impl NetworkPath {
@@ -66,25 +66,25 @@ impl NetworkPath {
         }
     }
 
-    /// Whether a fault blocks it.
+    /// Returns whether a fault blocks the path.
     #[must_use]
     pub const fn is_blocked(&self) -> bool {
         self.blocks > 0
     }
 
-    /// Whether it is neither blocked nor clogged.
+    /// Returns whether the path is neither blocked nor clogged.
     #[must_use]
     pub fn is_clear(&self, now: Micros) -> bool {
         !self.is_blocked() && self.clogged_until <= now
     }
 
-    /// Whether it has been blocked continuously since then.
+    /// Returns whether the path has been blocked continuously since `since`.
     #[must_use]
     pub fn is_blocked_since(&self, since: Micros) -> bool {
         self.is_blocked() && self.blocked_since == since
     }
 
-    /// Adds a fault that blocks it; returns whether it was open.
+    /// Adds a fault that blocks the path. Returns whether the path was open.
     pub fn block(&mut self, now: Micros) -> bool {
         self.blocks += 1;
         let was_open = self.blocks == 1;
@@ -94,13 +94,13 @@ impl NetworkPath {
         was_open
     }
 
-    /// Removes a fault that blocks it; returns whether it is open now.
+    /// Removes a fault that blocks the path. Returns whether the path is open now.
     pub const fn unblock(&mut self) -> bool {
         self.blocks = self.blocks.saturating_sub(1);
         self.blocks == 0
     }
 
-    /// Ends all faults; returns whether it was blocked.
+    /// Ends all faults. Returns whether the path was blocked.
     pub const fn heal(&mut self) -> bool {
         let was_blocked = self.is_blocked();
         self.blocks = 0;
@@ -108,7 +108,7 @@ impl NetworkPath {
         was_blocked
     }
 
-    /// Delays all packets until then.
+    /// Delays all packets until `until`.
     pub fn clog(&mut self, until: Micros) {
         self.clogged_until = self.clogged_until.max(until);
     }

@@ -1,4 +1,5 @@
-//! Random numbers from one seed. Every purpose has its own stream, so that more draws for one do not change another.
+//! Random numbers from one seed. Each purpose has its own stream, so that more draws for one
+//! purpose do not affect the others.
 
 use synced_protocol::{id::mix, time::Micros};
 
@@ -35,13 +36,14 @@ impl Random {
         }
     }
 
-    /// Any number.
+    /// Returns a uniformly distributed number.
     pub const fn next_u64(&mut self) -> u64 {
         self.state = self.state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         mix(self.state)
     }
 
-    /// A number below `end`; 0 if that is 0. Its bias is below one in 2^32 for what is drawn here.
+    /// Returns a number below `end`, or 0 if `end` is 0. The bias is below 2^-32 if `end` is below
+    /// 2^32.
     pub const fn below(&mut self, end: u64) -> u64 {
         let wide = self.next_u64() as u128 * end as u128;
         (wide >> 64) as u64
@@ -52,7 +54,7 @@ impl Random {
         from + self.below(to.saturating_sub(from) + 1)
     }
 
-    /// An index into a list of `len`; 0 if that is 0.
+    /// Returns an index into a list of length `len`, or 0 if the list is empty.
     pub fn index(&mut self, len: usize) -> usize {
         usize::try_from(self.below(len as u64)).unwrap_or(0)
     }
@@ -62,7 +64,7 @@ impl Random {
         from.get(self.index(from.len()))
     }
 
-    /// `true` with this probability.
+    /// Returns `true` with this probability.
     pub fn chance(&mut self, probability: f64) -> bool {
         probability > 0.0 && self.unit() < probability
     }

@@ -13,10 +13,11 @@ use crate::{
 const SEEDS: u64 = 6;
 const STEPS: u64 = 400;
 const PLAYERS_MAX: usize = 12;
-/// How long a message between two servers takes if they are far apart.
+/// The one-way delay between servers that are far apart.
 const FAR: Micros = Micros::from_millis(6);
 
-/// With `is_spread`, each player joins at a different server, and odd seeds put the servers far apart.
+/// With `is_spread`, each player joins at a different server, and odd seeds put the servers far
+/// apart.
 fn play(seed: u64, is_spread: bool) {
     let mut random = Random::new(seed, Purpose::Faults);
     let skew = |id: u16| Skew {
@@ -123,7 +124,7 @@ fn play(seed: u64, is_spread: bool) {
 }
 
 #[test]
-fn under_random_faults_nothing_is_lost_or_doubled_and_all_converge() {
+fn random_faults_lose_and_duplicate_nothing_and_all_servers_converge() {
     for seed in 0..SEEDS {
         eprintln!("seed {seed}");
         play(seed, false);

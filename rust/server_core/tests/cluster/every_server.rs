@@ -1,4 +1,4 @@
-//! Players of servers that do not lead.
+//! Tests of players who are connected to followers.
 
 use synced_client::event::EndReason;
 use synced_protocol::{
@@ -22,7 +22,7 @@ fn followers(net: &Net) -> Vec<ServerId> {
     alive.filter(|id| Some(*id) != leader).collect()
 }
 
-/// Five servers, and a player at each that does not lead.
+/// Starts five servers, with one player on each follower.
 fn with_a_player_at_each_follower() -> (Net, ServerId, Vec<usize>) {
     let mut net = Net::new(5);
     let leader = net.wait_for_leader();
@@ -35,7 +35,7 @@ fn with_a_player_at_each_follower() -> (Net, ServerId, Vec<usize>) {
 }
 
 #[test]
-fn players_of_all_servers_see_the_same() {
+fn players_on_all_servers_see_the_same_world() {
     let (mut net, _, players) = with_a_player_at_each_follower();
     let cups: Vec<_> = players.iter().map(|player| net.spawn(*player, 1)).collect();
     net.run(SOON);
@@ -52,7 +52,7 @@ fn players_of_all_servers_see_the_same() {
 }
 
 #[test]
-fn a_dead_leader_moves_only_its_own_players() {
+fn a_leader_crash_does_not_disconnect_the_players_of_followers() {
     let (mut net, leader, players) = with_a_player_at_each_follower();
     let cups: Vec<_> = players.iter().map(|player| net.spawn(*player, 1)).collect();
     net.run(SOON);
@@ -69,7 +69,11 @@ fn a_dead_leader_moves_only_its_own_players() {
     net.run(Micros::from_millis(300));
     for player in &players {
         let player = net.client(*player);
-        assert_eq!(player.received.welcomes.len(), 1, "it stays where it is");
+        assert_eq!(
+            player.received.welcomes.len(),
+            1,
+            "the player did not reconnect"
+        );
         let confirmed: Vec<_> = player.received.confirmed.keys().copied().collect();
         assert_eq!(confirmed, (1..=201).map(ClientSeq).collect::<Vec<_>>());
         let times = player.received.commits.iter().map(|commit| commit.0);
@@ -102,12 +106,12 @@ fn a_player_of_a_dead_server_resumes_at_another() {
     assert_eq!(net.leader(), Some(leader));
     net.run(net.config.resume_grace);
     let world = net.core(leader).world();
-    assert_eq!(world.players().len(), players.len(), "nobody has left");
+    assert_eq!(world.players().len(), players.len(), "no player has left");
     net.assert_same_world();
 }
 
 #[test]
-fn players_lost_with_their_server_leave_after_the_grace() {
+fn players_lost_with_their_server_leave_after_the_grace_period() {
     let (mut net, leader, players) = with_a_player_at_each_follower();
     let home = net.client(players[0]).home().unwrap();
     net.suspend(players[0]);
@@ -119,7 +123,7 @@ fn players_lost_with_their_server_leave_after_the_grace() {
 }
 
 #[test]
-fn a_player_who_leaves_is_gone_at_once_with_its_last_live_values() {
+fn leaving_removes_a_player_at_once_and_commits_the_last_live_values() {
     let (mut net, leader, players) = with_a_player_at_each_follower();
     let ann = players[0];
     let cup = net.spawn(ann, 1);
@@ -166,7 +170,7 @@ fn live_values_reach_the_players_of_all_servers_once() {
 }
 
 #[test]
-fn a_server_without_a_leader_sends_its_players_away() {
+fn a_server_without_a_leader_redirects_its_players() {
     let (mut net, _, players) = with_a_player_at_each_follower();
     let ann = players[0];
     let cup = net.spawn(ann, 1);
@@ -215,7 +219,7 @@ fn limits_hold_at_every_server() {
 }
 
 #[test]
-fn nothing_is_lost_or_doubled_while_players_change_servers() {
+fn no_proposal_is_lost_or_duplicated_while_a_player_changes_servers() {
     let mut net = Net::new(5);
     net.wait_for_leader();
     net.run(SOON);
@@ -242,7 +246,7 @@ fn nothing_is_lost_or_doubled_while_players_change_servers() {
     net.assert_same_world();
 }
 
-/// How many of 40 players each server has, who all go to the first one.
+/// Connects 40 players to the first server, and returns how many end up on each server.
 fn spread_from_the_first(net: &mut Net) -> [usize; 5] {
     net.wait_for_leader();
     net.run(SOON);
@@ -286,7 +290,7 @@ fn newcomers_go_to_the_server_with_the_fewest_players() {
 }
 
 #[test]
-fn a_drained_server_has_no_players_and_takes_none() {
+fn a_drained_server_redirects_its_players_and_accepts_no_new_ones() {
     let (mut net, _, players) = with_a_player_at_each_follower();
     let ann = players[0];
     let cup = net.spawn(ann, 1);
@@ -305,7 +309,7 @@ fn a_drained_server_has_no_players_and_takes_none() {
 }
 
 #[test]
-fn a_server_that_players_cannot_reach_keeps_nobody_out() {
+fn a_redirect_to_an_unreachable_server_does_not_prevent_joining() {
     let mut net = Net::new(3);
     net.wait_for_leader();
     net.run(SOON);
@@ -331,7 +335,7 @@ fn a_player_who_crashes_while_no_leader_is_known_leaves_after_the_grace() {
 }
 
 #[test]
-fn a_new_leader_gives_a_player_who_is_gone_only_what_is_left_of_the_grace() {
+fn a_leader_change_does_not_restart_the_grace_period() {
     let (mut net, leader, players) = with_a_player_at_each_follower();
     // A player who has moved to another server stays in the session.
     let (home, other) = (net.client(players[1]).home(), net.client(players[2]).home());
@@ -350,7 +354,7 @@ fn a_new_leader_gives_a_player_who_is_gone_only_what_is_left_of_the_grace() {
 }
 
 #[test]
-fn players_of_a_server_that_is_removed_with_the_leader_go_on_at_another() {
+fn players_resume_elsewhere_when_their_server_and_the_leader_are_removed() {
     let (mut net, leader, players) = with_a_player_at_each_follower();
     let ann = players[0];
     let cup = net.spawn(ann, 1);

@@ -74,5 +74,8 @@ fn a_player_who_joins_while_the_leader_dies_joins_once() {
         assert_eq!(world.players().len(), 1, "{step}");
         net.assert_same_world();
     }
-    assert_eq!(was_welcomed, [true; 2], "some before, some after");
+    assert_eq!(
+        was_welcomed, [true; 2],
+        "crashes before and after the welcome"
+    );
 }

@@ -1,4 +1,4 @@
-//! Invalid messages of other servers.
+//! Tests of invalid messages from other servers.
 
 use bytes::Bytes;
 use proptest::prelude::*;
@@ -45,13 +45,13 @@ proptest! {
             let stats = net.stats(id);
             stats.counters.malformed + stats.messages_refused
         };
-        prop_assert!(net.alive().into_iter().all(|id| refused(id) > 0) || may_all_mean_something(&junk));
+        prop_assert!(net.alive().into_iter().all(|id| refused(id) > 0) || may_all_be_valid(&junk));
         net.assert_same_world();
     }
 }
 
 /// A time request is nine arbitrary bytes, and an empty list of live values is valid.
-fn may_all_mean_something(junk: &[(Lane, Vec<u8>)]) -> bool {
+fn may_all_be_valid(junk: &[(Lane, Vec<u8>)]) -> bool {
     let may = |bytes: &[u8]| bytes.len() >= 12 && bytes[0] == 1 && bytes[1] < 3;
     junk.iter().all(|(_, bytes)| may(bytes))
 }

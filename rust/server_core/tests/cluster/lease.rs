@@ -1,4 +1,4 @@
-//! A leader without a lease serves nobody and publishes nothing.
+//! A leader without a lease accepts no players and publishes nothing.
 
 use synced_protocol::{id::LogIndex, limits::MAX_FRAME_BYTES, time::Micros, value::Value};
 
@@ -23,7 +23,7 @@ fn a_partitioned_leader_publishes_nothing_uncommitted() {
     net.run(Micros::from_millis(2));
     assert!(
         net.stats(first).last > last.0,
-        "it has taken them into its log"
+        "the leader has appended the proposals"
     );
     while net.client(ann).home() == Some(first) {
         assert_eq!(net.received(ann).commits.len(), before);
@@ -37,7 +37,7 @@ fn a_partitioned_leader_publishes_nothing_uncommitted() {
 }
 
 #[test]
-fn a_partitioned_leader_serves_nobody_after_its_lease() {
+fn a_partitioned_leader_accepts_no_players_after_its_lease_expires() {
     let mut net = Net::new(5);
     let first = net.wait_for_leader();
     let ann = net.join("Ann");
@@ -127,7 +127,7 @@ fn proposals_sent_during_a_redirect_do_not_end_the_connection() {
 }
 
 #[test]
-fn what_waits_for_a_leaders_log_is_decided_once_by_the_next() {
+fn proposals_queued_at_a_deposed_leader_are_decided_once_by_the_next() {
     let mut net = Net::stopped(3, |_| Default::default());
     net.cluster.consensus.entries_in_flight_bytes_max = MAX_FRAME_BYTES;
 

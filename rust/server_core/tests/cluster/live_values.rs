@@ -15,7 +15,7 @@ use crate::{
 
 const TOLD_BY: Micros = Micros::from_millis(150);
 
-/// A cluster where Ann has a cup.
+/// Starts a cluster in which Ann owns a cup.
 fn with_a_cup(servers: u16) -> (Net, usize, NodeId) {
     let mut net = Net::new(servers);
     net.wait_for_leader();
@@ -47,7 +47,7 @@ fn confirmed_value(net: &Net, node: NodeId) -> Value {
 }
 
 #[test]
-fn late_joiners_at_the_next_leader_get_the_last_ones_live_values() {
+fn late_joiners_get_live_values_from_before_a_failover() {
     let (mut net, ann, cup) = with_a_cup(5);
     let hand = net.spawn(ann, 2);
     net.run(Micros::from_millis(20));
@@ -129,7 +129,7 @@ fn a_restarted_server_is_sent_all_live_values_again() {
 }
 
 #[test]
-fn each_change_is_replicated_once_and_nothing_in_between() {
+fn live_values_are_replicated_once_per_change() {
     let (mut net, ann, cup) = with_a_cup(3);
     net.run(Micros::from_secs(1));
     let leader = net.leader().unwrap();
@@ -139,7 +139,7 @@ fn each_change_is_replicated_once_and_nothing_in_between() {
     assert_eq!(sent(&net), before);
     stream(&mut net, ann, cup, 5);
     net.run(Micros::from_secs(1));
-    assert_eq!(sent(&net), before + 2, "one to each of the others");
+    assert_eq!(sent(&net), before + 2, "one frame per follower");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! What players cost the servers.
+//! Measures the traffic that players cause on each server.
 
 use synced_protocol::{id::ServerId, time::Micros, value::Value};
 
@@ -7,10 +7,10 @@ use crate::{
     net::{Net, Skew, server},
 };
 
-/// How often each player moves what it holds.
+/// The interval at which each player moves its node.
 const FRAME: Micros = Micros(16_667);
 const FRAMES: u32 = 12;
-/// Each player also changes something confirmed once in so many frames.
+/// Each player also writes a confirmed property once per this many frames.
 const CHANGE_FRAMES: u32 = 6;
 
 /// Messages and bytes that a server sends to players and to other servers.
@@ -32,7 +32,8 @@ impl Sent {
     }
 }
 
-/// Players who all move something and see each other, spread evenly; returns what the busiest server sends meanwhile.
+/// Spreads players evenly over the servers and lets each move a node. Returns the traffic of the
+/// busiest server.
 fn play(servers: u16, players: usize) -> Sent {
     let mut net = Net::stopped(servers, |_| Skew::default());
     net.config.players_max = players as u32;
@@ -43,7 +44,7 @@ fn play(servers: u16, players: usize) -> Sent {
         let at = server(1 + (number % usize::from(servers)) as u16);
         let player = net.join_at(&format!("player {number}"), at);
         net.spawn(player, 1);
-        // The servers tell each other how many players they have.
+        // Give the servers time to exchange their player counts.
         net.run(Micros::from_millis(10));
         player
     };
@@ -78,7 +79,7 @@ fn play(servers: u16, players: usize) -> Sent {
 }
 
 #[test]
-fn two_hundred_players_on_five_servers_load_none_as_a_hundred_load_one() {
+fn five_servers_with_200_players_each_send_less_than_one_server_with_100() {
     let alone = play(1, 100);
     let shared = play(5, 200);
     assert!(

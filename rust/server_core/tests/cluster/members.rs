@@ -8,7 +8,7 @@ use crate::{
     net::{Net, server},
 };
 
-/// Three servers with a leader, and two more that are to be added.
+/// Starts a cluster of three servers, and two more servers that are not members yet.
 fn three_and_two_more() -> (Net, ServerId) {
     let mut net = Net::stopped(5, |_| Default::default());
     (1..=5).for_each(|id| net.wipe_disk(server(id), 3));
@@ -64,7 +64,7 @@ fn a_cluster_grows_and_shrinks_while_players_play() {
     assert_eq!(
         update.servers.last().unwrap().server,
         leader,
-        "the leader is no next leader"
+        "the leader is listed last"
     );
 }
 

@@ -249,7 +249,8 @@ impl Logic for Player {
                 }
             }
             Output::Close { connection, code } => {
-                // The client closes with this code if a commit is repeated, missing or out of order.
+                // The client closes with this code if a commit is repeated, missing or out of
+                // order.
                 assert_ne!(
                     *code,
                     CloseCode::Malformed,

@@ -1,4 +1,4 @@
-//! Every proposal is decided, and its player is told.
+//! Every proposal is decided, and its player is notified of the result.
 
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
@@ -15,7 +15,7 @@ use crate::{
     net::Net,
 };
 
-/// A cluster that allows `burst` proposals at once, and two a second.
+/// Starts a cluster that allows a burst of `burst` proposals, and two per second.
 fn net_with_few_proposals(burst: u32) -> Net {
     let mut net = Net::stopped(5, |_| Default::default());
     net.config.limits = Limits {
@@ -58,7 +58,7 @@ fn the_next_leader_repeats_early_rejections_that_nobody_received() {
 }
 
 #[test]
-fn the_next_leader_does_not_apply_what_was_rejected() {
+fn the_next_leader_does_not_apply_rejected_proposals() {
     let mut net = net_with_few_proposals(2);
     let first = net.wait_for_leader();
     let ann = net.join("Ann");
@@ -120,7 +120,7 @@ fn early_rejections_of_a_partitioned_leader_are_decided_again() {
     assert_eq!(
         player.received.rejected.get(&over),
         None,
-        "it never was told"
+        "the rejection was never sent"
     );
     assert_eq!(player.received.confirmed.len(), 3);
     net.heal();
@@ -136,7 +136,7 @@ fn early_rejections_of_a_partitioned_leader_are_decided_again() {
     net.assert_same_world();
 }
 
-/// Rules by which nobody may change anything.
+/// Rules that reject every change.
 #[derive(Debug)]
 struct HandsOff;
 

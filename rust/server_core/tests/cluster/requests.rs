@@ -1,4 +1,4 @@
-//! Requests of operators, and graceful shutdown.
+//! Tests of admin requests and graceful shutdown.
 
 use serde_json::json;
 use synced_protocol::{
@@ -39,7 +39,7 @@ fn every_server_reports_its_status() {
         assert_eq!(
             lag.is_number(),
             id == leader,
-            "the leader alone knows: {lag}"
+            "only the leader knows the lag: {lag}"
         );
     }
     let stats: synced_server_core::ServerStats = net.core(leader).stats();
@@ -65,7 +65,7 @@ fn a_follower_refers_changes_to_the_leader() {
 }
 
 #[test]
-fn what_the_operator_repairs_is_repaired_on_every_server_and_for_every_player() {
+fn repairs_reach_every_server_and_every_player() {
     let mut net = Net::new(3);
     let leader = net.wait_for_leader();
     net.run(Micros::from_millis(50));

@@ -33,7 +33,10 @@ fn after_a_full_outage_players_resume_or_leave_after_the_grace() {
     let world = |net: &Net| net.core(leader).world().clone();
     assert!(net.client(ann).welcome().resumed);
     assert_eq!(net.client(ann).id(), ann_is);
-    assert!(world(&net).player(bob_is).is_some(), "there is still time");
+    assert!(
+        world(&net).player(bob_is).is_some(),
+        "the grace period is not over"
+    );
     assert!(net.session_time(leader) > before);
     net.run(net.config.resume_grace);
     assert!(world(&net).player(bob_is).is_none());
@@ -46,7 +49,8 @@ fn after_a_full_outage_players_resume_or_leave_after_the_grace() {
     net.assert_same_world();
 }
 
-/// Three servers with long logs; one of them was down for long and has just restarted.
+/// Starts three servers with long logs. One of them was down for a long time and has just
+/// restarted.
 fn with_a_latecomer() -> (Net, usize) {
     let mut net = Net::stopped(3, |_| Default::default());
     net.cluster.consensus.log_bytes_kept_max = 4_000;
@@ -97,7 +101,7 @@ fn a_server_restored_from_a_snapshot_can_lead() {
 }
 
 #[test]
-fn a_restored_leader_sends_the_world_for_frames_it_never_had() {
+fn a_restored_leader_sends_a_snapshot_if_it_lacks_the_missed_commits() {
     let (mut net, ann) = with_a_latecomer();
     let bob = net.join("Bob");
     net.disconnect(bob);

@@ -1,4 +1,4 @@
-//! Session time and timestamps over changes of leader.
+//! Tests of session time and timestamps across leader changes.
 
 use synced_protocol::{
     hlc::HlcTimestamp,
@@ -13,7 +13,7 @@ use crate::{
     net::{DELAY, EPOCH, Net, Skew},
 };
 
-/// How far session time may jump for a player at a change of leader, on a symmetric path.
+/// The maximum jump of session time that a player sees at a leader change, on a symmetric path.
 const JUMP_MAX_US: u64 = 1_000;
 
 /// Clocks that differ by 200 ms and drift apart by 200 ppm.
@@ -58,7 +58,7 @@ fn session_time_is_continuous_over_changes_of_leader() {
     }
     let received = received_offsets(&net, ann);
     let servers = received.windows(2).filter(|pair| pair[0].1 != pair[1].1);
-    assert!(servers.count() >= 5, "it was with several servers");
+    assert!(servers.count() >= 5, "the player used several servers");
     for pair in received.windows(2) {
         let moved = pair[1].2.abs_diff(pair[0].2);
         assert!(moved <= JUMP_MAX_US, "by {moved} us at {:?}", pair[1]);
@@ -190,14 +190,14 @@ fn session_time_includes_a_pause_of_all_servers() {
 }
 
 #[test]
-fn a_jump_of_one_clock_is_not_taken_for_a_pause_when_the_others_restart() {
+fn a_jump_of_one_clock_is_not_mistaken_for_a_pause_when_the_others_restart() {
     let mut net = Net::new(3);
     let leader = net.wait_for_leader();
     let ann = net.join_at("Ann", leader);
     net.run(Micros::from_secs(1));
     let others: Vec<_> = net.alive().into_iter().filter(|id| *id != leader).collect();
     others.iter().for_each(|id| net.kill(*id));
-    // With the longest log, only it can be elected.
+    // Give this server the longest log, so that no other server can be elected.
     net.spawn(ann, 1);
     net.run(Micros::from_millis(200));
     net.jump_clock(leader, Micros::from_secs(3));

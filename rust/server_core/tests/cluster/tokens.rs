@@ -1,4 +1,4 @@
-//! Accounts and resume tokens that several servers know.
+//! Tests of accounts and resume tokens across servers.
 
 use synced_client::SessionConfig;
 use synced_protocol::{link::CloseCode, message::SignedToken, time::Micros, value::Value};
@@ -19,7 +19,7 @@ fn with_account(name: &str, account: &str) -> SessionConfig {
 }
 
 #[test]
-fn an_account_has_one_player_whichever_servers_it_asks() {
+fn an_account_has_only_one_player_across_all_servers() {
     let mut net = Net::new(3);
     for id in net.alive() {
         let verifier = Letters {
@@ -35,7 +35,7 @@ fn an_account_has_one_player_whichever_servers_it_asks() {
     let phone = net.join_with(with_account("phone", "anna"), server(2));
     let headset = net.join_with(with_account("headset", "anna"), server(3));
     assert_eq!(net.received(phone).closed, [CloseCode::Superseded]);
-    // The phone tries to come back.
+    // The phone tries to resume.
     let config = SessionConfig {
         host_token: Some(net.client(phone).welcome().token),
         ..with_account("phone", "anna")

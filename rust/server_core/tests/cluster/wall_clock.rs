@@ -1,4 +1,4 @@
-//! Servers with wrong wall clocks: they report it, and the others are not affected.
+//! A server with a wrong wall clock reports the problem, and the other servers are not affected.
 
 use synced_protocol::{id::ServerId, time::Micros};
 
@@ -86,7 +86,7 @@ fn a_server_reports_its_wrong_clock_and_joins_once_it_is_set() {
         restart(&mut net, server(5), wall_us);
         net.run(Micros::from_secs(1));
         let early = net.stats(server(5)).clock_trouble;
-        assert_eq!(early, None, "not everybody may have answered yet");
+        assert_eq!(early, None, "some peers may not have responded yet");
         net.run(Micros::from_secs(2));
         assert_commits(&mut net, ann, 1);
         let kept_out = net.stats(server(5));
@@ -107,12 +107,12 @@ fn a_server_reports_its_wrong_clock_and_joins_once_it_is_set() {
         assert_eq!(joined.clock_trouble, None);
         net.run(Micros::from_millis(200));
         assert_eq!(net.stats(server(5)).applied, net.stats(leader).committed);
-        assert_eq!(net.leader(), Some(leader), "nobody was disturbed");
+        assert_eq!(net.leader(), Some(leader), "the leader did not change");
         net.assert_same_world();
     }
 }
 
-/// A cluster whose session time has become different from all wall clocks.
+/// Starts a cluster whose session time differs from all wall clocks.
 fn away(by_us: i64) -> (Net, usize) {
     let mut net = Net::skewed(5, |_| Skew {
         wall_us: by_us,
@@ -129,7 +129,7 @@ fn away(by_us: i64) -> (Net, usize) {
 }
 
 #[test]
-fn right_clocks_may_join_although_session_time_is_far_from_them() {
+fn servers_with_correct_clocks_join_although_session_time_differs() {
     for by_us in [10 * SECOND_US, -10 * SECOND_US] {
         let (mut net, ann) = away(by_us);
         for round in 1..=3 {
@@ -195,7 +195,10 @@ fn a_new_leader_with_a_wrong_clock_steps_down() {
             }
         }
         assert_ne!(net.leader().unwrap(), server(2));
-        assert!(net.stats(server(2)).elections_won > 0, "it has led");
+        assert!(
+            net.stats(server(2)).elections_won > 0,
+            "the server was elected"
+        );
         assert_commits(&mut net, ann, 1);
     }
 }

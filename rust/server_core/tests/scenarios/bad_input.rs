@@ -1,4 +1,4 @@
-//! Invalid and malicious input: it disconnects its sender and affects nobody else.
+//! Invalid and malicious input disconnects its sender and does not affect other players.
 
 use crate::common::{TestSession, config, game, messages::*, setups::*};
 use proptest::prelude::*;

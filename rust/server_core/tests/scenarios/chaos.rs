@@ -163,7 +163,7 @@ impl ChaosRun {
                 },
             },
             Act::Despawn(_, node) => despawn(self.node(node)),
-            ref other => panic!("{other:?} is no proposal"),
+            ref other => panic!("{other:?} is not a proposal"),
         }
     }
 }
@@ -171,7 +171,8 @@ impl ChaosRun {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(300))]
 
-    /// Clients assert that every commit applies, and so that none is missing before it.
+    /// Clients assert that every commit can be applied, which implies that no earlier commit is
+    /// missing.
     #[test]
     fn all_connected_players_have_the_same_world(
         acts in prop::collection::vec(act(), 0..150), resume_frames_max in 0..30_usize, paced in any::<bool>(),

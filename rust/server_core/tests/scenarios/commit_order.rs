@@ -1,4 +1,4 @@
-//! Nothing is published before it is committed, and everything in order, whatever the disk does.
+//! Changes are published only after they are committed, and in order, however slow the disk is.
 
 use crate::common::{TestSession, config, messages::*, raft_config};
 use synced_protocol::{
@@ -16,7 +16,7 @@ fn session() -> TestSession {
     TestSession::with_slow_disk(config(), raft_config())
 }
 
-/// Ann has a cup, and Bob sees it.
+/// Creates a session in which Ann owns a cup and Bob sees it.
 fn with_a_cup() -> (TestSession, [ConnectionId; 2], NodeId) {
     let mut session = session();
     let [ann, bob] = ["Ann", "Bob"].map(|name| session.join(name));
@@ -31,7 +31,7 @@ fn stream(session: &mut TestSession, id: ConnectionId, cup: NodeId, number: i64)
     session.send_datagram(id, live(0, now, &[(cup, LIVE, Value::Int(number))]));
 }
 
-/// The committed value of Ann's cup, once nothing is in flight any more.
+/// Asserts the committed value of Ann's cup when no proposal is in flight.
 fn assert_rests_at(session: &TestSession, cup: NodeId, number: i64) {
     let node = session.server.world().node(cup).unwrap();
     assert_eq!(node.property(LIVE).unwrap().value(), &Value::Int(number));
@@ -198,7 +198,7 @@ fn live_values_of_a_node_with_a_new_owner_are_not_committed() {
     session.assert_same_world(&[bob]);
 }
 
-/// A session that allows two proposals a second.
+/// Creates a session that allows two proposals per second.
 fn session_with_two_proposals_a_second() -> TestSession {
     let limits = Limits {
         proposals: RateLimit::new(2, 2),
@@ -248,7 +248,7 @@ fn after_a_reconnect_undecided_proposals_repeat_and_count_once() {
     session.commit(10);
     let client = session.client(back);
     assert_eq!(client.commits.len(), 3);
-    assert_eq!(client.rejected, [], "nobody was told of a rejection");
+    assert_eq!(client.rejected, [], "no rejection was sent");
     let node = client.world().node(cup).unwrap();
     assert_eq!(node.property(CONFIRMED).unwrap().value(), &Value::Int(2));
     session.disconnect(back);
@@ -257,7 +257,8 @@ fn after_a_reconnect_undecided_proposals_repeat_and_count_once() {
     session.assert_same_world(&[back]);
 }
 
-/// Ann has a cup, in a session whose log takes no more than 64 KiB that is not committed.
+/// Creates a session in which Ann owns a cup, and the log accepts at most 64 KiB of uncommitted
+/// entries.
 fn with_a_short_log() -> (TestSession, ConnectionId, NodeId) {
     let limits = Limits {
         proposals: RateLimit::new(1_000_000, 1_000_000),

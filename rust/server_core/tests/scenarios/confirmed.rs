@@ -23,7 +23,7 @@ fn two_players_see_the_same_tree() {
 }
 
 #[test]
-fn of_two_players_who_grab_a_cup_one_gets_it_and_both_know() {
+fn when_two_players_grab_a_cup_one_gets_it_and_both_see_the_result() {
     for first_is_ann in [true, false] {
         let (mut session, ann, bob, cup) = two_players_and_a_cup();
         let (first, second) = if first_is_ann { (ann, bob) } else { (bob, ann) };
@@ -48,7 +48,11 @@ fn a_late_joiner_has_the_same_world_and_receives_commits() {
     let (mut session, ann, bob, cup) = two_players_and_a_cup();
     let cid = session.join("Cid");
     session.assert_same_world(&[ann, bob, cid]);
-    assert_eq!(session.client(cid).commits, [], "all was in the snapshot");
+    assert_eq!(
+        session.client(cid).commits,
+        [],
+        "the snapshot contained everything"
+    );
     session.propose(bob, give(cup, session.player(bob)));
     session.assert_same_world(&[ann, bob, cid]);
     assert_eq!(session.client(cid).commits.len(), 1);

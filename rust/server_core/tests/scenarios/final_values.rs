@@ -11,7 +11,7 @@ use synced_protocol::{
 };
 use synced_server_core::config::FINAL_VALUES_ENTRY_BYTES;
 
-/// Ann watches a cup that Bob holds and has moved to 7.
+/// Creates a session in which Bob owns a cup and has set its live value to 7, and Ann watches.
 fn with_a_moving_cup() -> (TestSession, [ConnectionId; 2], NodeId) {
     let mut session = TestSession::new();
     let [ann, bob] = ["Ann", "Bob"].map(|name| session.join(name));
@@ -66,7 +66,7 @@ fn live_values_are_committed_before_the_player_is_removed() {
     let player = session.player(bob);
     leave(&mut session, bob);
     let [.., rested, left] = &session.client(ann).commits[..] else {
-        panic!("too little was heard");
+        panic!("too few values were received");
     };
     assert!(
         matches!(&rested.entry.change, Change::FinalValues { player: of, .. } if *of == player)

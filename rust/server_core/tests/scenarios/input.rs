@@ -1,4 +1,4 @@
-//! Validation of tracked input, and what late joiners get of it.
+//! Tests the validation of tracked input, and the input that late joiners receive.
 
 use crate::common::{TestSession, config, messages::*};
 use glam::{Quat, Vec3};
@@ -68,7 +68,7 @@ impl HandTest {
         }
     }
 
-    /// Sends what `write` writes; returns whether it was relayed.
+    /// Sends the datagram that `write` builds, and returns whether it was relayed.
     fn send(&mut self, write: impl FnOnce(&mut LiveWriter, NodeId) -> Fit) -> bool {
         let (id, now) = (self.ann, self.session.session_time());
         self.send_as(id, now, write)
@@ -149,7 +149,7 @@ fn a_hand_at_top_speed_is_relayed_and_a_faster_one_is_not() {
     assert_eq!((counters.blocks_relayed, counters.blocks_refused), (2, 2));
 }
 
-/// The distance between two samples, a millisecond apart, that is just allowed.
+/// The maximum allowed distance between two samples that are one millisecond apart.
 const REACH: f32 = 50.0 * 1e-3 + MOVE_SLACK_M - 1e-3;
 
 #[test]
@@ -189,7 +189,7 @@ fn after_a_rejected_jump_input_resumes_once_the_distance_is_possible() {
         let there = test.at(1.02);
         !test.send_frames(&[there])
     });
-    assert_eq!(refused.count(), 18, "a metre less the slack at 50 m/s");
+    assert_eq!(refused.count(), 18, "one meter minus the slack, at 50 m/s");
 }
 
 #[test]
@@ -261,8 +261,11 @@ fn only_new_samples_count_against_the_rate_limit() {
         let repeated = history.len().saturating_sub(40);
         test.send_frames(&history[repeated..])
     };
-    assert!((0..200).all(|_| next(&mut test, 1)), "1 kHz is within it");
-    assert!(next(&mut test, 10), "so is the burst");
+    assert!(
+        (0..200).all(|_| next(&mut test, 1)),
+        "1 kHz is within the limit"
+    );
+    assert!(next(&mut test, 10), "the burst is within the limit");
     assert!(!next(&mut test, 12));
     assert_eq!(test.rejections().samples, 1);
 }
@@ -312,7 +315,7 @@ fn a_join_snapshot_has_the_latest_pose_of_each_hand() {
         ..old
     };
     assert!(test.send_frames(&[old, new]));
-    assert!(test.send_frames(&[older, old]), "it was overtaken");
+    assert!(test.send_frames(&[older, old]), "the input is outdated");
     let expected = [(test.hand, new.sampled_at, 2.0)];
     assert_eq!(test.late_joiners_samples(), expected);
 
@@ -356,7 +359,7 @@ fn the_input_of_despawned_hands_and_of_players_who_left_is_dropped() {
     assert_eq!(
         test.late_joiners_poses().len(),
         1,
-        "its player may come back"
+        "the owner may still resume"
     );
     test.session.advance(config().resume_grace);
     assert_eq!(test.late_joiners_poses(), []);

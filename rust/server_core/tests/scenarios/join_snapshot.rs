@@ -1,4 +1,4 @@
-//! Joining: each player once, and a large world without delaying others.
+//! Each player joins once, and sending a large world does not delay other players.
 
 use crate::common::{TestSession, config, messages::*};
 use synced_protocol::{
@@ -60,7 +60,7 @@ fn another_key_or_the_same_after_leaving_is_a_new_player() {
 }
 
 #[test]
-fn the_same_key_never_takes_a_second_seat() {
+fn the_same_key_never_takes_a_second_player_slot() {
     let mut session = TestSession::with(ServerConfig {
         players_max: 1,
         ..config()
@@ -77,10 +77,10 @@ fn the_same_key_never_takes_a_second_seat() {
 
 const CUPS: u32 = 24;
 
-/// The bytes in each cup: a few of them fill a part.
+/// The size of each cup. A few cups fill a snapshot part.
 const CUP_BYTES: usize = 12 * 1024;
 
-/// Ann has made a world of several parts.
+/// Creates a session in which Ann has spawned a world of several snapshot parts.
 fn with_a_large_world() -> (TestSession, ConnectionId) {
     let mut session = TestSession::new();
     let ann = session.join("Ann");
@@ -99,12 +99,12 @@ fn parts(session: &TestSession, id: ConnectionId) -> usize {
 }
 
 /// Waits until all snapshots are sent.
-fn until_made(session: &mut TestSession) {
+fn wait_for_snapshots(session: &mut TestSession) {
     session.advance(Micros::from_millis(50));
 }
 
 #[test]
-fn a_large_world_is_made_one_part_after_the_other() {
+fn a_large_snapshot_is_encoded_one_part_at_a_time() {
     let (mut session, _) = with_a_large_world();
     let bob = session.join("Bob");
     let mut made = parts(&session, bob);
@@ -124,11 +124,11 @@ fn a_large_world_is_made_one_part_after_the_other() {
 }
 
 #[test]
-fn all_who_join_while_a_snapshot_is_made_share_the_next_one() {
+fn players_who_join_during_a_snapshot_share_the_next_one() {
     let (mut session, _) = with_a_large_world();
     let before = session.stats().counters;
     let many: Vec<_> = (0..10).map(|_| session.join("Somebody")).collect();
-    until_made(&mut session);
+    wait_for_snapshots(&mut session);
     session.assert_same_world(&many);
     let after = session.stats().counters;
     assert_eq!(after.snapshots_made - before.snapshots_made, 2);
@@ -148,7 +148,7 @@ fn commits_during_a_snapshot_follow_it() {
         session.propose(ann, despawn(first));
         session.advance(SNAPSHOT_PART_INTERVAL);
     }
-    assert!(counter > CUPS + 10, "it takes a while");
+    assert!(counter > CUPS + 10, "the snapshot takes several steps");
     assert!(session.client(bob).commits.len() > 10);
     session.assert_same_world(&[ann, bob, cleo]);
 }
@@ -160,10 +160,10 @@ fn a_client_lost_during_a_snapshot_does_not_disturb_the_others() {
     session.advance(SNAPSHOT_PART_INTERVAL);
     session.disconnect(first);
     session.disconnect(second);
-    until_made(&mut session);
+    wait_for_snapshots(&mut session);
     session.assert_same_world(&[third]);
     let back = session.reconnect(first);
-    until_made(&mut session);
+    wait_for_snapshots(&mut session);
     assert_eq!(session.player(back), session.player(first));
     session.assert_same_world(&[third, back]);
 }
@@ -185,7 +185,7 @@ fn live_values_that_do_not_fit_get_parts_of_their_own() {
         session.send_datagram(ann, live(sequence, session.session_time(), &values));
     }
     let bob = session.join("Bob");
-    until_made(&mut session);
+    wait_for_snapshots(&mut session);
     let received = session.client(bob).live.iter();
     let received: Vec<_> = received.map(|it| (it.node, it.value.clone())).collect();
     let expected: Vec<_> = cups.into_iter().map(|cup| (cup, value(cup))).collect();

@@ -1,4 +1,4 @@
-//! Rate and size limits, at their bound and beyond.
+//! Tests of rate and size limits, at and beyond each limit.
 
 use std::net::Ipv4Addr;
 
@@ -34,7 +34,7 @@ fn the_largest_datagram_of_a_player_fits_when_relayed() {
 }
 
 #[test]
-fn unwanted_nodes_beyond_the_limit_are_relayed() {
+fn unsubscribed_nodes_beyond_the_limit_are_relayed() {
     let (mut session, ann, mal) = session();
     let [last, beyond] = [1, 2].map(|counter| session.spawn(ann, counter));
     let unwanted = (1..MAX_UNSUBSCRIBED_NODES as u64).map(NodeId);
@@ -241,7 +241,7 @@ fn a_client_with_too_large_a_backlog_is_disconnected() {
 }
 
 #[test]
-fn what_one_network_writes_too_fast_waits_in_its_order_and_delays_nobody() {
+fn paced_proposals_of_one_address_keep_their_order_and_delay_no_other_player() {
     let mut session = TestSession::new();
     let ann = session.join("Ann");
     let mal = session.join_from(Ipv4Addr::new(192, 0, 2, 1), "Mal");

@@ -17,7 +17,7 @@ use synced_server_core::config::{
     RELAY_BATCH_BYTES_MAX, RELAY_BATCH_PLAYERS_MIN, RELAY_BATCH_TIME_PER_PLAYER,
 };
 
-/// Three players; the first owns a cup.
+/// Creates a session with three players. The first one owns a cup.
 fn session() -> (TestSession, [ConnectionId; 3], NodeId) {
     let mut session = TestSession::new();
     let ids = ["Ann", "Bob", "Cid"].map(|name| session.join(name));
@@ -68,7 +68,8 @@ fn a_live_value_is_relayed_at_once_with_the_leaders_timestamp() {
     assert!(propagation.max_us.abs_diff(700) <= 7, "{propagation:?}");
 }
 
-/// A session that is large enough for relay batches, and two of its players; the first owns a cup.
+/// Creates a session that is large enough for relay batches, and returns two of its players. The
+/// first one owns a cup.
 fn crowd() -> (TestSession, [ConnectionId; 2], NodeId) {
     let mut session = TestSession::new();
     let ids: Vec<_> = (0..RELAY_BATCH_PLAYERS_MIN)
@@ -136,7 +137,7 @@ fn all_receivers_share_one_copy() {
 }
 
 #[test]
-fn blocks_of_foreign_nodes_confirmed_properties_or_unsound_numbers_are_rejected() {
+fn blocks_with_foreign_nodes_confirmed_properties_or_invalid_numbers_are_rejected() {
     let (mut session, [ann, bob, cid], cup) = session();
     let bobs = session.spawn(bob, 1);
     let now = session.session_time();
@@ -159,11 +160,12 @@ fn blocks_of_foreign_nodes_confirmed_properties_or_unsound_numbers_are_rejected(
     assert_eq!(
         session.client(cid).datagrams.len(),
         1,
-        "nothing was left of it"
+        "all blocks were removed"
     );
 }
 
-/// The values in a datagram that are of its sender's own nodes: counter, timestamp and value.
+/// Returns the counter, timestamp and value of each entry in a datagram that refers to a node
+/// spawned by the sender.
 fn own_values(live: &LiveDatagram<'_>) -> Vec<(u32, Micros, Value)> {
     let blocks = live.blocks().map(Result::unwrap);
     let values = blocks.map(|block| match (block.node, block.kind) {
@@ -336,7 +338,7 @@ fn interest(node: NodeId, wanted: bool) -> ClientMessage {
 }
 
 #[test]
-fn unwanted_nodes_are_filtered_for_that_player_only() {
+fn unsubscribed_nodes_are_filtered_for_that_player_only() {
     let (mut session, [ann, bob, cid], cup) = session();
     let plate = session.spawn(ann, 2);
     let now = session.session_time();
@@ -366,7 +368,7 @@ fn unwanted_nodes_are_filtered_for_that_player_only() {
 }
 
 #[test]
-fn receivers_share_one_copy_unless_it_has_unwanted_nodes() {
+fn receivers_share_one_copy_unless_it_has_unsubscribed_nodes() {
     let (mut session, [ann, bob, cid], cup) = session();
     session.send(bob, &interest(NodeId(99), false));
     let now = session.session_time();
@@ -376,7 +378,7 @@ fn receivers_share_one_copy_unless_it_has_unwanted_nodes() {
 }
 
 #[test]
-fn unwanted_nodes_are_reset_by_a_reconnect() {
+fn a_reconnect_resets_subscriptions() {
     let (mut session, [ann, bob, _], cup) = session();
     session.send(bob, &interest(cup, false));
     session.disconnect(bob);

@@ -20,7 +20,7 @@ fn ping(session: &mut TestSession, id: ConnectionId, down_loss: Loss) -> Pong {
     }
 }
 
-/// Sends live datagrams for two seconds, without every `lost_every`th.
+/// Sends live datagrams for two seconds, and drops one in every `lost_every`.
 fn stream(session: &mut TestSession, id: ConnectionId, node: NodeId, lost_every: u32) {
     for sequence in 0..500 {
         session.advance(Micros::from_millis(4));
@@ -63,7 +63,7 @@ fn a_pong_reports_the_highest_recent_loss_of_the_others() {
 }
 
 #[test]
-fn loss_reports_need_a_joined_player_without_unwanted_nodes() {
+fn loss_reports_need_a_joined_player_without_unsubscribed_nodes() {
     let mut session = TestSession::new();
     let [ann, bob] = ["Ann", "Bob"].map(|name| session.join(name));
     let stranger = session.connect();

@@ -4,7 +4,7 @@
     clippy::expect_used,
     clippy::panic,
     clippy::unwrap_used,
-    reason = "so a test fails"
+    reason = "tests fail by panicking"
 )]
 
 mod common;

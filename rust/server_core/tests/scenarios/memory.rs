@@ -1,4 +1,4 @@
-//! The memory that players can make a server hold is bounded, and is released with them.
+//! The memory that players can make a server allocate is bounded, and is freed when they leave.
 
 use allocation_counter::measure;
 use synced_protocol::{
@@ -26,7 +26,7 @@ fn call(node: NodeId, arguments: Vec<Value>) -> Mutation {
     }
 }
 
-/// A proposal of 32 KB that the log rejects, so that no client keeps it.
+/// Returns a 32 KB proposal that is rejected when it is applied, so that no client stores it.
 fn large() -> Mutation {
     call(MISSING, vec![Value::PackedByteArray(vec![7; 16_000]); 2])
 }
@@ -35,7 +35,8 @@ fn nulls(count: usize) -> Value {
     Value::Array(vec![Value::Nil; count])
 }
 
-/// Proposes a despawn every half millisecond until the connection is closed; returns how many.
+/// Proposes a despawn every half millisecond until the connection is closed. Returns the number of
+/// proposals.
 fn propose_until_closed(session: &mut TestSession, id: ConnectionId) -> usize {
     let is_closed = |_: &usize| {
         session.propose(id, despawn(MISSING));
@@ -46,7 +47,7 @@ fn propose_until_closed(session: &mut TestSession, id: ConnectionId) -> usize {
 }
 
 #[test]
-fn proposals_beyond_an_address_share_take_no_memory_and_the_rest_leaves_with_its_players() {
+fn proposal_memory_is_limited_per_address_and_freed_when_the_players_leave() {
     let mut session = TestSession::new();
     let ann = session.join_from([192, 0, 2, 2], "Ann");
     let strangers: Vec<_> = (0..16)
@@ -140,7 +141,7 @@ fn short_proposals_are_limited_and_paced_by_their_memory() {
 }
 
 #[test]
-fn live_values_that_take_much_memory_reach_a_newcomer_and_the_log() {
+fn large_live_values_reach_late_joiners_and_the_log() {
     let (mut session, ann, mal) = session();
     let cups: Vec<_> = (1..=300)
         .map(|counter| session.spawn(mal, counter))

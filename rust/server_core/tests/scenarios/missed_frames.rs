@@ -1,4 +1,4 @@
-//! Returning players: what they missed is paced, and reconnects are limited.
+//! The commits that a resuming player has missed are paced, and reconnects are rate-limited.
 
 use crate::common::{Client, TestSession, messages::*, setups::*};
 use synced_protocol::{
@@ -13,13 +13,13 @@ use synced_server_core::{
     config::{BACKLOG_FRAME_OVERHEAD_BYTES, BACKLOG_TURN_BYTES, BACKLOG_TURN_INTERVAL, RESUMES},
 };
 
-/// More commits than fit into a few turns.
+/// More commits than the server sends in a few turns.
 const MISSED: i64 = 1_000;
 
-/// The most small frames in a turn.
+/// The maximum number of small frames per turn.
 const TURN_FRAMES: usize = BACKLOG_TURN_BYTES / BACKLOG_FRAME_OVERHEAD_BYTES;
 
-/// Ann has changed a cup while Bob was disconnected.
+/// Creates a session in which Ann has changed a cup while Bob was disconnected.
 fn while_bob_is_away(
     value: impl Fn(i64) -> Value,
 ) -> (TestSession, ConnectionId, ConnectionId, NodeId) {
@@ -123,12 +123,12 @@ fn a_client_catches_up_however_much_is_published_meanwhile() {
         });
         session.advance(BACKLOG_TURN_INTERVAL);
         turns += 1;
-        assert!(turns < MISSED, "it comes to an end");
+        assert!(turns < MISSED, "the loop must terminate");
     }
     session.assert_same_world(&[ann, back]);
 }
 
-/// Bob sends another hello on a connection on which he was watching, with the same old cursor.
+/// Sends another hello with Bob's old cursor, on a connection on which he was watching.
 fn resume_hello(session: &mut TestSession, id: ConnectionId, old_client: &Client) {
     *session.client_mut(id) = old_client.clone().on_same_connection();
     session.send(id, &ClientMessage::Hello(old_client.resume_hello()));

@@ -1,4 +1,4 @@
-//! Seats and the fuel of mods are shared among households and IPv6 sites.
+//! Player slots and mod fuel are shared among households and IPv6 sites.
 
 use std::net::IpAddr;
 
@@ -16,7 +16,7 @@ fn address(site: u16, subnet: u16) -> IpAddr {
     [0x2001, 0xdb8, site, subnet, 0, 0, 0, 1].into()
 }
 
-/// Joins from each address in turn; returns how many were seated.
+/// Joins from each address in turn, and returns how many players were accepted.
 fn seated(session: &mut TestSession, addresses: impl Iterator<Item = IpAddr>) -> u32 {
     let is_seated = |address| {
         let id = session.join_from(address, "Mal");

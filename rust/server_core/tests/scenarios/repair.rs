@@ -1,4 +1,4 @@
-//! The operator repairs what players have ruined.
+//! Tests of the admin requests that repair damage done by players.
 
 use std::net::Ipv4Addr;
 
@@ -15,10 +15,10 @@ use synced_protocol::{
     time::Micros,
 };
 
-/// Where a stranger plays.
+/// The address of a stranger.
 const ELSEWHERE: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 7);
 
-/// What the server answers to its operator.
+/// Sends an admin request, and returns the response.
 fn ask(session: &mut TestSession, request: &Value) -> Value {
     let (request, bytes) = (RequestId(1), request.to_string().into());
     session
@@ -50,7 +50,7 @@ fn declare(session: &mut TestSession, by: ConnectionId, path: &str) {
 }
 
 #[test]
-fn what_a_stranger_despawned_of_a_scene_comes_back_below_a_path_or_everywhere() {
+fn despawned_scene_nodes_are_respawned_below_a_path_or_everywhere() {
     const BELL: &str = "Main/Bell/SyncedNode";
     const CHIME: &str = "Main/Chime/SyncedNode";
     let mut session = session_with(true);
@@ -62,14 +62,14 @@ fn what_a_stranger_despawned_of_a_scene_comes_back_below_a_path_or_everywhere() 
         session.propose(stranger, give(node(path), of));
         session.propose(stranger, despawn(node(path)));
         declare(&mut session, ann, path);
-        assert!(!is_there(&session, path), "it stays away");
+        assert!(!is_there(&session, path), "the node stays despawned");
     }
     assert_eq!(session.stats().despawned, 2);
     let refused = respawn(&mut session, Some("Main/Room"));
     let error = refused["error"].as_str().unwrap();
     assert!(error.contains("2 scene nodes are despawned"), "{error}");
 
-    // The rules of the scenes know that it is below.
+    // The scene rules know that the node is below this path.
     let answer = respawn(&mut session, Some("/root/Main/Bell/"));
     assert_eq!(answer, json!({"ok": {"nodes": 1}}));
     for path in [BELL, CHIME] {
@@ -85,7 +85,7 @@ fn what_a_stranger_despawned_of_a_scene_comes_back_below_a_path_or_everywhere() 
 }
 
 #[test]
-fn what_a_player_has_spawned_is_removed_though_the_player_has_left() {
+fn the_nodes_that_a_player_spawned_can_be_removed_after_the_player_left() {
     let mut session = TestSession::new();
     let ann = session.join("Ann");
     let kept = session.spawn(ann, 1);
@@ -126,7 +126,7 @@ fn what_a_player_has_spawned_is_removed_though_the_player_has_left() {
 }
 
 #[test]
-fn what_an_account_has_spawned_is_removed() {
+fn the_nodes_that_an_account_spawned_can_be_removed() {
     let mut session = TestSession::new();
     session.server.require_tokens(Box::new(Letters::default()));
     let guest = join_guest(&mut session);

@@ -1,4 +1,4 @@
-//! A server that continues from what it has stored: its log and snapshots of its world.
+//! Tests of a server that restarts from its stored log and snapshots.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -35,8 +35,8 @@ fn add_entry(stored: &mut StoredGroup, data: Bytes) {
     stored.hard_state.committed = index;
 }
 
-/// A session until its server has taken a snapshot of the log, while Cid spawned nodes. The last is the world's digest in the
-/// snapshot.
+/// Lets Cid spawn nodes until the server has taken a snapshot of its log. The last result is the
+/// digest of the world in that snapshot.
 fn with_a_log_snapshot() -> (TestSession, Arc<LogSnapshot>, u64) {
     let mut raft = raft_config();
     raft.log_bytes_kept_max = 4_000;
@@ -56,7 +56,7 @@ fn with_a_log_snapshot() -> (TestSession, Arc<LogSnapshot>, u64) {
         if !session.stored.snapshot().parts.is_empty() {
             break;
         }
-        assert!(counter < 1_000, "it comes to an end");
+        assert!(counter < 1_000, "the loop must terminate");
         session.spawn(cid, counter);
         session.advance(Micros::from_millis(1));
         session.commit(2);
@@ -85,17 +85,13 @@ fn players_resume_on_a_server_restored_from_a_snapshot() {
     let mut session = restarted(only((*snapshot).clone()));
     assert_eq!(session.server.world().replica_digest(), digest);
     session.commit(1);
-    // The number of a connection is its client's key.
+    // A client's join key is the number of its connection.
     for _ in 0..3 {
         session.connect();
     }
     let eve = session.join("Eve");
     session.commit(1);
-    assert_eq!(
-        session.player(eve).0,
-        4,
-        "ids of those who left are not given again"
-    );
+    assert_eq!(session.player(eve).0, 4, "player ids are not reused");
     let back = session.connect();
     let hello = old_client.resume_hello();
     *session.client_mut(back) = old_client.reconnected();
@@ -173,7 +169,7 @@ fn rejections_for_skipped_numbers_are_limited() {
 }
 
 #[test]
-fn a_client_that_asks_too_often_who_leads_is_disconnected() {
+fn too_many_leader_queries_disconnect_a_client() {
     for message in [ClientMessage::Watch, ClientMessage::Hello(hello("Mal"))] {
         let mut session = restarted(initial_group(2));
         let mal = session.join("Mal");
@@ -187,7 +183,7 @@ fn a_client_that_asks_too_often_who_leads_is_disconnected() {
     }
 }
 
-/// The client of this connection sends another hello.
+/// Sends another hello on this connection.
 fn repeat_hello(session: &mut TestSession, id: ConnectionId) {
     let hello = session.client(id).resume_hello();
     let old_client = session.client(id).clone().on_same_connection();
@@ -218,7 +214,7 @@ fn a_repeated_hello_is_welcomed_as_the_same_player() {
 }
 
 #[test]
-fn a_server_alone_sleeps_while_nothing_happens() {
+fn an_idle_standalone_server_sleeps() {
     let mut session = TestSession::new();
     assert_eq!(session.server.poll_deadline(), None);
     let ann = session.join("Ann");

@@ -12,7 +12,7 @@ use synced_protocol::{
 use synced_server_core::{Limits, RateLimit, ServerConfig};
 
 #[test]
-fn a_player_who_comes_back_gets_only_what_was_missed() {
+fn a_resuming_player_gets_only_the_missed_commits() {
     let (mut session, ann, bob, cup) = two_players_and_a_cup();
     session.disconnect(bob);
     session.propose(ann, give(cup, session.player(ann)));
@@ -135,11 +135,7 @@ fn a_second_connection_supersedes_the_first() {
     session.propose_as(bob, ClientSeq(50), despawn(synced_protocol::id::NodeId(1)));
     session.disconnect(bob);
     session.advance(Micros::from_secs(60));
-    assert_eq!(
-        session.log_index(),
-        before,
-        "the old connection says nothing any more"
-    );
+    assert_eq!(session.log_index(), before, "the old connection is ignored");
     session.assert_same_world(&[ann, back]);
 }
 
@@ -162,7 +158,7 @@ fn an_unknown_token_joins_as_a_new_player() {
 }
 
 #[test]
-fn each_welcome_brings_a_new_token_and_the_one_before_holds_until_the_client_has_it() {
+fn each_welcome_rotates_the_token_and_the_old_one_is_valid_until_the_new_one_arrives() {
     let (mut session, ann, bob, cup) = two_players_and_a_cup();
     let token = |session: &TestSession, id| session.client(id).welcome().token;
     assert_ne!(token(&session, ann), token(&session, bob));
@@ -190,7 +186,7 @@ fn a_stolen_join_key_is_worthless_once_its_player_has_proposed_something() {
 }
 
 #[test]
-fn a_returning_player_is_told_its_last_spawn_counter() {
+fn a_resuming_player_receives_its_last_spawn_counter() {
     let (mut session, _, bob, _) = two_players_and_a_cup();
     session.spawn(bob, 7);
     session.disconnect(bob);
@@ -198,7 +194,7 @@ fn a_returning_player_is_told_its_last_spawn_counter() {
     assert_eq!(session.client(back).welcome().last_spawn_counter, 7);
 }
 
-/// A session with Bob and these limits.
+/// Creates a session with Bob and these limits.
 fn session_of_bob(limits: Limits) -> (TestSession, ConnectionId) {
     let mut session = TestSession::with(ServerConfig { limits, ..config() });
     let bob = session.join("Bob");

@@ -1,4 +1,4 @@
-//! The game's own rules: what they reject, change and do.
+//! Tests of game rules, which reject and change proposals and make changes of their own.
 
 use crate::common::{TestSession, config, messages::*, raft_config, setups::*};
 use synced_protocol::{
@@ -20,7 +20,8 @@ fn call(node: NodeId, method: &str) -> Mutation {
     }
 }
 
-/// A number is at most 10, and who writes less than 0 fails. After each write the server rings the node, and every second, too.
+/// Rules that cap a number at 10 and reject negative numbers. The server calls a method on the node
+/// after each write, and once per second.
 #[derive(Debug)]
 struct AtMostTen(NodeId);
 
@@ -68,7 +69,7 @@ impl Rules for AtMostTen {
 }
 
 #[test]
-fn rules_reject_and_change_what_players_propose_and_act_on_their_own() {
+fn rules_reject_and_change_proposals_and_make_their_own_changes() {
     let (mut session, ann, bob, cup) = two_players_and_a_cup();
     session.propose(bob, give(cup, session.player(bob)));
     session.server.set_rules(vec![Box::new(AtMostTen(cup))]);
@@ -82,7 +83,7 @@ fn rules_reject_and_change_what_players_propose_and_act_on_their_own() {
     session.propose(bob, set(cup, CONFIRMED, Value::Int(-3)));
     let node = session.world_of(bob).node(cup).unwrap();
     assert_eq!(node.property(CONFIRMED).unwrap().value(), &Value::Int(0));
-    // The write, and the answer to it.
+    // The write, and the rules' reaction to it.
     assert_eq!(session.client(ann).commits.len(), before + 2);
 
     session.advance(Micros::from_secs(3));
@@ -95,7 +96,7 @@ fn rules_reject_and_change_what_players_propose_and_act_on_their_own() {
 }
 
 #[test]
-fn a_proposal_that_was_rejected_is_decided_anew_after_a_reconnection() {
+fn a_rejected_proposal_is_decided_again_after_a_reconnect() {
     let mut session = TestSession::with(config());
     let ann = session.join("Ann");
     let cup = session.spawn(ann, 1);
@@ -108,7 +109,7 @@ fn a_proposal_that_was_rejected_is_decided_anew_after_a_reconnection() {
     assert_eq!(node.property(CONFIRMED).unwrap().value(), &Value::Int(5));
 }
 
-/// A number may be raised by one, and each time the rules count it in another property.
+/// Rules that allow a number to increase by one, and count the increases in another property.
 #[derive(Debug)]
 struct OneByOne;
 
@@ -163,7 +164,7 @@ impl Rules for OneByOne {
 }
 
 #[test]
-fn rules_know_what_is_in_the_log_and_not_committed() {
+fn rules_see_uncommitted_entries() {
     let mut session = TestSession::with_slow_disk(config(), raft_config());
     let ann = session.join("Ann");
     session.commit(1);

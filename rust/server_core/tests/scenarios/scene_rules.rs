@@ -1,4 +1,4 @@
-//! What players spawn follows the rules of the game's scenes.
+//! Spawns are validated against the game's scene rules.
 
 use crate::common::{TestSession, letters::Letters, messages::*};
 use serde_json::json;
@@ -24,14 +24,14 @@ const OPEN_TO_ALL: Policy = Policy {
     players_can_despawn: true,
 };
 
-/// A session whose main scene has a locked door in a room, a bell, a chime, and three spawners of
-/// coins with a face: for everybody, for guests and for the server. The first one spawns guns, too,
-/// with a spawner of coins for guests in each.
+/// Creates a session whose main scene has a room with a locked door, a bell, a chime, and three
+/// coin spawners: one for everybody, one for guests and one for the server. Each coin has a face.
+/// The first spawner also spawns guns, each of which contains a coin spawner for guests.
 pub(crate) fn session() -> TestSession {
     session_with(false)
 }
 
-/// The same session, in which players may or may not despawn the nodes of the scene.
+/// Like [`session`], but selects whether players may despawn the nodes of the scene.
 pub(crate) fn session_with(players_can_despawn: bool) -> TestSession {
     let node = |path: &str, root: &str, write: &str, value: &str| {
         json!({
@@ -93,7 +93,7 @@ fn below(anchor: NodeId, path: &str) -> ParentRef {
     ParentRef { anchor, path }
 }
 
-/// A node of the scene as a changed game declares it.
+/// Returns a node of the scene as a modified client would declare it.
 pub(crate) fn declared(path: &str, parent: ParentRef) -> Spawn {
     Spawn {
         node: node(path),
@@ -107,13 +107,13 @@ pub(crate) fn declared(path: &str, parent: ParentRef) -> Spawn {
 }
 
 #[test]
-fn a_declared_node_is_what_its_scene_says() {
+fn scene_rules_override_the_declaration_of_a_node() {
     let mut session = session();
     let ann = session.join("Ann");
     let own = session.spawn(ann, 1);
     let room = declared("Main/Room/SyncedNode", below(NodeId::ROOT, "Main"));
     session.propose(ann, Mutation::Spawn(room));
-    // Despawning what is hers would take the door along.
+    // Despawning her own node would also despawn the door.
     let door = declared("Main/Room/Door/SyncedNode", below(own, ""));
     session.propose(ann, Mutation::Spawn(door));
     let below_main = below(NodeId::ROOT, "Main");
@@ -129,17 +129,17 @@ fn a_declared_node_is_what_its_scene_says() {
     assert_eq!(door.parent(), &below(NodeId::ROOT, "Main/Room"));
     assert_eq!(door.name(), "Door");
     assert_eq!(door.properties()[0].value(), &Value::Bool(true));
-    // She may write it anyway.
+    // She can still write the bell.
     let bell = known("Main/Bell/SyncedNode");
     assert_eq!(bell.properties()[0].value(), &Value::Bool(false));
-    // Write access is not sufficient to despawn it, whatever her declaration said.
+    // Write access is not sufficient to despawn the bell, whatever she declared.
     let bell = bell.id();
     session.propose(ann, Mutation::Despawn { node: bell });
     assert!(session.server.world().node(bell).is_some());
 }
 
 #[test]
-fn an_honest_declaration_stays_as_it_is() {
+fn a_correct_declaration_is_not_changed() {
     let mut session = session();
     let ann = session.join("Ann");
     let mut room = declared("Main/Room/SyncedNode", below(NodeId::ROOT, "Main"));
@@ -157,7 +157,7 @@ fn an_honest_declaration_stays_as_it_is() {
 }
 
 #[test]
-fn what_no_scene_has_gets_the_default_rules_and_other_properties_are_refused() {
+fn unknown_nodes_get_the_default_rules_and_unknown_properties_are_rejected() {
     let mut session = session();
     let ann = session.join("Ann");
     let unknown = declared("Main/Lamp/SyncedNode", below(NodeId::ROOT, "Main"));
@@ -190,7 +190,7 @@ fn a_spawned_scene_has_the_rules_of_the_spawners_list() {
         scene: 0,
     };
     coin.policy = OPEN_TO_ALL;
-    // The second one is set once, and not synced.
+    // The second property is set once, and not replicated afterwards.
     coin.properties = vec![state(true), state(true)];
     let face = Spawn {
         node: NodeId::derived(coin.node, "Face/SyncedNode"),
@@ -214,7 +214,8 @@ fn a_spawned_scene_has_the_rules_of_the_spawners_list() {
     assert_eq!(session.client(ann).rejected[0].2, refused);
 }
 
-/// Has a player spawn a coin that everybody may write, or another scene. Returns its id, and why it was rejected.
+/// Lets a player spawn a coin that everybody may write, or another scene. Returns the node's id,
+/// and the rejection if there is one.
 fn spawn_with(
     session: &mut TestSession,
     by: ConnectionId,
@@ -232,7 +233,7 @@ fn spawn_with(
     (id, rejected.map(|(.., reason)| *reason))
 }
 
-/// A player whose token has the role "guest".
+/// Joins a player whose token has the role "guest".
 pub(crate) fn join_guest(session: &mut TestSession) -> ConnectionId {
     session.server.require_tokens(Box::new(Letters::default()));
     let id = session.connect();
@@ -245,7 +246,7 @@ pub(crate) fn join_guest(session: &mut TestSession) -> ConnectionId {
 }
 
 #[test]
-fn who_may_not_use_a_spawner_is_rejected_whatever_the_own_game_says() {
+fn the_server_enforces_spawner_access_against_modified_clients() {
     let mut session = session();
     let ann = session.join("Ann");
     let guest = join_guest(&mut session);
@@ -256,7 +257,8 @@ fn who_may_not_use_a_spawner_is_rejected_whatever_the_own_game_says() {
         role: Role::new("guest"),
     };
     let server_only = Rejection::ServerOnly(for_server.spawner);
-    // The function of a spawner is no scene of its list. Where a spawner is said to be does not matter.
+    // A spawner's spawn function is not a scene of its list, and the location that a client claims
+    // for a spawner is ignored.
     let elsewhere = SpawnerId {
         within: NodeId(7),
         ..for_guests
@@ -277,7 +279,7 @@ fn who_may_not_use_a_spawner_is_rejected_whatever_the_own_game_says() {
 }
 
 #[test]
-fn a_forbidden_spawn_among_others_takes_all_of_them_back() {
+fn one_forbidden_spawn_rejects_the_whole_transaction() {
     let mut session = session();
     let ann = session.join("Ann");
     let me = session.player(ann);
@@ -305,7 +307,7 @@ fn a_spawner_within_a_spawned_scene_follows_that_scene() {
         coin.unwrap().policy().write
     };
     assert_eq!(write(&session), Access::Owner);
-    // It stays so when the gun is gone.
+    // The restriction remains after the gun is despawned.
     session.propose(ann, despawn(gun));
     assert_eq!(write(&session), Access::Owner);
 
@@ -315,7 +317,7 @@ fn a_spawner_within_a_spawned_scene_follows_that_scene() {
 }
 
 #[test]
-fn a_game_that_hosts_says_who_may_spawn_while_its_server_runs() {
+fn a_hosting_game_sets_spawner_access_while_its_server_runs() {
     let mut session = TestSession::new();
     let access = SpawnAccess::default();
     session.server.restrict_spawners(access.clone());

@@ -1,4 +1,4 @@
-//! A server that lets in only players with a signed token.
+//! Tests of a server that requires signed tokens.
 
 use crate::common::{EPOCH, TestSession, config, letters::Letters, messages::*};
 use synced_protocol::{
@@ -10,7 +10,7 @@ use synced_protocol::{
 };
 use synced_server_core::ServerConfig;
 
-/// When everybody's time to come back is over, in local time.
+/// The local time after which no player may resume.
 const RESUMES_UNTIL: Micros = Micros::from_secs(100);
 
 fn letters() -> Letters {
@@ -48,7 +48,7 @@ fn refusal(session: &TestSession, id: ConnectionId) -> Option<TokenFault> {
 }
 
 #[test]
-fn who_brings_no_valid_token_costs_no_seat_and_no_snapshot() {
+fn a_client_without_a_valid_token_gets_no_player_slot_and_no_snapshot() {
     let mut session = session(letters());
     let before = session.log_index();
     let too_long = "x".repeat(8 * 1024 + 1);
@@ -67,7 +67,7 @@ fn who_brings_no_valid_token_costs_no_seat_and_no_snapshot() {
 }
 
 #[test]
-fn everybody_sees_what_a_token_says_and_nobody_its_account() {
+fn players_see_the_name_and_roles_of_a_token_but_not_its_account() {
     let mut session = session(letters());
     let ben = bring(&mut session, "ben");
     let anna = bring(&mut session, "anna");
@@ -84,7 +84,7 @@ fn everybody_sees_what_a_token_says_and_nobody_its_account() {
 }
 
 #[test]
-fn an_account_that_joins_again_takes_the_place_of_its_former_player() {
+fn an_account_that_joins_again_replaces_its_previous_player() {
     let mut session = session(letters());
     let ben = bring(&mut session, "ben");
     let mut before = bring(&mut session, "anna");
@@ -98,7 +98,7 @@ fn an_account_that_joins_again_takes_the_place_of_its_former_player() {
 }
 
 #[test]
-fn a_former_player_who_comes_back_does_not_throw_out_the_present_one() {
+fn a_replaced_player_who_resumes_does_not_evict_the_current_one() {
     let mut session = session(letters());
     let before = bring(&mut session, "anna");
     session.disconnect(before);
@@ -114,7 +114,7 @@ fn a_former_player_who_comes_back_does_not_throw_out_the_present_one() {
 }
 
 #[test]
-fn a_player_comes_back_without_a_token_until_the_time_for_that_is_over() {
+fn a_player_resumes_without_a_token_until_the_deadline() {
     let mut session = session(letters());
     let anna = bring(&mut session, "anna");
     session.disconnect(anna);
@@ -128,7 +128,7 @@ fn a_player_comes_back_without_a_token_until_the_time_for_that_is_over() {
 }
 
 #[test]
-fn a_newcomer_waits_until_the_keys_are_there_and_others_go_on() {
+fn a_new_player_waits_for_the_keys_without_blocking_other_players() {
     let mut session = session(letters());
     let ben = bring(&mut session, "ben");
     session.server.require_tokens(Box::new(Letters {

@@ -84,7 +84,7 @@ impl<O: Oracle> CommittedLog<O> {
     /// Checks an entry that a server has committed.
     ///
     /// # Errors
-    /// The violated invariant.
+    /// Returns the violated invariant.
     pub fn commit(&mut self, entry: &RaftEntry) -> Result<(), Violation> {
         let index = entry.index;
         if index <= self.history.last() || entry.kind != EntryKind::Normal || entry.data.is_empty()
@@ -96,7 +96,7 @@ impl<O: Oracle> CommittedLog<O> {
         self.effects.insert(index, effect);
         if effect.skips {
             let what = format!(
-                "the proposal before that at {index} was skipped, though no limit was reached"
+                "the proposal that precedes {index} was skipped, although no limit was reached"
             );
             return Err(Violation::new(Invariant::NothingLost, what));
         }
@@ -116,10 +116,10 @@ impl<O: Oracle> CommittedLog<O> {
     /// Compares the digest of a server's state at an index.
     ///
     /// # Errors
-    /// The violated invariant.
+    /// Returns the violated invariant.
     pub fn check_state(&mut self, index: LogIndex, digest: u64) -> Result<(), Violation> {
         if index > self.history.last() {
-            let what = format!("{index} was applied, but less is committed");
+            let what = format!("{index} was applied, but is not committed");
             return Err(Violation::new(Invariant::NothingEarly, what));
         }
         self.last = self.last.max(index);
@@ -129,7 +129,7 @@ impl<O: Oracle> CommittedLog<O> {
     /// Compares a player's view, which is a log index and the digest at it.
     ///
     /// # Errors
-    /// The violated invariant.
+    /// Returns the violated invariant.
     pub fn check_view(
         &self,
         player: u64,
@@ -137,7 +137,8 @@ impl<O: Oracle> CommittedLog<O> {
     ) -> Result<(), Violation> {
         let last = self.last();
         if index > last {
-            let what = format!("player {player} sees {index} when {last} was the last committed");
+            let what =
+                format!("player {player} sees {index}, but the last committed index is {last}");
             return Err(Violation::new(Invariant::NothingEarly, what));
         }
         compare_digest(index, digest, self.view(index))

@@ -1,4 +1,5 @@
-//! The history of one Raft group: every committed entry as the first server applied it, in a hash chain that all others are compared with.
+//! The history of a Raft group: a hash chain of all committed entries, built from the first server
+//! that applies each entry. All other servers are compared with it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,11 +15,11 @@ use crate::trace::replica_names;
 /// The committed entries of a group.
 #[derive(Debug, Default)]
 pub(super) struct GroupLog {
-    /// From index 2: the first entry is the creation of the group.
+    /// Starts at index 2, because index 1 is the creation of the group.
     entries: Vec<CommittedEntry>,
     /// The replicas that have stored each uncommitted entry.
     holders: BTreeMap<(LogIndex, Term), Vec<ReplicaId>>,
-    /// The current members, and those before the last change.
+    /// The current members, and the members before the last change.
     members: [Members; 2],
     /// The latest timestamp of an entry.
     latest: Option<HlcTimestamp>,
@@ -27,7 +28,7 @@ pub(super) struct GroupLog {
 #[derive(Debug, Clone, Copy)]
 struct CommittedEntry {
     term: Term,
-    /// The hash chain: of this entry and all before.
+    /// The hash of this entry and all previous entries.
     chain: u64,
 }
 
@@ -48,7 +49,7 @@ impl GroupLog {
         self.entries.last().map_or(0, |entry| entry.chain)
     }
 
-    /// A replica has stored entries as durably as configured.
+    /// Records that a replica has stored entries as durably as configured.
     pub(super) fn stored(&mut self, replica: ReplicaId, entries: &[RaftEntry]) {
         let last = self.last();
         for entry in entries.iter().filter(|entry| entry.index > last) {
@@ -80,7 +81,7 @@ impl GroupLog {
             let (index, last) = (entry.index, self.last());
             return Err(Violation::new(
                 Invariant::OneHistory,
-                format!("{index} was applied, but nothing after {last} yet"),
+                format!("{index} was applied, but the last known entry is {last}"),
             ));
         }
         if let Some(committed) = self.get(entry.index) {
@@ -106,7 +107,9 @@ impl GroupLog {
         let (index, term, other) = (entry.index, entry.term, committed.term);
         Err(Violation::new(
             Invariant::OneHistory,
-            format!("{index} was applied with an entry of {term}, elsewhere with one of {other}"),
+            format!(
+                "{index} was applied with an entry of {term}, but another server applied a different entry of {other}"
+            ),
         ))
     }
 
@@ -114,7 +117,8 @@ impl GroupLog {
         let holders = self.holders.get(&(entry.index, entry.term));
         let holders = holders.map_or(&[][..], Vec::as_slice);
 
-        // Entries right after a membership change may still have been committed by the members before it.
+        // The previous members may have committed the entries that directly follow a membership
+        // change.
         if self
             .members
             .iter()
@@ -128,7 +132,7 @@ impl GroupLog {
         Err(Violation::new(
             Invariant::NothingEarly,
             format!(
-                "{index} of {term} was applied when {holders:?} held it, of {now:?}, before {before:?}"
+                "{index} of {term} was applied without a quorum: stored by {holders:?}, voters {now:?}, previous voters {before:?}"
             ),
         ))
     }
@@ -164,7 +168,8 @@ fn chain(before: u64, entry: &RaftEntry) -> u64 {
     hash ^ entry.data.len() as u64
 }
 
-/// Returns whether `replicas` are a quorum, of both sets of voters during a membership change.
+/// Returns whether `replicas` form a quorum. During a membership change, they must be a quorum of
+/// both sets of voters.
 pub(crate) fn has_quorum(members: &Members, replicas: &[ReplicaId]) -> bool {
     is_quorum(&members.voters, replicas) && is_quorum(&members.outgoing, replicas)
 }

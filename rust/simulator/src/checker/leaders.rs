@@ -12,10 +12,10 @@ use crate::trace::replica_name;
 pub struct Leaders(BTreeMap<Term, ReplicaId>);
 
 impl Leaders {
-    /// A replica leads in a term.
+    /// Records that a replica is the leader of a term.
     ///
     /// # Errors
-    /// When another one led in the same term.
+    /// Returns a violation if another replica was the leader of the same term.
     pub fn check(&mut self, term: Term, replica: ReplicaId) -> Result<(), Violation> {
         let leader = *self.0.entry(term).or_insert(replica);
         if leader == replica {

@@ -1,4 +1,5 @@
-//! Checks everything that players observe against the committed log: no stale reads, no lost or repeated operations, causality.
+//! Checks everything that players observe against the committed log: no stale reads, no lost or
+//! repeated operations, causality.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -24,26 +25,29 @@ pub struct Observations {
 
 #[derive(Debug, Default)]
 struct PlayerHistory {
-    /// The latest index that it has seen.
+    /// The latest index that this player has seen.
     seen: LogIndex,
     timestamp: Option<HlcTimestamp>,
-    /// For each join request in flight, by connection: the latest index that any player had seen when it was sent.
+    /// For each join request in flight, by connection: the latest index that any player had seen
+    /// when the request was sent.
     joining: BTreeMap<u32, VecDeque<LogIndex>>,
-    /// That index for the earliest request that reached a server which could accept it. The player must not join at an older state.
+    /// The oldest state at which the player may join: the value in `joining` of the earliest
+    /// request that reached a server able to accept it.
     min_index: Option<LogIndex>,
     pending: BTreeMap<Op, Option<HlcTimestamp>>,
     calls: BTreeMap<Op, LogIndex>,
 }
 
 impl Observations {
-    /// A player has sent a proposal.
+    /// Records that a player has sent a proposal.
     pub fn proposed(&mut self, player: u64, op: Op) {
         let player = self.players.entry(player).or_default();
         player.pending.insert(op, player.timestamp);
     }
 
-    /// A player has sent a join request: the state that it gets must include everything that any player has seen by now. A player who
-    /// resumes is exempt: it continues from what it has seen, and gets the rest later.
+    /// Records that a player has sent a join request. The resulting state must include everything
+    /// that any player has seen so far. Resuming players are exempt, because they continue from
+    /// their own state and catch up later.
     pub fn join_sent(&mut self, player: u64, connection: u32) {
         let latest = self.latest;
         let player = self.players.entry(player).or_default();
@@ -53,8 +57,9 @@ impl Observations {
         }
     }
 
-    /// The oldest join request in flight on a connection has reached a server, which can accept it or redirects the player. The player may
-    /// repeat the request before the answer arrives: that answer then belongs to the first one.
+    /// Records that the oldest join request in flight on a connection has reached a server, which
+    /// either can accept it or redirects the player. If the player repeats the request before the
+    /// response arrives, the response belongs to the first request.
     pub fn join_received(&mut self, player: u64, connection: u32, can_accept: bool) {
         let Some(player) = self.players.get_mut(&player) else {
             return;
@@ -80,7 +85,7 @@ impl Observations {
     /// Checks an observation of a player.
     ///
     /// # Errors
-    /// The violated invariant.
+    /// Returns the violated invariant.
     pub fn observe<O: Oracle>(
         &mut self,
         log: &CommittedLog<O>,
@@ -112,7 +117,7 @@ impl Observations {
             return Err(Violation::new(
                 Invariant::NoStaleRead,
                 format!(
-                    "player {number} was let in at {index}, but {min_index} had been told before it asked"
+                    "player {number} joined at {index}, but {min_index} was published before the join request"
                 ),
             ));
         }
@@ -130,7 +135,7 @@ impl Observations {
             let last = log.last();
             return Err(Violation::new(
                 Invariant::NothingEarly,
-                format!("player {number} was told of {index} when {last} was the last committed"),
+                format!("player {number} received {index}, but the last committed index is {last}"),
             ));
         }
         let player = self.players.entry(number).or_default();
@@ -138,7 +143,7 @@ impl Observations {
             let seen = player.seen;
             return Err(Violation::new(
                 Invariant::NoStaleRead,
-                format!("player {number} was told of {index} after {seen}"),
+                format!("player {number} received {index} after {seen}"),
             ));
         }
         player.seen = index;
@@ -180,7 +185,7 @@ impl Observations {
             return Err(Violation::new(
                 Invariant::NothingLost,
                 format!(
-                    "player {number} was told of its proposal {} at {index}, but it is at {committed:?}",
+                    "player {number} got a confirmation of proposal {} at {index}, but the log has it at {committed:?}",
                     op.0
                 ),
             ));
@@ -199,7 +204,7 @@ impl Observations {
             return Err(Violation::new(
                 Invariant::NothingLost,
                 format!(
-                    "player {number} was told that proposal {} changed nothing, but it is at {committed}",
+                    "player {number} got a rejection of proposal {}, but it was applied at {committed}",
                     op.0
                 ),
             ));
@@ -212,10 +217,7 @@ impl Observations {
         if player.pending.remove(&op).is_none() {
             return Err(Violation::new(
                 Invariant::ExactlyOnce,
-                format!(
-                    "player {number} was told twice what became of proposal {}",
-                    op.0
-                ),
+                format!("player {number} got two results for proposal {}", op.0),
             ));
         }
         self.resolved += 1;
@@ -230,7 +232,7 @@ impl Observations {
             Some(first) => Err(Violation::new(
                 Invariant::ExactlyOnce,
                 format!(
-                    "player {number} saw proposal {} happen twice, after {first} and after {seen}",
+                    "player {number} received the call of proposal {} twice, after {first} and after {seen}",
                     op.0
                 ),
             )),
@@ -240,13 +242,16 @@ impl Observations {
     /// Checks at the end that all confirmed proposals are still in the log.
     ///
     /// # Errors
-    /// The first that is missing.
+    /// Returns a violation for the first missing proposal.
     pub fn check_final<O: Oracle>(&self, log: &CommittedLog<O>) -> Result<(), Violation> {
         for (op, index) in &self.confirmed {
             if log.index_of(*op) != Some(*index) {
                 return Err(Violation::new(
                     Invariant::NothingLost,
-                    format!("proposal {}, told as confirmed at {index}, is gone", op.0),
+                    format!(
+                        "proposal {} was confirmed at {index}, but is not in the log",
+                        op.0
+                    ),
                 ));
             }
         }
@@ -261,7 +266,8 @@ mod tests {
     use super::*;
     use crate::system::raft::ListState;
 
-    /// Whether player 2 joining at index 3 is a violation, when player 1 saw index 5 between its two join requests.
+    /// Whether player 2 joining at index 3 is a violation, when player 1 saw index 5 between its
+    /// two join requests.
     fn is_stale_join(first_reaches_leader: bool) -> bool {
         let mut observations = Observations::default();
         observations.join_sent(2, 7);

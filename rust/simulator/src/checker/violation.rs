@@ -7,19 +7,24 @@ use synced_protocol::time::Micros;
 /// The invariants.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Invariant {
-    /// Raft's State Machine Safety: no two servers apply different entries at the same index, and none skips one.
+    /// Raft's State Machine Safety: servers never apply different entries at the same index, and
+    /// never skip an entry.
     OneHistory,
     /// An entry is applied or reported to a player only after a quorum has stored it.
     NothingEarly,
-    /// Durability: every confirmed proposal stays in the committed log, at the reported index. And the log skips no proposal.
+    /// Durability: every confirmed proposal stays in the committed log at the reported index, and
+    /// the log skips no proposal.
     NothingLost,
     /// No proposal takes effect twice, and each is resolved once.
     ExactlyOnce,
-    /// Causality: timestamps increase along each log and their order, and are later than what was closed and everything that the proposer had seen.
+    /// Causality: timestamps increase along the log, and are later than every timestamp that the
+    /// proposer had seen.
     CauseFirst,
-    /// Nobody reads a state older than what was reported before to this player, or to anybody before its join.
+    /// A player never reads a state that is older than one that the player has seen, or that any
+    /// player had seen before this player joined.
     NoStaleRead,
-    /// Raft's Election Safety: at most one leader per term. And at most one server holds a lease at any time.
+    /// Raft's Election Safety: each term has at most one leader. In addition, at most one server
+    /// holds the lease at any time.
     OneLeader,
     /// Convergence: all replicas and players have the same state at the same log index.
     SameState,
@@ -54,14 +59,14 @@ impl fmt::Display for Invariant {
 pub struct Violation {
     /// The invariant.
     pub invariant: Invariant,
-    /// Virtual time; the simulation sets it.
+    /// The virtual time of the violation, which the simulation fills in.
     pub at: Micros,
-    /// What happened.
+    /// A description of the violation.
     pub what: String,
 }
 
 impl Violation {
-    /// A violation without a time yet.
+    /// Creates a violation whose time is not set yet.
     pub fn new(invariant: Invariant, what: impl Into<String>) -> Self {
         Self {
             invariant,
@@ -70,7 +75,7 @@ impl Violation {
         }
     }
 
-    /// Adds where it was found to the description.
+    /// Prefixes the description with a location.
     #[must_use]
     pub fn found_at(mut self, place: impl fmt::Display) -> Self {
         self.what = format!("{place}: {}", self.what);
@@ -85,6 +90,6 @@ impl fmt::Display for Violation {
             at,
             what,
         } = self;
-        write!(f, "\"{invariant}\" was broken at {} us: {what}", at.0)
+        write!(f, "\"{invariant}\" was violated at {} us: {what}", at.0)
     }
 }

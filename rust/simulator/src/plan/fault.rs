@@ -44,14 +44,15 @@ pub enum FaultKind {
     Loss(f64),
     /// Additional mean delay on all paths.
     Delay(Micros),
-    /// A server's clock jumps ahead by half of this or more, up to this. Small jumps add up: session time follows the leader's clock, and a
-    /// server whose clock is off by more than `max_offset` when it starts ignores all messages.
+    /// A server's clock jumps ahead by between half of this amount and the full amount. Small jumps
+    /// add up: session time follows the leader's clock, and a server whose clock is off by more
+    /// than `max_offset` at startup ignores all messages.
     ClockJump(Micros),
-    /// A server's clock drifts by up to this, in ppm.
+    /// A server's clock drifts by up to this many ppm.
     ClockDrift(u32),
     /// A server's disk is full; the server restarts after the duration.
     DiskFull,
-    /// A server's disk needs this much longer for a sync.
+    /// Each sync of a server's disk takes this much longer.
     DiskSlow(Micros),
     /// An operator requests a leadership transfer.
     Transfer,
@@ -67,39 +68,39 @@ pub enum FaultKind {
 }
 
 impl FaultKind {
-    /// Its name in the report.
+    /// Returns the name under which the report counts this fault.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         match self {
-            Self::Crash(_) => "crashes tried",
+            Self::Crash(_) => "crash attempts",
             Self::Stall => "stalls",
             Self::Partition(_) => "partitions",
             Self::Clog => "clogged paths",
-            Self::Loss(_) => "times of loss",
-            Self::Delay(_) => "times of delay",
-            Self::ClockJump(_) => "jumps of clocks",
-            Self::ClockDrift(_) => "drifts of clocks",
+            Self::Loss(_) => "loss periods",
+            Self::Delay(_) => "delay periods",
+            Self::ClockJump(_) => "clock jumps",
+            Self::ClockDrift(_) => "clock drifts",
             Self::DiskFull => "full disks",
             Self::DiskSlow(_) => "slow disks",
-            Self::Transfer => "handovers",
+            Self::Transfer => "leadership transfers",
 
-            Self::Grow(_) => "growths",
+            Self::Grow(_) => "cluster expansions",
             Self::RollingRestart => "rolling restarts",
-            Self::PlayerDisconnect => "connections of players broken",
-            Self::PlayerCrash => "players gone",
+            Self::PlayerDisconnect => "player disconnects",
+            Self::PlayerCrash => "player crashes",
         }
     }
 }
 
-/// What a crash destroys.
+/// The data that a crash destroys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum DataLoss {
-    /// Nothing that the operating system has: the process is killed.
+    /// The process is killed. Data that the operating system has received survives.
     Nothing,
-    /// Writes that are not synced: a power failure.
+    /// A power failure, which loses unsynced writes.
     Power,
-    /// Everything: the server restarts with an empty disk.
+    /// The disk is lost, and the server restarts with an empty one.
     Disk,
     /// The store finds a corrupt record when it is opened.
     Record,
@@ -115,11 +116,11 @@ pub enum PartitionShape {
     Isolate,
     /// One server that can receive but not send.
     OneWay,
-    /// One server that is isolated and reachable in turns.
+    /// One server that alternates between isolated and reachable.
     Flapping,
-    /// All servers isolated: none can be leader.
+    /// All servers are isolated, so no leader can be elected.
     Alone,
-    /// No path between one server and one other; both reach all others.
+    /// Two servers that cannot reach each other, but reach all other servers.
     Pair,
 }
 
@@ -130,7 +131,7 @@ pub enum FaultTarget {
     /// Any server.
     #[default]
     Any,
-    /// The leader if there is one, else any server.
+    /// The leader, or any server if there is no leader.
     Leader,
 }
 

@@ -1,4 +1,5 @@
-//! Fault plans: TOML files that describe the cluster, its players, network, clocks and disks, and the faults to inject.
+//! Fault plans: TOML files that describe the cluster, its players, network, clocks and disks, and
+//! the faults to inject.
 
 mod fault;
 mod validation;
@@ -10,7 +11,7 @@ pub use fault::{DataLoss, FaultKind, FaultTarget, FaultTiming, PartitionShape, P
 pub use validation::{DRIFT_PPM_MAX, PROBABILITY_MAX, PlanError};
 use validation::{probability, within};
 
-/// The most concurrent players in a run.
+/// The maximum number of concurrent players in a run.
 pub const PLAYERS_MAX: u16 = 64;
 /// A fault plan. Together with a seed, it determines a run.
 #[derive(Debug, Clone)]
@@ -37,13 +38,13 @@ pub struct FaultPlan {
 pub struct ClusterPlan {
     /// The system under test.
     pub system: SystemKind,
-    /// Initial number of servers, odd.
+    /// The initial number of servers, which must be odd.
     pub servers: u16,
     /// When a server acknowledges an entry.
     pub durability: DurabilityKind,
     /// The time between two ticks, in microseconds.
     pub tick_us: u64,
-    /// Bytes of the log above which a server takes a snapshot.
+    /// The size of the log, in bytes, above which a server takes a snapshot.
     pub log_bytes_kept: usize,
 }
 
@@ -51,9 +52,9 @@ pub struct ClusterPlan {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum SystemKind {
-    /// Whole servers and clients.
+    /// Complete servers and clients.
     Full,
-    /// Raft alone, with a list as its state machine.
+    /// Only Raft, with a list as its state machine.
     Raft,
 }
 
@@ -61,9 +62,9 @@ pub enum SystemKind {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum DurabilityKind {
-    /// Once the operating system has it.
+    /// After the entry is handed to the operating system.
     QuorumMemory,
-    /// Once it is synced to the disk.
+    /// After the entry is synced to the disk.
     QuorumDisk,
 }
 
@@ -93,13 +94,14 @@ pub struct NetworkPlan {
     pub loss: f64,
     /// Probability of a duplicated datagram.
     pub duplication: f64,
-    /// Probability that a datagram is delayed by ten times the mean, so that later ones overtake it.
+    /// Probability that a datagram is delayed by ten times the mean, so that later ones overtake
+    /// it.
     pub reordering: f64,
     /// Bandwidth of the bulk lane between two servers, in bytes per second.
     pub bulk_bytes_per_second: u64,
 }
 
-/// The errors of clocks.
+/// The inaccuracy of clocks.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct ClocksPlan {
@@ -212,7 +214,7 @@ impl FaultPlan {
     /// Parses a plan.
     ///
     /// # Errors
-    /// [`PlanError`], which names the line or the fault, and what is valid there.
+    /// Returns a [`PlanError`] that names the invalid line or fault, and the valid values.
     pub fn parse(text: &str) -> Result<Self, PlanError> {
         let file: PlanFile =
             toml::from_str(text).map_err(|error| PlanError::new(error.to_string()))?;
@@ -242,7 +244,8 @@ impl FaultPlan {
         within("cluster.tick_us", self.cluster.tick_us, 100, 100_000)?;
         let players = u64::from(self.players.count);
         within("players.count", players, 1, u64::from(PLAYERS_MAX))?;
-        // Faster players would reach the rate limit, and the checker takes a skipped proposal for lost.
+        // Faster players would hit the rate limit, and the checker would report the skipped
+        // proposals as lost.
         within("players.think_ms", self.players.think_ms, 2, 60_000)?;
         within("players.stay_ms", self.players.stay_ms, 100, 3_600_000)?;
         let drift = u64::from(self.clocks.drift_ppm_max);
@@ -305,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_value_is_refused_with_what_is_valid() {
+    fn the_error_for_an_invalid_value_names_the_valid_ones() {
         let cases = [
             ("[cluster]\nservers = 4", "odd number up to 15"),
             ("[cluster]\nservers = 17", "odd number up to 15"),

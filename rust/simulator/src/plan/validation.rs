@@ -2,12 +2,12 @@
 
 use std::fmt;
 
-/// The largest probability in a plan: above it, nothing arrives in time.
+/// The maximum probability in a plan. With more loss, no message arrives in time.
 pub const PROBABILITY_MAX: f64 = 0.9;
-/// The largest drift of a clock, in ppm: the lease tolerates as much between two servers.
+/// The maximum drift of a clock, in ppm. The lease tolerates this drift between two servers.
 pub const DRIFT_PPM_MAX: u32 = 500;
 
-/// Why a plan is invalid, and what is valid.
+/// An error in a plan. The message includes the valid values.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PlanError(String);
 

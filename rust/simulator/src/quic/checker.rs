@@ -26,7 +26,7 @@ pub struct SharedChecker(Arc<Mutex<CheckerState>>);
 pub struct CheckerState {
     /// The committed log.
     committed_log: CommittedLog<WorldOracle>,
-    /// What players have observed.
+    /// The observations of the players.
     observations: Observations,
     /// The servers' disks.
     disks: BTreeMap<u16, SimulatedDisk>,
@@ -46,7 +46,7 @@ pub struct CheckerState {
 /// The state of a player.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct PlayerView {
-    /// The log index of its world and the digest at it; `None` before the join.
+    /// The log index and the digest of the player's world, or `None` before the join.
     pub view: Option<(LogIndex, u64)>,
     /// The number of unresolved proposals.
     pub pending: usize,
@@ -59,14 +59,14 @@ pub struct ServerView {
     pub host: u16,
     /// The last applied index.
     pub applied: LogIndex,
-    /// Whether it holds a lease.
+    /// Whether the server holds the lease.
     pub serves: bool,
-    /// Its Raft status.
+    /// The server's Raft status.
     pub status: Option<GroupStatus>,
 }
 
 impl SharedChecker {
-    /// A checker of a new cluster with these members, each of which has this group on its disk.
+    /// Creates the checker of a new cluster. Each member starts with `group` on its disk.
     #[must_use]
     pub fn new(members: &Members, group: &StoredGroup) -> Self {
         let servers = members.voters.iter().map(|voter| voter.server().0);
@@ -153,7 +153,7 @@ impl CheckerState {
     /// Writes to a server's disk.
     ///
     /// # Errors
-    /// The error of the disk.
+    /// Returns the disk's error as text.
     pub fn write(&mut self, host: u16, write: StoreWrite) -> Result<(), String> {
         self.committed_log.stored(replica(host), &write.entries);
         let disk = self.disks.get_mut(&host).ok_or("no disk")?;
@@ -166,7 +166,7 @@ impl CheckerState {
         })
     }
 
-    /// Checks a server after an input; `digest` returns that of its state.
+    /// Checks a server after an input. `digest` returns the digest of the server's state.
     pub fn check_server(&mut self, server: &ServerView, digest: impl FnOnce() -> u64) {
         let checked = self.check(server, digest);
         self.note(checked);
@@ -231,7 +231,7 @@ impl CheckerState {
         }
     }
 
-    /// What has not converged yet, after players have stopped acting; `None` if everything has.
+    /// Describes something that has not converged yet, or returns `None` if everything has.
     #[must_use]
     pub fn not_converged(&self) -> Option<String> {
         let last = self.committed_log.last();
@@ -244,12 +244,12 @@ impl CheckerState {
             |player: &PlayerView| player.pending > 0 || player.view.map(|(_, seen)| seen) != digest;
         let (number, player) = self.players.iter().find(|(_, player)| is_late(player))?;
         Some(format!(
-            "player {number} stands at {player:?}, {last} is last"
+            "player {number} is at {player:?}, but the last index is {last}"
         ))
     }
 }
 
-/// The replica of a server: always the first one, since no disk is lost in these runs.
+/// Returns the replica of a server. The incarnation is always 0, because these runs lose no disks.
 #[must_use]
 pub const fn replica(host: u16) -> ReplicaId {
     ReplicaId::new(ServerId(host), 0)

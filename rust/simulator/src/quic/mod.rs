@@ -1,6 +1,8 @@
-//! Simulation over real QUIC: whole servers and clients with the real transport, on a simulated packet network.
+//! Simulation over real QUIC: complete servers and clients with the real transport, on a simulated
+//! packet network.
 //!
-//! Everything runs in one tokio runtime with a paused clock, which advances only while all tasks are idle, a millisecond at a time.
+//! Everything runs in one tokio runtime with a paused clock, which advances only while all tasks
+//! are idle, a millisecond at a time.
 
 pub mod checker;
 pub mod network;
@@ -20,18 +22,20 @@ pub use self::report::QuicReport;
 use self::scenario::QuicScenario;
 use crate::bug::InjectedBug;
 
-/// Runs five servers and two players. For a third of `time` there is only packet loss; then the leader is killed and restarted; then the
-/// next leader is isolated for a while; then everything must converge. Only [`InjectedBug::DoubleApply`] can be injected here.
+/// Runs five servers and two players. For a third of `time` there is only packet loss; then the
+/// leader is killed and restarted; then the next leader is isolated for a while; then everything
+/// must converge. Only [`InjectedBug::DoubleApply`] can be injected here.
 ///
 /// The virtual clock is shared by the whole process, so only one run takes place at a time.
 ///
 /// # Errors
-/// When the runtime cannot be created, or a server cannot start.
+/// Returns an error if the runtime cannot be created or a server cannot start.
 pub fn run(seed: u64, time: Duration, bug: Option<InjectedBug>) -> Result<QuicReport, String> {
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
     let _turn = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
     let mut builder = tokio::runtime::Builder::new_current_thread();
-    // Blocking tasks, such as creating certificate verifiers, run on one thread, so that they finish in the order in which they start.
+    // Blocking tasks, such as creating certificate verifiers, run on one thread, so that they
+    // finish in the order in which they start.
     builder
         .enable_all()
         .start_paused(true)

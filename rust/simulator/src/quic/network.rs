@@ -16,7 +16,7 @@ use tokio::{
     time::{Duration, Instant, sleep_until},
 };
 
-/// Ports above this are given to sockets that are bound to port 0.
+/// Sockets that bind to port 0 get ports above this number.
 const EPHEMERAL_PORTS_FROM: u16 = 40_000;
 
 /// The network of one run.
@@ -74,7 +74,7 @@ pub struct SentPacket {
 }
 
 impl SentPacket {
-    /// A hash of its sender and receiver.
+    /// Returns a hash of the sender and the receiver.
     #[must_use]
     pub fn path_hash(&self, seed: u64) -> u64 {
         path_hash(seed, self.from, self.to)
@@ -103,7 +103,7 @@ impl SimulatedPacketNetwork {
         })
     }
 
-    /// The network as one host sees it.
+    /// Returns one host's view of the network.
     #[must_use]
     pub fn host(self: &Arc<Self>, ip: IpAddr) -> Arc<dyn PacketNetwork> {
         let network = self.clone();
@@ -125,8 +125,8 @@ impl SimulatedPacketNetwork {
         self.state().inboxes.retain(|address, _| address.ip() != ip);
     }
 
-    /// All sent packets, sorted by time, sender and receiver: the order of those sent at the same time depends on threads of clients, and
-    /// does not matter.
+    /// Returns all sent packets, sorted by time, sender and receiver. The order of simultaneous
+    /// packets depends on the clients' threads and is irrelevant.
     #[must_use]
     pub fn packets(&self) -> Vec<SentPacket> {
         let mut packets = self.state().packets.clone();
@@ -147,7 +147,7 @@ impl SimulatedPacketNetwork {
         }
     }
 
-    /// Delivers due packets; returns when to continue.
+    /// Delivers the packets that are due, and returns the time of the next delivery.
     fn deliver(&self) -> Micros {
         let now = self.now();
         let mut state = self.state();

@@ -1,4 +1,5 @@
-//! A player with the real transport, which acts at random and reports its observations to the checker.
+//! A player with the real transport, which acts at random and reports its observations to the
+//! checker.
 
 use std::sync::Arc;
 
@@ -61,7 +62,7 @@ impl QuicPlayer {
     /// Runs until the task is aborted.
     ///
     /// # Errors
-    /// When the client cannot start.
+    /// Returns an error if the client cannot start.
     pub async fn run(
         self,
         network: Arc<dyn PacketNetwork>,
@@ -119,7 +120,7 @@ impl Logic for QuicPlayer {
         if let Output::Frame { bytes, .. } = &output
             && FullSystem::is_join_request(bytes)
         {
-            // It is not known here which server receives the request, so every request counts as one that can be accepted.
+            // The receiving server is unknown here, so every request counts as acceptable.
             let mut state = self.checker.lock();
             state.observations_mut().join_sent(self.number, 0);
             state.observations_mut().join_received(self.number, 0, true);

@@ -32,7 +32,7 @@ impl QuicReport {
     /// Writes a line for each packet: microseconds, sender, receiver, bytes.
     ///
     /// # Errors
-    /// The error of the file system.
+    /// Returns an error if the file cannot be written.
     pub fn write_packets(&self, file: &path::Path) -> io::Result<()> {
         let mut writer = io::BufWriter::new(fs::File::create(file)?);
         for packet in &self.packets {
@@ -47,7 +47,7 @@ impl QuicReport {
         writer.flush()
     }
 
-    /// A hash of the time, path and size of all packets: equal if the run is the same.
+    /// Returns a hash of the time, path and size of all packets, which is equal for identical runs.
     #[must_use]
     pub fn hash(&self) -> u64 {
         self.packets.iter().fold(0, |hash, packet| {
@@ -63,7 +63,7 @@ impl fmt::Display for QuicReport {
         let [killed, cut_off] = self.leaders.map(Option::unwrap_or_default);
         write!(
             f,
-            "hash {hash:016x}, {packets} packets, {} entries, {} decided, leader {killed} was killed, {cut_off} was cut off",
+            "hash {hash:016x}, {packets} packets, {} entries, {} proposals decided, leader {killed} was killed, leader {cut_off} was isolated",
             self.entries, self.resolved
         )?;
         match &self.violation {

@@ -172,7 +172,10 @@ impl QuicScenario {
             let not_converged = state.not_converged().filter(|_| !has_ended);
             match not_converged {
                 None if has_ended => {
-                    let ended = Violation::new(Invariant::Sanity, "somebody has ended by itself");
+                    let ended = Violation::new(
+                        Invariant::Sanity,
+                        "a server or client stopped unexpectedly",
+                    );
                     return state.note(Err(ended));
                 }
                 None => return state.check_final(),

@@ -1,4 +1,4 @@
-//! A server with the real transport, whose state and disk are with the checker.
+//! A server with the real transport. The checker holds its disk and observes its state.
 
 use std::{net::SocketAddr, sync::Arc};
 
@@ -21,7 +21,7 @@ use synced_transport::{
 use super::checker::{ServerView, SharedChecker, replica};
 use crate::system::{GROUP, ServerBoot, SystemUnderTest, full::FullSystem};
 
-/// The tick of Raft: tokio's timers have a resolution of a millisecond.
+/// The Raft tick. Tokio's timers have a resolution of one millisecond.
 pub const TICK: Micros = Micros::from_millis(5);
 /// The wall-clock time at the start of a run, since the Unix epoch.
 const EPOCH: Micros = Micros::from_secs(1_800_000_000);
@@ -31,11 +31,11 @@ const PEERS_PORT: u16 = 2;
 /// A server that can be started.
 #[derive(Debug, Clone)]
 pub struct QuicServer {
-    /// Its number.
+    /// The server's id.
     pub host: u16,
     /// The network of its host.
     pub network: Arc<dyn PacketNetwork>,
-    /// Its certificate and key.
+    /// The server's certificate and key.
     pub credentials: Credentials,
 }
 
@@ -46,7 +46,7 @@ pub fn ip(host: u16) -> std::net::IpAddr {
     [10, 0, high, low].into()
 }
 
-/// The address for players of a server.
+/// Returns the address at which a server accepts players.
 #[must_use]
 pub fn player_address(host: u16) -> SocketAddr {
     (ip(host), PLAYERS_PORT).into()
@@ -68,7 +68,7 @@ impl QuicServer {
     /// Creates a server of this cluster.
     ///
     /// # Errors
-    /// When its certificate cannot be created.
+    /// Returns an error if the certificate cannot be created.
     pub fn new(
         authority: &CertificateAuthority,
         host: u16,
@@ -85,7 +85,7 @@ impl QuicServer {
     /// Runs the server until the task is aborted.
     ///
     /// # Errors
-    /// When the server cannot start.
+    /// Returns an error if the server cannot start.
     pub async fn run(self, checker: SharedChecker) -> Result<(), String> {
         let server = self.start(&checker)?;
         let checked = CheckedServer {
@@ -187,7 +187,7 @@ impl PeerLogic for CheckedServer {
     }
 }
 
-/// The simulated disk of a server, which survives restarts in the checker.
+/// The simulated disk of a server. The checker keeps its contents across restarts.
 struct CheckedDisk {
     host: u16,
     checker: SharedChecker,

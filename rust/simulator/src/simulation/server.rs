@@ -344,7 +344,8 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
             .then_some(Input::Peer(PeerEvent::Stored { write }))
     }
 
-    /// Returns the crash point if the server has reached it, with the step that it actually reached.
+    /// Returns the crash point if the server has reached it, with the step that it actually
+    /// reached.
     pub(super) fn reached_crash_point(&mut self, env: &Environment<S>) -> Option<CrashPoint> {
         let point = self.crash_point.filter(|_| env.injects_faults())?;
         let position = S::consensus(self.logic()?).position(GROUP)?;

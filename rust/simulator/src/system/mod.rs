@@ -35,7 +35,7 @@ pub trait SystemUnderTest {
     /// Starts a server with the contents of its disk.
     ///
     /// # Errors
-    /// When it cannot start.
+    /// Returns an error if the server cannot start.
     fn server(&self, boot: ServerBoot) -> Result<Self::Server, String>;
     /// A player that has not connected yet.
     fn player(&self, boot: PlayerBoot) -> Self::Player;
@@ -43,18 +43,18 @@ pub trait SystemUnderTest {
     fn oracle(&self) -> Self::Oracle;
     /// The last applied index of a server.
     fn applied(server: &Self::Server) -> LogIndex;
-    /// The digest of a server's state at this index.
+    /// The digest of a server's state at its last applied index.
     fn digest(server: &Self::Server) -> u64;
     /// A server's Raft state.
     fn consensus(server: &Self::Server) -> &Consensus;
 
-    /// Whether a server tells its operator that a change of members is not complete.
+    /// Returns whether a server reports that a membership change is in progress.
     fn is_changing_members(_server: &Self::Server) -> bool {
         false
     }
     /// A server's session time, if the system has one.
     fn session_time(server: &Self::Server, now: Micros) -> Option<Micros>;
-    /// Whether a server lets players join, at its local time.
+    /// Returns whether a server accepts players at local time `now`.
     fn serves(server: &Self::Server, now: Micros) -> bool {
         Self::consensus(server).holds_lease(GROUP, now)
     }
@@ -64,7 +64,7 @@ pub trait SystemUnderTest {
     fn is_join_request(frame: &[u8]) -> bool;
 }
 
-/// A request of an operator, in the JSON format of servers.
+/// An admin request, in the servers' JSON format.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(tag = "do", rename_all = "lowercase")]
 pub enum AdminRequest {
@@ -85,11 +85,11 @@ pub enum AdminRequest {
 /// A server to add.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct AddedServer {
-    /// Its id.
+    /// The server's id.
     pub server: ServerId,
-    /// Its address for peers.
+    /// The address for peers.
     pub peer: String,
-    /// Its address for players.
+    /// The address for players.
     pub players: String,
 }
 
@@ -107,7 +107,7 @@ pub struct ServerBoot {
     /// The configuration of Raft.
     pub consensus: RaftConfig,
 
-    /// The contents of its disk.
+    /// The contents of the disk.
     pub groups: Vec<StoredGroup>,
     /// Wall-clock time minus local time.
     pub wall_offset: Micros,
@@ -118,7 +118,7 @@ pub struct ServerBoot {
 /// The parameters of a new player.
 #[derive(Debug, Clone, Copy)]
 pub struct PlayerBoot {
-    /// Its number, unique in a run.
+    /// The player's number, which is unique in a run.
     pub number: u64,
     /// The seed of the client.
     pub seed: u64,
@@ -126,40 +126,42 @@ pub struct PlayerBoot {
 
 /// A player: a client, and a random workload in place of the game.
 pub trait Player: Logic {
-    /// Acts once, if it can. Returns whether it proposed an operation, which then has the id `op`.
+    /// Performs one action if possible. Returns whether the player proposed an operation, which
+    /// then has the id `op`.
     fn act(&mut self, now: Micros, op: Op, random: &mut Random) -> bool;
     /// Leaves the session.
     fn leave(&mut self, now: Micros);
     /// The next new observation.
     fn poll_observation(&mut self) -> Option<Observation>;
-    /// The log index of the visible state and the digest at it; `None` if there is none.
+    /// Returns the log index and the digest of the player's state, if the player has one.
     fn view(&self) -> Option<(LogIndex, u64)>;
-    /// Its estimate of session time at a local time.
+    /// Returns the player's estimate of session time at local time `now`.
     fn session_time(&self, now: Micros) -> Option<Micros>;
     /// The number of unresolved proposals.
     fn pending(&self) -> usize;
 }
 
-/// What a player observes.
+/// An observation of a player.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Observation {
-    /// It has joined or resumed, with the state at this index.
+    /// The player has joined or resumed, with the state at this index.
     Joined {
         /// The index.
         index: LogIndex,
     },
     /// An entry was committed.
     Confirmed {
-        /// Its index.
+        /// The log index.
         index: LogIndex,
-        /// The operation, if it is an own proposal.
+        /// The operation, if this player proposed it.
         own: Option<Op>,
-        /// Its timestamp, if the system has them.
+        /// The entry's timestamp, if the system has timestamps.
         timestamp: Option<HlcTimestamp>,
     },
-    /// An own proposal was resolved while the player was disconnected; its effect, if any, is in the current state.
+    /// A proposal of this player was resolved while the player was disconnected. Its effect, if
+    /// any, is part of the current state.
     Settled(Op),
-    /// An own proposal was rejected.
+    /// A proposal of this player was rejected.
     Rejected(Op),
     /// A call, which every player receives once, was executed.
     Called(Op),
@@ -182,13 +184,13 @@ pub trait Oracle {
 pub struct EntryEffect {
     /// The operation, if a player proposed it.
     pub op: Option<Op>,
-    /// Whether it took effect.
+    /// Whether the operation took effect.
     pub applied: bool,
-    /// Whether the proposal before it, of the same player, was left out.
+    /// Whether the player's previous proposal was skipped.
     pub skips: bool,
 
-    /// The digest of a server's state after it.
+    /// The digest of a server's state after the entry.
     pub digest: u64,
-    /// The digest of a player's view after it.
+    /// The digest of a player's view after the entry.
     pub view: u64,
 }

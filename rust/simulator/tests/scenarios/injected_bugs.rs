@@ -42,7 +42,7 @@ fn assert_found(name: &str, raft_only: bool, bug: InjectedBug, expected: &[Invar
         }
         others.push(violation.to_string());
     }
-    panic!("{bug} was not noticed, but {others:#?}");
+    panic!("{bug} was not detected; other violations: {others:#?}");
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The simulator finds injected bugs, and replays its runs.
 
-#![expect(clippy::panic, clippy::unwrap_used, reason = "so a test fails")]
+#![expect(clippy::panic, clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod injected_bugs;
 mod quic;

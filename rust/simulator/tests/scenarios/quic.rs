@@ -20,9 +20,12 @@ fn over_quic_no_invariant_is_violated_despite_packet_loss_and_failovers() {
         let report = run_seed(seed);
         assert_eq!(report.violation, None, "seed {seed}");
         let [killed, isolated] = report.leaders;
-        assert!(killed.is_some(), "seed {seed}: nobody led");
-        assert!(isolated.is_some(), "seed {seed}: nobody followed the first");
-        assert!(report.resolved > 0, "seed {seed}: nobody played");
+        assert!(killed.is_some(), "seed {seed}: there was no leader");
+        assert!(
+            isolated.is_some(),
+            "seed {seed}: there was no second leader"
+        );
+        assert!(report.resolved > 0, "seed {seed}: no proposal was resolved");
     }
 }
 

@@ -25,7 +25,7 @@ fn assert_no_violation(name: &str, seeds: u64, secs: u64) {
         assert_eq!(report.violation, None, "plan {name}, seed {seed}");
         assert!(
             report.resolved > 0,
-            "plan {name}, seed {seed}: nobody played"
+            "plan {name}, seed {seed}: no proposal was resolved"
         );
     }
 }

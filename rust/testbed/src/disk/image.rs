@@ -19,11 +19,11 @@ pub struct GroupImage {
     entries: VecDeque<RaftEntry>,
 }
 
-/// The most compacted entries that are kept.
+/// The maximum number of compacted entries that are kept.
 const COMPACTED_MAX: usize = 1_024;
 
 impl GroupImage {
-    /// The contents that a process found, or that were founded.
+    /// Creates an image of a stored group.
     #[must_use]
     pub fn new(group: StoredGroup) -> Self {
         Self {
@@ -61,7 +61,7 @@ impl GroupImage {
             .or_else(|| self.entries.get(position.checked_sub(compacted)?))
     }
 
-    /// The first index that [`entry`](Self::entry) knows.
+    /// Returns the first index for which [`entry`](Self::entry) returns an entry.
     #[must_use]
     pub fn first_known(&self) -> LogIndex {
         LogIndex(self.snapshot.index.0 + 1 - self.compacted.len() as u64)
@@ -87,7 +87,7 @@ impl GroupImage {
             .truncate(usize::try_from(kept).unwrap_or(usize::MAX));
     }
 
-    /// What a process would find.
+    /// Returns the group as a starting process would read it.
     #[must_use]
     pub fn to_stored(&self, group: GroupId) -> StoredGroup {
         StoredGroup {
@@ -101,7 +101,7 @@ impl GroupImage {
     /// Applies a write.
     ///
     /// # Errors
-    /// Says what is invalid.
+    /// Returns a description of the problem if the write leaves a gap or lowers the term.
     pub fn apply(&mut self, write: &StoreWrite) -> Result<(), String> {
         if let Some(snapshot) = &write.snapshot {
             self.replace_snapshot(snapshot);
@@ -109,14 +109,15 @@ impl GroupImage {
         self.append(&write.entries)?;
         if let Some(hard_state) = write.hard_state {
             if hard_state.term < self.hard_state.term {
-                return Err(format!("a write that goes back to {}", hard_state.term));
+                return Err(format!("the write lowers the term to {}", hard_state.term));
             }
             self.hard_state = hard_state;
         }
         Ok(())
     }
 
-    /// Entries after the snapshot stay only if they follow on what it covers (figure 13 of the Raft paper).
+    /// Entries after the snapshot are kept only if the log contains the snapshot's last entry
+    /// (figure 13 of the Raft paper).
     fn replace_snapshot(&mut self, snapshot: &Arc<LogSnapshot>) {
         let has_last_entry = self
             .entry(snapshot.index)
@@ -140,13 +141,13 @@ impl GroupImage {
         };
         if first.index <= self.snapshot.index || first.index > self.last().next() {
             let (first, last) = (first.index, self.last());
-            return Err(format!("a write at {first} into a log that ends at {last}"));
+            return Err(format!("cannot write at {first}: the log ends at {last}"));
         }
         self.truncate(first.index);
         for entry in entries {
             if entry.index != self.last().next() {
                 return Err(format!(
-                    "a write whose entries have a gap before {}",
+                    "the entries of the write have a gap before {}",
                     entry.index
                 ));
             }

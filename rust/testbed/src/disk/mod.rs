@@ -1,5 +1,5 @@
-//! A simulated disk: writes are atomic and ordered, as the store guarantees, but durable only after a sync. A power failure loses the
-//! others.
+//! A simulated disk. Writes are atomic and ordered, as the real store guarantees, but durable only
+//! after a sync. A power failure loses unsynced writes.
 
 mod image;
 #[cfg(test)]
@@ -23,7 +23,7 @@ type DiskImage = BTreeMap<GroupId, GroupImage>;
 /// The disk of one server, across restarts.
 #[derive(Debug, Clone)]
 pub struct SimulatedDisk {
-    /// The contents with all writes.
+    /// The contents, including unsynced writes.
     latest: DiskImage,
     /// The contents that survive a power failure.
     durable: DiskImage,
@@ -37,7 +37,7 @@ pub struct SimulatedDisk {
 pub enum WriteError {
     /// The disk is full.
     Full,
-    /// The write is invalid, which is a bug of the logic.
+    /// The write is invalid, which is a bug in the caller.
     Invalid(String),
 }
 
@@ -51,7 +51,7 @@ impl fmt::Display for WriteError {
 }
 
 impl SimulatedDisk {
-    /// A disk with these groups, durably.
+    /// Creates a disk that durably holds these groups.
     #[must_use]
     pub fn new(groups: Vec<StoredGroup>) -> Self {
         let image: DiskImage = groups
@@ -70,7 +70,8 @@ impl SimulatedDisk {
     /// Writes, without a sync.
     ///
     /// # Errors
-    /// [`WriteError::Full`] while the disk is full; [`WriteError::Invalid`] when the write leaves a gap or is out of order.
+    /// Returns [`WriteError::Full`] if the disk is full, and [`WriteError::Invalid`] if the write
+    /// leaves a gap or is out of order.
     pub fn write(&mut self, write: StoreWrite) -> Result<(), WriteError> {
         if self.is_full {
             return Err(WriteError::Full);
@@ -93,17 +94,17 @@ impl SimulatedDisk {
         self.last
     }
 
-    /// Makes the writes up to this one durable.
+    /// Makes all writes up to `until` durable.
     pub fn sync(&mut self, until: WriteId) {
         self.sync_with(until, |_| {});
     }
 
-    /// As [`sync`](Self::sync); calls `on_durable` with each write.
+    /// Like [`sync`](Self::sync), and calls `on_durable` with each write.
     pub fn sync_with(&mut self, until: WriteId, mut on_durable: impl FnMut(&StoreWrite)) {
         while self.unsynced.front().is_some_and(|write| write.id <= until) {
             if let Some(write) = self.unsynced.pop_front() {
                 on_durable(&write);
-                // Cannot fail: it was applied to `latest` in the same order.
+                // This cannot fail, because the write was applied to `latest` in the same order.
                 let _ = apply(&mut self.durable, &write);
             }
         }
@@ -115,7 +116,7 @@ impl SimulatedDisk {
         self.unsynced.len()
     }
 
-    /// Crashes: of the writes that are not durable, only the first `kept` survive.
+    /// Simulates a crash. Only the first `kept` unsynced writes survive.
     pub fn crash(&mut self, kept: usize) {
         self.unsynced.truncate(kept);
         if let Some(last) = self.unsynced.back().map(|write| write.id) {
@@ -124,7 +125,8 @@ impl SimulatedDisk {
         self.latest = self.durable.clone();
     }
 
-    /// Opens the store at the start of a process, whose writes are numbered from 1. All earlier writes become durable.
+    /// Opens the store at the start of a process, whose writes are numbered from 1. All earlier
+    /// writes become durable.
     pub fn open(&mut self) -> Vec<StoredGroup> {
         self.sync_all();
         self.last = WriteId(0);
@@ -151,20 +153,20 @@ impl SimulatedDisk {
         self.is_full = true;
     }
 
-    /// The contents of a group, with all writes.
+    /// Returns the contents of a group, including unsynced writes.
     #[must_use]
     pub fn group(&self, group: GroupId) -> Option<&GroupImage> {
         self.latest.get(&group)
     }
 
-    /// What a process would find of a group.
+    /// Returns a group as a starting process would read it.
     #[must_use]
     pub fn stored(&self, group: GroupId) -> Option<StoredGroup> {
         let image = self.latest.get(&group)?;
         Some(image.to_stored(group))
     }
 
-    /// Loses the votes, as no disk may: a bug to inject.
+    /// Erases the votes. A real disk must never do this; it is a bug to inject.
     pub fn forget_votes(&mut self) {
         for image in self.latest.values_mut().chain(self.durable.values_mut()) {
             image.forget_vote();
@@ -175,13 +177,13 @@ impl SimulatedDisk {
 fn apply(image: &mut DiskImage, write: &StoreWrite) -> Result<(), String> {
     let group = write.group;
     if let (None, Some(snapshot)) = (image.get(&group), &write.snapshot) {
-        let founded = StoredGroup {
+        let created = StoredGroup {
             snapshot: Arc::clone(snapshot),
             ..StoredGroup::new(group, Members::default())
         };
-        image.insert(group, GroupImage::new(founded));
+        image.insert(group, GroupImage::new(created));
     }
     let image = image.get_mut(&group);
-    let image = image.ok_or_else(|| format!("a write to {group}, which was never founded"))?;
+    let image = image.ok_or_else(|| format!("cannot write to {group}, which was never created"))?;
     image.apply(write)
 }

@@ -1,4 +1,4 @@
-//! A scripted client. It asserts that it receives each commit once, in order.
+//! A scripted client, which asserts that it receives each commit once and in order.
 
 use bytes::Bytes;
 use synced_protocol::{
@@ -55,7 +55,7 @@ impl Client {
     }
 
     pub fn welcome(&self) -> &Welcome {
-        self.welcome.as_ref().expect("it was welcomed")
+        self.welcome.as_ref().expect("the client was welcomed")
     }
 
     pub fn player(&self) -> PlayerId {
@@ -80,17 +80,17 @@ impl Client {
         }
     }
 
-    /// It continues on a connection whose first frame was received.
+    /// Makes the client continue on a connection whose first frame was already received.
     pub const fn set_received_first_frame(&mut self) {
         self.received_first_frame = true;
     }
 
-    /// It reconnects as a client without a world.
+    /// Makes the client reconnect without a world.
     pub fn forget_world(&mut self) {
         self.world = None;
     }
 
-    /// What a client keeps when it reconnects.
+    /// Returns the state that a client keeps when it reconnects.
     pub fn reconnected(self) -> Self {
         Self {
             key: self.key,
@@ -101,7 +101,8 @@ impl Client {
         }
     }
 
-    /// What a client keeps when it expects another welcome on the same connection.
+    /// Returns the state that a client keeps when it expects another welcome on the same
+    /// connection.
     pub fn on_same_connection(self) -> Self {
         Self {
             received_first_frame: self.received_first_frame,
@@ -134,7 +135,7 @@ impl Client {
             }
             ServerMessage::Refused(refusal) => self.refused = Some(refusal),
             ServerMessage::Snapshot(mut part) => {
-                assert!(!self.has_world(), "a snapshot is only for who needs it");
+                assert!(!self.has_world(), "the client did not need a snapshot");
                 self.snapshot_frames += 1;
                 self.live.append(&mut part.live);
                 self.poses.append(&mut part.poses);
@@ -172,9 +173,9 @@ impl Client {
     }
 }
 
-/// What clients send.
+/// Messages from clients.
 impl TestSession {
-    /// Sends a proposal with the next sequence number, and returns that.
+    /// Sends a proposal, and returns its sequence number.
     pub fn propose(&mut self, id: ConnectionId, transaction: impl Into<Transaction>) -> ClientSeq {
         let client = self.client_mut(id);
         client.last_seq = client.last_seq.next();
@@ -193,7 +194,7 @@ impl TestSession {
         self.send(id, &ClientMessage::Propose { seq, transaction });
     }
 
-    /// Spawns an instance of the client's own, and returns its id.
+    /// Spawns a node that the client owns, and returns its id.
     pub fn spawn(&mut self, id: ConnectionId, counter: u32) -> NodeId {
         let player = self.client(id).player();
         let spawn = messages::instance(player, counter);

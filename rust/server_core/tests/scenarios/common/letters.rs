@@ -7,12 +7,12 @@ use synced_protocol::{
 };
 use synced_server_core::{Grant, TokenVerdict, TokenVerifier};
 
-/// Takes a text of at most 16 letters for the token of an account of that name.
+/// Accepts a text of up to 16 letters as the token of the account with that name.
 #[derive(Debug, Default)]
 pub struct Letters {
-    /// How many tokens are undecided before the keys are there.
+    /// The number of tokens that remain undecided because the keys are not loaded yet.
     pub undecided: usize,
-    /// In session time.
+    /// The time until which players may resume, in session time.
     pub resumes_until: Micros,
 }
 

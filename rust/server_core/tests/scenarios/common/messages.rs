@@ -35,7 +35,8 @@ pub fn key(name: &str) -> JoinKey {
     JoinKey(key)
 }
 
-/// An instance of a scene, owned by its player, free for all once released.
+/// Returns the spawn of a scene instance that the player owns. Once it is released, any player can
+/// take it.
 pub fn instance(player: PlayerId, counter: u32) -> Spawn {
     let property = |path: &str, lane| PropertySpec {
         path: path.to_owned(),

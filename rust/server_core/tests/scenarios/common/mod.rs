@@ -1,4 +1,5 @@
-//! One server and scripted clients without a network: every output is delivered at once, in virtual time.
+//! One server and scripted clients without a network: every output is delivered at once, in virtual
+//! time.
 
 #![allow(dead_code, reason = "each test binary uses its own part")]
 #![allow(unreachable_pub)]
@@ -59,7 +60,7 @@ pub fn raft_config() -> RaftConfig {
 pub struct TestSession {
     pub server: Server,
     pub now: Micros,
-    /// What the server has stored, if it stores anything.
+    /// The server's stored state, if the server has a disk.
     pub stored: GroupImage,
     writes: VecDeque<StoreWrite>,
     clients: BTreeMap<ConnectionId, Client>,
@@ -76,7 +77,7 @@ impl TestSession {
         Self::on(server, initial_group(1))
     }
 
-    /// The only server of a cluster. Its disk completes a write when [`Self::commit`] says so.
+    /// Starts a cluster of one server, whose disk completes writes only in [`Self::commit`].
     pub fn with_slow_disk(config: ServerConfig, raft: RaftConfig) -> Self {
         let mut session = Self::restarted(config, raft, initial_group(1));
         session.commit(2);
@@ -84,7 +85,7 @@ impl TestSession {
         session
     }
 
-    /// A server of a cluster that continues from what it has stored.
+    /// Starts a clustered server from its stored state.
     pub fn restarted(config: ServerConfig, raft: RaftConfig, stored: StoredGroup) -> Self {
         let (cluster, groups) = (ClusterConfig::new("test", raft), vec![stored.clone()]);
         let server = Server::clustered(config, cluster, groups, [2; 32], START).unwrap();
@@ -104,7 +105,8 @@ impl TestSession {
         }
     }
 
-    /// A new connection whose client has sent nothing yet. It is from the server's own machine, so that only its own limits apply.
+    /// Opens a connection without sending anything. It comes from localhost, so the per-IP limits
+    /// do not apply.
     pub fn connect(&mut self) -> ConnectionId {
         self.connect_from(Ipv4Addr::LOCALHOST)
     }
@@ -118,12 +120,12 @@ impl TestSession {
         connection
     }
 
-    /// A player who joins.
+    /// Joins a player.
     pub fn join(&mut self, name: &str) -> ConnectionId {
         self.join_from(Ipv4Addr::LOCALHOST, name)
     }
 
-    /// A player who joins from another address.
+    /// Joins a player from the given address.
     pub fn join_from(&mut self, address: impl Into<IpAddr>, name: &str) -> ConnectionId {
         let id = self.connect_from(address);
         let hello = self.client(id).hello(name);
@@ -131,7 +133,7 @@ impl TestSession {
         id
     }
 
-    /// The player of a lost connection resumes on a new one.
+    /// Resumes the player of a lost connection on a new connection.
     pub fn reconnect(&mut self, before: ConnectionId) -> ConnectionId {
         let old_client = self.client(before).clone();
         let id = self.connect();
@@ -161,13 +163,13 @@ impl TestSession {
         self.handle(Event::Datagram { connection, bytes });
     }
 
-    /// The connection times out.
+    /// Lets the connection time out.
     pub fn disconnect(&mut self, connection: ConnectionId) {
         let reason = CloseReason::TimedOut;
         self.handle(Event::Closed { connection, reason });
     }
 
-    /// Lets time pass, and wakes the server at its deadlines.
+    /// Advances time, and wakes the server at its deadlines.
     pub fn advance(&mut self, span: Micros) {
         let end = self.now + span;
         while let Some(deadline) = self.server.poll_deadline().filter(|at| *at <= end) {
@@ -182,7 +184,8 @@ impl TestSession {
         self.deliver();
     }
 
-    /// Completes so many writes of the disk, if there are. What is proposed meanwhile is written together.
+    /// Completes up to `writes` pending disk writes. Proposals that arrived in the meantime are
+    /// written as one batch.
     pub fn commit(&mut self, writes: u64) {
         for _ in 0..writes {
             let Some(write) = self.writes.pop_front() else {

@@ -1,4 +1,4 @@
-//! Common beginnings and endings of scenarios.
+//! Setup and assertions that several scenarios share.
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
@@ -9,7 +9,7 @@ use synced_server_core::{Limits, ServerConfig};
 
 use super::{TestSession, config, messages::*};
 
-/// A session with Ann, and with Mal who is about to misbehave.
+/// Creates a session with Ann, and with Mal, who is about to misbehave.
 pub fn session() -> (TestSession, ConnectionId, ConnectionId) {
     session_with(Limits::DEFAULT)
 }
@@ -20,7 +20,8 @@ pub fn session_with(limits: Limits) -> (TestSession, ConnectionId, ConnectionId)
     (session, ann, mal)
 }
 
-/// Mal was disconnected with `code`; Ann notices nothing until the grace period is over, and plays on.
+/// Asserts that Mal was disconnected with `code`, that Ann notices nothing during the grace period,
+/// and that she can still play.
 pub fn assert_disconnected(
     mut session: TestSession,
     ann: ConnectionId,
@@ -36,7 +37,7 @@ pub fn assert_disconnected(
     session.assert_same_world(&[ann]);
 }
 
-/// Two players, and a free cup that the first one spawned.
+/// Creates two players, and an unowned cup that the first player spawned.
 pub fn two_players_and_a_cup() -> (TestSession, ConnectionId, ConnectionId, NodeId) {
     let mut session = TestSession::new();
     let (ann, bob) = (session.join("Ann"), session.join("Bob"));

@@ -1,4 +1,4 @@
-//! Whole servers and clients, as shipped.
+//! Complete servers and clients, as in production.
 
 mod oracle;
 mod player;
@@ -20,10 +20,11 @@ use super::{PlayerBoot, ServerBoot, SystemUnderTest};
 pub use oracle::WorldOracle;
 pub use player::FullPlayer;
 
-/// How long a disconnected player may resume: shorter than a run, so that some come too late.
+/// How long a disconnected player may resume. It is shorter than a run, so that some players return
+/// too late.
 const RESUME_GRACE: Micros = Micros::from_secs(4);
 
-/// Whole servers and clients.
+/// Complete servers and clients.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct FullSystem {
     /// A bug to inject.
@@ -102,7 +103,8 @@ impl SystemUnderTest for FullSystem {
         server.begin_stop(now);
     }
 
-    /// The first frame of a connection starts with the protocol's preface; `Hello` is the first variant of the messages.
+    /// The first frame of a connection starts with the protocol's preface; `Hello` is the first
+    /// variant of the messages.
     fn is_join_request(frame: &[u8]) -> bool {
         let message = frame.strip_prefix(b"SYND").and_then(|rest| rest.get(2..));
         message.unwrap_or(frame).first() == Some(&0)

@@ -26,7 +26,7 @@ use crate::{
     system::{Observation, Op, Player},
 };
 
-/// The most unresolved proposals.
+/// The maximum number of unresolved proposals.
 const PENDING_MAX: usize = 16;
 /// Probability of setting a live value instead of proposing.
 const LIVE_PROBABILITY: f64 = 0.1;
@@ -123,7 +123,8 @@ impl FullPlayer {
         self.observations.extend(op.map(|(op, _)| observation(op)));
     }
 
-    /// Sets the live value of an own node; returns whether it has one.
+    /// Sets the live value of a node that the player owns. Returns `false` if the player owns no
+    /// node.
     fn set_live_value(&mut self, now: Micros, op: Op) -> bool {
         let (Some(world), Some(player)) = (self.session.world(), self.player) else {
             return false;

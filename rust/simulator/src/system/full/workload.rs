@@ -1,4 +1,5 @@
-//! The random workload: all kinds of mutations, on own nodes and those of others, so that some are rejected.
+//! The random workload: all kinds of mutations, including mutations of other players' nodes, so
+//! that some are rejected.
 
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
@@ -13,7 +14,7 @@ use synced_world::World;
 
 use crate::system::Op;
 
-/// Players spawn no more nodes above this number.
+/// Players stop spawning at this number of nodes.
 const NODES_MAX: usize = 48;
 /// The confirmed property of each node.
 const CONFIRMED: PropertyId = PropertyId(0);
@@ -53,7 +54,7 @@ pub(super) fn propose(
     transaction
 }
 
-/// Adds guarded writes of two more nodes, wherever they are.
+/// Adds guarded writes to two more nodes.
 fn write_others(transaction: &mut Transaction, world: &World, op: Op, random: &mut Random) {
     let open: Vec<_> = world
         .nodes()
@@ -66,8 +67,8 @@ fn write_others(transaction: &mut Transaction, world: &World, op: Op, random: &m
     }
 }
 
-/// Adds a call as the last step, which tells all players the operation. If its node does not exist or was despawned by this transaction,
-/// the whole transaction is rejected.
+/// Appends a call that announces the operation to all players. If the call's node does not exist or
+/// was despawned by this transaction, the whole transaction is rejected.
 fn append_call(
     steps: &mut Vec<Mutation>,
     node: Option<(NodeId, PlayerId)>,
@@ -151,7 +152,7 @@ fn set(node: NodeId, value: Value) -> Mutation {
     Mutation::SetProperties { node, properties }
 }
 
-/// The owner of a node releases it; another player takes it.
+/// Releases the node if the player owns it, and otherwise takes it.
 fn transfer(node: NodeId, owner: PlayerId, player: PlayerId) -> Mutation {
     let to = if owner == player {
         PlayerId::SERVER

@@ -12,7 +12,7 @@ pub(super) enum PlayerRequest {
     },
     /// Appends an operation.
     Append {
-        /// Its sequence number.
+        /// The sequence number.
         seq: u64,
         /// The operation.
         op: u64,
@@ -33,15 +33,15 @@ pub(super) enum ServerReply {
     NotLeader,
     /// An operation was committed.
     Appended {
-        /// Its index.
+        /// The log index.
         index: u64,
-        /// Its sequence number.
+        /// The sequence number.
         seq: u64,
     },
 }
 
 impl PlayerRequest {
-    /// Encodes it.
+    /// Encodes the message.
     #[must_use]
     pub(super) fn encode(self) -> Bytes {
         match self {
@@ -50,7 +50,7 @@ impl PlayerRequest {
         }
     }
 
-    /// Decodes it; `None` if it is invalid.
+    /// Decodes a message. Returns `None` if it is invalid.
     #[must_use]
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         match decode(bytes)? {
@@ -62,7 +62,7 @@ impl PlayerRequest {
 }
 
 impl ServerReply {
-    /// Encodes it.
+    /// Encodes the message.
     #[must_use]
     pub(super) fn encode(self) -> Bytes {
         match self {
@@ -72,7 +72,7 @@ impl ServerReply {
         }
     }
 
-    /// Decodes it; `None` if it is invalid.
+    /// Decodes a message. Returns `None` if it is invalid.
     #[must_use]
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         match decode(bytes)? {

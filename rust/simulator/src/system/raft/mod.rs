@@ -1,4 +1,5 @@
-//! Raft alone, with a list as its state machine to which every player appends: small and fast, to find bugs of Raft itself.
+//! Only Raft, with a list as its state machine, to which every player appends. This system is small
+//! and fast, and finds bugs in Raft itself.
 
 mod messages;
 mod player;

@@ -15,7 +15,7 @@ use crate::{
     system::{Observation, Op, Player, PlayerBoot},
 };
 
-/// The most unresolved operations.
+/// The maximum number of unresolved operations.
 const PENDING_MAX: usize = 8;
 /// Time between two attempts to connect.
 const RETRY: Micros = Micros::from_millis(10);

@@ -38,7 +38,7 @@ impl RaftServer {
     /// Starts with the contents of the disk.
     ///
     /// # Errors
-    /// When Raft cannot start.
+    /// Returns an error if Raft cannot start.
     pub fn new(boot: ServerBoot) -> Result<Self, String> {
         let consensus = Consensus::new(boot.consensus, boot.now, boot.groups)
             .map_err(|error| error.to_string())?;
@@ -240,7 +240,7 @@ impl PeerLogic for RaftServer {
             PeerEvent::Frame { server, bytes }
             | PeerEvent::Bulk { server, bytes }
             | PeerEvent::Datagram { server, bytes } => {
-                // Raft counts messages that it refuses; nothing else is sent here.
+                // Raft counts the messages that it rejects, and only Raft messages are sent here.
                 let _ = self.consensus.receive(now, server, bytes);
             }
             PeerEvent::Request { request, bytes } => self.handle_admin_request(request, &bytes),

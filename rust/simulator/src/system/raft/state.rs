@@ -1,4 +1,5 @@
-//! The state machine: a list, kept as the last sequence number of each player and a digest of all operations.
+//! The state machine: a list, kept as the last sequence number of each player and a digest of all
+//! operations.
 
 use std::collections::BTreeMap;
 
