@@ -53,8 +53,13 @@ fn a_partitioned_leader_accepts_no_players_after_its_lease_expires() {
         net.received(ann).welcomes.len(),
         net.received(ann).leader_updates.len(),
     );
+    let eve = net.begin_at("Eve", first);
+    net.run(Micros::from_millis(2));
+    assert_eq!(net.stats(first).role, "leader");
+    assert!(!net.received(eve).leader_updates[0].serves);
+    // After stepping down, the server resumes players for a short time, as any follower would.
+    net.run(Micros::from_millis(500));
     net.reconnect(ann);
-    let eve = net.begin("Eve");
     net.run(Micros::from_secs(1));
     assert_eq!(net.received(ann).welcomes.len(), welcomes);
     assert_eq!(net.received(eve).welcomes.len(), 0);
@@ -79,6 +84,7 @@ fn a_client_ahead_of_the_leader_retries_and_gets_no_older_world() {
     net.spawn(ann, 1);
     net.run(Micros::from_millis(20));
     net.disconnect(ann);
+    net.client_mut(ann).only_reaches = Some(leader);
     net.client_mut(ann).false_cursor = Some(LogIndex(u64::MAX - 1));
     let (welcomes, updates_before) = (
         net.received(ann).welcomes.len(),

@@ -47,6 +47,7 @@ fn a_cluster_grows_and_shrinks_while_players_play() {
         net.propose(ann, set(cup, CONFIRMED, Value::Int(number)));
         net.run(Micros::from_millis(1));
     }
+    net.run(Micros::from_millis(100));
     let left = |id: &ServerId| id.0 > 2;
     let leader = net.leader().unwrap();
     assert!(left(&leader));

@@ -52,7 +52,10 @@ fn session_time_is_continuous_over_changes_of_leader() {
         if second % 2 == 1 {
             died.into_iter().for_each(|id| net.start(id));
             let leader = net.leader().unwrap();
+
             net.kill(leader);
+            let next = net.wait_for_leader();
+            net.move_to(ann, next);
             died = Some(leader);
         }
     }
