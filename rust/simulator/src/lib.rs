@@ -9,13 +9,13 @@
 //! | module | contents |
 //! |---|---|
 //! | [`plan`] | fault plans: which faults are injected, how often and for how long |
-//! | [`simulation`] | one run: its drivers, the nemesis that injects the faults, and the convergence at the end |
-//! | [`system`] | the system under test: Raft alone, or whole servers and clients |
+//! | [`simulation`] | one run: servers, players, the network, and the nemesis that injects faults |
+//! | [`system`] | the system under test: only Raft, or complete servers and clients |
 //! | [`checker`] | the invariants |
 //! | [`bug`] | bugs injected on purpose, which the checker must find |
 //! | [`trace`] | traces of the replicas, checked against the TLA+ specification |
 //! | [`quic`] | the same servers and clients over real QUIC, on a simulated packet network |
-//! | [`runner`], [`report`] | runs many seeds on all cores, and sums up the results |
+//! | [`runner`], [`report`] | runs many seeds on all cores, and summarizes the results |
 
 pub mod bug;
 pub mod checker;

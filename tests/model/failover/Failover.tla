@@ -1,42 +1,44 @@
 ------------------------------ MODULE Failover ------------------------------
-(* One Raft group with warm standby, as its players see it: what was shown to a player as confirmed is never lost and never   *)
-(* shown early, an operation takes effect once however often it is sent, and at most one leader serves.                        *)
-(*                                                                                                                             *)
-(* Messages are kept as what was ever said (asked, ballots, said, acked), and a replica may take in any of it at any later     *)
-(* time, more than once or never: so loss, delay, duplication and reordering need no actions of their own.                     *)
-(* Time is a count of ticks; drift of the clocks is in the constants Promise and Lease.                                        *)
+(* One Raft group with hot standbys, as seen by its players. A confirmed entry is never lost and  *)
+(* never published early, an operation takes effect once however often it is sent, and at most    *)
+(* one leader serves.                                                                             *)
+(*                                                                                                *)
+(* Messages are modeled as the history of everything that was sent (asked, ballots, said, acked). *)
+(* A replica may receive any of them at any later time, repeatedly or never, so loss, delay,      *)
+(* duplication and reordering need no actions of their own. Time is a count of ticks, and clock   *)
+(* drift is part of the constants Promise and Lease.                                              *)
 EXTENDS Naturals, Sequences, FiniteSets, TLC
 
 CONSTANTS
-  Replicas,     \* every replica that may ever be
-  Founders,     \* the first voters
-  NoOne,        \* stands for no replica
+  Replicas,     \* all replicas that may ever exist
+  Founders,     \* the initial voters
+  NoOne,        \* the absence of a replica
   SeqMax,       \* the player's operations are 1..SeqMax, in this order
-  TermMax,      \* bounds: no election after this term,
-  LenMax,       \* no entry after this place,
-  LostMax,      \* and as many replicas lose their disks
-  Promise,      \* ticks for which a voter that heard from a leader votes for no other, at the least, by any clock
-  Lease,        \* ticks after the sending of a heartbeat that a lease by it lasts, at the most, by any clock
-  Transfers,    \* whether leaders hand over
-  LateStore,    \* whether a leader's own write may end after its followers' writes
-  VotesTell     \* whether requests for votes, and refusals, tell what is committed
+  TermMax,      \* bound: the last term with an election
+  LenMax,       \* bound: the maximum length of the log
+  LostMax,      \* bound: the number of replicas that may lose their disks
+  Promise,      \* minimum ticks for which a voter refuses other votes after leader contact
+  Lease,        \* maximum ticks for which a lease lasts after its heartbeat was sent
+  Transfers,    \* whether leaders transfer their leadership
+  LateStore,    \* whether a leader's write may complete after its followers' writes
+  VotesTell     \* whether vote requests and rejections carry the commit index
 
 VARIABLES
-  (* on the disk of each replica *)
+  (* Persistent state of each replica *)
   term, vote, log,
-  (* in its memory *)
-  role,         \* "follower", "candidate", "leader", or "lost": its disk is gone and it never returns
-  commit,       \* how far it knows the log to be committed
-  quiet,        \* ticks until it may vote again
-  beat,         \* a leader's heartbeat: ticks for which it is worth something, and who has answered it
-  (* what was ever said *)
-  asked,        \* requests for votes
+  (* Volatile state of each replica *)
+  role,         \* "follower", "candidate", "leader", or "lost" if its disk is gone for good
+  commit,       \* the commit index
+  quiet,        \* ticks until the replica may vote again
+  beat,         \* a leader's heartbeat: its remaining ticks, and the replicas that responded
+  (* History of messages *)
+  asked,        \* vote requests
   ballots,      \* votes
-  said,         \* per term: its leader's log and commit, as far as it sent them
-  acked,        \* per term and replica: how much of that log it holds
-  handed,       \* the terms in which a leader began to hand over
-  (* the player *)
-  shown         \* the committed entries that it was shown
+  said,         \* per term: the leader's log and commit index, as far as they were sent
+  acked,        \* per term and replica: the length of the stored part of that log
+  handed,       \* the terms in which a leadership transfer began
+  (* The player *)
+  shown         \* the committed entries that were published to the player
 
 disk == <<term, vote, log>>
 memory == <<role, commit, quiet, beat>>
@@ -54,7 +56,7 @@ Entry(t, kind, seq, voters) == [term |-> t, kind |-> kind, seq |-> seq, voters |
 First(t) == Entry(t, "first", 0, {})
 
 -----------------------------------------------------------------------------
-(* Members: they change where a replica knows the entry to be committed, as the engine does it.                                *)
+(* As in raft-rs, a membership change takes effect when a replica knows that it is committed. *)
 
 Places(l, upto, kind) == {k \in 1..upto : l[k].kind = kind}
 Last(places) == CHOOSE k \in places \cup {0} : \A other \in places : other <= k
@@ -74,12 +76,13 @@ IsQuorum(some, members) ==
   /\ MostOf(some, members.voters)
   /\ members.outgoing = {} \/ MostOf(some, members.outgoing)
 
-(* Whoever has the end of a joint membership in its log has been told that its beginning is committed. *)
+(* A replica whose log contains the end of a joint configuration knows that its start is *)
+(* committed.                                                                            *)
 KnownCommitted(l) ==
   LET leave == Last(Places(l, Len(l), "leave")) IN Last({k \in Places(l, Len(l), "joint") : k < leave})
 
 -----------------------------------------------------------------------------
-(* What mutations replace.                                                                                                     *)
+(* Operators that mutants replace. *)
 
 FreeToVote(i, force) == quiet[i] = 0 \/ force
 FreeToGrant(i, request) == FreeToVote(i, request.force)
@@ -95,7 +98,7 @@ Replaceable == {i \in Replicas : role[i] = "lost"}
 
 Lost == {i \in Replicas : role[i] = "lost"}
 Up(i) == role[i] # "lost"
-(* Its own first entry is committed, and with it every one before. *)
+(* The leader's first entry is committed, and therefore all earlier entries are. *)
 Open(i) == role[i] = "leader" /\ commit[i] > 0 /\ log[i][commit[i]].term = term[i]
 Leased(i) == beat[i].left > 0 /\ IsQuorum(beat[i].got, Members(i))
 Serving(i) == Open(i) /\ Leased(i)
@@ -116,7 +119,7 @@ Init ==
   /\ acked = [t \in Terms |-> [i \in Replicas |-> 0]]
   /\ shown = <<>>
 
-(* Leader i adds an entry to its log, whence it can be sent. *)
+(* Leader i appends an entry to its log, from which the entry can be sent. *)
 Write(i, entry) ==
   LET t == term[i] longer == Append(log[i], entry)
   IN  /\ Len(longer) <= LenMax
@@ -124,7 +127,8 @@ Write(i, entry) ==
       /\ said' = [said EXCEPT ![t] = [log |-> longer, commit |-> commit[i]]]
       /\ acked' = [acked EXCEPT ![t][i] = IF LateStore THEN @ ELSE Len(longer)]
 
-(* For bounds that are about members alone: one founder was elected by all, and another has lost its disk since. *)
+(* Initial state for membership bounds: one initial voter was elected unanimously, and another *)
+(* has since lost its disk.                                                                    *)
 InitLost ==
   \E leader, gone \in Founders :
     /\ leader # gone
@@ -142,14 +146,14 @@ InitLost ==
     /\ acked = [t \in Terms |-> [i \in Replicas |-> IF t = 1 /\ i \in Founders THEN 1 ELSE 0]]
     /\ shown = <<First(1)>>
 
-(* The parts of a step that takes replica i into term t, as a follower or a candidate. *)
+(* The parts of a step that moves replica i to term t, as a follower or a candidate. *)
 Enter(i, t, as, for) ==
   /\ term' = [term EXCEPT ![i] = t]
   /\ vote' = [vote EXCEPT ![i] = for]
   /\ role' = [role EXCEPT ![i] = as]
   /\ beat' = [beat EXCEPT ![i] = NoBeat]
 
-(* By pre-vote a replica asks only after others let it; here it may ask at any time. *)
+(* With pre-vote, a replica campaigns only if others agree. Here it may campaign at any time. *)
 Campaign(i, force) ==
   /\ role[i] \in {"follower", "candidate"}
   /\ i \in Members(i).voters \cup Members(i).outgoing
@@ -172,14 +176,14 @@ Grant(i, request) ==
   /\ ballots' = ballots \cup {[term |-> request.term, from |-> i, for |-> request.from]}
   /\ UNCHANGED <<log, commit, quiet, asked, said, acked, handed, shown>>
 
-(* Any message of a higher term, a refused request too, is heard. It takes no promise back. *)
+(* Any message of a higher term updates the term, even a rejected request. It revokes no promise. *)
 Learn(i, t) ==
   /\ Up(i) /\ t > term[i] /\ \E j \in Replicas : term[j] = t
   /\ Enter(i, t, "follower", NoOne)
   /\ quiet' = [quiet EXCEPT ![i] = QuietAtNewTerm(i)]
   /\ UNCHANGED <<log, commit, words, shown>>
 
-(* The leader's own first entry goes into its log in the same step. *)
+(* The leader appends its first entry in the same step. *)
 Lead(i) ==
   /\ role[i] = "candidate"
   /\ IsQuorum({b.from : b \in {b \in ballots : b.term = term[i] /\ b.for = i}}, Members(i))
@@ -187,7 +191,8 @@ Lead(i) ==
   /\ Write(i, First(term[i]))
   /\ UNCHANGED <<term, vote, commit, quiet, beat, asked, ballots, handed, shown>>
 
-(* Takes the first k entries of the leader's log of term t, or what is missing of them, and that c of them are committed. *)
+(* Stores the missing ones of the first k entries of term t's leader, and learns that c of them *)
+(* are committed.                                                                               *)
 Receive(i, t, k, c) ==
   LET theirs == SubSeq(said[t].log, 1, k) IN
   /\ Up(i) /\ t >= term[i] /\ ~(t = term[i] /\ role[i] = "leader")
@@ -197,10 +202,10 @@ Receive(i, t, k, c) ==
   /\ commit' = [commit EXCEPT ![i] = Max(@, c)]
   /\ acked' = [acked EXCEPT ![t][i] = Max(@, k)]
   /\ UNCHANGED <<quiet, asked, ballots, said, handed, shown>>
-(* What a message that carries the first k entries may say to be committed. *)
+(* The commit indices that a message with the first k entries may carry. *)
 CommitsSaid(t, k) == {c \in 0..k : KnownCommitted(SubSeq(said[t].log, 1, k)) <= c /\ c <= said[t].commit}
 
-(* Those who ask for votes, and those who refuse them, say how far they know the log to be committed. *)
+(* Vote requests and their rejections carry the sender's commit index. *)
 Overhear(i, j, c) ==
   /\ VotesTell /\ Up(i) /\ role[i] # "leader"
   /\ commit[i] < c /\ c <= commit[j] /\ c <= Len(log[i]) /\ log[i][c].term = log[j][c].term
@@ -212,7 +217,7 @@ Store(i) ==
   /\ acked' = [acked EXCEPT ![term[i]][i] = Len(log[i])]
   /\ UNCHANGED <<disk, memory, asked, ballots, said, handed, shown>>
 
-(* What is committed is published in the same step: nothing promised below becomes easier by that. *)
+(* Committed entries are published in the same step, which weakens none of the properties below. *)
 Commit(i, k) ==
   /\ role[i] = "leader" /\ commit[i] < k /\ k <= Len(log[i])
   /\ MayCommit(i, k)
@@ -223,7 +228,7 @@ Commit(i, k) ==
   /\ UNCHANGED <<disk, role, quiet, beat, asked, ballots, acked, handed>>
 
 -----------------------------------------------------------------------------
-(* The lease: a heartbeat counts from when it was sent, whenever it is answered.                                               *)
+(* The lease is measured from the time when a heartbeat was sent, however late the response is. *)
 
 Heartbeat(i) ==
   /\ role[i] = "leader" /\ Lease > 0 /\ MayHeartbeat(i)
@@ -240,7 +245,7 @@ Answer(i, j) ==
   /\ beat' = [beat EXCEPT ![j] = NoBeat, ![i].got = @ \cup {j}]
   /\ UNCHANGED <<log, commit, words, shown>>
 
-(* It holds no lease from here to the end of its term: the request to vote for the other may come late. *)
+(* The leader holds no lease for the rest of its term, because TimeoutNow may arrive late. *)
 HandOver(i) ==
   /\ Transfers /\ role[i] = "leader" /\ term[i] \notin handed
   /\ handed' = handed \cup {term[i]}
@@ -253,9 +258,10 @@ Tick ==
   /\ UNCHANGED <<disk, role, commit, words, shown>>
 
 -----------------------------------------------------------------------------
-(* Players: one stands for all. It sends whatever it was not shown as confirmed again, to anyone and at any time.              *)
+(* One player represents all. It resends unconfirmed operations to any replica at any time. *)
 
-(* What the leader knows to be decided or on its way: the committed part, and what it wrote itself. *)
+(* The operations that the leader knows to be decided or pending: the committed entries and its *)
+(* own.                                                                                         *)
 Known(i) == {k \in 1..Len(log[i]) : k <= commit[i] \/ log[i][k].term = term[i]}
 SeqKnown(i) == LET ops == {k \in Known(i) : log[i][k].kind = "op"}
                IN  IF ops = {} THEN 0 ELSE log[i][Last(ops)].seq
@@ -268,9 +274,9 @@ Propose(i) ==
   /\ UNCHANGED <<term, vote, memory, asked, ballots, handed>>
 
 -----------------------------------------------------------------------------
-(* Faults. A replica that is down is one that does nothing, until it restarts.                                                 *)
+(* Faults. A replica that is down takes no steps until it restarts. *)
 
-(* A leader may lose entries of its own that it did not count as stored. *)
+(* A leader may lose its own entries if it has not counted them as stored. *)
 LogsAfterRestart(i) ==
   LET old == {k \in 1..Len(log[i]) : log[i][k].term < term[i]}
       kept == IF role[i] = "leader" THEN Max(acked[term[i]][i], Last(old)) ELSE Len(log[i])
@@ -293,7 +299,7 @@ Lose(i) ==
   /\ beat' = [beat EXCEPT ![i] = NoBeat]
   /\ UNCHANGED <<disk, commit, quiet, words, shown>>
 
-(* The server of a lost replica comes back under a new name, and takes the lost one's place among the voters. *)
+(* The server of a lost replica returns as a new replica, which replaces the lost one as a voter. *)
 Replace(i, gone, new) ==
   LET members == Members(i) IN
   /\ Open(i) /\ members.outgoing = {}
@@ -322,10 +328,10 @@ Next ==
        \/ \E j \in Replicas : Answer(i, j) \/ (\E c \in 1..commit[j] : Overhear(i, j, c)) \/ (\E gone \in Replaceable : Replace(i, gone, j))
 Spec == Init /\ [][Next]_vars
 
-(* Founders have no rank here, so their names may be exchanged. *)
+(* The initial voters have no rank here, so they are symmetric. *)
 Symmetry == Permutations(Founders)
 
-(* Without what no replica can hear or use any more. *)
+(* The state without the messages that no replica can receive or use any more. *)
 Heard(t) == \E i \in Replicas \ Lost : term[i] <= t
 Runs(t, as) == \E i \in Replicas : role[i] = as /\ term[i] = t
 View == <<disk, memory, handed, shown,
@@ -335,19 +341,19 @@ View == <<disk, memory, handed, shown,
   [t \in Terms |-> IF Runs(t, "leader") THEN acked[t] ELSE 0]>>
 
 -----------------------------------------------------------------------------
-(* What is promised.                                                                                                           *)
+(* Properties. *)
 
 Committed(i) == SubSeq(log[i], 1, commit[i])
 
 OneLeaderPerTerm ==
   \A i, j \in Replicas : role[i] = "leader" /\ role[j] = "leader" /\ term[i] = term[j] => i = j
 
-(* All that is committed, and all that was shown, is one history. *)
+(* All committed and all published entries form a single history. *)
 OneHistory ==
   /\ \A i, j \in Replicas : Agree(Committed(i), Committed(j))
   /\ \A i \in Replicas : Agree(Committed(i), shown)
 
-(* Whoever could be elected, by any quorum of those that are left, has everything that was shown. *)
+(* Any replica that a quorum of the remaining replicas could elect has all published entries. *)
 NewerOrSame(a, b) == LastTerm(a) > LastTerm(b) \/ (LastTerm(a) = LastTerm(b) /\ Len(a) >= Len(b))
 NeverLostNorEarly ==
   \A i \in Replicas \ Lost :
@@ -355,10 +361,10 @@ NeverLostNorEarly ==
 
 OneServes == \A i, j \in Replicas : Serving(i) /\ Serving(j) => i = j
 
-(* Whoever serves knows of everything that anyone was shown. *)
+(* A serving leader knows all published entries. *)
 NoStaleRead == \A i \in Replicas : Serving(i) => commit[i] >= Len(shown)
 
-(* Each operation has one place at most, after the one before it. *)
+(* Each operation is in the log at most once, and after its predecessor. *)
 Ops(l) == SelectSeq(l, LAMBDA entry : entry.kind = "op")
 ExactlyOnce ==
   \A i \in Replicas : LET ops == Ops(Committed(i)) IN \A k \in 1..Len(ops) : ops[k].seq = k

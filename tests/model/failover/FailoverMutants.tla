@@ -1,5 +1,5 @@
 --------------------------- MODULE FailoverMutants ---------------------------
-(* What Failover would be with one thing wrong in it, each of which some invariant must find.                                  *)
+(* Variants of Failover with one bug each, which an invariant must detect. *)
 EXTENDS Failover
 
 ShowProposals(l) == IF Len(l) > Len(shown) THEN l ELSE shown

@@ -1,46 +1,47 @@
 -------------------------------- MODULE Hlc --------------------------------
-(* Hybrid logical clocks of a group whose wall clocks are wrong by at most Skew, but for one that may say anything: causes     *)
-(* come before effects, no stamp runs further ahead of true time than Skew + OffsetMax, readings beyond OffsetMax are refused, *)
-(* and what is committed has growing stamps, whoever leads and whoever restarted.                                              *)
+(* Hybrid logical clocks in a group whose wall clocks are off by at most Skew, except for one   *)
+(* arbitrary clock. Causes precede effects, no timestamp is more than Skew + OffsetMax ahead of *)
+(* true time, timestamps more than OffsetMax ahead are rejected, and committed timestamps       *)
+(* increase across leader changes and restarts.                                                 *)
 EXTENDS Integers, FiniteSets, TLC
 
 CONSTANTS
   Nodes,
-  Liars,        \* whose wall clocks may say anything within Far; fewer than half
-  Skew,         \* how wrong an honest wall clock may be
-  OffsetMax,    \* how far ahead of its own wall clock a node lets a reading be
+  Liars,        \* the minority of nodes whose wall clocks may show anything within Far
+  Skew,         \* the maximum error of a correct wall clock
+  OffsetMax,    \* how far a received timestamp may be ahead of the receiver's wall clock
   Far,
   TimeMax,      \* bound on true time
-  PerTime,      \* events that there may be in one unit of time
-  Logged,       \* whether the events are entries of the leader's log, or words among all without a leader
-  Logical       \* events that one unit of a stamp can count: 4,096 in the code
+  PerTime,      \* the maximum number of events per unit of time
+  Logged,       \* whether events are entries of a leader's log, or messages without a leader
+  Logical       \* the range of a timestamp's logical counter, which is 4,096 in the code
 
 VARIABLES
   now,          \* true time
-  wall,         \* each node's own
+  wall,         \* each node's wall clock
   latest,       \* each node's clock: units * Logical + count
-  past,         \* the greatest stamp among the causes of whatever the node does next
-  words,        \* what was ever sent: a stamp and its causes, from the log or not
-  events,       \* in this unit of time
+  past,         \* the greatest timestamp among the causes of the node's next event
+  words,        \* all sent messages: a timestamp and its causes
+  events,       \* the number of events in this unit of time
   leader,
-  held,         \* the stamp of the last entry of each node's log
-  committed,    \* the stamp of the last committed entry
-  ordered       \* whether every stamp so far was greater than its causes, and every commit than the one before
+  held,         \* the timestamp of the last entry in each node's log
+  committed,    \* the timestamp of the last committed entry
+  ordered       \* whether all timestamps exceed their causes, and all commits are in order
 
 vars == <<now, wall, latest, past, words, events, leader, held, committed, ordered>>
 
 Max(a, b) == IF a > b THEN a ELSE b
 Physical(stamp) == stamp \div Logical
 Quorum == Cardinality(Nodes) \div 2 + 1
-(* The extremes are enough to break what can be broken; less wrong clocks lie between them. *)
+(* The extreme errors suffice to find violations, because smaller errors lie between them. *)
 Offsets(n) == IF n \in Liars THEN {-Far, Far} ELSE {-Skew, Skew}
 
-(* What mutations replace. *)
+(* Operators that mutants replace. *)
 Stamp(n) == Max(wall[n] * Logical, latest[n] + 1)
 Accepts(n, stamp) == Physical(stamp) - wall[n] <= OffsetMax
 ClockOfNewLeader(n) == Max(latest[n], held[n])
 
-(* With time the wall clocks go on, and jump as far as they may be wrong. *)
+(* Wall clocks advance with time, and may jump within their error bounds. *)
 Walls(t) == {w \in [Nodes -> t - Far..t + Far] : \A n \in Nodes : w[n] - t \in Offsets(n)}
 
 Init ==
@@ -62,7 +63,7 @@ Pass ==
   /\ wall' \in Walls(now + 1)
   /\ UNCHANGED <<latest, past, words, leader, held, committed, ordered>>
 
-(* An event at n: the leader writes an entry, or anyone sends anything. *)
+(* An event at node n: the leader appends an entry, or any node sends a message. *)
 Event(n, entry) ==
   LET stamp == Stamp(n) IN
   /\ events < PerTime /\ events' = events + 1
@@ -74,7 +75,7 @@ Event(n, entry) ==
   /\ words' = words \cup {[stamp |-> stamp, past |-> past'[n], entry |-> entry]}
   /\ UNCHANGED <<now, wall, leader, committed>>
 
-(* A word comes; one too far ahead is refused whole, what it carries too. *)
+(* A message arrives. If its timestamp is too far ahead, the whole message is rejected. *)
 Hear(n, word) ==
   /\ Accepts(n, word.stamp)
   /\ latest' = [latest EXCEPT ![n] = Max(@, word.stamp)]
@@ -88,7 +89,7 @@ Commit ==
   /\ committed' = held[leader]
   /\ UNCHANGED <<now, wall, latest, past, words, events, leader, held, ordered>>
 
-(* Only one that has everything committed can be elected; what the others have beyond its log is cut off. *)
+(* Only a node with all committed entries can be elected. Other logs are truncated to its log. *)
 TakeOver(n) ==
   /\ Logged /\ n # leader /\ held[n] >= committed
   /\ leader' = n
@@ -98,7 +99,7 @@ TakeOver(n) ==
   /\ past' = [past EXCEPT ![n] = Max(@, held[n])]
   /\ UNCHANGED <<now, wall, events, committed, ordered>>
 
-(* It keeps its log and forgets the clock; what it told others before is no cause of what it does now, but for its log. *)
+(* The node keeps its log and forgets its clock. Only the log is a cause of its later events. *)
 Restart(n) ==
   /\ Logged /\ n # leader
   /\ latest' = [latest EXCEPT ![n] = 0]
@@ -113,7 +114,7 @@ Spec == Init /\ [][Next]_vars
 
 Honest == Nodes \ Liars
 Symmetry == Permutations(Honest)
-(* Without words that have nothing new for anyone, where nobody can forget. *)
+(* The state without messages that are outdated for all nodes, if no node can restart. *)
 New(word) == Logged \/ \E n \in Nodes : word.stamp > latest[n] \/ word.past > past[n]
 View == <<now, wall, latest, past, {word \in words : New(word)}, events, leader, held, committed, ordered>>
 
@@ -121,10 +122,11 @@ View == <<now, wall, latest, past, {word \in words : New(word)}, events, leader,
 CausesFirst == ordered
 
 CommitsGrow == [][committed' # committed => committed' > committed]_vars
-(* The leader's next entry comes after everything committed. *)
+(* The leader's next entry is later than all committed entries. *)
 LeaderAhead == Stamp(leader) > committed
 
-(* A node that is no liar is never further ahead of true time; a unit more while the events of this one are counted. *)
+(* A correct node is never further ahead of true time than this. One extra unit allows for the *)
+(* events of the current unit.                                                                 *)
 Bounded == \A n \in Honest : Physical(latest[n]) <= now + Skew + OffsetMax + 1
 CommitBounded == Physical(committed) <= now + Skew + OffsetMax + 1
 =============================================================================

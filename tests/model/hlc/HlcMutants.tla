@@ -1,5 +1,5 @@
 ----------------------------- MODULE HlcMutants -----------------------------
-(* What Hlc would be with one thing wrong in it, each of which some invariant must find.                                       *)
+(* Variants of Hlc with one bug each, which an invariant must detect. *)
 EXTENDS Hlc
 
 WallAlone(n) == wall[n] * Logical

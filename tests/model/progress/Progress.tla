@@ -1,37 +1,37 @@
 ------------------------------ MODULE Progress ------------------------------
-(* How long it takes until an entry is committed again, once a leader has died or a partition has healed, in units of time of  *)
-(* which TickUnits are a tick. Elections are held as the code holds them: pre-vote; no vote for a while after a leader's word, *)
-(* by the clock; timeouts by the place in line; ticks that begin anew with each word of a leader. Nothing is lost on the way,  *)
-(* and every message is handled within DelayMax units of its sending.                                                          *)
+(* The time from a leader crash, or from the end of a partition, to the next commit. A tick is   *)
+(* TickUnits units of time. Elections follow the code: they use pre-vote, a server refuses votes *)
+(* for a while after leader contact, timeouts depend on a server's rank, and each leader message *)
+(* restarts the ticks. No message is lost, and each is handled within DelayMax units.            *)
 EXTENDS Naturals, FiniteSets
 
 CONSTANTS
-  Servers,      \* by number, from 0
-  Live,         \* those that can be reached
-  Whole,        \* those whose log has everything that is committed; the others' logs end before
-  Led,          \* who led last
-  TickUnits,    \* units in a tick, even
+  Servers,      \* numbered from 0
+  Live,         \* the reachable servers
+  Whole,        \* the servers that have all committed entries; the other logs are shorter
+  Led,          \* the previous leader
+  TickUnits,    \* units per tick, an even number
   DelayMax,
-  Election,     \* ticks of silence after which the first in line stands for election
-  Stagger,      \* ticks that each further one in line waits longer
-  Healed,       \* whether a partition healed at 0, timers standing anywhere; else a leader spoke its last words at 0
-  WholeRound,   \* whether those words went to all, or to some, which may be none
-  Loose,        \* whose timers are left open, as far as what came before allows; those of others were just set back
+  Election,     \* ticks of silence after which the first-ranked server campaigns
+  Stagger,      \* additional ticks for each further rank
+  Healed,       \* whether time 0 is the end of a partition, or the leader's last heartbeat
+  WholeRound,   \* whether that heartbeat reached all servers, or any subset
+  Loose,        \* the servers whose timers may be in any state; the others were just reset
   Bound         \* ticks
 
 VARIABLES
   now,          \* units
   next,         \* units until a server's next tick
-  elapsed,      \* ticks since its election timer was set back
-  loyal,        \* units for which it votes for nobody
-  again,        \* whether it stood since it heard a leader
-  defeats,      \* how often it was told that it would be elected, and was not
+  elapsed,      \* ticks since the election timer was reset
+  loyal,        \* units for which the server refuses votes
+  again,        \* whether the server has campaigned since its last leader contact
+  defeats,      \* how often the server won a pre-vote but lost the election
   term, vote,
   role,         \* "follower", "hopeful" (a pre-candidate), "candidate", "leader"
-  led,          \* whether it knows a leader in its term
-  got,          \* who let it stand, or voted for it, or holds its first entry, as its role is
-  messages,     \* under way
-  done          \* an entry is committed
+  led,          \* whether the server knows a leader in its term
+  got,          \* the pre-votes, votes or acknowledgements received, depending on the role
+  messages,     \* in flight
+  done          \* whether an entry is committed
 
 timers == <<next, elapsed, loyal, again, defeats>>
 server == <<term, vote, role, led, got>>
@@ -41,7 +41,7 @@ NoOne == Cardinality(Servers)
 Quorum == Cardinality(Servers) \div 2 + 1
 HasAllOf(i, j) == i \in Whole \/ j \notin Whole
 
-(* The code's loyalty: half a tick less than the shortest timeout. *)
+(* As in the code, votes are refused for half a tick less than the shortest timeout. *)
 Loyalty == Election * TickUnits - TickUnits \div 2
 Before(i) == Cardinality({j \in Servers : j < i})
 Place(i) == IF again[i] THEN Before(i) ELSE Before(i) - (IF Led < i THEN 1 ELSE 0)
@@ -51,8 +51,9 @@ Words(kind, from, to, t) == {[kind |-> kind, from |-> from, to |-> j, term |-> t
 Others(i) == Live \ {i}
 
 -----------------------------------------------------------------------------
-(* A leader speaks once in a tick. Whoever does not hear its last words heard those of a tick before, h units after they were  *)
-(* said. A partition may have left the timers anywhere; nobody was nearly elected meanwhile.                                   *)
+(* A leader sends one heartbeat per tick. A server that misses the last one received the previous *)
+(* one, h units after it was sent. After a partition, the timers may be in any state, but no      *)
+(* server has won a pre-vote.                                                                     *)
 
 HeardBefore(i) == \/ next[i] = TickUnits /\ elapsed[i] = 1
                   \/ next[i] \in 1..DelayMax /\ elapsed[i] = 0
@@ -78,7 +79,7 @@ Init ==
        messages = IF Healed THEN {} ELSE Words("beat", NoOne, told, 0)
   /\ done = FALSE
 
-(* Messages that would change nothing any more, whenever they came, are forgotten. *)
+(* Messages that can no longer have an effect are dropped. *)
 Matters(m) ==
   CASE m.kind = "you may" -> role[m.to] = "hopeful" /\ m.term = term[m.to] + 1
     [] m.kind = "yes" -> role[m.to] = "candidate" /\ m.term = term[m.to]
@@ -89,11 +90,12 @@ Matters(m) ==
 UnderWay(words) == messages' = {m \in words : Matters(m)'}
 
 -----------------------------------------------------------------------------
-(* Time passes: whoever's tick falls on the next unit counts it, and stands for election where that was the last.              *)
+(* Time passes. Each server whose tick is due counts it, and campaigns if its timeout has *)
+(* expired.                                                                               *)
 
 TicksNow(i) == next[i] = 1 /\ role[i] # "leader"
 Due(i) == TicksNow(i) /\ elapsed[i] + 1 >= Timeout(i)
-(* While it is loyal its tick is passed over. *)
+(* A server skips its tick while it refuses votes. *)
 Stands(i) == Due(i) /\ loyal[i] <= 1
 
 Pass ==
@@ -113,7 +115,7 @@ Pass ==
               \cup UNION {Words("may I", i, Others(i), term[i] + 1) : i \in {i \in Live : Stands(i)}})
 
 -----------------------------------------------------------------------------
-(* One message is handled: what becomes of its receiver, and what is sent.                                                     *)
+(* Handles one message: the receiver's next state, and its responses. *)
 
 Become(i, t, v, r, l, e, g) ==
   /\ UNCHANGED <<next, loyal, again, defeats>>

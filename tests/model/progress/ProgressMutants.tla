@@ -1,5 +1,5 @@
 --------------------------- MODULE ProgressMutants ---------------------------
-(* What Progress would be with one thing wrong in it, each of which some invariant must find.                                  *)
+(* Variants of Progress with one bug each, which an invariant must detect. *)
 EXTENDS Progress
 
 NoLine(i) == 0

@@ -1,22 +1,23 @@
 ------------------------------- MODULE Rounds -------------------------------
-(* How long an admitted mutation waits for its commit while one leader leads: with a quorum within reach, two journeys there   *)
-(* and back at most, however many come, since what comes while a round is on its way goes together as soon as that one ends.   *)
-(* Nothing is lost among those that can be reached; every message is handled within DelayMax units of its sending.             *)
+(* The commit latency of an accepted mutation under a stable leader. With a reachable quorum it *)
+(* is at most two round trips under any load, because mutations that arrive during a round are  *)
+(* sent together as soon as that round ends. Between reachable servers no message is lost, and  *)
+(* each is handled within DelayMax units.                                                       *)
 EXTENDS Naturals, Sequences, FiniteSets
 
 CONSTANTS
-  Followers,    \* of the leader
-  Reached,      \* those of them that can be reached
+  Followers,    \* the leader's followers
+  Reached,      \* the reachable followers
   DelayMax,     \* units
-  RoomMax,      \* mutations that are admitted and not committed, at most; more are refused
-  RoundMax,     \* mutations that are gathered at most while a round is on its way
-  Bound         \* units from a mutation's admission to its commit
+  RoomMax,      \* the maximum number of uncommitted mutations; further ones are rejected
+  RoundMax,     \* the maximum number of mutations that are batched during a round
+  Bound         \* the maximum commit latency, in units
 
 VARIABLES
-  waiting,      \* the ages of what is admitted and not committed, the oldest first
-  sent,         \* how many of these are on their way
-  held,         \* how many of these each follower has
-  messages      \* under way: "entries" up to a count, or "held", of what is uncommitted
+  waiting,      \* the ages of the uncommitted mutations, oldest first
+  sent,         \* how many of them were sent
+  held,         \* how many of them each follower has
+  messages      \* in flight: "entries" or "held", each with a count of uncommitted mutations
 
 vars == <<waiting, sent, held, messages>>
 
@@ -25,7 +26,7 @@ Gathered == Len(waiting) - sent
 
 Init == waiting = <<>> /\ sent = 0 /\ held = [f \in Followers |-> 0] /\ messages = {}
 
-(* What the leader decides whenever it is woken: see Group::propose_due. *)
+(* The leader's decision whenever it is woken. See Group::propose_due. *)
 Due(all, onTheWay) == all > onTheWay /\ (onTheWay = 0 \/ all - onTheWay >= RoundMax)
 Entries(all) == {[kind |-> "entries", with |-> f, upto |-> all, age |-> 0] : f \in Reached}
 SendDue(all, onTheWay, others) ==
@@ -45,7 +46,7 @@ Pass ==
   /\ messages' = {[m EXCEPT !.age = @ + 1] : m \in messages}
   /\ UNCHANGED <<sent, held>>
 
-(* Streams keep the order. *)
+(* Streams preserve the order. *)
 Oldest(m) == \A other \in messages : other.kind = m.kind /\ other.with = m.with => m.upto <= other.upto
 
 Hold(m) ==
@@ -56,7 +57,7 @@ Hold(m) ==
 Less(n, k) == IF n > k THEN n - k ELSE 0
 Committed(h) == CHOOSE k \in 0..sent : /\ Cardinality({f \in Followers : h[f] >= k}) >= Quorum
                                        /\ \A l \in k + 1..sent : Cardinality({f \in Followers : h[f] >= l}) < Quorum
-(* All counts are of what is not committed, so a commit takes as many off each. *)
+(* All counts refer to uncommitted mutations, so a commit reduces each of them equally. *)
 Learn(m) ==
   LET h == [held EXCEPT ![m.with] = IF m.upto > @ THEN m.upto ELSE @]
       k == Committed(h)

@@ -1,5 +1,5 @@
 ---------------------------- MODULE RoundsMutants ----------------------------
-(* What Rounds would be with one thing wrong in it, each of which some invariant must find.                                    *)
+(* Variants of Rounds with one bug each, which an invariant must detect. *)
 EXTENDS Rounds
 
 AllFollowers == Cardinality(Followers)

@@ -1,24 +1,26 @@
 --------------------------- MODULE TraceFailover ---------------------------
-(* Whether what replicas did, as TraceData has it, is a behaviour of Failover: from each line of a replica to its next one must *)
-(* lead steps of that replica. A trace tells neither messages nor time, so leases are judged by who would serve alone.         *)
+(* Checks that the trace in TraceData is a behavior of Failover: steps of a replica must lead *)
+(* from each of its lines to its next line. A trace contains neither messages nor ticks, so   *)
+(* leases are checked only by the set of serving replicas.                                    *)
 EXTENDS Failover, TraceData
 
 VARIABLES
-  line,         \* the line of the trace that is to be explained next
-  seats,        \* by which members each replica decides
-  seatings,     \* every membership that there was, in order
-  begun         \* whether the process of that line has started, if it is to
+  line,         \* the next line of the trace to match
+  seats,        \* the membership that each replica uses
+  seatings,     \* all memberships so far, in order
+  begun         \* whether the process has started, if the line is a start
 
 traceVars == <<vars, line, seats, seatings, begun>>
 
 -----------------------------------------------------------------------------
-(* What stands for the constants and for some operators of Failover.                                                           *)
+(* Replacements for the constants and some operators of Failover. *)
 
 TraceReplicas == {Trace[n].replica : n \in 1..Len(Trace)}
 TraceTermMax == LET terms == {Trace[n].term : n \in 1..Len(Trace)} IN CHOOSE t \in terms : \A u \in terms : u <= t
 TraceFounders == Trace[1].voters
 TraceMembers(i) == seats[i]
-(* A trace tells no contents; that replicas with the same term at the same place have the same is Raft's own invariant. *)
+(* A trace has no entry contents. By Raft's Log Matching property, entries with the same index *)
+(* and term are equal.                                                                         *)
 TraceEntry(t, kind, seq, voters) == [term |-> t]
 
 Now == Trace[line]
@@ -43,11 +45,11 @@ TraceInit ==
   /\ seatings = <<[voters |-> Founders, outgoing |-> {}]>>
 
 -----------------------------------------------------------------------------
-(* Steps of the replica of the line, where they lead towards it.                                                               *)
+(* The steps of the line's replica that lead towards the line. *)
 
 Steps == Now.action = "step" \/ (Now.action = "start" /\ begun)
 
-(* A founder's disk is empty when it is looked at first, and its founding is written at once. *)
+(* An initial voter's disk is empty at its first start, and the initial state is written at once. *)
 Begin ==
   /\ Now.action = "start" /\ ~begun
   /\ begun' = TRUE
@@ -57,8 +59,9 @@ Begin ==
   /\ seats' = [seats EXCEPT ![Its] = IF Seats(Now) \in {seatings[n] : n \in 1..Len(seatings)} THEN Seats(Now) ELSE @]
   /\ UNCHANGED <<line, seatings>>
 
-(* Where entries count once the disk has them, a line tells them as soon as they are handed to it. One that was not counted yet *)
-(* may be gone after a restart; whatever was shown must still be with a quorum. *)
+(* With disk durability, a line includes entries as soon as they are handed to the disk. An entry *)
+(* that was not counted yet may be lost in a restart, but a quorum must still have all published  *)
+(* entries.                                                                                       *)
 BeginLate ==
   LET l == SubSeq(log[Its], 1, Now.log_len) IN
   /\ LateStore /\ Now.action = "start" /\ ~begun
@@ -73,7 +76,8 @@ BeginLate ==
   /\ seats' = [seats EXCEPT ![Its] = IF Seats(Now) \in {seatings[n] : n \in 1..Len(seatings)} THEN Seats(Now) ELSE @]
   /\ UNCHANGED <<term, vote, quiet, asked, ballots, said, handed, shown, line, seatings>>
 
-(* A leader's message may come when everybody else is in a later term. It brings nothing that this replica lacks. *)
+(* A leader's message may arrive when all other replicas are in a later term. It contains nothing *)
+(* that this replica lacks.                                                                       *)
 HearLate == said[Now.term].log # <<>> /\ Receive(Its, Now.term, 1, 1)
 
 EnterTerm ==
@@ -106,7 +110,7 @@ ProposeMany ==
 StoreOwn == LateStore /\ commit[Its] < Now.commit /\ Store(Its)
 CommitSome == term[Its] = Now.term /\ Now.role = "leader" /\ Commit(Its, Now.commit)
 
-(* Either the log becomes what the line says, or it says that already and more of it is known to be committed. *)
+(* Either the log changes to match the line, or it matches already and the commit index advances. *)
 ReceiveSome ==
   LET theirs == said[Now.term].log
       same == {k \in {Now.log_len} : k = Len(log[Its]) /\ LastTerm(log[Its]) = Now.last_term}
@@ -120,7 +124,7 @@ OverhearSome ==
   /\ term[Its] = Now.term /\ commit[Its] < Now.commit
   /\ \E j \in Replicas : commit[j] >= Now.commit /\ Overhear(Its, j, Now.commit)
 
-(* A leader or candidate may cease to be one by itself. *)
+(* A leader or candidate may step down spontaneously. *)
 StepDown ==
   /\ term[Its] = Now.term /\ role[Its] \in {"leader", "candidate"} /\ Now.role = "follower"
   /\ role' = [role EXCEPT ![Its] = "follower"]
@@ -132,7 +136,7 @@ Hidden ==
   /\ UNCHANGED <<line, seats, seatings, begun>>
 
 -----------------------------------------------------------------------------
-(* Members change one after another, by a joint membership wherever more than one voter changes.                               *)
+(* Membership changes are sequential, and use joint consensus if more than one voter changes. *)
 
 Follows(a, b) ==
   \/ a.outgoing # {} /\ b = [voters |-> a.voters, outgoing |-> {}]
@@ -148,9 +152,9 @@ Reseat ==
   /\ UNCHANGED <<vars, line, begun>>
 
 -----------------------------------------------------------------------------
-(* The line is explained.                                                                                                      *)
+(* The state matches the line. *)
 
-(* A pre-candidate has promised nothing; what a line calls a candidate may be one. *)
+(* A pre-candidate has promised nothing. A candidate in the trace may be a pre-candidate. *)
 RoleFits == \/ role[Its] = Now.role
             \/ Now.role = "candidate" /\ role[Its] = "follower"
             \/ Now.role = "follower" /\ role[Its] = "candidate"
@@ -162,7 +166,7 @@ FitsStart ==
   /\ begun /\ vote[Its] = Now.vote
   /\ (Its \in Founders /\ Now.log_len = 0) \/ (Len(log[Its]) = Now.log_len /\ LastTerm(log[Its]) = Now.last_term)
   /\ term[Its] = Now.term \/ (Its \in Founders /\ Now.term <= 1)
-(* Whoever would serve leads, and knows its own first entry to be committed; and there is one at most. *)
+(* A serving replica is the leader and has committed its first entry. At most one replica serves. *)
 ServingFits ==
   /\ \A i \in Now.serving : Open(i)
   /\ Cardinality(Now.serving) <= 1
@@ -178,7 +182,7 @@ Explain ==
   /\ IF line < Len(Trace) THEN TRUE ELSE TLCSet("exit", TRUE)
   /\ UNCHANGED <<disk, commit, quiet, beat, words, shown, seats, seatings>>
 
-(* OneHistory, as far as this line can have broken it. *)
+(* OneHistory, restricted to what this line can affect. *)
 HistoryOfLine == line <= Len(Trace) => Agree(Committed(Its), shown)
 
 TraceNext == line <= Len(Trace) /\ (Begin \/ BeginLate \/ Hidden \/ Reseat \/ Explain)
