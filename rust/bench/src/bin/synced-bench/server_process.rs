@@ -46,19 +46,28 @@ pub(crate) struct ServerStats {
 pub(crate) struct LogStats {
     pub(crate) replication: LatencySummary,
     pub(crate) propagation: LatencySummary,
-    pub(crate) cluster: RaftStats,
+    /// `None` until the server's thread has published its first report.
+    cluster: Option<RaftStats>,
 }
 
 #[derive(Debug, Deserialize)]
-pub(crate) struct RaftStats {
-    pub(crate) role: String,
-    pub(crate) term: u64,
+struct RaftStats {
+    role: String,
+    term: u64,
+}
+
+impl ServerStats {
+    /// Returns the server's term if it claims to be the leader.
+    pub(crate) fn leader_term(&self) -> Option<u64> {
+        let raft = self.node.cluster.as_ref()?;
+        (raft.role == "leader").then_some(raft.term)
+    }
 }
 
 /// Returns the leader with the latest term.
 pub(crate) fn find_leader(stats: &[ServerStats]) -> Option<&ServerStats> {
-    let leaders = stats.iter().filter(|it| it.node.cluster.role == "leader");
-    leaders.max_by_key(|it| it.node.cluster.term)
+    let leaders = stats.iter().filter(|it| it.leader_term().is_some());
+    leaders.max_by_key(|it| it.leader_term())
 }
 
 /// Kills the server when dropped.

@@ -145,7 +145,7 @@ impl Servers {
             replication: leader.node.replication,
             propagation: propagation.max_by_key(|it| it.count).unwrap_or_default(),
             cores: samples::within(&self.samples, from, until).map(|(cores, _)| cores),
-            term: leader.node.cluster.term,
+            term: leader.leader_term()?,
         })
     }
 
