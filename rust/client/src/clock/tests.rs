@@ -1,4 +1,4 @@
-//! Compares the estimated clock with the true one, over simulated paths.
+//! Compares the estimated clock with the true clock, over simulated network paths.
 
 use proptest::prelude::*;
 use synced_testbed::{
@@ -21,7 +21,8 @@ fn truth(local: Micros) -> Micros {
     local.shifted(TRUE_OFFSET_US)
 }
 
-/// Runs the protocol over a path; fails if session time runs backwards. `None` is a lost ping.
+/// Runs the protocol over a path, and fails if session time runs backwards. `None` represents a
+/// lost ping.
 fn run(sync: &mut ClockSync, trips: impl Iterator<Item = Option<RoundTrip>>) -> Micros {
     let mut now = START;
     let mut before = sync.session_time(now);
@@ -64,7 +65,7 @@ proptest! {
         quiet in 20..50_usize,
     ) {
         let mut sync = ClockSync::new(START, truth(START) - Micros(base_us));
-        // Now and then both directions are without jitter: the estimator waits for that.
+        // Occasionally neither direction has jitter. The estimator relies on these samples.
         let trips = trips.into_iter().enumerate().map(|(index, (there, back, lost))| {
             let calm = index == quiet || index == 55;
             let [there_us, back_us] = [there, back].map(|jitter| {
@@ -207,14 +208,14 @@ struct Leader {
 }
 
 impl Leader {
-    /// When that arrives which is sent then, in either direction.
+    /// Returns the arrival time of a packet sent at `sent_at`, in either direction.
     fn arrival(&mut self, sent_at: Micros) -> Micros {
         self.path
             .arrival(sent_at, NetworkConditions::CALM, &mut self.random)
     }
 }
 
-/// A player's clock and the leader that it is synchronised with.
+/// A player's clock and the leader that it is synchronized with.
 struct ClockPair {
     sync: ClockSync,
     leader: Leader,
@@ -235,7 +236,7 @@ impl ClockPair {
         }
     }
 
-    /// Another leader takes over, with a slightly different session time.
+    /// Switches to a new leader with a slightly different session time.
     fn change_leader(&mut self, drift_ppm: i64, off_us: i64) {
         let session_time = self.truth().shifted(off_us);
         self.leader.clock = VirtualClock::new(self.now, session_time, drift_ppm);
@@ -248,7 +249,7 @@ impl ClockPair {
         self.leader.clock.read(self.now)
     }
 
-    /// Advances the time; returns the largest error.
+    /// Advances time and returns the largest error.
     fn run_for(&mut self, span: Micros) -> u64 {
         let end = self.now + span;
         let mut worst = 0;

@@ -26,7 +26,7 @@ fn bursts_of_two_lost_datagrams_in_either_direction_lose_no_sample() {
 
 #[test]
 fn a_thinned_trajectory_keeps_its_precision_with_bursts_of_two_losses() {
-    // Thinning and quantisation may each cause the maximum error.
+    // Thinning and quantization may each cause the maximum error.
     let max = Precision::Fine.position_error_m_max() * 2.2;
     let most_angle = Precision::Fine.orientation_error_rad_max() * 2.2;
     for motion in [Motion::Circle, Motion::Throw, Motion::Drum] {
@@ -43,7 +43,8 @@ fn a_thinned_trajectory_keeps_its_precision_with_bursts_of_two_losses() {
     }
 }
 
-/// The 99th percentile of the errors in millimetres and degrees, and the largest jump in millimetres beyond the hand's own motion.
+/// The 99th percentile of the errors in millimeters and degrees, and the largest jump in
+/// millimeters beyond the hand's own motion.
 fn errors(motion: Motion, path: NetworkConditions) -> (f32, f32, f32) {
     let mut scene = TrackedHand::new(path, 7, true);
     scene.play(motion, Micros::from_secs(6));
@@ -109,8 +110,8 @@ fn the_playout_delay_follows_the_jitter_of_the_network() {
     assert!((ms(25)..ms(30)).contains(&calm_again), "{calm_again:?}");
 }
 
-/// Plays a motion over two links that each lose 5 %. Returns the end of the trajectory that the other player has, and a conversion from
-/// session time to the motion's time.
+/// Plays a motion over two links with 5% loss each. Returns the end of the receiver's trajectory,
+/// and a conversion from session time to motion time.
 fn seen_by_another(motion: Motion, span: Micros) -> (Trajectory, impl Fn(Micros) -> Micros) {
     let mut scene = TrackedHand::new(path(5, 0), 11, true);
     let begun = scene.net.now();

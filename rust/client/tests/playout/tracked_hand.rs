@@ -30,16 +30,17 @@ pub(crate) struct TrackedHand {
     pub(crate) screen: Screen,
 }
 
-/// What the second player shows.
+/// The state that the second player displays.
 pub(crate) struct Screen {
     pub(crate) trajectory: Trajectory,
     smoother: PoseSmoother,
     slew: DelaySlew,
-    /// Differences from the true motion, in metres and radians.
+    /// Differences from the true motion, in meters and radians.
     errors: Vec<(f32, f32)>,
-    /// The largest error of the trajectory after all late samples have arrived, in metres and radians.
+    /// The largest error of the trajectory after all late samples have arrived, in meters and
+    /// radians.
     pub(crate) drawn: (f32, f32),
-    /// The largest distance between two frames beyond the hand's maximum movement, in metres.
+    /// The largest distance between two frames beyond the hand's maximum movement, in meters.
     pub(crate) leap_max: f32,
     before: Option<InputFrame>,
 }
@@ -168,7 +169,7 @@ impl Screen {
         self.drawn = (self.drawn.0.max(way), self.drawn.1.max(angle));
     }
 
-    /// The 99th percentile of the errors, in metres and radians.
+    /// The 99th percentile of the errors, in meters and radians.
     pub(crate) fn p99(&self) -> (f32, f32) {
         let p99 = |mut errors: Vec<f32>| {
             errors.sort_by(f32::total_cmp);

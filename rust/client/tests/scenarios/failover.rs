@@ -23,7 +23,7 @@ use synced_protocol::{
 
 /// The time from a leader's end to the election of the next.
 const ELECTION: Micros = Micros::from_millis(8);
-/// How long a player waits for the dead leader to answer after that, at most.
+/// The maximum time that a player then waits for the dead leader to respond.
 const SUSPICION: Micros = Micros(4 * LATENCY.0 + SUSPICION_MIN.0);
 
 fn config() -> SessionConfig {
@@ -232,7 +232,7 @@ fn without_a_new_leader_the_session_ends_after_the_time_limit() {
     assert_eq!(
         cluster.connected_servers(0).len(),
         0,
-        "and leaves nothing behind"
+        "no connection remains open"
     );
     assert!(player.attempts < 60, "{}", player.attempts);
 }

@@ -49,7 +49,7 @@ impl HandFailover {
         test
     }
 
-    /// Moves the hand for so many milliseconds.
+    /// Moves the hand for `millis` milliseconds.
     fn swing(&mut self, millis: u64) {
         for _ in 0..millis {
             self.cluster.run(ms(1));

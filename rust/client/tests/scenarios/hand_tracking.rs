@@ -56,7 +56,7 @@ fn with_hand(path: NetworkConditions, seed: u64) -> (Network, Hand) {
 }
 
 impl Hand {
-    /// Moves for so many milliseconds, with a sample in each.
+    /// Moves the hand for `millis` milliseconds, with one sample per millisecond.
     fn swing(&mut self, net: &mut Network, millis: u64) {
         for at in 0..millis {
             net.run_for(ms(1));

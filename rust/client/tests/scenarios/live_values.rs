@@ -95,7 +95,11 @@ fn a_live_pose_takes_17_bytes_and_comes_to_rest_exactly() {
         let (value, _) = &node.values[usize::from(POSE.0)];
         assert_eq!(value, &pose(0.123_456));
     }
-    assert_eq!(live_sent(&mut net, ANN), 0, "at rest it costs nothing");
+    assert_eq!(
+        live_sent(&mut net, ANN),
+        0,
+        "a resting cup sends no datagrams"
+    );
 }
 
 /// How many live datagrams a player sends in three seconds.
@@ -171,7 +175,7 @@ fn after_a_transfer_only_the_new_owner_moves_a_cup() {
     move_cup(&mut net, ANN, node, 1.0);
     net.client_mut(ANN).channel.propose(give(node, bob));
     net.run_for(ms(200));
-    // Both are unaware: the old owner still moves the cup, the new one does not yet.
+    // Neither player knows of the transfer yet, so only the old owner moves the cup.
     for index in 0..50 {
         move_cup(&mut net, ANN, node, 100.0 + index as f32);
     }
@@ -222,14 +226,14 @@ fn the_values_of_a_held_cup_are_refreshed_until_it_rests_or_is_despawned() {
             properties: vec![(POSE, Value::Nil)],
         });
     net.run_for(ms(50));
-    assert_eq!(live_sent(&mut net, ANN), 0, "it rests");
+    assert_eq!(live_sent(&mut net, ANN), 0, "the cup is at rest");
 
     move_cup(&mut net, ANN, node, 2.0);
     net.client_mut(ANN)
         .channel
         .propose(Mutation::Despawn { node });
     net.run_for(ms(50));
-    assert_eq!(live_sent(&mut net, ANN), 0, "it is gone");
+    assert_eq!(live_sent(&mut net, ANN), 0, "the cup was despawned");
 }
 
 #[test]
@@ -298,6 +302,10 @@ fn what_a_killed_player_held_comes_to_rest_in_one_place_for_everyone() {
     for player in [BOB, cleo, late] {
         let (shown, _) = &net.client(player).game.nodes[&cup].values[1];
         assert_eq!(shown, rested);
-        assert_eq!(seen(&net, player, cup), None, "nothing is shown over it");
+        assert_eq!(
+            seen(&net, player, cup),
+            None,
+            "no live value overrides the confirmed value"
+        );
     }
 }

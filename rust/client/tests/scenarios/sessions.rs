@@ -47,7 +47,7 @@ fn all_players_see_each_others_actions_even_a_late_joiner() {
     assert_eq!(net.client(1).game.calls, ["ring"]);
     assert!(
         net.client(2).game.calls.is_empty(),
-        "a call is over when it is done"
+        "calls are not replayed for late joiners"
     );
     assert_eq!(net.client(0).game.decisions.len(), 5);
 }
@@ -152,8 +152,8 @@ fn with_broken_links_every_proposal_is_decided_exactly_once() {
     }
 }
 
-/// Checks that proposals that are reported as rejected for their rate never take effect, however links break. Each spawns a node whose
-/// counter is the proposal's number. Returns how many were rejected.
+/// Checks that rate-limited proposals never take effect, however the links break. Each proposal
+/// spawns a node whose counter is its sequence number. Returns the number of rejections.
 fn assert_what_came_too_fast_never_happens(seed: u64, config: ServerConfig) -> usize {
     let mut net = Network::with_server(BAD, seed, config);
     let [ann, _] = net.joined(["ann", "bob"]);
@@ -169,7 +169,7 @@ fn assert_what_came_too_fast_never_happens(seed: u64, config: ServerConfig) -> u
     net.run_for(Micros::from_secs(10));
     net.assert_all_agree();
     let decisions = &net.client(0).game.decisions;
-    assert_eq!(decisions.len(), 60, "each is decided");
+    assert_eq!(decisions.len(), 60, "every proposal is decided");
     for (seq, decision) in decisions {
         let node = NodeId::spawned(ann, seq.0 as u32);
         let is_there = net.server_world().node(node).is_some();
@@ -202,7 +202,7 @@ const _: () =
     assert!(Limits::DEFAULT.proposals.burst >= PROPOSAL_BURST_MAX + PROPOSALS_IN_FLIGHT_MAX as u32);
 const _: () = assert!(Limits::DEFAULT.proposals.per_second >= PROPOSALS_PER_SECOND_MAX);
 
-/// Delays everything that is sent in this time until its end.
+/// Holds back all packets sent during `span` until it ends.
 fn hold_up(net: &mut Network, span: Micros) {
     let release = net.now() + span;
     while net.now() < release {
@@ -342,7 +342,7 @@ fn others_see_a_player_leave_and_the_player_gets_a_confirmation() {
     assert_eq!(game.ended, Some(EndReason::Left));
     assert!(
         !game.decisions.contains_key(&last),
-        "its answer arrived too late"
+        "the response arrived too late"
     );
     assert!(net.client(1).session.session().world().is_some());
     net.assert_all_agree();

@@ -1,4 +1,5 @@
-//! Random faults from many seeds; after they end the cluster must recover with all committed entries.
+//! Random faults from many seeds; after they end the cluster must recover with all committed
+//! entries.
 
 use synced_consensus::{RaftConfig, ReplicaStatus, TargetMembers};
 use synced_protocol::{
@@ -9,7 +10,7 @@ use synced_protocol::{
 
 use crate::cluster::{GROUP, TestCluster, addresses, server};
 
-/// Seeds per test, unless the environment variable `SYNCED_SEEDS` says otherwise.
+/// The number of seeds per test. The environment variable `SYNCED_SEEDS` overrides it.
 const SEEDS: u64 = 40;
 /// Faults per run.
 const FAULTS: u32 = 60;
@@ -47,7 +48,7 @@ fn chaotic(seed: u64, groups: &[GroupId], durability: Durability) -> TestCluster
 fn propose_somewhere(cluster: &mut TestCluster, groups: &[GroupId]) {
     let group = *cluster.random.choose(groups).unwrap();
     let size = usize::try_from(cluster.random.between([1, 3_000])).unwrap();
-    // Also to deposed leaders: their entries must be lost.
+    // Also propose to deposed leaders, whose entries must be discarded.
     for id in cluster.alive() {
         let data = vec![cluster.random.next_u64().to_le_bytes()[0]; size];
         let _ = cluster.propose(id, group, data);

@@ -33,7 +33,11 @@ fn a_leader_with_a_full_disk_transfers_its_leadership_and_fails() {
             (RaftRole::Failed, Some("no space left on the disk"))
         );
         assert_eq!(status.counters.leaderships_lost, 0);
-        assert_eq!(status.leader, cluster.leader(), "it still knows who leads");
+        assert_eq!(
+            status.leader,
+            cluster.leader(),
+            "the failed server still knows the leader"
+        );
         let rejected = cluster.propose(leader, GROUP, "y");
         assert_eq!(
             rejected,

@@ -39,7 +39,8 @@ fn load(cluster: &mut TestCluster, span: Micros) {
     }
 }
 
-/// Runs until another server than `before` leads and has committed its first entry; returns how long that took.
+/// Runs until a server other than `before` is the leader and has committed its first entry. Returns
+/// the elapsed time.
 fn until_another_leads(cluster: &mut TestCluster, before: ServerId) -> u64 {
     let limit = Micros::from_millis(200);
     cluster
@@ -55,7 +56,7 @@ fn a_killed_leader_is_replaced_within_8_ms_in_99_of_100_cases() {
     let mut cluster = TestCluster::new(5, 600);
     cluster.elect();
     for _ in 0..600 {
-        // Until the server that was started last votes again.
+        // Wait until the most recently started server grants votes again.
         let span = Micros(cluster.random.between([70_000, 90_000]));
         load(&mut cluster, span);
         let leader = cluster.leader().unwrap();
@@ -92,7 +93,8 @@ fn recovery_from_a_partition_takes_15_ms_in_99_of_100_cases() {
     assert!(majority.p99() <= 15_000);
 }
 
-/// Isolates the leader and one follower, until another leader is elected and longer, then heals the partition.
+/// Isolates the leader and one follower until well after a new leader is elected, then heals the
+/// partition.
 fn leader_rejoins(cluster: &mut TestCluster, leader: ServerId) -> u64 {
     let others: Vec<ServerId> = cluster
         .alive()
@@ -152,7 +154,7 @@ fn a_leader_that_hears_no_quorum_steps_down() {
         cluster.network().heal();
         cluster.converge(Micros::from_millis(100));
     }
-    durations.print("100 leaders that hear nobody, to the first commit of another leader");
+    durations.print("100 leaders that cannot receive, to the first commit of another leader");
     let silence = u64::from(QUORUM_SILENCE_TICKS) * TICK.0;
     assert!(durations.p99() <= silence + 8_000);
 }
@@ -179,9 +181,9 @@ fn a_leader_that_nobody_hears_is_replaced_like_a_dead_one() {
         assert_ne!(
             cluster.status(leader).role,
             RaftRole::Leader,
-            "it hears the new leader"
+            "the old leader follows the new leader"
         );
     }
-    durations.print("100 leaders that are not heard, to the first commit of another leader");
+    durations.print("100 leaders that cannot send, to the first commit of another leader");
     assert!(durations.p99() <= 8_000);
 }

@@ -140,7 +140,7 @@ fn a_dead_transferee_costs_one_election() {
     cluster.commit("on");
 }
 
-/// A transferee may campaign late, whatever the leader was told meanwhile.
+/// A transferee may campaign late, regardless of later transfer requests.
 #[test]
 fn a_second_transfer_does_not_restore_the_lease() {
     for second in [3, 4].map(server) {
@@ -154,7 +154,7 @@ fn a_second_transfer_does_not_restore_the_lease() {
         cluster.network().block((leader, server(4)));
         cluster.propose(leader, GROUP, "4 lacks it").unwrap();
         cluster.run_ms(1);
-        // TimeoutNow is delayed. A transferee that lacks entries is not sent one at all.
+        // TimeoutNow is delayed. It is not sent at all to a transferee that lacks entries.
         cluster.set_delay_us([20_000; 2]);
         to(&mut cluster, server(3));
         cluster.set_delay_us([100, 300]);

@@ -1,4 +1,5 @@
-//! The leader lease under partitions, clock drift and restarts. Every event of every test checks that at most one server holds it.
+//! The leader lease under partitions, clock drift and restarts. Every event of every test checks
+//! that at most one server holds it.
 
 use synced_protocol::{id::ServerId, time::Micros};
 
@@ -20,7 +21,8 @@ fn a_connected_leader_always_holds_its_lease() {
 fn a_leader_whose_heartbeats_are_late_holds_its_lease_all_the_same() {
     let mut cluster = TestCluster::new(5, 32);
     cluster.elect();
-    // As on a machine with other work: it takes longer than the shortest election timeout until a quorum has answered.
+    // Simulate a busy machine, where a quorum takes longer than the shortest election timeout to
+    // respond.
     cluster.set_delay_us([1_000, 12_000]);
     cluster.run_ms(3_000);
     let (mut held, steps) = (0, 2_000);
@@ -44,7 +46,11 @@ fn an_isolated_leader_loses_its_lease_before_the_next_election() {
         cluster.run(span);
         cluster.network().isolate(leader, (3..=5).map(server));
         cluster.run_until(Micros::from_millis(10), |c| !c.holds_lease(leader));
-        assert_eq!(cluster.leader(), Some(leader), "nobody else leads yet");
+        assert_eq!(
+            cluster.leader(),
+            Some(leader),
+            "no other leader is elected yet"
+        );
         cluster.run_until(Micros::from_millis(10), |c| c.leader() != Some(leader));
         cluster.run_ms(50);
     }
@@ -92,7 +98,7 @@ fn a_leader_has_no_lease_after_a_long_stall() {
     assert_eq!(
         cluster.status(leader).counters.leaderships_lost,
         1,
-        "it counts as spurious"
+        "the lost leadership is counted"
     );
 }
 
@@ -115,7 +121,7 @@ fn a_lease_is_as_short_as_the_followers_election_timeout() {
         assert!(cluster.holds_lease(server(1)));
         cluster.network().isolate(server(1), (2..=5).map(server));
         cluster.run_until(Micros::from_millis(20), |c| c.leader() != Some(server(1)));
-        // Every event checks that nobody else holds a lease.
+        // Every event checks that there is at most one lease.
         assert!(!cluster.holds_lease(server(1)));
         cluster.run_ms(100);
     }
@@ -129,7 +135,8 @@ fn the_leader_stays_if_all_servers_stall_at_once() {
         let leader = cluster.elect();
         let term = cluster.status(leader).term;
         cluster.run_ms(10);
-        // As when their common machine pauses; they continue at slightly different times.
+        // Simulate a pause of their shared machine, after which they resume at slightly different
+        // times.
         for id in cluster.alive() {
             let late = Micros(cluster.random.below(1_001));
             let until = cluster.now() + Micros::from_millis(100) + late;
@@ -156,7 +163,7 @@ fn a_follower_that_alone_misses_the_leader_does_not_depose_it() {
     );
     assert!(
         cluster.status(server(3)).counters.elections_started > 10,
-        "it tries"
+        "the follower campaigns"
     );
     assert!(
         cluster.status(server(2)).counters.vote_requests_ignored > 10,
@@ -166,7 +173,8 @@ fn a_follower_that_alone_misses_the_leader_does_not_depose_it() {
     assert!(cluster.holds_lease(leader));
 }
 
-/// Two followers do not hear the leader and would elect another. The two that do hear it restart and forget that.
+/// Two followers lose contact with the leader and would elect another. The other two followers
+/// restart, which erases their memory of the leader.
 #[test]
 fn restarted_voters_do_not_break_the_lease() {
     for seed in 0..50 {

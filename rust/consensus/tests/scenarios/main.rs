@@ -1,6 +1,7 @@
-//! Integration tests: clusters with a simulated network, disks and clocks, reproducible from a seed.
+//! Integration tests: clusters with a simulated network, disks and clocks, reproducible from a
+//! seed.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "so a test fails")]
+#![expect(clippy::unwrap_used, clippy::panic, reason = "tests fail by panicking")]
 
 mod chaos;
 mod cluster;

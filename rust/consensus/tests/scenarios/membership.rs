@@ -12,7 +12,8 @@ fn target(servers: impl IntoIterator<Item = u16>) -> TargetMembers {
     }
 }
 
-/// Changes the voters under load and runs until that is complete; only few proposals may be rejected meanwhile.
+/// Changes the voters under load and runs until that is complete; only few proposals may be
+/// rejected meanwhile.
 fn change(cluster: &mut TestCluster, servers: &[u16]) {
     let leader = cluster.leader().unwrap();
     let requested = target(servers.iter().copied());
@@ -157,7 +158,7 @@ fn several_servers_that_lost_their_stores_are_replaced() {
                 .count()
                 == 2
     });
-    // And again, soon after the first time.
+    // Lose the store again, soon after the first loss.
     cluster.kill_and_lose_store(server(5), 78);
     cluster.start(server(5));
     cluster.run_until(Micros::from_secs(1), |c| {
@@ -212,7 +213,7 @@ fn voters_are_not_removed_while_one_of_the_rest_is_being_replaced() {
     let others: Vec<_> = (1..=5).map(server).filter(|id| *id != leader).collect();
     let (first, second) = (others[0], others[1]);
     cluster.kill_and_lose_store(first, 77);
-    // The leader hears it, but it does not hear the leader.
+    // The server can reach the leader, but the leader's messages to it are blocked.
     cluster.network().block((leader, first));
     cluster.start(first);
     cluster.run_ms(300);
@@ -221,7 +222,8 @@ fn voters_are_not_removed_while_one_of_the_rest_is_being_replaced() {
         .act(leader, |c, _| c.change_members(GROUP, three.clone()))
         .unwrap();
     cluster.run_ms(300);
-    // Of the three alone, the leader would be the only voter now.
+    // If the group had shrunk to these three servers, the leader would now be the only working
+    // voter.
     cluster.kill_and_lose_store(second, 78);
     cluster.start(second);
     cluster.network().heal();
@@ -257,7 +259,7 @@ fn a_new_incarnation_that_cannot_catch_up_stays_a_learner() {
     let leader = cluster.elect();
     cluster.commit("x");
     cluster.kill_and_lose_store(server(5), 99);
-    // The leader hears it, but it does not hear the leader.
+    // The server can reach the leader, but the leader's messages to it are blocked.
     cluster.network().block((leader, server(5)));
     cluster.start(server(5));
     cluster.run_ms(300);

@@ -1,10 +1,10 @@
-//! A group that nobody needs has no ticks, until somebody does.
+//! Tests quiescence, in which an unused group stops ticking until it is woken.
 
 use synced_protocol::{id::ServerId, time::Micros};
 
 use crate::cluster::{GROUP, TestCluster, server};
 
-/// A cluster that quiesces with these entries.
+/// Returns a cluster that has committed `entries` entries and then quiesced.
 fn quiescent(seed: u64, entries: usize) -> (TestCluster, ServerId) {
     let mut cluster = TestCluster::new(5, seed);
     let leader = cluster.elect();
@@ -41,7 +41,7 @@ fn a_quiescent_group_sends_no_heartbeats_and_keeps_its_leader() {
         assert_eq!(cluster.leader(), Some(leader));
         cluster.propose(leader, GROUP, "y").unwrap();
         cluster.run_ms(100);
-        assert!(datagrams(&cluster) > before, "it beats again");
+        assert!(datagrams(&cluster) > before, "heartbeats resume");
         assert_eq!(cluster.leader(), Some(leader));
         assert_eq!(cluster.state(server(3)).entries.len(), 6);
     }
@@ -91,7 +91,7 @@ fn a_follower_that_comes_back_gets_what_it_has_missed() {
     let other = *cluster.alive().iter().find(|id| **id != leader).unwrap();
     cluster.kill(other);
     cluster.commit("y");
-    // Until the leader has not heard it for a while.
+    // Wait until the leader considers the follower unreachable.
     cluster.run_ms(300);
     quiesce(&mut cluster, leader);
     cluster.run_ms(300);

@@ -67,7 +67,7 @@ fn start(cluster: &mut TestCluster, ids: impl IntoIterator<Item = u16>) {
     ids.into_iter().for_each(|id| cluster.start(server(id)));
 }
 
-/// The committed data, whatever its indexes.
+/// Returns the committed data, ignoring its indexes.
 fn contents(state: &AppliedEntries) -> Vec<u8> {
     state.entries.values().map(|data| data[0]).collect()
 }

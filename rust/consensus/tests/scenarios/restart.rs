@@ -53,7 +53,11 @@ fn nothing_is_committed_before_it_is_stored() {
     let start = cluster.now();
     cluster.propose(leader, GROUP, "x").unwrap();
     cluster.run(Micros(7_900));
-    assert_eq!(cluster.state(leader).entries.len(), 0, "no disk has it yet");
+    assert_eq!(
+        cluster.state(leader).entries.len(),
+        0,
+        "no server has stored the entry yet"
+    );
     cluster.run_until(Micros::from_millis(5), |c| {
         !c.state(leader).entries.is_empty()
     });
@@ -100,13 +104,13 @@ fn a_server_that_lost_its_store_becomes_a_voter_again() {
     assert_eq!(members.voters.len(), 5);
     assert!(
         !members.voters.contains(&ReplicaId::new(server(3), 0)),
-        "its former incarnation is removed"
+        "the previous incarnation is removed"
     );
     assert_eq!(members.learners, []);
     assert_eq!(members.addresses.len(), 5);
     assert_eq!(cluster.status(server(3)).role, RaftRole::Follower);
     assert_eq!(cluster.state(server(3)).entries[&index.0], "before");
-    // It is a voter: three of five are a quorum with it.
+    // The server must be a voter, because it completes a quorum of three out of five.
     cluster.kill(server(1));
     cluster.kill(server(2));
     cluster.elect();
@@ -124,7 +128,8 @@ fn a_new_incarnation_does_not_vote_before_it_has_caught_up() {
     cluster.kill(server(1));
     cluster.start(server(1));
     cluster.run_ms(500);
-    // Only one of the three voters still has its log; a replica with an empty log must not outvote it.
+    // Only one of the three voters still has its log; a replica with an empty log must not outvote
+    // it.
     assert_eq!(cluster.leader(), None);
     assert_eq!(cluster.status(server(3)).role, RaftRole::Learner);
     cluster.start(server(2));
@@ -142,14 +147,15 @@ fn a_replica_that_lost_acknowledged_entries_fails() {
         cluster.commit(vec![n]);
     }
     cluster.run_ms(5);
-    // Its store is reset but keeps its incarnation, and it restarts before anyone notices.
+    // The store is reset without a new incarnation, and the server restarts before its peers
+    // notice.
     cluster.kill_and_lose_store(server(3), 0);
     cluster.start(server(3));
     cluster.run_ms(20);
     let status = cluster.status(server(3));
     assert_eq!(status.role, RaftRole::Failed);
     assert!(status.failure.unwrap().contains("its log ends at"));
-    assert_eq!(cluster.leader(), Some(leader), "the others go on");
+    assert_eq!(cluster.leader(), Some(leader), "the other servers continue");
     cluster.commit("on");
 }
 
@@ -172,7 +178,7 @@ fn restarted_followers_elect_nobody_while_a_lease_may_hold() {
     assert_eq!(
         (withheld, cluster.leader()),
         (0, Some(server(1))),
-        "nobody even asks so soon"
+        "no server campaigns this soon"
     );
     cluster.run_until(Micros::from_millis(50), |c| c.leader() != Some(server(1)));
 }

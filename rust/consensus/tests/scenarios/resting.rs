@@ -1,10 +1,10 @@
-//! A cluster without players rests: its heartbeats are rare, and it is at work again at once.
+//! Tests idle clusters, which send few heartbeats and become active again immediately.
 
 use synced_protocol::{id::ServerId, time::Micros};
 
 use crate::cluster::{GROUP, TestCluster};
 
-/// A cluster whose leader has rested for a while.
+/// Returns a cluster whose leader has been idle for a while.
 fn resting(seed: u64) -> (TestCluster, ServerId) {
     let mut cluster = TestCluster::new(5, seed);
     let leader = cluster.elect();

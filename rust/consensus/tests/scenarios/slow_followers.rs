@@ -31,7 +31,7 @@ fn append_entries_alone_prevent_a_campaign() {
     cluster.run_ms(20);
     assert!(
         elections_started(&cluster) > before,
-        "without any messages it campaigns"
+        "the follower campaigns once messages stop"
     );
 }
 
@@ -110,5 +110,8 @@ fn the_election_timeout_adapts_to_a_leader_that_stalls_often() {
         }
     }
     cluster.run_ms(4_200);
-    assert!(stall(&mut cluster, 7) > 0, "that is forgotten");
+    assert!(
+        stall(&mut cluster, 7) > 0,
+        "old stalls no longer raise the timeout"
+    );
 }

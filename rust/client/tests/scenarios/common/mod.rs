@@ -1,6 +1,10 @@
 //! Shared helpers of the tests.
 
-#![allow(dead_code, unreachable_pub, reason = "each test takes what it needs")]
+#![allow(
+    dead_code,
+    unreachable_pub,
+    reason = "each test binary uses only some helpers"
+)]
 
 pub mod cluster;
 pub mod mirror;
@@ -56,7 +60,7 @@ pub fn below(anchor: NodeId) -> ParentRef {
     }
 }
 
-/// A cup that its owner may write: a confirmed colour and a live pose.
+/// A cup that its owner may write: a confirmed color and a live pose.
 pub fn cup(node: NodeId, owner: PlayerId) -> Spawn {
     let property = |path: &str, lane, value| PropertySpec {
         path: path.into(),
