@@ -79,7 +79,7 @@ proptest! {
     }
 
     #[test]
-    fn whatever_pongs_arrive_session_time_never_runs_backwards(
+    fn session_time_never_runs_backwards_for_any_pongs(
         answers in prop::collection::vec(any::<(u64, u64, u64, u64, bool)>(), 0..50),
     ) {
         let mut sync = ClockSync::new(START, truth(START));
@@ -108,7 +108,7 @@ fn pong_after(sync: &mut ClockSync, now: Micros, offset_us: i64) {
 }
 
 #[test]
-fn pings_are_frequent_at_the_start_and_rare_afterwards_unless_there_is_jitter() {
+fn pings_are_frequent_only_initially_or_with_jitter() {
     for (jitter_us, rest) in [(0, 2), (10_000, 8)] {
         let mut sync = ClockSync::new(START, truth(START));
         let mut asked = [0; 10];
@@ -134,7 +134,7 @@ fn pings_are_frequent_at_the_start_and_rare_afterwards_unless_there_is_jitter() 
 }
 
 #[test]
-fn at_the_start_session_time_jumps_ahead_and_later_it_slews() {
+fn session_time_jumps_initially_and_slews_later() {
     let mut sync = ClockSync::new(START, truth(START));
     pong_after(&mut sync, START, TRUE_OFFSET_US + 7_000);
     assert_eq!(sync.session_time(START), truth(START) + Micros(7_000));
@@ -154,7 +154,7 @@ fn at_the_start_session_time_jumps_ahead_and_later_it_slews() {
 }
 
 #[test]
-fn each_direction_is_measured_at_its_minimum_even_if_never_both_at_once() {
+fn the_minimum_delay_is_found_separately_for_each_direction() {
     let mut sync = ClockSync::new(START, truth(START));
     let trips = (0..60).map(|index| {
         // The slow direction alternates.
@@ -226,10 +226,10 @@ struct ClockPair {
 
 impl ClockPair {
     fn new(leader: Leader) -> Self {
-        let heard = leader.clock.read(START) - leader.way_min;
+        let received = leader.clock.read(START) - leader.way_min;
         Self {
-            sync: ClockSync::new(START, heard),
-            shown: heard,
+            sync: ClockSync::new(START, received),
+            shown: received,
             leader,
             now: START,
             pongs: EventQueue::new(),
@@ -241,8 +241,8 @@ impl ClockPair {
         let session_time = self.truth().shifted(off_us);
         self.leader.clock = VirtualClock::new(self.now, session_time, drift_ppm);
         self.pongs = EventQueue::new();
-        let heard = session_time - self.leader.way_min;
-        self.sync.restart(self.now, heard);
+        let received = session_time - self.leader.way_min;
+        self.sync.restart(self.now, received);
     }
 
     fn truth(&self) -> Micros {
@@ -318,7 +318,7 @@ fn on_a_symmetric_path_the_error_stays_below_a_millisecond_despite_drift() {
 }
 
 #[test]
-fn once_the_drift_is_known_twice_the_jitter_does_no_harm() {
+fn twice_the_jitter_is_tolerated_once_the_drift_is_known() {
     for leader in leaders(&[10_000]) {
         let about = format!("{leader:?}");
         let mut pair = ClockPair::new(leader);
@@ -343,7 +343,7 @@ fn session_time_continues_without_a_jump_when_the_leader_changes() {
 }
 
 #[test]
-fn session_time_jumps_to_a_leader_far_ahead_and_slews_to_one_behind() {
+fn session_time_jumps_far_forward_but_slews_backward() {
     for (off_us, at_once) in [(400_000, true), (-10_000, false), (15_000, false)] {
         let mut pair = ClockPair::new(leaders(&[0]).nth(4).unwrap());
         pair.run_for(Micros::from_secs(10));

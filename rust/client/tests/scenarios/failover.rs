@@ -69,7 +69,7 @@ fn fail_over(cluster: &mut SimulatedCluster, next: usize) -> Micros {
 }
 
 #[test]
-fn a_failover_takes_two_round_trips_after_the_election_and_is_no_loss() {
+fn a_failover_takes_two_round_trips_after_the_election_and_is_not_reported() {
     let mut cluster = playing();
     let before = cluster.client(0).session.poll_deadline();
     assert!(before.is_some());
@@ -95,7 +95,7 @@ fn a_failover_takes_two_round_trips_after_the_election_and_is_no_loss() {
 }
 
 #[test]
-fn several_failovers_in_a_row_take_no_longer_each() {
+fn consecutive_failovers_do_not_get_slower() {
     let mut cluster = playing();
     for next in [1, 2, 3] {
         let span = fail_over(&mut cluster, next);
@@ -108,7 +108,7 @@ fn several_failovers_in_a_row_take_no_longer_each() {
 }
 
 #[test]
-fn a_leader_that_is_not_ready_yet_is_joined_as_soon_as_it_is() {
+fn a_new_leader_is_joined_as_soon_as_it_is_ready() {
     for next in [1, 2, 4] {
         let mut cluster = playing();
         cluster.kill(0);
@@ -128,7 +128,7 @@ fn a_leader_that_is_not_ready_yet_is_joined_as_soon_as_it_is() {
 }
 
 #[test]
-fn a_leader_without_a_standby_connection_takes_one_handshake_more() {
+fn a_failover_without_a_standby_connection_takes_an_extra_handshake() {
     let mut cluster = playing();
     assert_eq!(cluster.connected_servers(0).len(), 3);
     assert!(!cluster.connected_servers(0).contains(&4));
@@ -288,7 +288,7 @@ fn a_restarted_server_becomes_a_standby_again_without_constant_retries() {
 }
 
 #[test]
-fn a_rolling_restart_loses_no_proposal_and_is_no_loss() {
+fn a_rolling_restart_loses_no_proposal_and_is_not_reported() {
     let mut cluster = playing();
     let node = authored_cup().node;
     let mut seqs = Vec::new();
@@ -335,7 +335,7 @@ fn faults() -> impl Strategy<Value = Vec<Fault>> {
     prop::collection::vec(fault, 0..60)
 }
 
-fn befall(cluster: &mut SimulatedCluster, fault: &Fault) {
+fn apply_fault(cluster: &mut SimulatedCluster, fault: &Fault) {
     match *fault {
         Fault::Kill(server) if cluster.is_alive(server) => cluster.kill(server),
         Fault::Start(server) if !cluster.is_alive(server) => cluster.start(server),
@@ -358,7 +358,7 @@ proptest! {
         config.standby_connections = standby;
         config.retry.give_up_after = None;
         let mut cluster = playing_with(config);
-        faults.iter().for_each(|fault| befall(&mut cluster, fault));
+        faults.iter().for_each(|fault| apply_fault(&mut cluster, fault));
         (0..5).filter(|server| !cluster.is_alive(*server)).collect::<Vec<_>>()
             .into_iter().for_each(|server| cluster.start(server));
         cluster.elect(2);

@@ -92,7 +92,7 @@ fn a_failover_loses_only_samples_sent_to_the_dead_leader() {
 }
 
 #[test]
-fn a_value_sent_to_a_dead_server_is_seen_as_soon_as_there_is_another() {
+fn a_value_sent_to_a_dead_server_is_resent_after_the_failover() {
     let mut test = HandFailover::new();
     let leader = test.cluster.true_leader().unwrap();
     test.cluster.kill(leader);

@@ -158,7 +158,7 @@ fn a_late_joiner_sees_a_resting_hand() {
 }
 
 #[test]
-fn a_snapshots_hands_of_others_are_emitted_and_invalid_ones_counted() {
+fn other_players_hands_in_a_snapshot_are_emitted_and_invalid_poses_counted() {
     let nodes = [(ME, 1), (OTHER, 1), (OTHER, 2)].map(|(owner, counter)| NodeEntry {
         moved_from: None,
         spawn: cup(NodeId::spawned(owner, counter), owner),

@@ -246,7 +246,7 @@ fn the_values_of_a_cup_that_was_given_away_are_not_sent() {
 }
 
 #[test]
-fn a_value_from_the_future_counts_as_set_now_and_can_come_to_rest() {
+fn a_future_value_is_clamped_to_now_and_can_come_to_rest() {
     let (mut net, node, _) = with_cup(GOOD, 13);
     let later = net.client_time(ANN) + Micros::from_secs(3_600);
     let channel = &mut net.client_mut(ANN).channel;
@@ -283,7 +283,7 @@ fn the_values_of_a_cup_that_was_lost_while_away_are_not_sent() {
 }
 
 #[test]
-fn what_a_killed_player_held_comes_to_rest_in_one_place_for_everyone() {
+fn a_crashed_players_cup_rests_in_the_same_pose_for_everyone() {
     let (mut net, cup, _) = with_cup(BAD, 5);
     let cleo = net.join("cleo");
     net.run_for(ms(500));

@@ -154,7 +154,7 @@ fn with_broken_links_every_proposal_is_decided_exactly_once() {
 
 /// Checks that rate-limited proposals never take effect, however the links break. Each proposal
 /// spawns a node whose counter is its sequence number. Returns the number of rejections.
-fn assert_what_came_too_fast_never_happens(seed: u64, config: ServerConfig) -> usize {
+fn assert_rate_limited_proposals_never_apply(seed: u64, config: ServerConfig) -> usize {
     let mut net = Network::with_server(BAD, seed, config);
     let [ann, _] = net.joined(["ann", "bob"]);
     for counter in 1..=60 {
@@ -191,7 +191,7 @@ fn a_proposal_rejected_for_its_rate_never_takes_effect() {
         config.limits.resume_frames_max = resume_frames_max;
         config.limits.proposals = RateLimit::new(4, 16);
         for seed in 0..20 {
-            rejected += assert_what_came_too_fast_never_happens(seed, config.clone());
+            rejected += assert_rate_limited_proposals_never_apply(seed, config.clone());
         }
     }
     assert!(rejected > 100, "{rejected}");
@@ -213,7 +213,7 @@ fn hold_up(net: &mut Network, span: Micros) {
 }
 
 #[test]
-fn delayed_bursts_of_a_client_stay_within_the_leaders_limits() {
+fn delayed_bursts_of_a_client_stay_within_the_servers_limits() {
     for seconds in [1, 2] {
         let mut net = Network::new(GOOD, 5);
         let [ann] = net.joined(["ann"]);
@@ -238,7 +238,7 @@ fn delayed_bursts_of_a_client_stay_within_the_leaders_limits() {
 }
 
 #[test]
-fn a_player_away_too_long_for_the_stream_gets_the_difference() {
+fn a_player_too_far_behind_to_resume_receives_a_diff() {
     let mut config = server_config();
     config.limits.resume_frames_max = 0;
     let mut settled = 0;
@@ -355,7 +355,7 @@ fn others_see_a_player_leave_and_the_player_gets_a_confirmation() {
 }
 
 #[test]
-fn another_game_is_refused_and_both_are_reported() {
+fn a_game_mismatch_is_refused_and_reports_both_games() {
     let mut net = Network::new(GOOD, 6);
     let mine = Game {
         version: "2".into(),

@@ -189,7 +189,7 @@ fn change(cluster: &mut TestCluster, incarnation: &mut u32) {
             change_members(cluster, &servers.collect::<Vec<_>>());
         }
         // Only one server at a time may lose its store: a quorum in memory tolerates no more.
-        2 if everybody_votes(cluster) => {
+        2 if all_voters_are_current(cluster) => {
             *incarnation += 1;
             cluster.kill_and_lose_store(one, *incarnation);
             cluster.start(one);
@@ -213,7 +213,7 @@ fn change_members(cluster: &mut TestCluster, servers: &[ServerId]) {
 }
 
 /// Whether every voter is its server's latest incarnation and has the whole log.
-fn everybody_votes(cluster: &TestCluster) -> bool {
+fn all_voters_are_current(cluster: &TestCluster) -> bool {
     let Some(leader) = cluster.leader() else {
         return false;
     };

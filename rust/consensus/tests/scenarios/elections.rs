@@ -56,7 +56,7 @@ fn a_killed_leader_is_replaced_and_comes_back_as_a_follower() {
 }
 
 #[test]
-fn two_of_five_elect_nobody() {
+fn two_of_five_servers_cannot_elect_a_leader() {
     let mut cluster = TestCluster::new(5, 3);
     cluster.elect();
     for id in 1..=3 {
@@ -92,7 +92,7 @@ fn at_most_two_missed_ticks_are_run_after_a_stall() {
 }
 
 #[test]
-fn each_further_server_campaigns_one_stagger_later() {
+fn election_timeouts_are_staggered_by_server() {
     for dead in 1..=2_u16 {
         let mut cluster = TestCluster::new(5, 5);
         let leader = cluster.elect();

@@ -82,7 +82,7 @@ fn recovery_from_a_partition_takes_15_ms_in_99_of_100_cases() {
         minority.0.push(leader_rejoins(&mut cluster, leader));
         cluster.converge(Micros::from_millis(500));
         load(&mut cluster, Micros(20_000));
-        majority.0.push(nobody_led(&mut cluster));
+        majority.0.push(recover_from_full_partition(&mut cluster));
         cluster.converge(Micros::from_millis(500));
     }
     minority.print(
@@ -124,7 +124,7 @@ fn leader_rejoins(cluster: &mut TestCluster, leader: ServerId) -> u64 {
 }
 
 /// Isolates every server for a while, then heals the partition.
-fn nobody_led(cluster: &mut TestCluster) -> u64 {
+fn recover_from_full_partition(cluster: &mut TestCluster) -> u64 {
     let all = cluster.alive();
     for id in &all {
         cluster.network().isolate(*id, all.iter().copied());
@@ -141,7 +141,7 @@ fn nobody_led(cluster: &mut TestCluster) -> u64 {
 }
 
 #[test]
-fn a_leader_that_hears_no_quorum_steps_down() {
+fn a_leader_that_receives_nothing_from_a_quorum_steps_down() {
     let mut durations = Durations(Vec::new());
     for seed in 0..100 {
         let mut cluster = TestCluster::new(5, 7_000 + seed);
@@ -166,7 +166,7 @@ fn cut_inward(cluster: &mut TestCluster, leader: ServerId) {
 }
 
 #[test]
-fn a_leader_that_nobody_hears_is_replaced_like_a_dead_one() {
+fn a_leader_whose_messages_are_lost_is_replaced_like_a_dead_one() {
     let mut durations = Durations(Vec::new());
     for seed in 0..100 {
         let mut cluster = TestCluster::new(5, 8_000 + seed);

@@ -18,7 +18,7 @@ fn a_connected_leader_always_holds_its_lease() {
 }
 
 #[test]
-fn a_leader_whose_heartbeats_are_late_holds_its_lease_all_the_same() {
+fn a_leader_keeps_its_lease_when_heartbeats_are_late() {
     let mut cluster = TestCluster::new(5, 32);
     cluster.elect();
     // Simulate a busy machine, where a quorum takes longer than the shortest election timeout to
@@ -150,7 +150,7 @@ fn the_leader_stays_if_all_servers_stall_at_once() {
 }
 
 #[test]
-fn a_follower_that_alone_misses_the_leader_does_not_depose_it() {
+fn one_follower_that_loses_contact_does_not_depose_the_leader() {
     let mut cluster = TestCluster::new(5, 32);
     let leader = cluster.elect();
     cluster.run_ms(10);

@@ -43,7 +43,7 @@ fn change(cluster: &mut TestCluster, servers: &[u16]) {
     );
 }
 
-fn founded_with_two_more(seed: u64) -> TestCluster {
+fn cluster_with_two_spare_servers(seed: u64) -> TestCluster {
     let mut cluster = TestCluster::new(5, seed);
     cluster.elect();
     for n in 0..20_u8 {
@@ -58,7 +58,7 @@ fn founded_with_two_more(seed: u64) -> TestCluster {
 
 #[test]
 fn voters_change_from_five_to_seven_and_back_under_load() {
-    let mut cluster = founded_with_two_more(50);
+    let mut cluster = cluster_with_two_spare_servers(50);
     change(&mut cluster, &[1, 2, 3, 4, 5, 6, 7]);
     cluster.converge(Micros::from_millis(100));
     assert_eq!(cluster.status(server(7)).role, RaftRole::Follower);
@@ -96,7 +96,7 @@ fn a_removed_leader_transfers_its_leadership() {
 #[test]
 fn a_membership_change_survives_the_death_of_its_leader() {
     for after_us in (0..12_000).step_by(400) {
-        let mut cluster = founded_with_two_more(5_100);
+        let mut cluster = cluster_with_two_spare_servers(5_100);
         let leader = cluster.leader().unwrap();
         cluster
             .act(leader, |c, _| c.change_members(GROUP, target(1..=7)))
@@ -176,7 +176,7 @@ fn several_servers_that_lost_their_stores_are_replaced() {
 
 #[test]
 fn voters_are_not_removed_without_a_reachable_quorum_of_the_rest() {
-    let mut cluster = founded_with_two_more(57);
+    let mut cluster = cluster_with_two_spare_servers(57);
     change(&mut cluster, &[1, 2, 3, 4, 5, 6, 7]);
     let leader = cluster.leader().unwrap();
     let initial_servers = (1..=5).map(server).filter(|id| *id != leader);

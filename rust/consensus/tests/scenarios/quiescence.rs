@@ -48,7 +48,7 @@ fn a_quiescent_group_sends_no_heartbeats_and_keeps_its_leader() {
 }
 
 #[test]
-fn whoever_wakes_a_group_whose_leader_is_gone_gets_another() {
+fn waking_a_group_with_a_dead_leader_elects_a_new_leader() {
     for seed in 0..20 {
         let (mut cluster, leader) = quiescent(seed, 5);
         cluster.kill(leader);
@@ -64,7 +64,7 @@ fn whoever_wakes_a_group_whose_leader_is_gone_gets_another() {
 }
 
 #[test]
-fn who_wakes_a_group_whose_leader_is_there_changes_nothing() {
+fn waking_a_group_with_a_live_leader_keeps_the_leader() {
     let (mut cluster, leader) = quiescent(7, 5);
     let other = *cluster.alive().iter().find(|id| **id != leader).unwrap();
     cluster.act(other, |consensus, now| consensus.wake(GROUP, now));
@@ -74,7 +74,7 @@ fn who_wakes_a_group_whose_leader_is_there_changes_nothing() {
 }
 
 #[test]
-fn a_group_does_not_quiesce_while_a_follower_lacks_something() {
+fn a_group_does_not_quiesce_while_a_follower_lags() {
     let mut cluster = TestCluster::new(3, 4);
     let leader = cluster.elect();
     cluster.run_ms(10);
@@ -86,7 +86,7 @@ fn a_group_does_not_quiesce_while_a_follower_lacks_something() {
 }
 
 #[test]
-fn a_follower_that_comes_back_gets_what_it_has_missed() {
+fn a_restarted_follower_catches_up_with_a_quiescent_group() {
     let (mut cluster, leader) = quiescent(5, 5);
     let other = *cluster.alive().iter().find(|id| **id != leader).unwrap();
     cluster.kill(other);

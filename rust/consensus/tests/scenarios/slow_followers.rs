@@ -56,7 +56,7 @@ fn heartbeats_are_sent_every_tick_under_any_load() {
 }
 
 #[test]
-fn a_follower_that_stalls_alone_does_not_campaign() {
+fn a_single_stalled_follower_does_not_campaign() {
     for stall_ms in [3, 10, 100, 1_000] {
         let (mut cluster, leader) = led(62);
         let term = cluster.status(leader).term;
@@ -73,7 +73,7 @@ fn a_follower_that_stalls_alone_does_not_campaign() {
 }
 
 #[test]
-fn a_follower_that_campaigned_in_vain_rejoins_in_the_same_term() {
+fn a_follower_rejoins_in_the_same_term_after_a_failed_campaign() {
     for deaf in 2..=5 {
         let (mut cluster, leader) = led(63);
         let term = cluster.status(leader).term;

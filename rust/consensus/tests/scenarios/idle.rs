@@ -5,7 +5,7 @@ use synced_protocol::{id::ServerId, time::Micros};
 use crate::cluster::{GROUP, TestCluster};
 
 /// Returns a cluster whose leader has been idle for a while.
-fn resting(seed: u64) -> (TestCluster, ServerId) {
+fn idle(seed: u64) -> (TestCluster, ServerId) {
     let mut cluster = TestCluster::new(5, seed);
     let leader = cluster.elect();
     cluster.run_ms(5);
@@ -35,23 +35,23 @@ fn datagrams_in_a_second(cluster: &mut TestCluster) -> u64 {
 }
 
 #[test]
-fn a_resting_cluster_keeps_its_leader_and_sends_a_twentieth_of_the_heartbeats() {
-    let (mut cluster, leader) = resting(1);
-    let resting = datagrams_in_a_second(&mut cluster);
+fn an_idle_cluster_keeps_its_leader_and_sends_a_twentieth_of_the_heartbeats() {
+    let (mut cluster, leader) = idle(1);
+    let idle = datagrams_in_a_second(&mut cluster);
     set_idle(&mut cluster, leader, false);
     let working = datagrams_in_a_second(&mut cluster);
     assert!(
-        (15..=25).contains(&(working / resting)),
-        "{resting} and {working}"
+        (15..=25).contains(&(working / idle)),
+        "{idle} and {working}"
     );
     assert_eq!(cluster.leader(), Some(leader));
     assert_eq!(cluster.status(leader).counters.leaderships_lost, 0);
 }
 
 #[test]
-fn a_resting_leader_always_holds_its_lease() {
+fn an_idle_leader_always_holds_its_lease() {
     for seed in 0..20 {
-        let (mut cluster, leader) = resting(seed);
+        let (mut cluster, leader) = idle(seed);
         for is_idle in [true, false, true] {
             set_idle(&mut cluster, leader, is_idle);
             for _ in 0..500 {
@@ -63,9 +63,9 @@ fn a_resting_leader_always_holds_its_lease() {
 }
 
 #[test]
-fn a_dead_leader_of_a_resting_cluster_is_replaced() {
+fn a_dead_leader_of_an_idle_cluster_is_replaced() {
     for seed in 0..50 {
-        let (mut cluster, leader) = resting(seed);
+        let (mut cluster, leader) = idle(seed);
         cluster.kill(leader);
         let limit = Micros::from_millis(400);
         cluster.run_until(limit, |cluster| {
