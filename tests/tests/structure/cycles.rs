@@ -1,7 +1,8 @@
 //! No files of a crate import each other in a cycle.
 //!
-//! File A depends on file B if A imports or mentions an item that B defines. This includes a
-//! module's own children. A re-export is no dependency: it is followed to the definition.
+//! File A depends on file B if A imports or mentions an item that B defines, or names an item
+//! through a re-export in B. This includes a module's own children. A re-export by itself is not a
+//! dependency.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +17,7 @@ type Graph<'a> = BTreeMap<&'a str, BTreeMap<&'a str, BTreeSet<String>>>;
 fn dependencies(krate: &Crate) -> Graph<'_> {
     let mut graph = Graph::new();
     for (path, module) in &krate.modules {
-        for (definer, name) in module.used.iter().filter_map(|it| krate.resolve(path, it)) {
+        for (definer, name) in module.used.iter().flat_map(|it| krate.route(path, it)) {
             let (from, to) = (module.file.as_str(), krate.modules[&definer].file.as_str());
             if from != to {
                 let edges = graph.entry(from).or_default();
@@ -110,4 +111,20 @@ fn every_way_to_name_an_item_closes_a_cycle() {
     ] {
         assert_eq!(count(b), 0, "{b}");
     }
+}
+
+#[test]
+fn an_import_through_a_re_export_closes_a_cycle() {
+    let krate = Crate::example(&[
+        ("lib.rs", "mod config; mod limiter;"),
+        (
+            "config.rs",
+            "use crate::limiter::Rate; const FACTOR: u8 = 4;",
+        ),
+        (
+            "limiter.rs",
+            "pub use other::Rate; use crate::config::FACTOR;",
+        ),
+    ]);
+    assert_eq!(cycles(&krate).len(), 1);
 }

@@ -57,21 +57,35 @@ impl Crate {
     /// Follows imports and re-exports to the definition of `path`, as written in `module`.
     /// Returns `None` for modules, local variables and items of other crates.
     pub(crate) fn resolve(&self, module: &[String], path: &[String]) -> Option<Definition> {
-        self.resolve_within(module, path, IMPORT_DEPTH_MAX)
+        self.resolve_within(module, path, IMPORT_DEPTH_MAX, &mut Vec::new())
     }
 
-    fn resolve_within(&self, at: &[String], path: &[String], depth: usize) -> Option<Definition> {
+    /// Returns each import and re-export that `path` passes through, followed by its definition.
+    pub(crate) fn route(&self, module: &[String], path: &[String]) -> Vec<Definition> {
+        let mut route = Vec::new();
+        let definition = self.resolve_within(module, path, IMPORT_DEPTH_MAX, &mut route);
+        route.extend(definition);
+        route
+    }
+
+    fn resolve_within(
+        &self,
+        at: &[String],
+        path: &[String],
+        depth: usize,
+        route: &mut Vec<Definition>,
+    ) -> Option<Definition> {
         let (name, rest) = path.split_first()?;
         match name.as_str() {
-            "crate" => return self.resolve_within(&[], rest, depth),
-            "self" => return self.resolve_within(at, rest, depth),
-            "super" => return self.resolve_within(at.split_last()?.1, rest, depth),
+            "crate" => return self.resolve_within(&[], rest, depth, route),
+            "self" => return self.resolve_within(at, rest, depth, route),
+            "super" => return self.resolve_within(at.split_last()?.1, rest, depth, route),
             _ => {}
         }
         // A module and a function may share a name. Only the module can be followed by `::`.
         let child = [at, &path[..1]].concat();
         if !rest.is_empty() && self.modules.contains_key(&child) {
-            return self.resolve_within(&child, rest, depth);
+            return self.resolve_within(&child, rest, depth, route);
         }
         let module = &self.modules[at];
         if module.defined.contains(name)
@@ -87,10 +101,12 @@ impl Crate {
             let is_internal = |glob: &&Segments| self.starts_in_crate(at, glob);
             let globs = module.globs.iter().filter(is_internal);
             candidates.extend(globs.map(|glob| [glob, path].concat()));
+        } else {
+            route.push((at.to_vec(), name.clone()));
         }
         candidates
             .iter()
-            .find_map(|candidate| self.resolve_within(at, candidate, depth))
+            .find_map(|candidate| self.resolve_within(at, candidate, depth, route))
     }
 
     fn starts_in_crate(&self, at: &[String], path: &[String]) -> bool {
