@@ -8,10 +8,9 @@ use synced_protocol::{
     },
     live::MAX_UP_DATAGRAM_BYTES,
     message::{Game, ResumeToken},
+    rate_limit::RateLimit,
     time::Micros,
 };
-
-use crate::rate_limit::RateLimit;
 
 /// How long a client may take from connecting to its first frame.
 pub const HANDSHAKE_TIMEOUT: Micros = Micros::from_secs(5);

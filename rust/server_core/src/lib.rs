@@ -40,7 +40,6 @@ pub use gateway::{
     admission::{Grant, TokenVerdict, TokenVerifier},
     bans::Ban,
 };
-pub use rate_limit::RateLimit;
 pub use room::{
     log::restore::{RestoreError, StoredSession, read_snapshot, rebase_snapshot},
     rules::{
@@ -51,3 +50,4 @@ pub use room::{
 };
 pub use server::Server;
 pub use stats::{BlockRejections, Disconnects, SentTraffic, ServerCounters, ServerStats};
+pub use synced_protocol::rate_limit::RateLimit;

@@ -1,8 +1,9 @@
 //! Rate limits that first drop messages and then disconnect their sender.
 
-pub use synced_protocol::rate_limit::RateLimit;
-pub(crate) use synced_protocol::rate_limit::TokenBucket;
-use synced_protocol::time::Micros;
+use synced_protocol::{
+    rate_limit::{RateLimit, TokenBucket},
+    time::Micros,
+};
 
 use crate::config::FLOOD_FACTOR;
 

@@ -30,8 +30,8 @@ use super::{
 /// The project that the players run.
 const PROJECT: &str = "tests/godot/hands";
 const TRACE_HZ: u32 = 1_000;
-/// The span of the sender's samples that are fitted to find when its hands began to move, and the
-/// delay before that. By then each hand has moved at least one whole round.
+/// The span of the sender's samples from which the start of the motion is fitted, and the delay
+/// before the fit.
 const LOOKED_AT_USEC: u32 = 1_500_000;
 const LOOKED_AFTER: Duration = Duration::from_millis(3_500);
 
@@ -56,11 +56,11 @@ struct RelayedPlayer {
 }
 
 impl HandsComparison {
-    /// Starts all players over good networks and moves the hands for at least `seconds`. Files go
-    /// to a folder of this name; the seed decides which packets are lost.
+    /// Starts all players without loss or delay, and moves the hands for at least `seconds`. Output
+    /// goes to the folder `name`. The seed selects the lost packets.
     ///
     /// # Errors
-    /// When something does not start, or the hands do not move as they should.
+    /// Fails if a process does not start, or if the hands do not follow the motion.
     pub fn begin(name: &str, tuning: &Tuning, seconds: f64, seed: u64) -> Outcome<Self> {
         let folder = folder::fresh(name)?;
         let motions = motions(seconds);
@@ -103,10 +103,11 @@ impl HandsComparison {
         })
     }
 
-    /// Measures both ways over a network for whole rounds of the motion, after a time for settling.
+    /// Waits for `settling`, then measures both systems over a network for whole rounds of the
+    /// motion.
     ///
     /// # Errors
-    /// When a player cannot be asked any more.
+    /// Fails if a player does not answer.
     pub fn measure(
         &mut self,
         network: Network,
@@ -131,7 +132,7 @@ impl HandsComparison {
             frames.push(recorded_frames(player)?);
         }
         let [of_sender, of_receiver, of_guest] = &frames[..] else {
-            return Err(Failure::new("not everybody recorded"));
+            return Err(Failure::new("a player did not record frames"));
         };
         let traffic: [Traffic; 3] = std::array::from_fn(|index| after[index].since(before[index]));
         let errors = |frames| errors_at(frames, &self.synced_truths, |_, shown| shown.at_usec);
@@ -175,7 +176,7 @@ impl HandsComparison {
         clock_offset_usec(&mut self.sender.player)
     }
 
-    /// Where the server listens.
+    /// The dedicated server.
     #[must_use]
     pub const fn server(&self) -> &SyncedServer {
         &self.server
@@ -191,7 +192,7 @@ impl HandsComparison {
     /// Ends all players in order, then the server.
     ///
     /// # Errors
-    /// When one does not end well.
+    /// Fails if a process does not exit cleanly.
     pub fn end(mut self) -> Outcome {
         self.set_network(Network::default());
         self.guest.player.run("world.leave()")?;
@@ -284,7 +285,7 @@ fn open_synced(
     Ok(relayed)
 }
 
-/// Gives the time at which the host's hands began to move, too.
+/// Also returns the time at which the host's hands began to move.
 fn open_built_in(
     mut host: Player,
     mut guest: RelayedPlayer,
@@ -308,9 +309,8 @@ fn open_built_in(
 /// On a busy machine a sample may be this old when the player is asked for it.
 const SLACK_USEC: f64 = 1_000_000.0;
 
-/// Finds when the sender's hands began to move, from its own samples: between the request for
-/// ownership and its confirmation. Times are of this machine's clock, which is the server's session
-/// time, not of the sender's estimate.
+/// Fits the start of the motion to the sender's own samples. The result is in wall-clock time,
+/// which equals the server's session time, not in the sender's estimate of it.
 fn synced_truths(
     sender: &mut Player,
     motions: &[Motion; 2],
@@ -337,8 +337,8 @@ fn synced_truths(
 
 /// Returns a player's session time minus this machine's wall clock, in microseconds.
 ///
-/// The player can be preempted between reading the two clocks. Each reading is therefore enclosed
-/// by two of the wall clock, and the shortest of several counts.
+/// The player can be preempted between reading the two clocks. Each reading of session time
+/// therefore lies between two readings of the wall clock, and the closest pair is used.
 fn clock_offset_usec(player: &mut Player) -> Outcome<f64> {
     const READINGS: usize = 5;
     let wall = "Time.get_unix_time_from_system() * 1e6";
@@ -356,7 +356,7 @@ fn clock_offset_usec(player: &mut Player) -> Outcome<f64> {
 /// The frames that a player has shown since its `FrameRecorder` was started.
 ///
 /// # Errors
-/// When the player cannot be asked any more.
+/// Fails if the player does not answer.
 pub fn recorded_frames(player: &mut Player) -> Outcome<Vec<HandsFrame>> {
     let rows: Vec<Vec<f64>> = player.get("act(\"FrameRecorder\").stop()")?;
     rows.iter().map(|row| HandsFrame::from_row(row)).collect()

@@ -1,5 +1,5 @@
-//! Events between two frames, a throw's release and a drum's hit, as another player can find them
-//! in the samples.
+//! Another player can find events between two frames in the samples: the release of a throw, and a
+//! drum hit.
 
 use std::{
     thread,
@@ -18,15 +18,15 @@ const SECONDS: f64 = 40.0;
 /// The packet loss each way, per mille.
 const LOST_PERMILLE: u16 = 50;
 const SETTLING: Duration = Duration::from_secs(3);
-/// How long after an event its samples are read. Players keep two seconds of them.
+/// The delay between an event and the reading of its samples. Players keep samples for two seconds.
 const LOOKED_AFTER_USEC: f64 = 700_000.0;
-/// The time before and after a hit in which it is searched.
+/// The search window on each side of a hit.
 const AROUND_HIT_USEC: f64 = 60_000.0;
 const RELEASES: usize = 4;
 const HITS: usize = 12;
-/// The most by which a velocity may be off, as a share of it.
+/// The maximum relative error of a velocity.
 const VELOCITY_ERROR_MAX: f64 = 0.02;
-/// The most by which the time of a hit may be off.
+/// The maximum error of a hit's time.
 const HIT_ERROR_USEC_MAX: f64 = 2_000.0;
 /// One in this many events may be inexact, because all copies of its samples can be lost.
 const EVENTS_PER_INEXACT: usize = 4;

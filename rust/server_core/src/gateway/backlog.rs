@@ -3,12 +3,9 @@
 use std::{collections::VecDeque, iter, mem};
 
 use bytes::Bytes;
-use synced_protocol::{limits::MAX_FRAME_BYTES, time::Micros};
+use synced_protocol::{limits::MAX_FRAME_BYTES, rate_limit::TokenBucket, time::Micros};
 
-use crate::{
-    config::{BACKLOG_FRAME_OVERHEAD_BYTES, BACKLOG_TURN_BYTES, Limits},
-    rate_limit::TokenBucket,
-};
+use crate::config::{BACKLOG_FRAME_OVERHEAD_BYTES, BACKLOG_TURN_BYTES, Limits};
 
 /// Frames that wait to be sent to one client.
 ///

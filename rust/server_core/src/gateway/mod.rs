@@ -28,6 +28,7 @@ use synced_protocol::{
     log_throttle::LogThrottle,
     message::{ClientMessage, Hello, Leader, NetworkHash, Refusal, ServerMessage},
     mutation::Transaction,
+    rate_limit::TokenBucket,
     time::Micros,
 };
 
@@ -48,7 +49,7 @@ use crate::{
         NETWORK_CHANGES, NETWORK_PACE, NETWORK_STREAMS, NETWORK_STREAMS_DATAGRAM_BYTES_MIN,
         REFUSALS_LOGGED_MAX, STEP_BYTES_MIN, ServerConfig, TOKEN_RETRY,
     },
-    rate_limit::{RateLimiter, RateVerdict, TokenBucket},
+    rate_limit::{RateLimiter, RateVerdict},
     secret::Secret,
     stats::{Disconnects, SentTraffic, ServerStats},
     timers::{Timers, earliest},

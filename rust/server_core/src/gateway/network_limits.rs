@@ -3,14 +3,14 @@
 use std::{collections::BTreeMap, net::IpAddr};
 
 use synced_protocol::{
-    log_throttle::LogThrottle, message::NetworkHash, network::Network, time::Micros,
+    log_throttle::LogThrottle,
+    message::NetworkHash,
+    network::Network,
+    rate_limit::{RateLimit, TokenBucket},
+    time::Micros,
 };
 
-use crate::{
-    config::NETWORKS_COUNTED_MIN,
-    rate_limit::{RateLimit, TokenBucket},
-    secret::Secret,
-};
+use crate::{config::NETWORKS_COUNTED_MIN, secret::Secret};
 
 /// Returns the keyed hash of an address's network: the site in the low 32 bits and, for IPv6, the
 /// network within the site in the high 32 bits.

@@ -4,17 +4,15 @@
 use std::collections::BTreeMap;
 
 use synced_protocol::{
-    error::DecodeError, id::NodeId, input::decode_batch, message::LivePose, time::Micros,
+    error::DecodeError, id::NodeId, input::decode_batch, message::LivePose,
+    rate_limit::TokenBucket, time::Micros,
 };
 
 use super::{
     validation::{InputViolation, SamplePoint, check_batch},
     values::ChangeTick,
 };
-use crate::{
-    config::{InputLimits, POSES_BYTES_MAX},
-    rate_limit::TokenBucket,
-};
+use crate::config::{InputLimits, POSES_BYTES_MAX};
 
 #[derive(Debug, Default)]
 pub(crate) struct Trackers {

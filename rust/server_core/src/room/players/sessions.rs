@@ -6,13 +6,14 @@ use synced_protocol::{
     id::PlayerId,
     link::ConnectionId,
     message::{JoinKeyHash, ResumeToken},
+    rate_limit::TokenBucket,
     replica::LeaderRequest,
     time::Micros,
 };
 use synced_world::World;
 
 use super::resume_tokens::{TokenGenerator, TokenNumber};
-use crate::{config::RESUMES, rate_limit::TokenBucket, secret::Secret};
+use crate::{config::RESUMES, secret::Secret};
 
 /// One player's session, across all of its connections.
 #[derive(Debug)]
