@@ -171,16 +171,16 @@ pub struct Policy {
 }
 
 impl Policy {
-    /// Bit 0: it is despawned when its owner leaves. Bit 1 is 0. Bit 2: players
-    /// can despawn it.
+    /// Bit 0 is set if the node is despawned when its owner leaves, and bit 2 if players can
+    /// despawn it. Bit 1 is always 0.
     #[must_use]
     pub const fn flags(self) -> u8 {
         self.on_owner_left as u8 | (self.players_can_despawn as u8) << 2
     }
 }
 
-/// In text each field has its name. On the wire the last three are one byte, the
-/// [flags](Policy::flags).
+/// Human-readable formats name each field. The wire format packs the last two fields into the
+/// [flags](Policy::flags) byte.
 impl Serialize for Policy {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if serializer.is_human_readable() {

@@ -99,7 +99,7 @@
 //! client opens the only stream. Each frame is prefixed with its length (u32, little-endian). No
 //! UDP payload exceeds [`MAX_UDP_PAYLOAD_BYTES`](synced_protocol::limits::MAX_UDP_PAYLOAD_BYTES).
 //!
-//! Peers use `synced-peer/1` with two streams. The first byte of a stream, in each direction, is
+//! Peers use `synced-peer/2` with two streams. The first byte of a stream, in each direction, is
 //! its type: 1 for the ordered stream and 2 for the bulk stream. Length-prefixed frames follow.
 //! Operators use `synced-operator/1`, where each stream carries one request and its response.
 //!

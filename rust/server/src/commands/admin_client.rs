@@ -24,6 +24,7 @@ pub(crate) struct AdminClient {
     credentials: Credentials,
     servers: Vec<PeerAddress>,
     runtime: Runtime,
+    is_standalone: bool,
 }
 
 impl AdminClient {
@@ -36,6 +37,19 @@ impl AdminClient {
             credentials,
             servers,
             runtime: runtime.map_err(Failure::internal)?,
+            is_standalone: false,
+        })
+    }
+
+    /// Creates a client for a standalone server. It never repeats an unanswered request, because
+    /// the server may have executed it.
+    pub(crate) fn standalone(
+        credentials: Credentials,
+        server: PeerAddress,
+    ) -> Result<Self, Failure> {
+        Ok(Self {
+            is_standalone: true,
+            ..Self::new(credentials, vec![server])?
         })
     }
 
@@ -80,7 +94,13 @@ impl AdminClient {
         loop {
             let is_redirected = redirect.is_some();
             let address = redirect.take().or_else(|| addresses.next());
-            match CommandReply::of(self.raw_all(address.as_slice(), request).pop()) {
+            let answer = self.raw_all(address.as_slice(), request).pop();
+            if self.is_standalone
+                && let Some(Err(error)) = answer
+            {
+                return Err(Failure::new(Exit::Unanswered, error));
+            }
+            match CommandReply::of(answer) {
                 CommandReply::Done(answer) => return Ok(answer),
                 CommandReply::Declined(why) => return Err(Failure::new(Exit::Declined, why)),
                 CommandReply::Redirect(leader, why) => {

@@ -62,7 +62,7 @@ impl Target {
             address: address.to_string(),
         };
         Ok(Self {
-            client: AdminClient::new(credentials, vec![server])?,
+            client: AdminClient::standalone(credentials, server)?,
             cluster: None,
         })
     }

@@ -23,7 +23,7 @@ use synced_transport::{
     limits::PEER_QUEUE_BYTES_MAX,
 };
 
-const PEER: &str = "synced-peer/1";
+const PEER: &str = "synced-peer/2";
 const OPERATOR: &str = "synced-operator/1";
 
 /// Starts server 2 with server 1 in its peer list. Server 1 is not running.
@@ -125,7 +125,7 @@ async fn other_protocols_and_versions_are_refused() {
     let cluster = TestCluster::new();
     let server = start_server_2(&cluster);
     let dir = cluster.server_files(1);
-    for protocol in ["synced-peer/2", "synced-peer/0", "synced", "h3"] {
+    for protocol in ["synced-peer/3", "synced-peer/1", "synced", "h3"] {
         let end = end_of(&cluster, &server, Some((&dir, SERVER_FILES)), protocol).await;
         assert_eq!(tls_alert(&end), 120, "{protocol}");
     }

@@ -30,6 +30,9 @@ impl SyncedXrTools {
     // Does not borrow `self`, because this node itself adds nodes.
     #[func(gd_self, rename = _on_node_added)]
     fn node_added(this: Gd<Self>, node: Gd<Node>) {
+        if !xr_tools::is_shareable(&node) {
+            return;
+        }
         xr_tools::share(
             &context::session(),
             &context::features().xr_tools,

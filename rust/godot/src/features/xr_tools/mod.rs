@@ -20,5 +20,5 @@ pub(crate) use classes::warning;
 pub(crate) use handles::{SnapZoneClass, SnapZoneHandle, XrToolsClass, XrToolsHandle};
 pub(crate) use pass::{HANDS, XrToolsPass};
 pub(crate) use registry::XrTools;
-pub(crate) use share::{share, share_all};
+pub(crate) use share::{is_shareable, share, share_all};
 pub(crate) use snap_zones::seat;

@@ -52,6 +52,11 @@ pub(crate) fn share_all(
     }
 }
 
+/// Whether [`share`] has anything to do for a node. Most nodes are not XR Tools nodes.
+pub(crate) fn is_shareable(node: &Gd<Node>) -> bool {
+    !matches!(XrClass::of(node), Ok(None))
+}
+
 /// Shares a node, if it is an XR Tools node that is not shared yet.
 pub(crate) fn share(
     session: &SessionHandle,

@@ -196,7 +196,7 @@ impl Players {
         } else {
             // The account may have joined again, and this stale client must not replace that
             // player.
-            self.has_left(hello, world).then_some("the player has left")
+            (known.is_none() && self.has_left(hello, world)).then_some("the player has left")
         };
         let grant = if known.is_some() && expiry.is_none() {
             Grant::default()
