@@ -23,7 +23,8 @@ use crate::{
 /// ```gdscript
 /// var buy := SyncedTransaction.new()
 /// buy.require_version(purse, "coins", purse.get_property_version("coins"))
-/// buy.set_property(purse, "coins", coins - 5).transfer_ownership(sword, SyncedSession.get_player_id())
+/// buy.set_property(purse, "coins", coins - 5)
+/// buy.transfer_ownership(sword, SyncedSession.get_player_id())
 /// buy.commit()
 /// ```
 #[derive(GodotClass)]

@@ -4,7 +4,8 @@
 //! ```text
 //! actions synced ----> [ready] -- first subscription --> [thread runs]
 //!    ^                    |                                   |
-//!    |                    +------ stop (join, free spaces) <--+-- trackers removed, session stopping, lost, destroyed
+//!    |                    +------ stop (join, free spaces) <--+-- trackers removed, or session
+//!    |                                                            stopping, lost or destroyed
 //!    +-- new session <-- [latched: the runtime failed]
 //! ```
 //! Godot frees its actions in `OpenXRInterface.uninitialize()` without notifying extensions. It
