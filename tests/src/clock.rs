@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn unix_times_convert_back() {
+    fn unix_time_conversion_round_trips() {
         let at = now();
         let back = Nanos::from_unix_micros(at.unix_micros());
         assert!(back.0.abs_diff(at.0) < 1_000_000, "{back:?} {at:?}");

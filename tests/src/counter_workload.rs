@@ -337,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn the_gap_is_the_longest_that_ends_after_a_moment() {
+    fn gap_after_returns_the_longest_gap_that_ends_after_the_given_time() {
         let mut history = history(0, &[]);
         history.confirmed_at = [0, 50, 54, 80, 84].map(Micros).to_vec();
         assert_eq!(history.gap_after(Micros(60)), Some(Micros(26)));

@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stall_counts_for_every_span_that_it_touches() {
+    fn a_stall_counts_for_every_span_that_it_overlaps() {
         let at = Instant::now();
         let second = Duration::from_secs(1);
         let late = 2 * second;

@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_limit_is_raised_and_an_error_says_how_to_get_past_the_hard_limit() {
+    fn the_limit_is_raised_and_exceeding_the_hard_limit_gives_advice() {
         assert_eq!(raise_for(10), Ok(()));
         let most = rustix::process::getrlimit(rustix::process::Resource::Nofile).maximum;
         let Some(most) = most else { return };

@@ -20,7 +20,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn noisy_points_have_the_slope_of_their_line() {
+    fn the_slope_of_a_line_is_recovered_from_noisy_points() {
         let noisy = [(0.0, 1.5), (1.0, 3.5), (2.0, 5.5), (3.0, 8.5), (4.0, 9.5)];
         assert!((slope(&noisy).unwrap() - 2.1).abs() < 1e-9);
         assert_eq!(slope(&[(1.0, 5.0), (9.0, 5.0)]), Some(0.0));

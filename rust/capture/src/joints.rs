@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn joints_are_interpolated_between_measurements_and_held_outside() {
+    fn joints_are_interpolated_between_measurements_and_clamped_outside_them() {
         let mut buffer = JointsBuffer::default();
         assert!(buffer.sample_at(Micros::ZERO).is_none());
         [hand(100, 0.0), hand(120, 1.0)]
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn distant_measurements_are_not_interpolated_and_late_ones_dropped() {
+    fn widely_spaced_measurements_are_not_interpolated_and_late_ones_are_dropped() {
         let mut buffer = JointsBuffer::default();
         [hand(100, 1.0), hand(50, 9.0), hand(500, 2.0)]
             .iter()

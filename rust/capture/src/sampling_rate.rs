@@ -63,7 +63,7 @@ mod tests {
     }
 
     #[test]
-    fn without_samples_there_is_no_rate() {
+    fn the_rate_is_unknown_without_samples() {
         assert_eq!(sampled(0..0), SamplingRate::default());
     }
 }

@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn the_time_limit_counts_from_the_latest_loss() {
+    fn the_time_limit_starts_at_the_latest_disconnect() {
         let limited = RetryPolicy {
             give_up_after: Some(Micros::from_secs(10)),
             ..policy()
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn waits_double_up_to_the_maximum_and_are_at_least_half_of_it() {
+    fn delays_double_up_to_the_maximum_and_jitter_at_most_halves_them() {
         let mut backoff = Backoff::new(policy(), 7);
         for longest_ms in [250, 500, 1_000, 2_000, 4_000, 5_000, 5_000] {
             let wait = backoff.next_attempt(START).unwrap().at - START;

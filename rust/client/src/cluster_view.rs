@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn the_latest_term_wins_and_within_a_term_the_leaders_message_wins() {
+    fn the_latest_term_wins_and_the_leader_breaks_ties() {
         let mut cluster = ClusterView::default();
         let steps = [
             (
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn no_more_servers_are_stored_than_a_cluster_can_have() {
+    fn stored_servers_are_limited_to_the_maximum_cluster_size() {
         let mut cluster = ClusterView::default();
         let entry = |server| ServerEntry {
             server: ServerId(server),

@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_are_sent_once_and_the_whole_state_on_each_connection() {
+    fn changes_are_sent_once_and_the_full_state_is_sent_on_each_connection() {
         let mut interests = Interests::default();
         interests.set(NodeId(1), false);
         interests.set(NodeId(1), false);

@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn a_repeated_decision_is_ignored_and_a_decision_on_an_unsent_proposal_fails() {
+    fn a_repeated_decision_is_ignored_and_one_for_an_unsent_proposal_is_an_error() {
         let mut proposals = Proposals::default();
         add_many(&mut proposals, 2).unwrap();
         assert!(proposals.poll_frame(Micros::ZERO).is_some());

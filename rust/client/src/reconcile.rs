@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_rejected_before_older_ones_are_decided_does_not_restore_them() {
+    fn rejecting_the_newest_write_shows_the_confirmed_value_despite_older_pending_writes() {
         let seen = transcript("wrote red 1\nwrote huge 2\nrejected 2\ncommitted red own 1");
         assert_eq!(
             seen,

@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn a_search_lasts_from_the_first_loss_until_the_session_is_up() {
+    fn a_search_lasts_from_the_first_disconnect_until_the_session_is_up() {
         let mut discovery = ServerDiscovery::default();
         fail(&mut discovery, START);
         fail(&mut discovery, START + Micros(5));

@@ -332,7 +332,7 @@ mod tests {
     use crate::{config::SessionConfig, event::CommitEnd};
 
     #[test]
-    fn no_event_of_a_commit_is_returned_before_its_end_has_arrived() {
+    fn the_events_of_a_commit_are_withheld_until_the_commit_is_complete() {
         let game = Game {
             name: "cups".into(),
             version: "1".into(),

@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_timestamp_carries_its_mark_and_stays_near_its_time() {
+    fn a_teleport_mark_is_encoded_in_a_timestamp_with_minimal_time_error() {
         let marks = std::iter::successors(Some(TeleportMark::default()), |mark| Some(mark.next()));
         for mark in marks.take(5) {
             for time in (1_000..1_008).map(Micros) {

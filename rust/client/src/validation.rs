@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn small_items_are_limited_by_their_memory() {
+    fn many_small_items_are_limited_by_their_memory_use() {
         let nulls = |count| Value::Array(vec![Value::Nil; count]);
         assert_eq!(check_value(&nulls(6_000)), Ok(()));
         assert!(nulls(7_000).encoded_len() < MAX_VALUE_BYTES);

@@ -208,7 +208,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn operations_count_by_writer_and_lane_if_written_during_the_measurement() {
+    fn operations_within_the_measurement_are_counted_by_writer_and_lane() {
         let crowd = CrowdResult {
             counted_from_us: 1_000_000,
             span_s: 1.0,

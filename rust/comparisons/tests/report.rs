@@ -9,7 +9,7 @@ use synced_comparisons::report::{
 use synced_tests::{Outcome, folder};
 
 #[test]
-fn every_section_measures_and_has_its_chapter() -> Outcome {
+fn every_section_runs_its_measurement_and_writes_its_chapter() -> Outcome {
     let out = folder::fresh("report-smallest")?;
     let sections = [
         "crowd",

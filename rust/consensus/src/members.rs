@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_is_reached_once_a_majority_has_it() {
+    fn the_quorum_value_is_the_highest_that_a_majority_has_reached() {
         let times = [50, 10, 40, 30, 20];
         let value_of = |r: ReplicaId| times.get(usize::from(r.server().0) - 1).copied();
         assert_eq!(
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn members_on_which_raft_rs_would_panic_are_rejected() {
+    fn member_lists_that_would_make_raft_rs_panic_are_rejected() {
         let valid = members(&[1, 2, 3], &[3, 4, 5]);
         assert_eq!(check(&valid), Ok(()));
         let learner = |number| vec![replica(number)];

@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn signed_width_is_the_smallest_that_holds_a_number() {
+    fn the_signed_width_is_the_fewest_bits_that_hold_a_number() {
         for (number, width) in [
             (0, 0),
             (-1, 1),

@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn a_committed_timestamp_is_never_refused_and_the_next_one_follows_it() {
+    fn a_committed_timestamp_is_always_accepted_and_later_timestamps_exceed_it() {
         let mut clock = HlcClock::new(OFFSET);
         let certain = HlcTimestamp::from_physical(Micros::from_secs(1_000));
         clock.adopt(certain);

@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_greedy_network_leaves_half_for_the_next() {
+    fn a_greedy_network_gets_only_half_of_the_remaining_capacity() {
         let mut left = 1_024;
         for expected in [512, 256, 128, 64] {
             let mut own = 0;

@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn a_touch_takes_a_body_from_anyone() {
+    fn a_touch_claim_takes_a_body_from_any_simulator() {
         let touch = SimulationClaim::Touch { since: LogIndex(3) };
         assert_eq!(claim(touch, simulator(7, 1)), simulator(3, 2));
     }

@@ -659,7 +659,7 @@ mod tests {
     }
 
     #[test]
-    fn nan_and_huge_transforms_are_not_sound() {
+    fn nan_and_huge_transforms_are_invalid() {
         let still = BodyState {
             rotation: [0.0, 0.0, 0.0, 1.0],
             ..BodyState::default()

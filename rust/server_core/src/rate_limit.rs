@@ -51,7 +51,7 @@ mod tests {
     const T0: Micros = Micros::from_secs(100);
 
     #[test]
-    fn messages_over_the_rate_are_throttled_and_then_a_flood() {
+    fn excess_messages_are_first_throttled_and_then_treated_as_a_flood() {
         let mut limiter = RateLimiter::new(RateLimit::new(1, 2), T0);
         let mut check = |count: usize| (0..count).map(|_| limiter.check(T0)).collect::<Vec<_>>();
         assert_eq!(check(2), [RateVerdict::Allowed; 2]);

@@ -165,7 +165,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_percentile_is_one_of_the_durations_and_the_100th_is_the_longest() {
+    fn percentiles_are_actual_samples_and_the_100th_is_the_maximum() {
         let durations = Durations((1..=200).rev().collect());
         let found = [1, 50, 99, 100].map(|percent| durations.percentile(percent));
         assert_eq!(found, [2, 100, 198, 200]);

@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_of_the_same_history_keeps_later_entries() {
+    fn a_matching_snapshot_keeps_later_entries() {
         let mut log = log();
         for _ in 0..2 {
             log.take_snapshot(snapshot(2, 1)).unwrap();
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_of_another_history_keeps_no_entries() {
+    fn a_conflicting_snapshot_discards_all_entries() {
         for other in [snapshot(3, 3), snapshot(20, 5)] {
             let mut log = log();
             log.take_snapshot(other).unwrap();

@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_deadline_is_the_first_virtual_time_at_which_the_clock_shows_it() {
+    fn virtual_time_of_returns_the_first_instant_at_which_a_deadline_is_reached() {
         for drift_ppm in [-500, -1, 0, 3, 500] {
             let mut clock = VirtualClock::new(Micros(1_000), Micros(77), drift_ppm);
             clock.jump(Micros(5_000), Micros(123));

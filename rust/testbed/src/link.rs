@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn frames_arrive_once_and_in_order_and_datagrams_do_not() {
+    fn frames_are_reliable_and_ordered_but_datagrams_are_not() {
         let mut links = Links::new(1, ROUGH);
         for lane in [ConnectionLane::Frame, ConnectionLane::Bulk] {
             let arrivals = arrivals(&mut links, lane);

@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_streams_of_two_purposes_or_two_seeds_differ() {
+    fn random_streams_differ_by_purpose_and_by_seed() {
         let first = |seed, purpose| Random::new(seed, purpose).next_u64();
         let draws = [
             first(1, Purpose::Network),

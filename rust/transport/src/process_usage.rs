@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn another_process_has_resident_memory_and_a_missing_one_has_none() {
+    fn resident_memory_is_reported_only_for_existing_processes() {
         let mut other = Command::new("sleep").arg("60").spawn().unwrap();
         let held = resident_bytes_of(other.id());
         other.kill().and_then(|()| other.wait()).unwrap();

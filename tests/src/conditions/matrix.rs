@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_orders_all_cells_and_repeats() {
+    fn the_same_seed_gives_the_same_cell_order() {
         let scenarios = ["a", "b", "c"];
         let conditions: Vec<_> = all_conditions().collect();
         let order = cells(&scenarios, &conditions, 1);

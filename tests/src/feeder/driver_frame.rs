@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_head_leaves_the_fields_of_view_and_the_hands_alone() {
+    fn setting_the_head_does_not_change_the_fields_of_view_or_the_hands() {
         let (mut frame, state) = (frame(), Motion::circles(RIGHT_HOME, 1.0).at(0.9));
         frame.set_head(&state);
         assert_eq!(float(&frame, HEAD + 24), state.position.z as f32);

@@ -371,7 +371,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_round_has_every_motion_once_and_repeats() {
+    fn the_motion_programme_repeats_after_each_round() {
         let (round, motion) = (round().as_secs_f64(), Motion::programme(LEFT_HOME, 60.0, 1));
         assert!((4.0..12.0).contains(&round), "{round} s");
         for step in 0..500 {

@@ -349,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn an_operation_without_response_may_have_taken_effect_or_not() {
+    fn an_operation_without_a_response_may_or_may_not_have_taken_effect() {
         let lost = operation(0, WriteIf(0), None);
         let seen = |version| {
             vec![

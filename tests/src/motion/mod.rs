@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn a_motion_begins_and_ends_at_rest_at_home() {
+    fn a_motion_begins_and_ends_at_rest_in_the_home_position() {
         for (motion, home) in all()
             .iter()
             .zip([HEAD_HOME, RIGHT_HOME, LEFT_HOME, RIGHT_HOME, LEFT_HOME])
@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hit_stops_the_hand_dead() {
+    fn a_hit_stops_the_hand_instantly() {
         let drumming = Motion::drumming(RIGHT_HOME, 3);
         assert_eq!(drumming.hits().len(), 3);
         for hit in drumming.hits() {

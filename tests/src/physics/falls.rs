@@ -37,7 +37,7 @@ mod tests {
     use crate::physics::recording::tests::recording;
 
     #[test]
-    fn a_stop_in_the_air_counts_and_one_on_the_ground_does_not() {
+    fn only_a_stop_in_midair_is_counted() {
         let fall = |stops: usize| -> Vec<f32> {
             let fallen = |tick: usize| {
                 if tick < 30 {

@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn the_loss_rate_is_as_configured_and_repeats_for_a_seed() {
+    fn the_loss_rate_is_as_configured_and_reproducible_from_the_seed() {
         let network = Network::losing(50);
         let first = fates(1, &network);
         assert!((40..60).contains(&lost_per_mille(&first)));

@@ -39,7 +39,7 @@ fn players_who_know_only_a_follower_survive_two_killed_leaders() -> Outcome {
 }
 
 #[test]
-fn players_who_join_while_the_leader_dies_are_in_the_world_once() -> Outcome {
+fn players_who_join_while_the_leader_dies_are_added_exactly_once() -> Outcome {
     const JOINING: u32 = 12;
     let mut cluster = start_five("joining")?;
     let leader = cluster.leader()?;
@@ -100,7 +100,7 @@ fn with_three_of_five_servers_down_nothing_is_confirmed() -> Outcome {
 }
 
 #[test]
-fn a_frozen_leader_is_replaced_and_confirms_nothing_when_it_thaws() -> Outcome {
+fn a_frozen_leader_is_replaced_and_confirms_nothing_when_it_resumes() -> Outcome {
     let mut cluster = start_five("freeze")?;
     let workload = start_workload(&cluster)?;
     workload.wait_for_more(WRITES)?;

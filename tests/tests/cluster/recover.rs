@@ -195,7 +195,7 @@ fn a_cluster_recovers_after_all_its_machines_lost_power_at_once() -> Outcome {
 }
 
 #[test]
-fn a_cluster_that_could_continue_is_recovered_only_with_force() -> Outcome {
+fn recovering_a_cluster_that_could_continue_requires_force() -> Outcome {
     let mut cluster = start_five("recover-by-force")?;
     let mut witnesses = vec![Witness::join(&cluster, "writer", None)?];
     witnesses[0].write(7);

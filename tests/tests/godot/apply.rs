@@ -42,7 +42,7 @@ fn a_thousand_changes_are_spread_over_frames_within_the_budget() -> Outcome {
 }
 
 #[test]
-fn frames_in_which_a_hundred_own_nodes_move_are_measured() -> Outcome {
+fn frames_that_move_a_hundred_owned_nodes_are_measured() -> Outcome {
     let times = measure_own(100, SPAN)?;
     print_uncaptured(&format!("{times:?}"))
 }

@@ -6,7 +6,7 @@ use synced_tests::{Outcome, game_session::GameSession, player::Player};
 const MOVEMENTS: u32 = 16;
 
 #[test]
-fn every_mouse_movement_is_a_sample_of_the_hand_that_others_see() -> Outcome {
+fn every_mouse_movement_becomes_a_hand_sample_that_others_see() -> Outcome {
     let session = GameSession::begin("mouse-hand")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "hands")?;
     spawn_hand(&mut ann, &mut ben, "mouse_hand")?;

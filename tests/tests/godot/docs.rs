@@ -30,7 +30,7 @@ fn every_code_block_compiles() -> Outcome {
 }
 
 #[test]
-fn the_icon_of_the_first_guide_is_dragged_in_either_window() -> Outcome {
+fn the_first_guides_icon_can_be_dragged_in_either_window() -> Outcome {
     let build = "add_synced(\"Icon\", scripted(Sprite2D.new(), code), \
         {live_properties = [\"position\"], ownership_transfer = SyncedNode.TRANSFER_ALWAYS})";
     for page in ["README.md", "addons/synced_node/README.md"] {
@@ -45,7 +45,7 @@ fn the_icon_of_the_first_guide_is_dragged_in_either_window() -> Outcome {
 }
 
 #[test]
-fn the_cup_of_the_guide_is_thrown_in_either_window() -> Outcome {
+fn the_guides_cup_can_be_thrown_in_either_window() -> Outcome {
     let build = "add_synced(\"Cup\", scripted(RigidBody3D.new(), code), \
         {live_properties = [\"transform\"], ownership_transfer = SyncedNode.TRANSFER_ALWAYS})";
     let code = code("addons/synced_node/README.md", "extends RigidBody3D")?;
@@ -121,7 +121,7 @@ fn animations_play_for_everybody() -> Outcome {
 }
 
 #[test]
-fn a_platform_moves_by_the_session_time_and_a_lift_comes_for_everybody() -> Outcome {
+fn a_platform_follows_session_time_and_a_lift_moves_for_everyone() -> Outcome {
     let page = "addons/synced_node/docs/moving_platforms.md";
     let lift = code(page, "func call_lift")?;
     let build = "add_synced(\"Lift\", scripted(AnimatableBody3D.new(), code), \

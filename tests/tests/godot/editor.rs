@@ -14,7 +14,7 @@ const EDITOR_TIME_MAX: Duration = Duration::from_secs(180);
 
 /// The project's test plugin runs its tests once the editor has started, and then quits the editor.
 #[test]
-fn the_plugin_loads_its_pickers_work_and_misuse_gives_warnings() -> Outcome {
+fn the_plugin_loads_with_working_pickers_and_configuration_warnings() -> Outcome {
     let folder = folder::fresh("editor")?;
     let project = folder::repository().join("tests/godot/editor");
     let mut command = Godot::find()?.headless(&project, &folder.join("home"))?;

@@ -71,7 +71,7 @@ fn when_a_child_node_is_freed_the_other_properties_stay_synced() -> Outcome {
 }
 
 #[test]
-fn a_reopened_scene_shows_the_session_again() -> Outcome {
+fn a_reopened_scene_shows_the_current_session_state() -> Outcome {
     let session = GameSession::begin("scene-reopened")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("thing(\"Board\").label = \"before\"; spawner().spawn(\"res://things/thing.tscn\", {label = \"new\"})")?;

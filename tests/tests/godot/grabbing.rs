@@ -22,7 +22,7 @@ const SEEN_METERS: f64 = 0.1;
 const CONTESTS: usize = 6;
 
 #[test]
-fn a_cup_is_grabbed_instantly_thrown_with_the_hands_velocity_and_unowned_at_rest() -> Outcome {
+fn a_cup_is_grabbed_at_once_thrown_at_hand_velocity_and_released_at_rest() -> Outcome {
     let session = GameSession::begin("grab")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     spawn_hand(&mut ann)?;
@@ -61,7 +61,7 @@ fn a_held_body_stays_in_the_air_for_late_joiners_until_its_owners_scene_ends() -
 }
 
 #[test]
-fn a_thrown_body_is_shown_to_others_where_it_was_at_that_time() -> Outcome {
+fn others_see_a_thrown_body_at_its_position_for_the_playout_time() -> Outcome {
     let session = GameSession::begin("grab-seen")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     spawn_hand(&mut ann)?;
@@ -264,7 +264,7 @@ fn closing_the_grip_near_a_cup_grabs_it_and_opening_it_throws() -> Outcome {
 }
 
 #[test]
-fn the_other_hand_can_take_a_held_cup_which_falls_when_that_hand_is_removed() -> Outcome {
+fn a_held_cup_can_switch_hands_and_falls_when_the_holding_hand_is_removed() -> Outcome {
     let session = GameSession::begin("grab-passed-over")?;
     let mut ann = session.join("ann", "cups")?;
     for _ in 0..2 {

@@ -77,7 +77,7 @@ synced("Rules").request_ownership()"#,
 }
 
 #[test]
-fn a_node_below_a_parent_that_only_a_guest_has_stays_synced() -> Outcome {
+fn a_node_stays_synced_under_a_parent_that_exists_only_on_a_guest() -> Outcome {
     let session = GameSession::begin_hosted("guest-parent")?;
     let [mut host, mut guest] = session.join_all(["host", "guest"], "things")?;
     let add_shelf = r#"var shelf := Node3D.new(); shelf.name = "Shelf"; world.add_child(shelf)"#;
@@ -96,7 +96,7 @@ cup.synced.reparent_synced(shelf); cup.synced.call_synced("ring"); cup.label = "
 }
 
 #[test]
-fn a_hundred_reparentings_at_once_move_a_node_in_the_engine_only_a_few_times() -> Outcome {
+fn a_burst_of_a_hundred_reparents_is_coalesced_into_a_few_engine_moves() -> Outcome {
     let session = GameSession::begin_hosted("guest-reparents")?;
     let [mut host, mut guest] = session.join_all(["host", "guest"], "things")?;
     host.run(r#"var cup := thing("Cup1"); cup.tree_entered.connect(cup.ring)"#)?;

@@ -114,7 +114,7 @@ fn a_player_whose_process_was_frozen_resumes_its_session() -> Outcome {
 }
 
 #[test]
-fn resuming_beyond_the_resume_buffer_signals_skipped_changes() -> Outcome {
+fn resuming_after_the_resume_buffer_overflows_signals_skipped_changes() -> Outcome {
     let options = game_server().set("resume_grace_ms", 120_000);
     let session = GameSession::begin_with("skipped", &options)?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;

@@ -102,7 +102,7 @@ fn a_moving_node_can_be_given_to_another_player() -> Outcome {
 }
 
 #[test]
-fn despite_packet_loss_streams_heal_and_nothing_confirmed_is_missing() -> Outcome {
+fn streams_recover_from_packet_loss_and_no_confirmed_write_is_lost() -> Outcome {
     let session = GameSession::begin_dedicated("lossy")?;
     let relay = Relay::start(
         session.server().address(),

@@ -100,7 +100,7 @@ fn a_hosting_game_runs_mods_in_order_and_prints_their_output() -> Outcome {
 }
 
 #[test]
-fn a_player_with_the_same_mod_need_not_wait_for_the_server() -> Outcome {
+fn a_player_running_the_same_mod_predicts_the_servers_decision() -> Outcome {
     let zig = setup::path("setup-mods")?;
     let folder = folder::fresh("mods-predicting")?;
     let rules = build(&zig, &folder.join("rules.c"), &code("c", "on_propose")?)?;
@@ -150,7 +150,7 @@ fn the_demos_compiled_mods_match_their_sources() -> Outcome {
 }
 
 #[test]
-fn a_mod_celebrates_and_dims_the_lamp_on_its_own() -> Outcome {
+fn a_mod_can_trigger_a_celebration_and_dim_the_lamp_without_a_proposal() -> Outcome {
     let zig = setup::path("setup-mods")?;
     let folder = folder::fresh("mods-that-act")?;
     let source = code("c", "on_event")?.replace("Main/Lamp", "Player/World/Lamp");

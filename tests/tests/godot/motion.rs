@@ -140,7 +140,7 @@ world.watch("Model", func(): return model.process_priority * 20 - model.global_p
 }
 
 #[test]
-fn a_body_frozen_and_moved_by_its_owner_just_after_resting_stays_there() -> Outcome {
+fn a_body_stays_where_its_owner_freezes_and_moves_it_just_after_it_rests() -> Outcome {
     let session = GameSession::begin("motion-freeze")?;
     let [mut ann, mut ben] = stage(
         &session,
@@ -164,7 +164,7 @@ for ball in names:
 }
 
 #[test]
-fn angles_and_hues_take_the_shorter_way_where_they_wrap() -> Outcome {
+fn angles_and_hues_take_the_shortest_path_when_they_wrap() -> Outcome {
     let session = GameSession::begin("motion-angles")?;
     let [mut ann, mut ben] = stage(
         &session,

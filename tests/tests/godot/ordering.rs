@@ -64,7 +64,7 @@ first.coins = 6"
 }
 
 #[test]
-fn effects_that_end_by_themselves_play_once_for_every_player() -> Outcome {
+fn one_shot_effects_play_once_for_every_player() -> Outcome {
     const TURNS: u32 = 3;
     let session = GameSession::begin("order-effects")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "nothing")?;
@@ -99,7 +99,7 @@ await seconds(0.2)",
 }
 
 #[test]
-fn an_animation_that_ends_late_by_starting_its_successor_does_not_stop_the_next_one() -> Outcome {
+fn a_late_transition_to_a_queued_animation_does_not_stop_a_newer_animation() -> Outcome {
     let session = GameSession::begin("order-successor")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "nothing")?;
     let animation = r#"world.get_node("Actor/AnimationPlayer")"#;
@@ -133,7 +133,7 @@ var hook := Timer.new(); hook.timeout.connect(stall, CONNECT_ONE_SHOT); world.ad
 }
 
 #[test]
-fn a_write_just_before_another_player_takes_the_node_is_no_error() -> Outcome {
+fn a_write_just_before_another_player_takes_the_node_causes_no_error() -> Outcome {
     let session = GameSession::begin("order-snatch")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("synced(\"Cup1\").request_ownership()")?;
@@ -167,7 +167,7 @@ fn wait_for_end(player: &mut Player, turn: u32) -> Outcome {
 }
 
 #[test]
-fn a_call_follows_the_pooling_and_the_teleport_before_it() -> Outcome {
+fn a_call_arrives_after_earlier_pooling_and_teleports() -> Outcome {
     let session = GameSession::begin("order-pool")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
     ann.run(

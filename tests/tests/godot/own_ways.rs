@@ -146,7 +146,7 @@ fn a_pooled_scene_disappears_for_everyone_and_returns_with_its_name() -> Outcome
 }
 
 #[test]
-fn each_change_of_the_tree_that_stays_local_gives_one_error() -> Outcome {
+fn each_unreplicated_tree_change_reports_one_error() -> Outcome {
     let session = GameSession::begin("own-local")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     // Code that runs on every machine may rename nodes.

@@ -28,7 +28,7 @@ const MINTING_REFUSED: &str = "SyncedSpawner at /root/Player/Vault/Mint: the spa
 const VAULT: &str = "player.add_child(load(\"res://things/vault.tscn\").instantiate())";
 
 #[test]
-fn the_exported_rules_hold_whatever_the_first_player_declares() -> Outcome {
+fn exported_rules_override_the_first_players_declaration() -> Outcome {
     let folder = folder::fresh("scene-rules-export")?;
     let rules = folder.join("scene_rules.json");
     export(&folder, &rules)?;

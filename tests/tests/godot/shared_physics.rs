@@ -260,7 +260,7 @@ fn a_body_with_synced_freeze_falls_when_its_holder_is_killed() -> Outcome {
 }
 
 #[test]
-fn an_arrow_that_a_script_freezes_where_it_hits_sticks_there_for_late_joiners_too() -> Outcome {
+fn an_arrow_frozen_on_impact_stays_in_place_for_late_joiners_too() -> Outcome {
     let session = GameSession::begin("physics-arrow")?;
     let mut players = ["ann", "ben", "cid"].map(|name| session.open(name, "tower"));
     for player in players.iter_mut().flatten() {
@@ -341,7 +341,7 @@ fn a_body_that_is_scaled_keeps_its_size_in_flight() -> Outcome {
 }
 
 #[test]
-fn bodies_in_2d_vehicles_and_jointed_bodies_are_replicated() -> Outcome {
+fn vehicles_jointed_bodies_and_2d_bodies_are_replicated() -> Outcome {
     let session = GameSession::begin("physics-kinds")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "body_kinds")?;
     ann.run(

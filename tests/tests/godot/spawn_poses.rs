@@ -5,7 +5,7 @@ use synced_tests::{Outcome, game_session::GameSession};
 const OPEN_CLOCK: &str = "world.add_child(load(\"res://things/clock.tscn\").instantiate())";
 
 #[test]
-fn a_scene_enters_the_tree_in_its_first_pose_for_a_late_joiner() -> Outcome {
+fn a_late_joiner_gets_a_scenes_pose_before_the_scene_enters_the_tree() -> Outcome {
     let session = GameSession::begin("first-pose")?;
     let [mut ann] = session.join_all(["ann"], "cargo")?;
     // The deck is at (10, 0, 0) and is rotated.

@@ -47,7 +47,7 @@ fn a_synthetic_hand_is_sampled_faster_than_frames_and_seen_by_others() -> Outcom
 }
 
 #[test]
-fn a_traced_hand_is_played_and_seen_by_others() -> Outcome {
+fn a_hand_trace_is_played_back_and_seen_by_others() -> Outcome {
     let session = GameSession::begin("traced-hand")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     spawn_hand(&mut ann, &mut ben, "traced_hand", "TracedHand")?;

@@ -43,7 +43,7 @@ const CODEC_M: f64 = 1e-4;
 const VELOCITY_M_S: f64 = 1e-2;
 
 #[test]
-fn all_players_read_the_measured_samples_and_see_them_at_their_time() -> Outcome {
+fn all_players_can_read_samples_and_see_each_at_its_timestamp() -> Outcome {
     let session = GameSession::begin("trajectory")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     spawn_hand(&mut ann, &mut ben, "hand")?;
@@ -89,7 +89,7 @@ fn all_players_read_the_measured_samples_and_see_them_at_their_time() -> Outcome
 }
 
 #[test]
-fn shown_time_never_goes_back_and_the_playout_delay_keeps_its_bounds() -> Outcome {
+fn playout_time_never_goes_back_and_the_delay_stays_within_bounds() -> Outcome {
     let session = GameSession::begin("playout-delay")?;
     let mut players = [("ann", 10, 200), ("ben", 10, 200), ("cat", 120, 150)]
         .map(|(name, least, most)| -> Outcome<Player> {
@@ -244,7 +244,7 @@ fn a_teleport_is_not_interpolated_and_is_signalled() -> Outcome {
 }
 
 #[test]
-fn a_stream_is_sent_only_to_players_who_want_it() -> Outcome {
+fn a_stream_is_sent_only_to_subscribed_players() -> Outcome {
     let session = GameSession::begin("unwanted")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     spawn_hand(&mut ann, &mut ben, "hand")?;

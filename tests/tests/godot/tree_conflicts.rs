@@ -91,7 +91,7 @@ fn a_reparenting_succeeds_after_a_rejected_one() -> Outcome {
 }
 
 #[test]
-fn a_node_that_was_detached_meanwhile_can_be_moved_and_carry_another() -> Outcome {
+fn a_concurrently_detached_node_can_be_moved_and_become_a_parent() -> Outcome {
     let mut conflict = Conflict::begin("parent-moved-away")?;
     conflict.ann.run("hang(\"a2\", one(\"b\"))")?;
     conflict.ben.until("is_below(\"a2\", one(\"b\"))")?;
@@ -120,7 +120,7 @@ fn a_child_that_another_player_moved_out_of_a_freed_node_is_restored() -> Outcom
 }
 
 #[test]
-fn a_node_that_was_taken_out_of_a_node_that_the_host_frees_stays_in_the_session() -> Outcome {
+fn a_node_moved_out_of_a_parent_that_the_host_frees_stays_in_the_session() -> Outcome {
     let mut conflict = Conflict::begin_in(GameSession::begin_hosted("out-of-freed-by-host")?)?;
     conflict
         .ben
@@ -143,14 +143,14 @@ fn a_freed_node_whose_despawn_is_rejected_comes_back_with_its_children() -> Outc
 }
 
 #[test]
-fn a_node_reparented_below_one_that_is_freed_here_comes_back() -> Outcome {
+fn a_node_reparented_below_a_locally_freed_node_is_restored() -> Outcome {
     let mut conflict = Conflict::begin("below-freed")?;
     conflict.ben_is_first("hang(\"b\", one(\"a\"))", "one(\"a\").queue_free()")?;
     conflict.end("one(\"a\") == null and is_below(\"b\", world)")
 }
 
 #[test]
-fn a_node_whose_free_by_the_host_is_rejected_keeps_its_children() -> Outcome {
+fn a_node_keeps_its_children_if_the_hosts_despawn_is_rejected() -> Outcome {
     let mut conflict = Conflict::begin_in(GameSession::begin_hosted("free-rejected-hosted")?)?;
     conflict.ann.run("hang(\"a\", thing(\"Cup1\"))")?;
     conflict.ben.run("hang(\"b\", thing(\"Cup1\"))")?;

@@ -73,7 +73,7 @@ fn a_call_runs_once_on_every_machine_with_all_its_arguments() -> Outcome {
 }
 
 #[test]
-fn a_value_of_another_type_or_an_infinite_one_does_not_reach_the_engine() -> Outcome {
+fn wrongly_typed_and_infinite_values_do_not_reach_the_engine() -> Outcome {
     let session = GameSession::begin("wrong-values")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "nothing")?;
     let lists = "{confirmed_properties = [\"scale\", \"visible\", \"count\", \"best\", \"anything\"], live_properties = [\"position\"]}";

@@ -89,7 +89,7 @@ fn a_cycle_between_a_module_and_its_child_is_reported() {
 }
 
 #[test]
-fn every_way_to_name_an_item_closes_a_cycle() {
+fn a_cycle_is_detected_for_every_import_style() {
     let count = |b: &str| {
         let root = ("lib.rs", "mod a; mod b; pub use a::first;");
         let a = ("a.rs", "fn first() { crate::b::second() }");
@@ -114,7 +114,7 @@ fn every_way_to_name_an_item_closes_a_cycle() {
 }
 
 #[test]
-fn an_import_through_a_re_export_closes_a_cycle() {
+fn a_cycle_through_a_re_export_is_detected() {
     let krate = Crate::example(&[
         ("lib.rs", "mod config; mod limiter;"),
         (

@@ -47,7 +47,7 @@ fn a_runtime_that_was_restarted_is_fed_again() -> Outcome {
 }
 
 #[test]
-fn the_pose_at_a_time_is_the_last_one_sent_before() -> Outcome {
+fn the_pose_at_a_given_time_is_the_last_pose_sent_before_it() -> Outcome {
     let fixture = XrFixture::begin("xr-feeding-truth", Motions::circles(600.0))?;
     until_more(&fixture.feeder)?;
     let fed = fixture.feeder.fed();

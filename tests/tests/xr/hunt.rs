@@ -40,7 +40,7 @@ const ENDINGS: [Ending; ROUNDS] = [
 ];
 
 #[test]
-fn no_way_to_end_sampling_crashes_or_leaves_a_thread() -> Outcome {
+fn ending_sampling_never_crashes_or_leaks_a_thread() -> Outcome {
     let rounds = rounds()?;
     for (round, ending) in ENDINGS.into_iter().cycle().take(rounds).enumerate() {
         let mut fixture = XrFixture::begin("xr-hunt", Motions::circles(600.0))?;

@@ -6,7 +6,7 @@ use crate::room::Room;
 
 #[test]
 #[ignore = "needs GODOT_XR_TOOLS"]
-fn a_hand_that_leans_on_a_table_is_seen_there_and_not_at_its_controller() -> Outcome {
+fn a_hand_blocked_by_a_table_is_shown_on_the_table_and_not_at_its_controller() -> Outcome {
     let room = Room::open("leaning")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ann.run("spawner().spawn(\"res://things/avatar.tscn\", {\"position\": Vector3(3, 0, 0)})")?;

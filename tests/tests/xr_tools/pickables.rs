@@ -113,7 +113,7 @@ fn when_two_hands_pull_one_ball_from_afar_exactly_one_gets_it() -> Outcome {
 
 #[test]
 #[ignore = "needs GODOT_XR_TOOLS"]
-fn a_lever_that_one_player_pulls_moves_for_everyone_and_is_free_again() -> Outcome {
+fn a_pulled_lever_moves_for_everyone_and_is_released_afterwards() -> Outcome {
     let room = Room::open("lever")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ann.run("await world.take(\"Lever/Hinge/HandleOrigin/Handle\"); await world.move_to(Vector3(0, 0.9, 3.4)); await world.release_grip()")?;
@@ -143,7 +143,7 @@ fn a_lever_that_enters_the_scene_later_is_shared_too() -> Outcome {
 
 #[test]
 #[ignore = "needs GODOT_XR_TOOLS"]
-fn a_pickable_in_a_spawned_scene_is_shared_and_can_be_used_up() -> Outcome {
+fn a_pickable_in_a_spawned_scene_is_shared_and_can_be_consumed() -> Outcome {
     let room = Room::open("spawned")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ann.run("spawner().spawn(\"res://things/box.tscn\", {\"position\": Vector3(3, 1, 3)}, false)")?;

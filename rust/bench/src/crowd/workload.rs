@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn the_rate_is_kept_whatever_the_frame_rate() {
+    fn the_operation_rate_is_independent_of_the_frame_rate() {
         let mut schedule = WriteSchedule::new(10.0, 0.5);
         let frames = (0..900).map(|frame| Micros(1_000_000 + frame * 11_111));
         assert_eq!(frames.filter_map(|now| schedule.next(now)).count(), 100);

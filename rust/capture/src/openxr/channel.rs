@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn the_aim_is_relative_to_the_sample_and_written_when_it_changes() {
+    fn the_aim_pose_is_relative_to_the_hand_and_reported_only_on_change() {
         let (mut channel, mut feed) = channel();
         let hand = at(0.5);
         let ahead = |meters: f32| {

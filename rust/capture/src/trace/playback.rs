@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_loop_begins_with_a_jump_unless_it_ends_where_it_begins() {
+    fn a_loop_starts_with_a_jump_unless_the_trace_ends_at_its_start_pose() {
         let to = |end: &str| format!("0 {LINE}\n1000 {}\n", LINE.replace("0.1", end));
         let is_jump = |text: &str| TracePlayback::parse(text).unwrap().frames[0].is_jump;
         assert!(is_jump(&to("0.2")));

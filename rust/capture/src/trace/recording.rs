@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn a_blocked_disk_ends_the_recording_without_blocking() {
+    fn a_stalled_disk_ends_the_recording_without_blocking_the_caller() {
         let disk = Disk::default();
         let mut recording = Recording::start("user://hand.trace".to_owned(), disk.clone()).unwrap();
         let standing = disk.bytes.lock().unwrap();

@@ -171,7 +171,7 @@ fn the_minimum_delay_is_found_separately_for_each_direction() {
 }
 
 #[test]
-fn an_estimate_is_reported_first_and_then_only_when_it_has_changed() {
+fn an_estimate_is_reported_initially_and_then_only_on_change() {
     let mut sync = ClockSync::new(START, truth(START));
     assert_eq!(sync.poll_estimate(START), None, "nothing is measured yet");
     pong_after(&mut sync, START, TRUE_OFFSET_US);

@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn with_single_samples_two_lost_datagrams_are_covered_and_three_are_not() {
+    fn single_sample_batches_tolerate_two_lost_datagrams_but_not_three() {
         let mut hand = Continuity::default();
         for ms in [4, 8, 12] {
             assert!(connects(&mut hand, ms - 4, &[ms], false));

@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn too_few_datagrams_give_no_rate_and_long_gaps_are_not_loss() {
+    fn the_loss_rate_needs_enough_datagrams_and_ignores_long_gaps() {
         let mut meter = LossMeter::default();
         assert_eq!(loss(&mut meter, 0), None);
         run(&mut meter, 0, 4 * (u64::from(DATAGRAMS_MIN) - 1), u64::MAX);

@@ -152,7 +152,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_number_is_decided_once_and_only_missing_ones_are_lost(
+        fn every_sequence_number_is_counted_once_and_only_missing_ones_as_lost(
             lateness in prop::collection::vec((0..40_u32, prop::bool::weighted(0.8)), 200..600),
         ) {
             let count = lateness.len() as u32;

@@ -274,7 +274,7 @@ fn delays(interval: Micros, value: &Value) -> Vec<Micros> {
 }
 
 #[test]
-fn the_playout_delay_depends_only_on_values_that_move_in_space() {
+fn the_playout_delay_depends_only_on_spatial_values() {
     let frame = Micros(16_667);
     let index = Value::Vector3([0.0; 3]);
     let events = delays(frame, &index);
@@ -287,7 +287,7 @@ fn the_playout_delay_depends_only_on_values_that_move_in_space() {
 }
 
 #[test]
-fn datagrams_missed_while_disconnected_are_not_lost() {
+fn datagrams_missed_while_disconnected_do_not_count_as_lost() {
     let mut test = DownstreamTest::new();
     test.samples(ANN, 0, &[0]);
     test.downstream.connected(Interruption::Long);

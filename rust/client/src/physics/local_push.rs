@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn a_push_claims_the_body_unless_the_stream_contains_it_too() {
+    fn a_local_push_claims_the_body_unless_the_stream_shows_the_same_push() {
         for (streamed, claim) in [(0.0, Some(LogIndex(9))), (4.0, None)] {
             let mut pushes = LocalPushes::default();
             push(&mut pushes, ms(0), 9, 5.0);
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn a_small_change_of_a_fast_body_claims_nothing() {
+    fn a_small_velocity_change_does_not_claim_a_fast_body() {
         let mut pushes = LocalPushes::default();
         push(&mut pushes, ms(0), 9, 0.05);
         assert!(pushes.is_recent(ms(0)) && !pushes.is_undecided());

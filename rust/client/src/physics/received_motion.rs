@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_release_from_hand_to_physics_is_played_at_its_timestamp() {
+    fn the_switch_from_held_to_simulated_is_played_at_its_timestamp() {
         let mut received = ReceivedMotion::default();
         received.push(ms(0), BodyMotion::Held);
         received.push(ms(10), BodyMotion::Held);

@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn ticks_that_the_engine_dropped_are_made_up_gradually() {
+    fn dropped_engine_ticks_are_caught_up_gradually() {
         let times = run(|tick| if tick < 100 { 0 } else { 300_000 });
         assert!(largest_change_of_step(&times) < LENGTH.0 / 50);
         assert!(times.last().unwrap().1.abs() < 1_000);

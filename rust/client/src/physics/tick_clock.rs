@@ -35,7 +35,7 @@ mod tests {
     const LENGTH: Micros = Micros(16_667);
 
     #[test]
-    fn ticks_that_run_in_pairs_are_a_tick_apart() {
+    fn two_ticks_in_one_frame_are_stamped_one_tick_apart() {
         let mut clock = TickClock::default();
         let begin = Micros::from_secs(9);
         let times = (0..200_u64).map(|tick| clock.tick(begin + Micros(tick / 2 * 33_334), LENGTH));

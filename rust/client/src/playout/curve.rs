@@ -293,7 +293,7 @@ mod tests {
         }
 
         #[test]
-        fn a_curve_has_the_poses_and_the_velocities_of_its_ends(
+        fn a_curve_matches_the_pose_and_velocity_at_both_ends(
             a in frame(), b in frame(), span_us in 2_000..=HERMITE_SPAN_MAX.0,
         ) {
             let b = after(b, Micros(span_us));

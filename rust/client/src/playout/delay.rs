@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn rare_stalls_do_not_change_the_delay_and_frequent_ones_do() {
+    fn only_frequent_stalls_change_the_delay() {
         let stalled = |every_ms| {
             let mut test = DelayTest::new();
             for _ in 0..10_000 / every_ms {

@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn before_anything_is_shown_the_delay_can_jump() {
+    fn the_delay_can_jump_before_playout_starts() {
         let mut slew = DelaySlew::new(Micros::from_millis(50));
         slew.jump(Micros::from_millis(12));
         assert_eq!(slew.delay_at(START), Micros::from_millis(12));

@@ -131,7 +131,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_cubic_without_noise_is_found_at_any_sample_times(
+        fn a_noiseless_cubic_is_fitted_for_any_sample_times(
             mut ages in prop::collection::btree_set(0..60_000_u32, 12..60), parts in prop::array::uniform4(-5.0_f64..5.0),
         ) {
             ages.insert(0);

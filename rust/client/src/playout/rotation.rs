@@ -90,7 +90,7 @@ mod tests {
         }
 
         #[test]
-        fn rate_and_angular_velocity_are_inverse(rotation_vector in vector(3.1), velocity in vector(50.0)) {
+        fn rate_is_the_inverse_of_angular_velocity(rotation_vector in vector(3.1), velocity in vector(50.0)) {
             let back = angular_velocity(rotation_vector, rate(rotation_vector, velocity));
             prop_assert!(back.distance(velocity) < 1e-3, "{back} for {velocity}");
         }
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn the_smallest_rotations_are_not_lost() {
+    fn tiny_rotations_are_not_rounded_to_zero() {
         let rotation_vector = Vec3::new(0.0, 3e-8, 0.0);
         assert!(log(exp(rotation_vector)).distance(rotation_vector) < 1e-10);
         assert_eq!(log(Quat::IDENTITY), Vec3::ZERO);

@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_interpolated_and_constant_outside_of_their_times() {
+    fn values_are_interpolated_between_timestamps_and_clamped_outside_them() {
         let buffer = floats(&[(10, 1.0), (20, 3.0)]);
         let seen = [0, 10, 15, 20, 500].map(|ms| float(&buffer, at_ms(ms)));
         assert_eq!(seen, [1.0, 1.0, 2.0, 3.0, 3.0]);
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn other_types_change_at_their_time_and_are_not_copied() {
+    fn discrete_values_change_at_their_timestamp_and_are_not_copied() {
         let mut buffer = ValueBuffer::new(2);
         buffer.push(at_ms(0), Value::String("red".into()));
         buffer.push(at_ms(10), Value::String("blue".into()));
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn jumps_are_not_interpolated_but_projectiles_are() {
+    fn jumps_are_not_interpolated_but_fast_projectiles_are() {
         let x = |x: f32| Value::Vector3([x, 0.0, 0.0]);
         let seen = |ways: &[f32]| {
             let mut buffer = ValueBuffer::new(8);
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn a_marked_teleport_is_a_jump_whichever_of_its_values_arrives_first() {
+    fn a_marked_teleport_is_a_jump_regardless_of_arrival_order() {
         let mark = TeleportMark::default().next();
         for first in [20, 40] {
             let mut buffer = floats(&[(0, 0.0), (10, 0.0)]);
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrapping_number_jumps_and_a_reversing_number_does_not() {
+    fn a_number_that_wraps_around_jumps_but_one_that_reverses_does_not() {
         let wrapping = floats(&[(0, 2.75), (10, 3.0), (20, -3.0), (30, -2.75)]);
         assert_eq!(
             [15, 25].map(|ms| float(&wrapping, at_ms(ms))),
@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn forgotten_values_are_never_needed() {
+    fn discarding_old_values_does_not_affect_later_playout() {
         let whole = floats(&[(10, 1.0), (20, 3.0), (30, 4.0), (40, 9.0)]);
         for shown in 0..50 {
             let mut rest = whole.clone();

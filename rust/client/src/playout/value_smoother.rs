@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn after_the_catch_up_time_the_known_value_is_shown() {
+    fn the_latest_known_value_is_shown_after_the_catch_up_time() {
         let mut buffer = ValueBuffer::new(8);
         let mut smoother = ValueSmoother::new();
         buffer.push(at_ms(0), Value::Float(0.0));

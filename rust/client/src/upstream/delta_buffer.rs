@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn repeated_changes_send_the_newest_value_at_the_first_queue_position() {
+    fn repeated_changes_keep_their_queue_position_and_send_the_newest_value() {
         let mut deltas = DeltaBuffer::default();
         for (key, number) in [(CUP, 1), (BALL, 2), (CUP, 3)] {
             assert!(deltas.set(NOW, key, NOW, Value::Int(number)));

@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_value_is_sent_within_the_minimum_and_maximum_interval() {
+    fn the_newest_value_is_sent_between_the_minimum_and_maximum_interval() {
         let (producer, mut latest) = latest();
         let numbers = [(0, 1), (0, 2), (10, 3), (20, 4), (100, 4), (200, 5)];
         let sent = sent(&mut latest, producer, &numbers, 700);

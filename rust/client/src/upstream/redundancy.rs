@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn redundancy_is_the_minimum_that_loses_at_most_0_2_percent_of_batches() {
+    fn redundancy_is_the_lowest_that_loses_at_most_one_batch_in_500() {
         let target = |loss| RedundancyTest::new().redundancy_after(60, loss);
         assert_eq!(
             [0.0, 0.05, 0.0975, 0.12, 0.13, 0.19, 0.22, 0.4, 1.0].map(target),
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_single_receiver_measures_both_hops_and_several_only_the_downlink() {
+    fn uplink_loss_is_added_only_if_there_are_several_receivers() {
         let (up, peers) = (Loss::of(1, 10), Loss::of(1, 5));
         assert!((end_to_end_loss(up, peers, 1) - 0.2).abs() < 1e-4);
         assert!((end_to_end_loss(up, peers, 2) - 0.28).abs() < 1e-4);

@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn samples_beyond_the_maximum_form_further_batches() {
+    fn excess_samples_go_into_additional_batches() {
         let mut buffer = ResendBuffer::default();
         buffer.push(&frames(0..10));
         let sent = [0; 4].map(|_| send(&mut buffer, 1, 4));
@@ -328,7 +328,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn covered_losses_can_be_interpolated_within_the_precision(
+        fn samples_stay_within_the_precision_if_redundancy_covers_the_loss(
             noise_m in prop_oneof![Just(0.0_f32), 0.0_f32..5e-4], hit_every in 7..200_usize, per_batch in 1..12_usize,
             redundancy in 1..=REDUNDANCY_MAX, lost_at in 1..60_usize, lost in 1..=8_usize,
         ) {

@@ -166,7 +166,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn left_out_samples_can_be_interpolated_within_the_precision(
+        fn omitted_samples_can_be_interpolated_within_the_precision(
             count in 0..300_usize, noise_m in prop_oneof![Just(0.0_f32), 0.0_f32..1e-3], hit in prop::option::of(0..300_usize),
             precision in 0..3_usize,
         ) {
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn both_sides_of_a_hit_are_sent() {
+    fn the_samples_before_and_after_an_impact_are_sent() {
         let frames = hand(40, 0.0, Some(21));
         let rest = thinned(&frames, Precision::Fine);
         for index in [20, 21] {
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn button_changes_jumps_and_the_samples_before_jumps_are_sent() {
+    fn samples_at_button_changes_and_around_jumps_are_always_sent() {
         let mut frames = hand(30, 0.0, None);
         frames[7..]
             .iter_mut()
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn a_steadily_pulled_trigger_needs_no_sample_in_between() {
+    fn a_steadily_pulled_trigger_needs_no_intermediate_samples() {
         let mut frames = hand(5, 0.0, None);
         for (index, frame) in frames.iter_mut().enumerate() {
             frame.controls.trigger = 0.1 * index as f32;

@@ -68,7 +68,7 @@ fn without_jitter_the_error_is_below_0_15_mm_at_any_loss() {
 }
 
 #[test]
-fn with_20_ms_of_jitter_the_error_is_a_millisecond_of_movement() {
+fn with_20_ms_of_jitter_the_error_is_below_the_distance_moved_in_1_ms() {
     for motion in [Motion::Circle, Motion::Throw, Motion::Drum] {
         for loss_percent in [0, 5, 10] {
             let (millimetres, degrees, leap) = errors(motion, path(loss_percent, 20));

@@ -60,7 +60,7 @@ fn shown(
 
 proptest! {
     #[test]
-    fn with_any_loss_and_jitter_the_shown_speed_hardly_exceeds_the_true_one(
+    fn the_shown_speed_barely_exceeds_the_true_speed_under_loss_and_jitter(
         motion in 0..4_usize, jitter_ms in 0..30_u64, loss_percent in 0..40_u64, seed: u64,
         frame_us in 1_000..20_000_u64, delay_us in 0..30_000_u64,
     ) {
@@ -164,7 +164,7 @@ fn a_jump_is_shown_at_once_even_if_its_sample_is_late() {
 }
 
 #[test]
-fn an_error_beyond_arms_reach_is_corrected_at_once() {
+fn an_error_above_the_smoothing_limit_is_corrected_at_once() {
     for (metres, at_once) in [(SMOOTHED_M_MAX - 0.1, false), (SMOOTHED_M_MAX + 0.1, true)] {
         let mut stall = StalledHand::new();
         // Slow enough not to be a jump.

@@ -116,7 +116,7 @@ fn a_long_gap_is_interpolated_linearly() {
 }
 
 #[test]
-fn a_trajectory_is_two_seconds_long_and_refuses_older_samples() {
+fn a_trajectory_keeps_two_seconds_and_rejects_older_samples() {
     let mut trajectory = filled((0..=3_000).step_by(100));
     assert_eq!(times(&trajectory).first(), Some(&1_000));
     assert!(!trajectory.insert(thrown(999)));

@@ -82,7 +82,7 @@ fn samples_before_the_window_or_before_a_jump_are_ignored() {
 }
 
 #[test]
-fn few_samples_lower_the_degree_and_a_single_sample_uses_its_velocity() {
+fn the_fit_uses_a_lower_degree_for_few_samples_and_the_velocity_of_a_single_one() {
     let frames = Motion::Ballistic.samples(START, at_ms(40), Micros::from_millis(10));
     let truth = frames[4].linear_velocity;
     for count in 2..=5 {

@@ -162,7 +162,7 @@ fn moved(counter: u32, at: Micros, along: f32) -> SessionCommand {
 }
 
 #[test]
-fn a_full_trajectory_takes_and_shows_samples_without_an_allocation() {
+fn a_full_trajectory_inserts_and_interpolates_without_allocating() {
     let mut trajectory = playout::Trajectory::new();
     let mut smoother = playout::PoseSmoother::new();
     let mut second = |from: u64| {

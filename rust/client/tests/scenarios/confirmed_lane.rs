@@ -113,7 +113,7 @@ fn a_diverged_replica_is_counted_and_replaced_by_a_snapshot() {
 }
 
 #[test]
-fn after_a_loss_the_session_resumes_and_resends_undecided_proposals() {
+fn after_a_disconnect_the_session_resumes_and_resends_undecided_proposals() {
     let mut script = ScriptedServer::up();
     (1..=3).for_each(|seq| script.propose(seq, give(NodeId(1), ME)));
     assert_eq!(script.proposed(), [1, 2, 3]);
@@ -149,7 +149,7 @@ fn after_a_loss_the_session_resumes_and_resends_undecided_proposals() {
 }
 
 #[test]
-fn the_outcome_of_proposals_decided_while_away_may_be_unknown() {
+fn the_outcome_of_proposals_decided_while_disconnected_may_be_unknown() {
     let mut script = ScriptedServer::up();
     (1..=3).for_each(|seq| script.propose(seq, give(NodeId(1), ME)));
     script.close(CloseReason::TimedOut);
@@ -172,7 +172,7 @@ fn the_outcome_of_proposals_decided_while_away_may_be_unknown() {
 }
 
 #[test]
-fn a_proposal_that_is_too_large_is_rejected_locally_without_a_gap() {
+fn an_oversized_proposal_is_rejected_locally_without_a_sequence_gap() {
     let mut script = ScriptedServer::up();
     let bytes = Value::PackedByteArray(vec![0; 16_000]);
     let huge = Mutation::Call {

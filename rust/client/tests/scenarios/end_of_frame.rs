@@ -47,7 +47,7 @@ fn live(script: &ScriptedServer) -> usize {
 }
 
 #[test]
-fn live_values_are_sent_at_once_but_wait_behind_a_proposal_of_their_frame() {
+fn live_values_are_sent_at_once_unless_their_frame_has_an_earlier_proposal() {
     let age = LiveConfig::default().send_interval;
     let mut script = ScriptedServer::up();
     script.now = script.now + age;

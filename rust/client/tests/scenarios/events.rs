@@ -19,7 +19,7 @@ use synced_protocol::{
 };
 
 #[test]
-fn the_events_of_a_transaction_follow_its_steps_even_reverted_ones() {
+fn every_step_of_a_transaction_emits_events_even_if_a_later_step_undoes_it() {
     let mut script = ScriptedServer::up();
     let [mug, tray] = [1, 2].map(|counter| NodeId::spawned(OTHER, counter));
     let steps = Transaction {
@@ -150,7 +150,7 @@ fn when_a_player_leaves_each_nodes_policy_is_applied() {
 }
 
 #[test]
-fn final_values_are_reported_as_set_unless_skipped() {
+fn final_values_are_reported_as_property_changes_unless_skipped() {
     let mut script = ScriptedServer::up();
     let [mug, tray] = [1, 2].map(|counter| NodeId::spawned(OTHER, counter));
     for (index, node) in (0..).zip([mug, tray]) {

@@ -149,7 +149,7 @@ fn without_standby_connections_a_failover_takes_the_idle_timeout() {
 }
 
 #[test]
-fn a_deposed_leader_redirects_its_players_without_a_loss() {
+fn a_deposed_leader_redirects_its_players_without_a_reported_disconnect() {
     let mut cluster = playing();
     let seq = cluster.propose(0, paint(authored_cup().node, 7));
     cluster.elect(2);
@@ -202,7 +202,7 @@ fn a_failover_beyond_the_grace_period_is_reported_as_a_reconnection() {
 }
 
 #[test]
-fn after_the_loss_of_all_servers_a_player_resumes_over_any_of_them() {
+fn after_losing_all_servers_a_player_can_resume_on_any_of_them() {
     let mut cluster = playing();
     (0..5).for_each(|server| cluster.kill(server));
     cluster.run(Micros::from_secs(3));

@@ -74,7 +74,7 @@ fn pose(metres: f32) -> Pose {
 }
 
 #[test]
-fn a_changed_aim_reaches_others_and_a_resting_one_is_repeated_rarely() {
+fn an_aim_pose_is_sent_on_change_and_rarely_repeated_at_rest() {
     let (mut net, mut hand) = with_hand(BAD, 1);
     for step in 0..3_u8 {
         let aim = pose(0.1 * f32::from(step));
@@ -95,7 +95,7 @@ fn a_changed_aim_reaches_others_and_a_resting_one_is_repeated_rarely() {
 }
 
 #[test]
-fn an_aim_from_before_a_reconnection_reaches_everyone_who_joins() {
+fn an_aim_pose_set_before_a_reconnect_reaches_late_joiners() {
     let mut net = Network::new(GOOD, 6);
     let [ann] = net.joined(["ann"]);
     let node = NodeId::spawned(ann, 1);
@@ -158,7 +158,7 @@ fn a_late_joiner_sees_a_resting_hand() {
 }
 
 #[test]
-fn other_players_hands_in_a_snapshot_are_emitted_and_invalid_poses_counted() {
+fn hands_in_a_snapshot_are_emitted_and_invalid_poses_are_counted() {
     let nodes = [(ME, 1), (OTHER, 1), (OTHER, 2)].map(|(owner, counter)| NodeEntry {
         moved_from: None,
         spawn: cup(NodeId::spawned(owner, counter), owner),

@@ -38,7 +38,7 @@ fn a_host_sends_its_secret_with_the_hello() {
 }
 
 #[test]
-fn every_hello_brings_the_signed_token_and_the_newest_resume_token() {
+fn every_hello_includes_the_signed_token_and_the_newest_resume_token() {
     let token = SignedToken("a.b.c".to_owned());
     let config = SessionConfig {
         token: token.clone(),
@@ -185,7 +185,7 @@ fn a_late_close_of_the_previous_connection_does_not_end_the_attempt() {
 }
 
 #[test]
-fn a_failed_attempt_is_followed_by_another() {
+fn a_failed_attempt_is_retried() {
     let mut script = ScriptedServer::up();
     script.close(CloseReason::TimedOut);
     script.wait_for_attempt();
@@ -200,7 +200,7 @@ fn a_failed_attempt_is_followed_by_another() {
 }
 
 #[test]
-fn a_snapshot_with_more_live_values_than_the_event_queue_still_joins() {
+fn joining_succeeds_if_a_snapshot_has_more_live_values_than_the_event_queue_holds() {
     let mut script = ScriptedServer::new(SessionConfig::new(game(), "ann"));
     script.connect();
     script.send_first(&ServerMessage::Welcome(welcome(ME, 10)));
@@ -259,7 +259,7 @@ fn full_of_live_values(node: NodeId, last: bool) -> SnapshotPart {
 }
 
 #[test]
-fn after_a_loss_session_time_jumps_to_a_leader_ahead() {
+fn session_time_jumps_forward_on_reconnecting_to_a_leader_that_is_ahead() {
     let mut script = ScriptedServer::up();
     script.now = script.now + Micros::from_secs(60);
     script.close(CloseReason::TimedOut);

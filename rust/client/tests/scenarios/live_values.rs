@@ -152,7 +152,7 @@ fn a_late_joiner_sees_live_values_at_once() {
 }
 
 #[test]
-fn a_cup_rests_where_it_was_confirmed_whatever_arrives_late() {
+fn late_live_values_do_not_move_a_cup_from_its_confirmed_resting_pose() {
     for seed in 0..30 {
         let (mut net, node, _) = with_cup(BAD, seed);
         for index in 0..60 {
@@ -194,7 +194,7 @@ fn after_a_transfer_only_the_new_owner_moves_a_cup() {
 }
 
 #[test]
-fn values_set_before_a_grab_is_confirmed_are_resent_when_it_is() {
+fn values_set_during_a_pending_grab_are_resent_on_confirmation() {
     let (mut net, node, [_, bob]) = with_cup(GOOD, 8);
     net.client_mut(ANN)
         .channel
@@ -263,7 +263,7 @@ fn a_future_value_is_clamped_to_now_and_can_come_to_rest() {
 }
 
 #[test]
-fn the_values_of_a_cup_that_was_lost_while_away_are_not_sent() {
+fn values_are_not_sent_for_a_cup_that_was_lost_while_disconnected() {
     let mut config = server_config();
     config.limits.resume_frames_max = 0;
     config.resume_grace = Micros::from_secs(10);

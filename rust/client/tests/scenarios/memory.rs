@@ -83,7 +83,7 @@ fn joining() -> ScriptedServer {
 }
 
 #[test]
-fn the_session_ends_when_unread_events_exceed_their_memory() {
+fn the_session_ends_when_unread_events_exceed_the_memory_limit() {
     let mut script = with_cup();
     let call = large_call(&script);
     let fitting = (QUEUED_EVENTS_MEMORY_MAX / dictionaries(880).memory_bytes()) as u64;
@@ -97,7 +97,7 @@ fn the_session_ends_when_unread_events_exceed_their_memory() {
 }
 
 #[test]
-fn the_ring_buffer_to_the_game_holds_few_large_events_at_a_time() {
+fn the_event_ring_buffer_holds_only_a_few_large_events_at_a_time() {
     let script = with_cup();
     let (call, now) = (large_call(&script), script.now);
     let (mut channel, mut network) = session_channel(script.session, || {});
@@ -156,7 +156,7 @@ fn a_snapshot_is_refused_if_its_world_or_live_values_exceed_the_memory_limit() {
 }
 
 #[test]
-fn large_live_values_are_limited_in_the_queue_and_over_all_properties() {
+fn large_live_values_are_limited_both_in_the_queue_and_in_total() {
     let mut script = ScriptedServer::up();
     let value = dictionaries(27);
     let fitting = LIVE_HEAP_MEMORY_MAX / value.memory_bytes();

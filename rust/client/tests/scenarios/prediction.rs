@@ -84,7 +84,7 @@ fn a_predicted_rejection_is_reported_immediately_and_only_once() {
 }
 
 #[test]
-fn after_a_wrong_prediction_the_confirmation_follows() {
+fn a_wrongly_predicted_rejection_is_followed_by_the_confirmation() {
     let mut script = with_a_cup();
     let node = authored_cup().node;
     script.propose(1, paint(node, 100));
@@ -97,7 +97,7 @@ fn after_a_wrong_prediction_the_confirmation_follows() {
 }
 
 #[test]
-fn a_value_that_the_rules_change_is_predicted_unless_other_writes_are_undecided() {
+fn a_rewritten_value_is_predicted_unless_other_writes_are_pending() {
     let mut script = with_a_cup();
     let node = authored_cup().node;
     let mut predicted = |seq: u64, color: i64| {

@@ -55,7 +55,7 @@ fn a_flush_wakes_the_network_thread_once_and_only_for_new_commands() {
 }
 
 #[test]
-fn dropping_the_games_end_leaves_the_session() {
+fn dropping_the_game_side_of_the_channel_leaves_the_session() {
     let mut net = Network::new(GOOD, 3);
     let [ann, _] = net.joined(["ann", "bob"]);
     let (other, _, _) = channel_pair();
@@ -75,7 +75,7 @@ fn both_ends_can_be_sent_to_other_threads() {
 }
 
 #[test]
-fn commands_beyond_the_ring_buffer_arrive_in_order() {
+fn commands_that_overflow_the_ring_buffer_arrive_in_order() {
     let mut net = Network::new(GOOD, 1);
     let [ann] = net.joined(["ann"]);
     let count = COMMAND_RING as u64 + 500;
@@ -122,7 +122,7 @@ fn a_game_that_pauses_misses_no_commit_and_catches_up() {
 }
 
 #[test]
-fn events_beyond_the_ring_buffer_are_retried_without_a_wake_up() {
+fn events_that_overflow_the_ring_buffer_are_retried_without_a_wake_up() {
     let (mut channel, mut session, _) = channel_pair();
     let rejected = |channel: &mut SessionChannel| {
         let huge = synced_protocol::value::Value::PackedByteArray(vec![0; 20_000]);
@@ -154,7 +154,7 @@ fn events_beyond_the_ring_buffer_are_retried_without_a_wake_up() {
 }
 
 #[test]
-fn the_driver_runs_until_the_game_has_the_last_event_or_is_gone() {
+fn the_driver_runs_until_the_game_reads_the_last_event_or_drops_the_channel() {
     let (mut channel, mut session, _) = channel_pair();
     for _ in 0..EVENT_RING {
         channel.propose(Mutation::Call {

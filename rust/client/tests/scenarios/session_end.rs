@@ -18,7 +18,7 @@ use synced_protocol::{
 };
 
 #[test]
-fn without_reconnection_a_loss_ends_the_session() {
+fn a_disconnect_ends_the_session_if_reconnection_is_disabled() {
     let mut config = SessionConfig::new(game(), "ann");
     config.retry.reconnect = false;
     let mut script = ScriptedServer::up_with(config);
@@ -30,7 +30,7 @@ fn without_reconnection_a_loss_ends_the_session() {
 }
 
 #[test]
-fn leaving_sends_a_message_and_closes_and_needs_no_connection() {
+fn leaving_notifies_the_server_and_also_works_while_disconnected() {
     let mut script = ScriptedServer::up();
     script.session.command(script.now, SessionCommand::Leave);
     script.event(Event::Woken);

@@ -21,7 +21,7 @@ use synced_protocol::{
 use synced_server_core::{Limits, RateLimit, ServerConfig};
 
 #[test]
-fn all_players_see_each_others_actions_even_a_late_joiner() {
+fn all_players_including_a_late_joiner_see_each_others_actions() {
     let mut net = Network::new(GOOD, 1);
     let [ann, _] = net.joined(["ann", "bob"]);
     let [table, mug] = [1, 2].map(|counter| NodeId::spawned(ann, counter));
@@ -184,7 +184,7 @@ fn assert_rate_limited_proposals_never_apply(seed: u64, config: ServerConfig) ->
 }
 
 #[test]
-fn a_proposal_rejected_for_its_rate_never_takes_effect() {
+fn a_rate_limited_proposal_never_takes_effect() {
     let mut rejected = 0;
     for resume_frames_max in [0, 3, 1_000] {
         let mut config = server_config();
@@ -288,7 +288,7 @@ fn without_retries_an_unreachable_server_ends_the_session() {
 }
 
 #[test]
-fn a_first_connection_is_retried_if_configured_until_the_time_limit() {
+fn if_enabled_the_first_connection_is_retried_until_the_time_limit() {
     let mut net = Network::new(GOOD, 3);
     net.set_server_reachable(false);
     let mut config = SessionConfig::new(game(), "ann");

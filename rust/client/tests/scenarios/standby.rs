@@ -270,7 +270,7 @@ fn find_the_fifth(leader: Option<u16>) {
 }
 
 #[test]
-fn messages_of_an_old_term_or_without_a_leader_cause_no_change() {
+fn leader_messages_with_an_old_term_or_no_leader_are_ignored() {
     let mut cluster = ScriptedCluster::up();
     let [second, third] = cluster.standbys;
     cluster.send(
@@ -285,7 +285,7 @@ fn messages_of_an_old_term_or_without_a_leader_cause_no_change() {
 }
 
 #[test]
-fn a_welcome_of_an_old_term_is_declined() {
+fn a_welcome_from_an_old_term_is_declined() {
     let mut cluster = ScriptedCluster::up();
     let [second, third] = cluster.standbys;
     cluster.lose_leader(second, leader_message(2, 4, Some(2)));
@@ -364,7 +364,7 @@ fn one_untrusted_server_of_a_cluster_does_not_end_the_session() {
 }
 
 #[test]
-fn without_reconnection_a_session_still_follows_its_leader() {
+fn a_session_follows_its_leader_even_if_reconnection_is_disabled() {
     let mut config = SessionConfig::new(game(), "ann");
     config.retry.reconnect = false;
     let mut cluster = ScriptedCluster::up_with(config);
@@ -392,7 +392,7 @@ fn a_reelected_leader_is_rejoined_over_the_same_connection() {
 }
 
 #[test]
-fn two_hellos_over_one_connection_may_both_be_welcomed() {
+fn two_welcomes_are_accepted_after_two_hellos_on_one_connection() {
     let mut cluster = ScriptedCluster::up();
     let [second, _] = cluster.standbys;
     cluster.lose_leader(second, leader_message(2, 4, Some(2)));

@@ -154,7 +154,7 @@ fn after_a_broken_link_outdated_samples_are_not_sent() {
 }
 
 #[test]
-fn datagrams_missed_while_away_count_neither_as_lost_nor_as_late() {
+fn datagrams_missed_while_disconnected_count_as_neither_lost_nor_late() {
     let (mut net, node, mut samples) = with_hand(GOOD, 10);
     swing(&mut net, &mut samples, ms(1), 100);
     net.break_connections(BOB);

@@ -154,7 +154,7 @@ fn come_back(script: &mut ScriptedServer) {
 
 proptest! {
     #[test]
-    fn after_an_absence_valid_events_turn_the_old_world_into_the_new_one(
+    fn events_after_a_reconnect_turn_the_old_world_into_the_new_one(
         before in steps(), meanwhile in steps(), restarted: bool,
     ) {
         let mut random = RandomWorld::new();
@@ -198,7 +198,7 @@ fn a_different_node_with_a_known_id_replaces_its_whole_subtree() {
 }
 
 #[test]
-fn a_world_reset_during_an_absence_is_reported_on_return() {
+fn a_world_reset_while_disconnected_is_reported_on_reconnect() {
     let mut random = RandomWorld::new();
     let host = PlayerId(90);
     random.join_as(host, true);
@@ -222,7 +222,7 @@ fn a_world_reset_during_an_absence_is_reported_on_return() {
 }
 
 #[test]
-fn a_tombstone_cleared_during_an_absence_is_reported_individually() {
+fn a_tombstone_cleared_while_disconnected_is_reported_individually() {
     let mut random = RandomWorld::new();
     let cup = authored_cup();
     random.apply(transaction(OTHER, 1, Mutation::Spawn(cup.clone())));

@@ -277,7 +277,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_ratio_is_bold_where_the_other_is_better() {
+    fn a_ratio_is_bold_where_the_competitor_is_better() {
         let settings = RunSettings::new([("objects", 20)]);
         let samples = measured(&[
             ("ours", &settings, UPDATES, 60.0),

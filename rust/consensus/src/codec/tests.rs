@@ -442,7 +442,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_decode_to_a_message_that_round_trips_or_an_error(bytes in vec(any::<u8>(), 0..200)) {
+    fn arbitrary_bytes_either_fail_to_decode_or_round_trip(bytes in vec(any::<u8>(), 0..200)) {
         if let Ok(message) = decoded(&bytes) {
             prop_assert_eq!(decoded(&encoded(&message)), Ok(message));
         }

@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn the_least_recently_received_servers_are_dropped_first() {
+    fn the_least_recently_seen_servers_are_evicted_first() {
         let mut outsider = consensus_of(1);
         let last = 1 + u16::try_from(KNOWN_SERVERS_MAX).unwrap();
         for number in 4..=last {

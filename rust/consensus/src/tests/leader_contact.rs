@@ -41,7 +41,7 @@ fn a_stalled_follower_does_not_campaign_before_it_caught_up() {
 }
 
 #[test]
-fn keep_alive_heartbeats_get_the_same_response() {
+fn repeated_heartbeats_get_the_same_response_with_a_new_timestamp() {
     let mut replica = TestReplica::start(Micros::ZERO);
     let mut response = |sent_at| match replica.receive(CONTACT, 2, &heartbeat(2, sent_at)).pop() {
         Some(Message::HeartbeatResponses(STICKINESS, response)) => {

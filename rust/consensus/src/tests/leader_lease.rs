@@ -135,7 +135,7 @@ fn invalid_responses_give_no_lease() {
 }
 
 #[test]
-fn a_lease_is_never_longer_than_the_longest_stickiness() {
+fn a_lease_never_exceeds_the_maximum_leader_stickiness() {
     let (mut replica, now) = serving_leader();
     let (term, sent_at) = (replica.status().term.0, now + Micros(1_000));
     respond_with_stickiness(&mut replica, sent_at, 2, (term, Micros(2_000)), sent_at);

@@ -166,7 +166,7 @@ fn messages_from_a_former_leader_do_not_renew_stickiness() {
 }
 
 #[test]
-fn a_repeated_heartbeat_is_answered_with_its_own_time() {
+fn the_response_to_a_repeated_heartbeat_echoes_its_timestamp() {
     let mut replica = follower(2);
     replica.receive(CONTACT, 2, &heartbeat(2, Micros(1_007)));
     for sent_at in [Micros(7), Micros(1_007), Micros(7)] {
@@ -211,7 +211,7 @@ fn followers_elect_the_transferee_at_once() {
 }
 
 #[test]
-fn timeout_now_is_accepted_only_from_the_current_leader() {
+fn a_timeout_now_message_is_accepted_only_from_the_current_leader() {
     let timeout_now = |term| group_message(GroupMessage::TimeoutNow { term });
     let campaigns = |replica: &mut TestReplica, from, message| {
         let messages = replica.receive(CONTACT, from, &message);

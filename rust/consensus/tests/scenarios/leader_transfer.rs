@@ -105,7 +105,7 @@ fn an_unreachable_transferee_is_rejected() {
 }
 
 #[test]
-fn a_late_timeout_now_never_causes_two_leases() {
+fn a_late_timeout_now_message_never_causes_two_leases() {
     for late_ms in [1, 3, 6, 10, 30] {
         let mut cluster = TestCluster::new(5, 44);
         let leader = cluster.elect();

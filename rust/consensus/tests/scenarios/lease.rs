@@ -104,7 +104,7 @@ fn a_leader_has_no_lease_after_a_long_stall() {
 
 /// A rolling restart to a longer election timeout, with the leader as the first server.
 #[test]
-fn a_lease_is_as_short_as_the_followers_election_timeout() {
+fn a_lease_is_limited_by_the_followers_election_timeout() {
     for seed in 0..20 {
         let mut cluster = TestCluster::with(5, 6_500 + seed, &[GROUP], |config| {
             if config.replica.server() == server(1) {

@@ -121,7 +121,7 @@ fn a_membership_change_survives_the_death_of_its_leader() {
 }
 
 #[test]
-fn a_change_waits_for_missing_servers_without_blocking_commits() {
+fn a_membership_change_waits_for_missing_servers_without_blocking_commits() {
     let mut cluster = TestCluster::new(3, 52);
     let leader = cluster.elect();
     cluster
@@ -175,7 +175,7 @@ fn several_servers_that_lost_their_stores_are_replaced() {
 }
 
 #[test]
-fn voters_are_not_removed_without_a_reachable_quorum_of_the_rest() {
+fn voters_are_not_removed_unless_the_remaining_voters_have_a_quorum() {
     let mut cluster = cluster_with_two_spare_servers(57);
     change(&mut cluster, &[1, 2, 3, 4, 5, 6, 7]);
     let leader = cluster.leader().unwrap();
@@ -206,7 +206,7 @@ fn voters_are_not_removed_without_a_reachable_quorum_of_the_rest() {
 }
 
 #[test]
-fn voters_are_not_removed_while_one_of_the_rest_is_being_replaced() {
+fn voters_are_not_removed_while_a_remaining_voter_is_being_replaced() {
     let mut cluster = TestCluster::new(5, 58);
     let leader = cluster.elect();
     cluster.commit("x");
@@ -285,7 +285,7 @@ fn a_new_incarnation_that_cannot_catch_up_stays_a_learner() {
 }
 
 #[test]
-fn voters_that_restart_right_after_a_change_do_not_need_the_removed_ones() {
+fn voters_restarted_right_after_a_membership_change_do_not_need_removed_voters() {
     let mut cluster = TestCluster::new(7, 59);
     let leader = cluster.elect();
     cluster

@@ -120,7 +120,7 @@ fn uncommitted_entries_are_kept_but_membership_changes_are_not() {
 }
 
 #[test]
-fn a_former_replica_is_ignored_until_it_lost_its_store() {
+fn a_former_replica_is_ignored_until_its_store_is_wiped() {
     let mut cluster = stopped_cluster(73, |_| {});
     let recreated = recreated(&cluster, server(1));
     store_on(&mut cluster, 1..=4, &recreated);

@@ -70,7 +70,7 @@ fn nothing_is_committed_before_it_is_stored() {
 }
 
 #[test]
-fn a_leader_with_a_slow_disk_commits_once_a_quorum_has_stored() {
+fn a_leader_with_a_slow_disk_commits_once_a_quorum_has_stored_the_entry() {
     let mut cluster = TestCluster::with(3, 22, &[GROUP], with_disk);
     let leader = cluster.elect();
     cluster.run_ms(50);
@@ -160,7 +160,7 @@ fn a_replica_that_lost_acknowledged_entries_fails() {
 }
 
 #[test]
-fn restarted_followers_elect_nobody_while_a_lease_may_hold() {
+fn restarted_followers_elect_no_leader_while_a_lease_may_be_valid() {
     let mut cluster = TestCluster::new(3, 26);
     cluster.elect();
     cluster.run_ms(10);

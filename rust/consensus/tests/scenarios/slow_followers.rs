@@ -18,7 +18,7 @@ fn led(seed: u64) -> (TestCluster, ServerId) {
 }
 
 #[test]
-fn append_entries_alone_prevent_a_campaign() {
+fn append_entries_messages_prevent_a_campaign_without_heartbeats() {
     let (mut cluster, leader) = led(60);
     cluster.network().conditions_mut().loss_ppm = 1_000_000;
     let before = elections_started(&cluster);

@@ -41,7 +41,7 @@ fn logs_are_compacted_in_memory_and_on_disk() {
 }
 
 #[test]
-fn a_group_that_writes_little_takes_a_snapshot_when_others_have_written_much() {
+fn a_quiet_group_takes_a_snapshot_when_other_groups_fill_the_log() {
     const QUIET: GroupId = GroupId(1);
     let mut cluster = TestCluster::with(5, 65, &[GROUP, QUIET], |config: &mut RaftConfig| {
         config.log_bytes_kept_max = KEPT
@@ -61,7 +61,7 @@ fn a_group_that_writes_little_takes_a_snapshot_when_others_have_written_much() {
 }
 
 #[test]
-fn a_follower_behind_the_log_catches_up_by_a_snapshot_under_load() {
+fn a_follower_behind_the_compacted_log_catches_up_by_snapshot_under_load() {
     let mut cluster = compacting(61);
     let leader = cluster.elect();
     load(&mut cluster, 20);

@@ -56,7 +56,7 @@ mod tests {
     use super::is_earlier_name;
 
     #[test]
-    fn only_an_earlier_name_of_the_same_scene_and_player_is_kept() {
+    fn a_pooled_name_must_have_the_same_scene_and_player_and_a_lower_counter() {
         assert!(is_earlier_name("Box_2_3", "Box_2_7"));
         for name in [
             "Box_2_7", "Box_2_8", "Box_1_3", "Door_2_3", "Box_2_+3", "Main",

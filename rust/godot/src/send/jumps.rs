@@ -126,7 +126,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn steady_motion_and_its_first_step_are_not_jumps() {
+    fn steady_motion_is_not_a_jump_even_when_it_starts() {
         let x = |x| Value::Vector3([x, 0.0, 0.0]);
         for (to, ms, earlier_speed, changes_visibility, expected) in [
             (0.1, 14, 0.0, true, false),

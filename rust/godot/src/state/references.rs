@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_current_values_of_existing_nodes_are_remembered() {
+    fn only_the_current_references_of_existing_nodes_are_tracked() {
         let (mut references, directory) = (NodeReferences::default(), NodeDirectory::default());
         let [kept, despawned] = [1, 2].map(|node| key(NodeId(node), 3));
         for missing in 100..200 {

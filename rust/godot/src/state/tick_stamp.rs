@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_property_that_pauses_between_ticks_gets_the_time_of_the_tick() {
+    fn only_a_property_that_changes_just_in_ticks_is_stamped_with_the_tick_time() {
         for (changes_in_each_frame, expected) in [(false, Micros(1)), (true, Micros(2))] {
             let mut stamp = TickStamp::default();
             let times = (0..14).map(|frame| {

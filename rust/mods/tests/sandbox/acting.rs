@@ -66,7 +66,7 @@ fn tick(code: &[u32]) -> Result<Transaction, Fault> {
 }
 
 #[test]
-fn a_mod_can_change_the_world_in_tick_and_on_event() {
+fn a_mod_can_change_the_world_in_its_tick_and_event_hooks() {
     for (code, change) in changes() {
         let expected = Ok(Transaction::from(change));
         assert_eq!(tick(&code), expected);
@@ -80,7 +80,7 @@ fn a_mod_can_change_the_world_in_tick_and_on_event() {
 }
 
 #[test]
-fn a_mod_cannot_change_the_world_in_on_propose() {
+fn a_mod_cannot_change_the_world_in_its_propose_hook() {
     for (code, _) in changes() {
         let verdict = decide(&mut guest(&code), 7).verdict;
         assert_eq!(verdict, Verdict::Failed(Fault::HostCall));

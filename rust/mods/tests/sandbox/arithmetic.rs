@@ -101,7 +101,7 @@ fn program(seed: u64) -> Vec<u32> {
 }
 
 #[test]
-fn guests_compute_the_same_on_every_processor_and_system() {
+fn mods_compute_identical_results_on_every_platform() {
     let world = world();
     let mut computed = 0;
     for seed in 0..GUESTS {

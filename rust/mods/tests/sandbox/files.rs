@@ -59,7 +59,7 @@ fn forged_headers_are_refused() {
 }
 
 #[test]
-fn a_mod_may_use_16_mib_and_a_larger_one_is_refused_with_its_size() {
+fn a_mod_may_use_16_mib_and_the_error_for_a_larger_mod_reports_its_size() {
     let variables_size = 64 + 56 * 2 + 40;
     let end = CONSTANTS + (16 << 20);
     let write_last = [li(T0, end - 8), vec![sd(T0, T0, 0), addi(A0, ZERO, 0), RET]];

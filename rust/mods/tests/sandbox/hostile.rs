@@ -207,7 +207,7 @@ fn variables_are_reset_before_each_call() {
 }
 
 #[test]
-fn a_transaction_that_a_mod_makes_too_large_is_rejected() {
+fn a_transaction_is_rejected_if_a_mod_makes_it_too_large() {
     // Turns the value into a 16 KiB string that starts in unused memory.
     let text = 4_u64 | 16_384 << 32;
     let code = [

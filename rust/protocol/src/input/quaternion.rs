@@ -136,7 +136,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(2_000))]
 
         #[test]
-        fn the_error_is_within_the_bound_of_the_steps(
+        fn the_quantization_error_is_bounded_by_the_grid_resolution(
             orientation in any_orientation(),
             steps in prop::sample::select(&[200, 500, 2_500, 10_000][..]),
         ) {

@@ -108,7 +108,7 @@ mod tests {
         }
 
         #[test]
-        fn a_rotation_below_a_fifth_of_a_radian_is_exact_to_1e_5(
+        fn rotations_below_a_fifth_of_a_radian_are_accurate_to_five_decimals(
             from in any_rotation(), axis in prop::array::uniform3(-1.0..1.0_f64), angle in 0.0..0.2_f64,
         ) {
             let axis = DVec3::from_array(axis);

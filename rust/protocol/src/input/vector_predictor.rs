@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn no_elapsed_time_gives_a_finite_rate() {
+    fn the_rate_stays_finite_when_no_time_has_elapsed() {
         let elapsed = Elapsed::of(0);
         let correction = Correction {
             predicted: [0.0; 3],

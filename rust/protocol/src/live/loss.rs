@@ -30,7 +30,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_loss_is_in_ten_thousandths() {
+    fn loss_is_measured_in_ten_thousandths() {
         assert_eq!(Loss::of(0, 0), Loss::NONE);
         assert_eq!(Loss::of(1, 20), Loss(500));
         assert_eq!(Loss::of(2, 3), Loss(6666));

@@ -161,7 +161,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn in_the_same_world_a_reference_resolves_to_its_node(
+        fn a_reference_resolves_to_its_node_if_both_sides_know_the_same_nodes(
             ids in prop::collection::btree_set(any_id(), 1..40),
         ) {
             for id in &ids {
@@ -177,7 +177,7 @@ mod tests {
         }
 
         #[test]
-        fn in_another_world_a_reference_resolves_to_the_same_prefix_or_fails(
+        fn a_reference_never_resolves_to_a_node_with_another_prefix(
             here in prop::collection::btree_set(any_id(), 1..40),
             there in prop::collection::btree_set(any_id(), 0..40),
         ) {

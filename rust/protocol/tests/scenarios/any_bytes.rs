@@ -44,7 +44,7 @@ proptest! {
     }
 
     #[test]
-    fn any_value_reencodes_to_an_equal_value_or_fails(bytes in prop::collection::vec(0..40_u8, 0..100)) {
+    fn any_bytes_fail_to_decode_or_give_a_value_that_round_trips(bytes in prop::collection::vec(0..40_u8, 0..100)) {
         if let Ok(value) = Value::from_bytes(&bytes) {
             let mut again = Vec::new();
             value.encode(&mut again);

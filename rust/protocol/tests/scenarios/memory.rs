@@ -123,7 +123,7 @@ fn decoding_stops_when_a_message_exceeds_the_memory_limit() {
 }
 
 #[test]
-fn each_message_has_its_own_budget_that_fits_the_largest_transaction() {
+fn each_message_has_its_own_memory_budget_which_fits_the_largest_transaction() {
     let [value, _] = around(MAX_MUTATION_MEMORY_BYTES / 2 - 1_024, SHAPES[0]);
     let message = proposal(vec![call(vec![value; 2])]);
     let frame = control::encode(&message).unwrap();

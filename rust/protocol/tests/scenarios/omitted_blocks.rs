@@ -56,7 +56,7 @@ fn named(block: &Block<'_>) -> Named {
 
 proptest! {
     #[test]
-    fn dropping_blocks_preserves_the_remaining_values_without_growth((values, kept) in any_rest()) {
+    fn dropping_blocks_preserves_the_other_values_and_never_grows_the_datagram((values, kept) in any_rest()) {
         let mut writer = LiveWriter::default();
         writer.begin(0, SENT_AT);
         for (node, property, value) in &values {

@@ -157,7 +157,7 @@ fn assert_alike(
 }
 
 #[test]
-fn a_batch_with_every_feature() {
+fn a_batch_with_every_feature_matches_golden_bytes() {
     let frames = decode(&bits(EVERYTHING)).unwrap();
     assert_eq!(frames.len(), 4);
     for (got, want) in frames.iter().zip(&everything()) {
@@ -166,7 +166,7 @@ fn a_batch_with_every_feature() {
 }
 
 #[test]
-fn a_moving_hand_as_the_encoder_writes_it() {
+fn an_encoded_moving_hand_matches_golden_bytes() {
     let mut encoded = Vec::new();
     encode_batch(&swing(), Precision::Fine, SENT_AT, &mut encoded);
     assert_eq!(dump(&encoded), dump(&hex(SWING)));

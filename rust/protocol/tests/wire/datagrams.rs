@@ -99,7 +99,7 @@ fn assert_blocks(live: &LiveDatagram<'_>) {
 }
 
 #[test]
-fn a_players_datagram() {
+fn a_players_datagram_matches_golden_bytes() {
     let mut writer = LiveWriter::default();
     writer.begin(0x0102_0304, SENT_AT);
     let node = NodeId(0x0123_4567_89ab_cdef);
@@ -127,7 +127,7 @@ const PACKED_BITS: &str = "
 ";
 
 #[test]
-fn a_packed_transform() {
+fn a_packed_transform_matches_golden_bytes() {
     let transform = [
         -1.0, 0.0, 0.0, 0.0, 1.0, 0.0, 0.0, 0.0, -1.0, 1.0, -0.5, 0.000_13,
     ];
@@ -246,7 +246,7 @@ fn a_property_past_the_last_index_is_refused() {
 }
 
 #[test]
-fn an_aim_pose_and_the_joints_of_a_hand() {
+fn an_aim_pose_and_hand_joints_match_golden_bytes() {
     let datagram = golden(&["01", HEADER, AIM_BLOCK, JOINTS_BLOCK]);
     let live = up(&datagram);
     let blocks: Vec<_> = live.blocks().map(Result::unwrap).collect();
@@ -308,7 +308,7 @@ fn first_error(datagram: &[u8]) -> DecodeError {
 }
 
 #[test]
-fn a_relayed_datagram() {
+fn a_relayed_datagram_matches_golden_bytes() {
     let stamp = HlcTimestamp(0x0807_0605_0403_0201);
     let header = relay_header(PlayerId(7), stamp);
     let relayed = "02  07000000  0102030405060708";
@@ -329,7 +329,7 @@ fn a_relayed_datagram() {
 }
 
 #[test]
-fn ping_and_pong() {
+fn ping_and_pong_match_golden_bytes() {
     let golden = hex("03 0807060504030201 0201");
     let sent_at = Micros(0x0102_0304_0506_0708);
     assert_eq!(dump(&encode_ping(sent_at, Loss(0x0102))), dump(&golden));

@@ -56,7 +56,7 @@ fn the_first_frame_is_a_preface_and_a_message() {
 }
 
 #[test]
-fn only_the_preface_of_another_version_is_read() {
+fn decoding_stops_after_the_preface_if_the_version_differs() {
     let frame = hex("53 59 4e 44  02 01  ff ff ff ff ff");
     let other = Ok(FirstFrame::<ClientMessage>::OtherVersion(0x0102));
     assert_eq!(control::decode_first(&frame), other);
@@ -74,7 +74,7 @@ fn a_first_frame_without_the_preface_is_refused() {
 }
 
 #[test]
-fn a_hello_without_and_with_a_session_to_resume() {
+fn new_and_resuming_hellos_match_golden_bytes() {
     assert_frame(&hello(None), HELLO);
     let resume = Resume {
         token: ResumeToken(*b"0123456789abcdefghijklmn"),
@@ -92,7 +92,7 @@ fn a_hello_without_and_with_a_session_to_resume() {
 }
 
 #[test]
-fn a_welcome() {
+fn a_welcome_matches_golden_bytes() {
     let welcome = Welcome {
         player: PlayerId(7),
         incarnation: 0x0102,
@@ -122,7 +122,7 @@ fn a_welcome() {
 }
 
 #[test]
-fn a_cluster_status_with_leader_and_voters() {
+fn a_cluster_status_matches_golden_bytes() {
     let entry = |server, address: &str| ServerEntry {
         server: ServerId(server),
         address: address.to_owned(),
@@ -168,7 +168,7 @@ fn a_watch_may_be_the_first_message() {
 }
 
 #[test]
-fn each_refusal() {
+fn each_refusal_matches_golden_bytes() {
     let refused = |refusal| ServerMessage::Refused(refusal);
     let versions = Refusal::ProtocolVersion {
         server: 1,

@@ -17,7 +17,7 @@ fn a_spawned_id_has_the_player_in_its_upper_half() {
 }
 
 #[test]
-fn derived_ids() {
+fn derived_ids_match_golden_values() {
     let parent = NodeId(0x1_0000_0002);
     let derived = [
         (NodeId::ROOT, "", NodeId(0x813f_0174_a236_7c13)),
@@ -30,14 +30,14 @@ fn derived_ids() {
 }
 
 #[test]
-fn a_timestamp_has_microseconds_above_a_counter() {
+fn a_timestamp_stores_microseconds_in_the_bits_above_its_counter() {
     let reading = HlcTimestamp(0x0060_a241_81e4_0fff);
     assert_eq!(reading.physical(), Micros(0x0000_060a_2418_1e40));
     assert_eq!(reading.logical(), 0xfff);
 }
 
 #[test]
-fn each_close_code() {
+fn each_close_code_matches_its_golden_value() {
     let codes = [
         (0, CloseCode::Done),
         (1, CloseCode::Refused),

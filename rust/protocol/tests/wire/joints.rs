@@ -53,7 +53,7 @@ fn assert_joint(hand: &HandJoints, joint: usize, position: Vec3, orientation: Qu
 }
 
 #[test]
-fn the_skeletal_layout() {
+fn the_skeletal_layout_matches_golden_bytes() {
     let golden = golden(SKELETAL, BONE);
     let hand = decode(&golden).unwrap();
     assert_eq!(hand.sampled_at, Micros(7));
@@ -74,7 +74,7 @@ fn the_skeletal_layout() {
 }
 
 #[test]
-fn the_fallback_layout() {
+fn the_fallback_layout_matches_golden_bytes() {
     let hand = decode(&golden(INDEPENDENT, JOINT)).unwrap();
     let palm = Vec3::new(1.0, 0.0, -0.25);
     assert_joint(

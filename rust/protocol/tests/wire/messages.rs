@@ -20,7 +20,7 @@ use crate::{
 };
 
 #[test]
-fn a_proposal_with_every_guard() {
+fn a_proposal_with_every_guard_matches_golden_bytes() {
     let node = NodeId(1);
     let transaction = Transaction {
         guards: vec![
@@ -62,7 +62,7 @@ fn a_leave_is_one_byte() {
 }
 
 #[test]
-fn an_interest_in_a_node() {
+fn an_interest_message_matches_golden_bytes() {
     let interest = |wanted| ClientMessage::Interest {
         node: NodeId(300),
         wanted,
@@ -78,7 +78,7 @@ fn watch_is_the_last_client_message_type() {
 }
 
 #[test]
-fn a_snapshot_with_every_field() {
+fn a_snapshot_with_every_field_matches_golden_bytes() {
     let mut spawn = cup();
     spawn.properties = vec![PropertySpec {
         path: "a".to_owned(),
@@ -138,7 +138,7 @@ fn a_snapshot_with_every_field() {
 }
 
 #[test]
-fn each_change_of_a_commit() {
+fn each_change_in_a_commit_matches_golden_bytes() {
     let commit = |change| {
         ServerMessage::Commit(Commit {
             log_index: LogIndex(5),

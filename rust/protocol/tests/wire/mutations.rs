@@ -57,7 +57,7 @@ fn assert_mutation(mutation: Mutation, golden: &str) {
 }
 
 #[test]
-fn each_mutation() {
+fn each_mutation_matches_golden_bytes() {
     let node = NodeId(5);
     assert_mutation(Mutation::Spawn(cup()), &["00", CUP].concat());
     assert_mutation(Mutation::Despawn { node }, "01 05");
@@ -129,7 +129,7 @@ fn cup_until(comment: &str, bytes: &str) -> String {
 }
 
 #[test]
-fn each_origin() {
+fn each_origin_matches_golden_bytes() {
     let origins = [
         (Origin::Authored, "00"),
         (
@@ -153,7 +153,7 @@ fn each_origin() {
 }
 
 #[test]
-fn each_choice_of_a_policy() {
+fn each_policy_option_matches_golden_bytes() {
     let accesses = [Access::Owner, Access::Anyone, Access::Server];
     let transfers = [Transfer::WhenFree, Transfer::Always, Transfer::ByOwner];
     let partings = [OnOwnerLeft::Release, OnOwnerLeft::Despawn];
@@ -188,7 +188,7 @@ fn each_choice_of_a_policy() {
 }
 
 #[test]
-fn each_lane_of_a_property() {
+fn each_property_lane_matches_golden_bytes() {
     let property = |path: &str, lane, value| PropertySpec {
         path: path.to_owned(),
         lane,

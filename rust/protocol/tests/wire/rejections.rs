@@ -14,7 +14,7 @@ fn assert_rejection(reason: Rejection, golden: &str) {
 }
 
 #[test]
-fn each_reason() {
+fn each_rejection_reason_matches_golden_bytes() {
     let node = NodeId(0xfc);
     let owner = PlayerId(8);
     let property = PropertyId(0xfc);
@@ -51,7 +51,7 @@ fn each_reason() {
 }
 
 #[test]
-fn each_limit() {
+fn each_limit_matches_golden_bytes() {
     let limits = [
         (Limit::MutationBytes, "0a 00"),
         (Limit::ValueBytes, "0a 01"),

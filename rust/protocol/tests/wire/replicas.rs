@@ -40,7 +40,7 @@ fn assert_replica<M: Message + PartialEq + Debug>(message: &M, golden: &str) {
 }
 
 #[test]
-fn an_entry_of_the_log() {
+fn a_log_entry_matches_golden_bytes() {
     let entry = LogEntry {
         hlc: HlcTimestamp(6),
         change: Change::PlayerLeft {
@@ -51,7 +51,7 @@ fn an_entry_of_the_log() {
 }
 
 #[test]
-fn each_part_of_a_replica() {
+fn each_replica_part_matches_golden_bytes() {
     let part = SnapshotPart {
         log_index: LogIndex(12),
         hlc: HlcTimestamp(3),
@@ -95,7 +95,7 @@ fn each_part_of_a_replica() {
 }
 
 #[test]
-fn a_live_snapshot() {
+fn a_live_snapshot_matches_golden_bytes() {
     let standby = LiveSnapshot {
         live: vec![LiveEntry {
             node: NodeId(2),

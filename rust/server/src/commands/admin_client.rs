@@ -221,7 +221,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_command_is_done_declined_redirected_or_retried() {
+    fn replies_are_classified_as_done_declined_redirect_or_unavailable() {
         let reply = |answer: Value| CommandReply::of(Some(Ok(answer)));
         assert_eq!(reply(json!({"ok": 7})), CommandReply::Done(json!(7)));
         assert_eq!(

@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn an_election_waits_for_more_than_one_heartbeat() {
+    fn the_election_timeout_must_be_at_least_three_heartbeat_intervals() {
         let section = format!("id = \"x\"\nserver = 1\nheartbeat_ticks = 3\n{THREE}");
         let error = error(&section);
         assert!(error.contains("must be at least 9"), "{error}");

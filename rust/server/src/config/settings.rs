@@ -331,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn a_misspelt_variable_is_found() {
+    fn a_misspelled_variable_is_detected() {
         let names = [
             "SYNCED_LISTEN",
             "SYNCED_CLUSTER_SERVER",
@@ -343,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn a_relative_path_in_a_file_starts_from_the_files_folder() {
+    fn a_relative_path_is_resolved_against_the_config_files_folder() {
         let settings = Settings::parse("data_dir = \"data\"\nstats_file = \"/tmp/s\"").unwrap();
         assert_eq!(settings.data_dir, FilePath("/srv/data".into()));
         assert_eq!(settings.stats_file, Some(FilePath("/tmp/s".into())));

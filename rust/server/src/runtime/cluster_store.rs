@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn data_of_another_durability_is_refused() {
+    fn data_with_a_different_durability_setting_is_refused() {
         let config = config("durability");
         create(&config, |identity| identity.durability = Durability::Disk);
         let text = refusal(&config);

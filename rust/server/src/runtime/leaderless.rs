@@ -54,7 +54,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_leader_is_reported_after_a_while_and_again() {
+    fn a_missing_leader_is_reported_after_a_delay_and_then_periodically() {
         let (mut leaderless, nobody) = (LeaderlessWarning::default(), ClusterStats::default());
         let somebody = ClusterStats {
             leader: Some(1),

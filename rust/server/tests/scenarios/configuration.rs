@@ -111,7 +111,7 @@ fn a_missing_game_lists_the_ways_to_set_it() {
 }
 
 #[test]
-fn an_address_that_is_taken_is_named() {
+fn the_error_names_an_address_that_is_in_use() {
     let folder = folder("an_address_that_is_taken");
     let taken = UdpSocket::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
@@ -124,7 +124,7 @@ fn an_address_that_is_taken_is_named() {
 }
 
 #[test]
-fn an_invalid_key_file_is_named() {
+fn the_error_names_an_invalid_key_file() {
     let folder = folder("a_key_that_is_none");
     fs::create_dir(folder.join("data")).unwrap();
     for file in ["key.pem", "cert.pem"] {
@@ -135,7 +135,7 @@ fn an_invalid_key_file_is_named() {
 }
 
 #[test]
-fn a_stats_file_that_cannot_be_written_is_named_before_anyone_joins() {
+fn an_unwritable_stats_file_is_reported_at_startup() {
     let folder = folder("a_stats_file");
     let text = fails(
         &folder,
@@ -146,7 +146,7 @@ fn a_stats_file_that_cannot_be_written_is_named_before_anyone_joins() {
 }
 
 #[test]
-fn the_log_goes_to_the_standard_error_in_the_format_asked_for() {
+fn logs_go_to_stderr_in_the_requested_format() {
     let folder = folder("the_log_goes");
     for (format, starts_with) in [("json", "{"), ("text", "20")] {
         let log = folder.join(format);

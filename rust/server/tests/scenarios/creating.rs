@@ -29,7 +29,7 @@ fn files(folder: &Path) -> Vec<String> {
 }
 
 #[test]
-fn a_cluster_has_an_authority_an_operator_and_a_folder_for_each_server() {
+fn a_new_cluster_has_a_ca_operator_credentials_and_a_folder_per_server() {
     let folder = folder("a_cluster_has");
     let text = init(&folder, &["--servers", "3"]);
     let lines: Vec<_> = text.lines().collect();

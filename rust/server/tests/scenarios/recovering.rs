@@ -249,7 +249,7 @@ fn recovery_rejects_folders_in_use_or_of_another_server() {
 }
 
 #[test]
-fn an_interrupted_recovery_is_completed_by_the_next() {
+fn an_interrupted_recovery_is_completed_by_the_next_run() {
     let folder = cluster("broken-off");
     holds(&folder, 1, 0, &log(&[1, 1], 3));
     recover(&folder);

@@ -67,7 +67,7 @@ fn sigterm_and_sigint_stop_the_server_gracefully() {
 }
 
 #[test]
-fn the_invitation_has_the_address_and_a_lasting_fingerprint() {
+fn the_invitation_contains_the_address_and_a_stable_fingerprint() {
     let folder = folder("the_invitation");
     let first = Server::start(&folder, &[]);
     let expected = format!("synced://{}#sha256={}", first.address, first.fingerprint);
@@ -109,7 +109,7 @@ fn statistics_exist_from_startup_and_leave_no_temporary_file() {
 }
 
 #[test]
-fn a_world_is_kept_for_one_game_and_one_server() {
+fn a_world_folder_refuses_a_second_server_and_a_different_game() {
     let folder = folder("a_world_is_kept");
     let first = Server::start(&folder, &["--world-dir", "world"]);
     let fails = |arguments: &[&str]| {

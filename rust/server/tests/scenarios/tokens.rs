@@ -76,7 +76,7 @@ fn only_tokens_signed_by_the_servers_key_are_accepted() {
 }
 
 #[test]
-fn keys_are_fetched_from_an_address_while_the_first_player_waits() {
+fn keys_are_fetched_from_a_url_while_the_first_player_waits() {
     let folder = folder("keys_are_fetched");
     let port = serve_keys(&folder);
     let address = format!("https://localhost:{port}/keys.json");

@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_load_survives_the_wire_and_other_lengths_are_errors() {
+    fn a_load_report_round_trips_and_wrong_lengths_are_rejected() {
         let load = ServerLoad {
             players: 0x0102_0304,
             loss: Loss(0x0506),

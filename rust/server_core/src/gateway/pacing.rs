@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn proposals_beyond_the_pace_wait_in_order_and_other_sites_do_not() {
+    fn excess_proposals_are_queued_in_order_without_delaying_other_sites() {
         let mut pace = ProposalPacer::new();
         let [greedy, other] = [1, 2].map(NetworkHash);
         let mut waits = |site: NetworkHash, seq| {
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn many_sites_share_one_limit_and_each_releases_its_part() {
+    fn sites_share_one_queue_limit_and_free_their_share_on_release() {
         let mut pace = ProposalPacer::new();
         for (site, fraction) in [(1, 2), (2, 4), (3, 8)] {
             for seq in 0..1_100 {

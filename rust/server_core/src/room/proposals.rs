@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rejection_waits_until_all_before_it_are_decided() {
+    fn a_rejection_waits_until_all_earlier_proposals_are_decided() {
         let mut undecided = five();
         assert_eq!(undecided.pop_rejected(), None);
         assert_eq!(undecided.pop_skipped(ClientSeq(1)), None);
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn each_resubmission_names_the_one_before_it() {
+    fn each_resubmission_names_its_predecessor() {
         let mut undecided = five();
         assert_eq!(
             resubmitted(&mut undecided),
@@ -329,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_connection_repeats_what_is_not_decided() {
+    fn a_new_connection_can_resubmit_only_undecided_proposals() {
         let mut undecided = UndecidedProposals::after(ClientSeq(2));
         assert_eq!(resubmitted(&mut undecided), []);
         assert!(!undecided.receive(ClientSeq(2)) && undecided.receive(ClientSeq(3)));

@@ -124,7 +124,7 @@ fn play(seed: u64, is_spread: bool) {
 }
 
 #[test]
-fn random_faults_lose_and_duplicate_nothing_and_all_servers_converge() {
+fn all_servers_converge_without_loss_or_duplicates_under_random_faults() {
     for seed in 0..SEEDS {
         eprintln!("seed {seed}");
         play(seed, false);

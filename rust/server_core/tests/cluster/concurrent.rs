@@ -93,7 +93,7 @@ fn restart_all(net: &mut Net) {
 }
 
 #[test]
-fn of_two_transactions_with_the_same_guard_one_wins_as_a_whole() {
+fn exactly_one_of_two_transactions_with_the_same_guard_is_applied_in_full() {
     let (mut net, _, _) = with_players(5);
     let cups = [0, 1, 2].map(|player| net.own(player, 1));
     let version = |net: &Net, cup: usize| {
@@ -199,7 +199,7 @@ fn a_server_that_lost_its_disk_becomes_a_voter_again_while_players_write() {
 }
 
 #[test]
-fn writes_are_confirmed_but_backups_refused_while_round_trips_outlast_the_lease() {
+fn writes_succeed_but_backups_are_refused_if_round_trips_exceed_the_lease() {
     let (mut net, leader, players) = with_players(5);
     for delay in 1..=40 {
         net.network().conditions_mut().delay = Micros::from_millis(delay);
@@ -246,7 +246,7 @@ fn writes_continue_while_some_links_between_servers_are_down() {
 
 #[test]
 #[ignore = "takes minutes"]
-fn writes_continue_whichever_links_fail_while_the_leader_reaches_a_majority() {
+fn writes_continue_as_long_as_the_leader_reaches_a_majority() {
     (0..1 << 10).for_each(play_without_links);
 }
 

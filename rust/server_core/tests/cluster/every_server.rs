@@ -111,7 +111,7 @@ fn a_player_of_a_dead_server_resumes_at_another() {
 }
 
 #[test]
-fn players_lost_with_their_server_leave_after_the_grace_period() {
+fn players_of_a_crashed_server_are_removed_after_the_grace_period() {
     let (mut net, leader, players) = with_a_player_at_each_follower();
     let home = net.client(players[0]).home().unwrap();
     net.suspend(players[0]);
@@ -188,7 +188,7 @@ fn a_server_without_a_leader_redirects_its_players() {
 }
 
 #[test]
-fn limits_hold_at_every_server() {
+fn every_server_enforces_the_limits() {
     let mut net = Net::stopped(3, |_| Default::default());
     net.config.players_max = 2;
     net.config.limits = Limits {
@@ -267,7 +267,7 @@ fn spread_from_the_first(net: &mut Net) -> [usize; 5] {
 }
 
 #[test]
-fn newcomers_stay_in_the_region_of_the_server_that_they_reach() {
+fn new_players_stay_in_the_region_of_the_server_they_contact() {
     let mut net = Net::stopped(5, |_| Default::default());
     for id in [1, 2] {
         net.regions
@@ -322,7 +322,7 @@ fn a_redirect_to_an_unreachable_server_does_not_prevent_joining() {
 }
 
 #[test]
-fn a_player_who_crashes_while_no_leader_is_known_leaves_after_the_grace() {
+fn a_player_who_crashes_during_an_election_is_removed_after_the_grace_period() {
     let (mut net, leader, players) = with_a_player_at_each_follower();
     let home = net.client(players[0]).home().unwrap();
     net.network().block((leader, home));

@@ -26,7 +26,7 @@ fn a_cluster_elects_a_leader_and_serves_players_there() {
 }
 
 #[test]
-fn players_of_a_dead_leader_resume_at_the_next_without_loss() {
+fn players_of_a_dead_leader_resume_on_the_next_leader_without_loss() {
     let mut net = Net::new(5);
     let first = net.wait_for_leader();
     let ann = net.join("Ann");

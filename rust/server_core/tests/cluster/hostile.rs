@@ -25,7 +25,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn invalid_bytes_of_another_server_are_counted_and_change_nothing(
+    fn invalid_bytes_from_another_server_are_counted_and_ignored(
         junk in prop::collection::vec((lane(), junk()), 1..20), from in 1..9_u16,
     ) {
         let mut net = Net::new(3);

@@ -77,7 +77,7 @@ fn a_partitioned_leader_accepts_no_players_after_its_lease_expires() {
 }
 
 #[test]
-fn a_client_ahead_of_the_leader_retries_and_gets_no_older_world() {
+fn a_client_ahead_of_the_leader_retries_and_never_gets_an_older_world() {
     let mut net = Net::new(3);
     let leader = net.wait_for_leader();
     let ann = net.join("Ann");
@@ -133,7 +133,7 @@ fn proposals_sent_during_a_redirect_do_not_end_the_connection() {
 }
 
 #[test]
-fn proposals_queued_at_a_deposed_leader_are_decided_once_by_the_next() {
+fn proposals_queued_at_a_deposed_leader_are_decided_once_by_its_successor() {
     let mut net = Net::stopped(3, |_| Default::default());
     net.cluster.consensus.entries_in_flight_bytes_max = MAX_FRAME_BYTES;
 

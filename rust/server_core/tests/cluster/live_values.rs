@@ -143,7 +143,7 @@ fn live_values_are_replicated_once_per_change() {
 }
 
 #[test]
-fn players_lost_with_the_leader_lose_their_nodes_after_the_grace() {
+fn players_lost_with_the_leader_lose_their_nodes_after_the_grace_period() {
     let (mut net, ann, cup) = with_a_cup(3);
     net.disconnect(ann);
     kill_the_leader(&mut net);

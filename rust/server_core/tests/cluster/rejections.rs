@@ -27,7 +27,7 @@ fn net_with_few_proposals(burst: u32) -> Net {
 }
 
 #[test]
-fn the_next_leader_repeats_early_rejections_that_nobody_received() {
+fn the_next_leader_repeats_undelivered_early_rejections() {
     let mut net = net_with_few_proposals(3);
     let first = net.wait_for_leader();
     let ann = net.join("Ann");

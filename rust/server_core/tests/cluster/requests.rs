@@ -48,7 +48,7 @@ fn every_server_reports_its_status() {
 }
 
 #[test]
-fn a_follower_refers_changes_to_the_leader() {
+fn a_follower_redirects_change_requests_to_the_leader() {
     let mut net = Net::new(3);
     let leader = net.wait_for_leader();
     net.run(Micros::from_millis(50));
@@ -108,7 +108,7 @@ fn repairs_reach_every_server_and_every_player() {
 }
 
 #[test]
-fn an_invalid_request_is_answered_with_the_valid_ones() {
+fn the_error_for_an_invalid_request_lists_the_valid_requests() {
     let mut net = Net::new(1);
     let only = net.wait_for_leader();
     let strange = [

@@ -15,7 +15,7 @@ use crate::{
 };
 
 #[test]
-fn after_a_full_outage_players_resume_or_leave_after_the_grace() {
+fn after_a_full_outage_players_resume_or_are_removed_after_the_grace_period() {
     let mut net = Net::new(3);
     net.wait_for_leader();
     let ann = net.join("Ann");

@@ -52,7 +52,7 @@ fn an_account_has_only_one_player_across_all_servers() {
 }
 
 #[test]
-fn a_resume_token_that_was_stolen_before_a_failover_is_worthless_after_it() {
+fn a_resume_token_stolen_before_a_failover_is_invalid_afterwards() {
     let mut net = Net::new(3);
     let leader = net.wait_for_leader();
     let ann = net.join_at("ann", leader);

@@ -74,7 +74,7 @@ fn two_servers_of_three_work_although_one_clock_is_wrong() {
 }
 
 #[test]
-fn a_server_reports_its_wrong_clock_and_joins_once_it_is_set() {
+fn a_server_with_a_wrong_clock_reports_it_and_joins_once_it_is_corrected() {
     for (wall_us, expected) in [
         (WRONG_US, "is 5000 ms ahead of that of server 1,"),
         (-WRONG_US, "is 5000 ms behind that of server 1,"),
@@ -129,7 +129,7 @@ fn away(by_us: i64) -> (Net, usize) {
 }
 
 #[test]
-fn servers_with_correct_clocks_join_although_session_time_differs() {
+fn servers_with_correct_clocks_join_even_if_session_time_is_offset() {
     for by_us in [10 * SECOND_US, -10 * SECOND_US] {
         let (mut net, ann) = away(by_us);
         for round in 1..=3 {

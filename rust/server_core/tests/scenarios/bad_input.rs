@@ -35,7 +35,7 @@ fn hello_gets(hello: Hello) -> Option<Refusal> {
 }
 
 #[test]
-fn another_protocol_version_is_refused_and_both_are_named() {
+fn a_protocol_mismatch_is_refused_and_reports_both_versions() {
     let client = PROTOCOL_VERSION + 1;
     let mut frame = MAGIC.to_vec();
     frame.extend_from_slice(&client.to_le_bytes());
@@ -49,7 +49,7 @@ fn another_protocol_version_is_refused_and_both_are_named() {
 }
 
 #[test]
-fn another_game_or_version_of_it_is_refused_and_both_are_named() {
+fn a_game_or_version_mismatch_is_refused_and_reports_both_sides() {
     let other = |name: &str, version: &str| Game {
         name: name.to_owned(),
         version: version.to_owned(),

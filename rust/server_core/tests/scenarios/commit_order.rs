@@ -39,7 +39,7 @@ fn assert_rests_at(session: &TestSession, cup: NodeId, number: i64) {
 }
 
 #[test]
-fn a_second_hello_before_the_join_is_committed_is_the_same_player() {
+fn a_second_hello_before_the_join_is_committed_maps_to_the_same_player() {
     let mut session = session();
     let hello = Hello {
         key: JoinKey([1; 16]),
@@ -120,7 +120,7 @@ fn entries_committed_after_a_join_follow_the_snapshot() {
 }
 
 #[test]
-fn a_proposal_repeated_before_its_commit_counts_once() {
+fn a_proposal_repeated_before_its_commit_is_applied_once() {
     let mut session = session();
     let ann = session.join("Ann");
     session.commit(1);
@@ -136,7 +136,7 @@ fn a_proposal_repeated_before_its_commit_counts_once() {
 }
 
 #[test]
-fn a_player_lost_before_the_join_is_committed_leaves_after_the_grace() {
+fn a_player_lost_before_the_join_commits_is_removed_after_the_grace_period() {
     let mut session = session();
     let ann = session.join("Ann");
     session.disconnect(ann);
@@ -160,7 +160,7 @@ fn a_client_that_sends_before_its_welcome_is_disconnected() {
 }
 
 #[test]
-fn an_older_live_value_does_not_undo_a_proposal_on_leaving() {
+fn leaving_does_not_overwrite_a_proposal_with_an_older_live_value() {
     let (mut session, [ann, bob], cup) = with_a_cup();
     stream(&mut session, ann, cup, 1);
     session.advance(Micros(10));
@@ -229,7 +229,7 @@ fn an_early_rejection_waits_for_the_proposals_before_it() {
 }
 
 #[test]
-fn after_a_reconnect_undecided_proposals_repeat_and_count_once() {
+fn undecided_proposals_are_resent_after_a_reconnect_and_applied_once() {
     let mut session = session_with_two_proposals_a_second();
     let ann = session.join("Ann");
     session.commit(1);

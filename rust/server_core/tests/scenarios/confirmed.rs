@@ -111,7 +111,7 @@ fn the_host_token_grants_the_servers_permissions() {
 }
 
 #[test]
-fn commits_are_stamped_with_session_time_and_never_backwards() {
+fn commits_are_stamped_with_monotonic_session_time() {
     let (mut session, ann, _, cup) = two_players_and_a_cup();
     session.advance(Micros::from_secs(3));
     session.propose(ann, give(cup, session.player(ann)));
@@ -141,7 +141,7 @@ fn a_stopped_server_closes_all_connections_and_ignores_events() {
 }
 
 #[test]
-fn a_large_world_is_paced_and_later_commits_follow_it() {
+fn a_large_snapshot_is_paced_and_later_commits_follow_it() {
     let rate = RateLimit::new(100_000, 70_000);
     let limits = Limits {
         snapshot_bytes: rate,

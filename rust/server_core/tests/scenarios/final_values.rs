@@ -46,7 +46,7 @@ fn rested(session: &TestSession, id: ConnectionId) -> Vec<usize> {
 }
 
 #[test]
-fn a_lost_players_live_values_are_committed_after_the_grace() {
+fn a_disconnected_players_live_values_are_committed_after_the_grace_period() {
     let (mut session, [ann, bob], cup) = with_a_moving_cup();
     let player = session.player(bob);
     session.disconnect(bob);

@@ -180,7 +180,7 @@ fn a_jump_is_relayed_only_if_it_is_marked() {
 }
 
 #[test]
-fn after_a_rejected_jump_input_resumes_once_the_distance_is_possible() {
+fn input_resumes_after_a_rejected_jump_once_the_implied_speed_is_plausible() {
     let mut test = HandTest::new();
     let here = test.at(0.0);
     assert!(test.send_frames(&[here]));

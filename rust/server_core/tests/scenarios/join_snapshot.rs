@@ -48,7 +48,7 @@ fn a_client_that_missed_its_welcome_joins_as_the_same_player() {
 }
 
 #[test]
-fn another_key_or_the_same_after_leaving_is_a_new_player() {
+fn a_different_key_or_a_key_reused_after_leaving_creates_a_new_player() {
     let mut session = TestSession::new();
     let ann = send_hello(&mut session, with_key(1));
     let bob = send_hello(&mut session, with_key(2));

@@ -123,7 +123,7 @@ fn proposals_over_the_rate_are_rejected_and_a_flood_disconnects() {
 }
 
 #[test]
-fn the_limit_of_touched_nodes_survives_a_reconnect() {
+fn the_touched_node_limit_is_not_reset_by_a_reconnect() {
     let (mut session, ann, mal) = session();
     let player = session.player(mal);
     let [top, other] = [1, 2].map(|counter| NodeId::spawned(player, counter));

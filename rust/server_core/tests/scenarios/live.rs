@@ -137,7 +137,7 @@ fn all_receivers_share_one_copy() {
 }
 
 #[test]
-fn blocks_with_foreign_nodes_confirmed_properties_or_invalid_numbers_are_rejected() {
+fn blocks_with_another_players_node_a_confirmed_property_or_invalid_numbers_are_rejected() {
     let (mut session, [ann, bob, cid], cup) = session();
     let bobs = session.spawn(bob, 1);
     let now = session.session_time();

@@ -63,7 +63,7 @@ fn a_pong_reports_the_highest_recent_loss_of_the_others() {
 }
 
 #[test]
-fn loss_reports_need_a_joined_player_without_unsubscribed_nodes() {
+fn peer_loss_counts_only_joined_players_who_subscribe_to_all_nodes() {
     let mut session = TestSession::new();
     let [ann, bob] = ["Ann", "Bob"].map(|name| session.join(name));
     let stranger = session.connect();

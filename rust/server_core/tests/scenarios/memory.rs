@@ -110,7 +110,7 @@ fn a_client_that_ignores_the_window_of_proposals_is_disconnected() {
 }
 
 #[test]
-fn while_the_log_stalls_a_player_has_one_window_of_large_proposals() {
+fn a_stalled_log_accepts_only_one_window_of_large_proposals_per_player() {
     let mut session = TestSession::with_slow_disk(config(), raft_config());
     let mal = session.join("Mal");
     session.commit(10);
@@ -123,7 +123,7 @@ fn while_the_log_stalls_a_player_has_one_window_of_large_proposals() {
 }
 
 #[test]
-fn short_proposals_are_limited_and_paced_by_their_memory() {
+fn proposals_with_short_encodings_are_limited_and_paced_by_memory_use() {
     let mut session = TestSession::new();
     let (ann, mal) = (session.join("Ann"), session.join_from(STRANGER, "Mal"));
     let cup = session.spawn(ann, 1);

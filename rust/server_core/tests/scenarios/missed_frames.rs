@@ -53,7 +53,7 @@ fn sent<T>(
 }
 
 #[test]
-fn missed_frames_are_sent_in_turns_without_delaying_others() {
+fn missed_frames_are_sent_in_batches_without_delaying_others() {
     let (mut session, ann, bob, cup) = while_bob_is_away(Value::Int);
     let (back, frames, _) = sent(&mut session, |session| session.reconnect(bob));
     assert!(frames <= 1 + TURN_FRAMES, "{frames}");
@@ -73,7 +73,7 @@ fn missed_frames_are_sent_in_turns_without_delaying_others() {
 }
 
 #[test]
-fn a_turn_sends_no_more_bytes_than_a_snapshot_part() {
+fn a_batch_of_missed_frames_is_no_larger_than_a_snapshot_part() {
     let large = |number: i64| Value::PackedByteArray(vec![number as u8; 4_000]);
     let (mut session, ann, bob, _) = while_bob_is_away(large);
     let (back, _, bytes) = sent(&mut session, |session| session.reconnect(bob));
@@ -83,7 +83,7 @@ fn a_turn_sends_no_more_bytes_than_a_snapshot_part() {
 }
 
 #[test]
-fn clients_that_return_together_take_turns() {
+fn clients_that_resume_together_are_served_round_robin() {
     let (mut session, ann, bob, _) = while_bob_is_away(Value::Int);
     let old_client = session.client(bob).clone();
     let others: Vec<_> = (0..50).map(|_| session.join("Somebody")).collect();
@@ -112,7 +112,7 @@ fn clients_that_return_together_take_turns() {
 }
 
 #[test]
-fn a_client_catches_up_however_much_is_published_meanwhile() {
+fn a_client_catches_up_despite_continuous_new_commits() {
     let (mut session, ann, bob, cup) = while_bob_is_away(Value::Int);
     let back = session.reconnect(bob);
     let in_a_turn = 2 * TURN_FRAMES as i64;
@@ -135,7 +135,7 @@ fn resume_hello(session: &mut TestSession, id: ConnectionId, old_client: &Client
 }
 
 #[test]
-fn a_repeated_hello_replaces_the_backlog_and_too_many_disconnect() {
+fn a_repeated_hello_replaces_the_backlog_and_too_many_hellos_disconnect() {
     let (mut session, ann, bob, _) = while_bob_is_away(Value::Int);
     let id = session.connect();
     session.send_first(id, &ClientMessage::Watch);

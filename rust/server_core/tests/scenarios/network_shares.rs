@@ -28,7 +28,7 @@ fn seated(session: &mut TestSession, addresses: impl Iterator<Item = IpAddr>) ->
 }
 
 #[test]
-fn an_ipv6_household_takes_half_of_the_seats_and_its_site_three_quarters() {
+fn an_ipv6_household_may_use_half_of_the_player_slots_and_its_site_three_quarters() {
     let mut session = TestSession::new();
     let household = (0..150).map(|subnet| address(1, subnet));
     assert_eq!(seated(&mut session, household), PLAYERS_MAX / 2);
@@ -39,7 +39,7 @@ fn an_ipv6_household_takes_half_of_the_seats_and_its_site_three_quarters() {
 }
 
 #[test]
-fn the_players_of_one_site_share_the_fuel_of_a_mod_even_if_they_join_again() {
+fn players_of_one_site_share_mod_fuel_even_after_rejoining() {
     let mut session = TestSession::new();
     let ann = session.join_from(address(2, 0), "Ann");
     let cup = session.spawn(ann, 1);

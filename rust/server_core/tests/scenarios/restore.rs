@@ -133,7 +133,7 @@ fn a_server_with_an_entry_of_a_later_version_stops() {
 }
 
 #[test]
-fn rejections_for_skipped_numbers_are_limited() {
+fn rejections_for_skipped_sequence_numbers_are_limited() {
     let mut session = TestSession::with_slow_disk(config(), raft_config());
     let ann = session.join("Ann");
     session.commit(1);

@@ -63,7 +63,7 @@ fn a_cursor_from_the_future_gets_a_snapshot() {
 }
 
 #[test]
-fn a_proposal_that_is_sent_again_after_a_lost_connection_counts_once() {
+fn a_proposal_resent_after_a_disconnect_is_applied_once() {
     let (mut session, ann, bob, cup) = two_players_and_a_cup();
     session.propose(bob, give(cup, session.player(bob)));
     let decided = session.propose(bob, set(cup, CONFIRMED, Value::Int(1)));
@@ -158,7 +158,7 @@ fn an_unknown_token_joins_as_a_new_player() {
 }
 
 #[test]
-fn each_welcome_rotates_the_token_and_the_old_one_is_valid_until_the_new_one_arrives() {
+fn each_welcome_rotates_the_token_and_the_old_token_is_valid_until_the_new_one_is_used() {
     let (mut session, ann, bob, cup) = two_players_and_a_cup();
     let token = |session: &TestSession, id| session.client(id).welcome().token;
     assert_ne!(token(&session, ann), token(&session, bob));
@@ -176,7 +176,7 @@ fn each_welcome_rotates_the_token_and_the_old_one_is_valid_until_the_new_one_arr
 }
 
 #[test]
-fn a_stolen_join_key_is_worthless_once_its_player_has_proposed_something() {
+fn a_stolen_join_key_is_invalid_after_the_players_first_proposal() {
     let (mut session, ann, _, _) = two_players_and_a_cup();
     let hello = session.client(ann).hello("Thief");
     let thief = session.connect();
@@ -202,7 +202,7 @@ fn session_of_bob(limits: Limits) -> (TestSession, ConnectionId) {
 }
 
 #[test]
-fn a_proposal_over_the_rate_that_is_repeated_is_decided_again() {
+fn a_rate_limited_proposal_is_decided_again_when_resent() {
     let (mut session, bob) = session_of_bob(Limits {
         proposals: RateLimit::new(1, 1),
         ..Limits::DEFAULT

@@ -69,7 +69,7 @@ impl Rules for AtMostTen {
 }
 
 #[test]
-fn rules_reject_and_change_proposals_and_make_their_own_changes() {
+fn rules_can_reject_proposals_modify_them_and_make_their_own_changes() {
     let (mut session, ann, bob, cup) = two_players_and_a_cup();
     session.propose(bob, give(cup, session.player(bob)));
     session.server.set_rules(vec![Box::new(AtMostTen(cup))]);

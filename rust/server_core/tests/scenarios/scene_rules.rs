@@ -180,7 +180,7 @@ fn unknown_nodes_get_the_default_rules_and_unknown_properties_are_rejected() {
 }
 
 #[test]
-fn a_spawned_scene_has_the_rules_of_the_spawners_list() {
+fn a_spawned_scene_gets_the_rules_listed_by_its_spawner() {
     let mut session = session();
     let ann = session.join("Ann");
     let me = session.player(ann);
@@ -296,7 +296,7 @@ fn one_forbidden_spawn_rejects_the_whole_transaction() {
 }
 
 #[test]
-fn a_spawner_within_a_spawned_scene_follows_that_scene() {
+fn a_spawner_within_a_spawned_scene_uses_that_scenes_rules() {
     let mut session = session();
     let ann = session.join("Ann");
     let (gun, _) = spawn_with(&mut session, ann, 1, (SpawnerId::opened("Main/Spawner"), 1));

@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn a_join_may_answer_the_first_request_if_a_leader_received_it() {
+    fn a_join_is_not_stale_if_a_leader_received_its_first_request() {
         assert!(!is_stale_join(true));
         assert!(is_stale_join(false));
     }

@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_plan_is_five_servers_without_a_fault() {
+    fn an_empty_plan_defaults_to_five_servers_and_no_faults() {
         let plan = FaultPlan::parse("").unwrap();
         assert_eq!((plan.cluster.servers, plan.faults.len()), (5, 0));
     }

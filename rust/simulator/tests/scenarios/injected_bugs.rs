@@ -58,7 +58,7 @@ fn a_disk_that_acknowledges_early_violates_the_quorum() {
 }
 
 #[test]
-fn a_disk_that_loses_votes_gives_two_leaders_or_two_histories() {
+fn a_disk_that_loses_votes_causes_two_leaders_or_diverging_logs() {
     let expected = [
         Invariant::OneHistory,
         Invariant::NothingEarly,

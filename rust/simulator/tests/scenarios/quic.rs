@@ -39,7 +39,7 @@ fn over_quic_a_seed_replays_every_packet() {
 }
 
 #[test]
-fn over_quic_proposals_repeated_under_new_numbers_are_found() {
+fn over_quic_proposals_repeated_under_new_numbers_are_detected() {
     let reports = (1..=20).map(|seed| run(seed, TIME, Some(InjectedBug::DoubleApply)).unwrap());
     let mut violations = reports.filter_map(|report| report.violation);
     assert!(violations.any(|violation| violation.invariant == Invariant::ExactlyOnce));

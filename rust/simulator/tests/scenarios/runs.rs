@@ -82,7 +82,7 @@ fn session_time_is_exact_to_a_millisecond_on_symmetric_paths() {
 }
 
 #[test]
-fn a_seed_replays_the_same_run_and_another_seed_gives_another() {
+fn only_the_same_seed_replays_the_same_run() {
     let hash = |seed| run("all", seed, 3).hash;
     let hashes = [hash(5), hash(5), hash(6)];
     assert_eq!(hashes[0], hashes[1]);

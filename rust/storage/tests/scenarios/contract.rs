@@ -22,7 +22,7 @@ fn a_new_store_has_its_members_at_index_zero() {
 }
 
 #[test]
-fn every_history_reads_back_after_a_close_or_a_kill() {
+fn any_write_sequence_is_recovered_after_a_close_or_a_kill() {
     for seed in 0..40 {
         let folder = Folder::in_memory("histories");
         let durability = [Durability::Memory, Durability::Disk][usize::from(seed % 4 == 0)];
@@ -47,7 +47,7 @@ fn every_history_reads_back_after_a_close_or_a_kill() {
 }
 
 #[test]
-fn every_history_reads_back_with_snapshots_written_in_the_background() {
+fn any_write_sequence_is_recovered_with_background_snapshots() {
     for seed in 0..10 {
         let folder = Folder::in_memory("side-by-side");
         let mut store = created(&folder, Durability::Memory).store;
@@ -68,7 +68,7 @@ fn every_history_reads_back_with_snapshots_written_in_the_background() {
 }
 
 #[test]
-fn after_a_power_loss_only_a_closed_or_disk_durable_store_is_trusted() {
+fn only_a_cleanly_closed_or_disk_durable_store_opens_after_a_power_loss() {
     for (durability, is_closed, last_stop) in [
         (Durability::Memory, false, None),
         (Durability::Memory, true, Some(LastStop::Orderly)),
@@ -168,7 +168,7 @@ fn a_half_created_folder_counts_as_empty() {
 }
 
 #[test]
-fn a_folder_of_another_layout_is_refused() {
+fn a_folder_with_a_different_layout_is_refused() {
     let folder = Folder::on_disk("layout");
     fs::write(folder.path().join("identity"), "{\"layout\":1}\n").unwrap();
     let (memory, folder) = (identity(Durability::Memory), folder.path());

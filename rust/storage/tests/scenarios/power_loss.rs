@@ -63,7 +63,7 @@ fn with_torn_write(
 }
 
 #[test]
-fn acknowledged_writes_survive_whichever_files_are_older() {
+fn acknowledged_writes_survive_any_mix_of_stale_files_after_a_power_loss() {
     let folder = Folder::in_memory("after-power-loss");
     let mut changed = 0;
     for seed in 0..12 {

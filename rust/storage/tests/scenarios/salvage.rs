@@ -216,7 +216,7 @@ fn previous_data_is_deleted_once_the_new_replica_has_caught_up() {
 }
 
 #[test]
-fn a_store_created_from_a_survivor_has_its_log() {
+fn a_store_created_from_a_survivor_contains_the_survivors_log() {
     let folder = Folder::in_memory("from-survivor");
     let mut history = History::new(11);
     (0..60).for_each(|_| drop(history.next()));

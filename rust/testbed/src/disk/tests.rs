@@ -108,7 +108,7 @@ fn a_power_failure_loses_whole_writes_that_were_not_synced() {
 }
 
 #[test]
-fn a_restarted_process_reads_all_writes_and_numbers_new_ones_from_1() {
+fn a_restarted_process_reads_all_writes_and_restarts_numbering_at_1() {
     let mut disk = new_disk();
     disk.write(write(1, entries(1..=2, 1), None)).unwrap();
     let found = disk.open();

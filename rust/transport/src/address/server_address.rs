@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_has_at_most_as_many_servers_as_a_cluster() {
+    fn an_address_is_limited_to_the_maximum_cluster_size() {
         let hosts = |count| vec!["host"; count].join(",");
         assert_eq!(hosts_and_ports(&hosts(SERVERS_MAX)).len(), SERVERS_MAX);
         let one_more = SERVERS_MAX + 1;
@@ -195,7 +195,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_text_is_an_address_or_an_error(text in ".{0,80}") {
+        fn parsing_arbitrary_text_never_panics(text in ".{0,80}") {
             let _ = parse(&text);
         }
 

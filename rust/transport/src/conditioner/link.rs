@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn the_loss_rate_is_as_configured_and_repeats_for_a_seed() {
+    fn the_loss_rate_is_as_configured_and_reproducible_from_the_seed() {
         let losing = |loss| NetworkConditions {
             loss,
             ..NetworkConditions::default()

@@ -334,7 +334,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn packets_in_flight_outlast_the_conditions_and_the_socket() {
+    async fn packets_in_flight_survive_a_change_of_conditions_and_a_dropped_socket() {
         let pair = Pair::new().await;
         pair.conditioner.set(round_trip(40));
         pair.send(&[1, 2]);

@@ -55,7 +55,7 @@ mod tests {
     }
 
     #[test]
-    fn a_site_gets_its_burst_and_then_its_rate_and_others_are_unaffected() {
+    fn each_site_has_its_own_burst_and_rate_limit() {
         let mut rate = HandshakeRate::default();
         assert_eq!(admitted(&mut rate, NOW, "2001:db8::1", true), BURST);
         assert_eq!(admitted(&mut rate, NOW, "2001:db8:0:ff00::1", true), 0);

@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn an_ipv6_household_takes_half_and_its_site_three_quarters() {
+    fn an_ipv6_household_may_use_half_of_the_slots_and_its_site_three_quarters() {
         let slots = ConnectionSlots::new(MAX);
         let take_from = |subnets: std::ops::Range<u16>, step: u16| -> Vec<_> {
             let clients = subnets.map(|n| IpAddr::from([0x2001, 0xdb8, 0, n * step, 0, 0, 0, 1]));

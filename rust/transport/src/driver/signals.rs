@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn early_wakes_are_not_lost_and_several_are_merged() {
+    async fn early_wakeups_are_kept_and_coalesced() {
         let waker = Waker::new();
         waker.wake();
         waker.wake();
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_stop_reaches_every_clone_whether_it_waits_already_or_not() {
+    async fn a_stop_reaches_every_clone_whether_or_not_it_is_waiting() {
         let signal = StopSignal::new();
         let early = tokio::spawn({
             let signal = signal.clone();

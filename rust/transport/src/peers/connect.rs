@@ -248,7 +248,7 @@ mod tests {
 
     /// With paused time, the test takes no real time.
     #[tokio::test(start_paused = true)]
-    async fn a_lost_peer_is_tried_more_often_for_a_while_with_few_pending_attempts() {
+    async fn a_lost_peer_is_retried_quickly_at_first_with_few_pending_attempts() {
         let silent = UdpSocket::bind("127.0.0.1:0").unwrap();
         let address = silent.local_addr().unwrap();
         let (context, timeouts) = (context(), Cell::new(0_u64));

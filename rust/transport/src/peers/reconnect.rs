@@ -124,7 +124,7 @@ mod tests {
     use crate::limits::{PEER_BACKOFF_MAX, PEER_BACKOFF_MIN, PEER_STABLE_TIME_MIN};
 
     #[test]
-    fn the_delay_doubles_until_a_connection_was_stable_or_timed_out() {
+    fn the_delay_doubles_and_resets_after_a_stable_connection_or_a_timeout() {
         let (refused, timed_out) = (ConnectionError::Reset, ConnectionError::TimedOut);
         let short = PEER_STABLE_TIME_MIN - Duration::from_millis(1);
         let mut backoff = ReconnectBackoff::default();

@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn each_connection_starts_with_another_server_and_tries_them_all() {
+    fn each_connection_starts_with_a_different_server_and_tries_them_all() {
         let connector = connector("a:1,b:2,c:3");
         let orders: Vec<String> = (0..4)
             .map(|_| {

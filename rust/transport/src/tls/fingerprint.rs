@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn text_of_wrong_length_or_with_other_digits_is_rejected() {
+    fn wrong_lengths_and_non_hex_digits_are_rejected() {
         let good = Fingerprint::of(b"abc").to_string();
         for bad in ["", &good[1..], &format!("{good}0"), &good.replace('a', "g")] {
             assert_eq!(bad.parse::<Fingerprint>(), Err(InvalidFingerprint), "{bad}");

@@ -81,7 +81,7 @@ fn the_disk_is_closed_when_the_server_stops() {
 }
 
 #[test]
-fn players_and_peers_are_served_by_one_logic() {
+fn one_state_machine_serves_both_players_and_peers() {
     let cluster = TestCluster::new();
     let (one, two) = (cluster.start(1), cluster.start(2));
     connect_pair(&one, &two);

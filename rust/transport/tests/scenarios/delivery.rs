@@ -56,7 +56,7 @@ fn datagrams_up_to_the_largest_are_delivered_both_ways() {
 }
 
 #[test]
-fn a_too_large_datagram_is_dropped_and_counted() {
+fn an_oversized_datagram_is_dropped_and_counted() {
     let pair = ConnectedPair::new();
     pair.client
         .sends_datagram(pair.at_client, vec![0; MAX_DATAGRAM_BYTES + 1]);

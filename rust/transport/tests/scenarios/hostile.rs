@@ -42,7 +42,7 @@ fn assert_serving(raw: &RawClient) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn a_too_long_frame_disconnects_before_its_bytes_arrive() {
+async fn an_oversized_frame_disconnects_before_its_payload_arrives() {
     let mut raw = RawClient::connect().await;
     let length = u32::try_from(MAX_FRAME_BYTES + 1).unwrap();
     raw.write(&length.to_le_bytes()).await;
@@ -113,7 +113,7 @@ async fn a_stream_that_ends_without_a_close_disconnects_after_a_timeout() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn a_too_large_datagram_disconnects() {
+async fn an_oversized_datagram_disconnects() {
     let mut raw = RawClient::connect().await;
     raw.write(&framed(b"hello")).await;
     raw.server.frame();

@@ -30,7 +30,7 @@ fn assert_unreachable(reason: &CloseReason, server: SocketAddr) {
 }
 
 #[test]
-fn a_server_that_does_not_run_is_unreachable() {
+fn a_stopped_server_is_unreachable() {
     let server = unused_address();
     assert_unreachable(&impatient_client(server).closed_reason(), server);
 }
@@ -57,7 +57,7 @@ fn a_server_without_quic_is_unreachable() {
 }
 
 #[test]
-fn an_unresolvable_host_is_unreachable_and_named() {
+fn an_unresolvable_host_is_named_in_the_error() {
     let mut config = client_config(unused_address());
     config.server = "no-such-host.invalid".parse().unwrap();
     let reason = ScriptedEndpoint::client(config).closed_reason();
@@ -122,7 +122,7 @@ fn a_client_can_have_several_connections() {
 }
 
 #[test]
-fn a_client_finds_the_configured_server_that_runs() {
+fn a_client_finds_the_running_server_among_those_configured() {
     let (_server, address) = ScriptedEndpoint::server(server_config());
     let mut config = client_config(address);
     let servers = format!("{},no-such-host.invalid,{address}", unused_address());
@@ -209,7 +209,7 @@ fn a_stop_aborts_attempts() {
 }
 
 #[test]
-fn data_sent_before_a_close_is_delivered_then_the_close_code() {
+fn data_sent_before_a_close_is_delivered_before_the_close_code() {
     let pair = ConnectedPair::new();
     for number in 0..100_u8 {
         pair.server.sends(pair.at_server, vec![number; 5000]);
@@ -229,7 +229,7 @@ fn data_sent_before_a_close_is_delivered_then_the_close_code() {
 }
 
 #[test]
-fn after_closing_a_logic_only_gets_the_closed_event() {
+fn only_the_closed_event_is_delivered_after_a_close() {
     let pair = ConnectedPair::new();
     pair.server.closes(pair.at_server, CloseCode::Done);
     pair.client.sends(pair.at_client, "too late");
@@ -290,7 +290,7 @@ fn a_stopped_client_closes_its_connection() {
 }
 
 #[test]
-fn a_finished_logic_stops_its_driver_after_its_last_frame() {
+fn a_finished_state_machine_stops_its_driver_after_its_last_frame() {
     let pair = ConnectedPair::new();
     pair.client.sends(pair.at_client, "last");
     pair.client.finishes();

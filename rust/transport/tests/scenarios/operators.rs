@@ -109,7 +109,7 @@ async fn only_requests_up_to_the_maximum_size_get_a_response() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn a_too_long_response_is_an_error() {
+async fn an_oversized_response_is_an_error() {
     let cluster = TestCluster::new();
     let endless = |event: &PeerEvent| match event {
         PeerEvent::Request { request, .. } => Some(PeerOutput::Respond {

@@ -201,7 +201,7 @@ async fn assert_disconnected(raw: RawPeer, code: CloseCode) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn a_too_long_frame_disconnects_before_its_bytes_arrive() {
+async fn an_oversized_frame_disconnects_before_its_payload_arrives() {
     for bulk in [false, true] {
         let mut raw = RawPeer::connect().await;
         let stream = if bulk {
@@ -249,7 +249,7 @@ async fn a_stream_that_ends_without_a_close_disconnects_after_a_timeout() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn a_too_large_datagram_disconnects() {
+async fn an_oversized_datagram_disconnects() {
     let raw = RawPeer::connect().await;
     let datagram = vec![0; MAX_DATAGRAM_BYTES + 1];
     raw.connection.send_datagram(datagram.into()).unwrap();

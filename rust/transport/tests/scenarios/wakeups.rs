@@ -49,14 +49,14 @@ fn sleep(
 }
 
 #[test]
-fn a_logic_is_woken_at_its_deadline_and_not_before() {
+fn a_state_machine_is_woken_at_its_deadline_and_not_before() {
     let deadline = clock::now() + Micros::from_millis(20);
     let (_handle, times) = sleep(Some(deadline), &Waker::new());
     assert!(times.recv().unwrap() >= deadline);
 }
 
 #[test]
-fn a_logic_whose_deadline_stays_in_the_past_does_not_spin() {
+fn a_deadline_that_stays_in_the_past_causes_no_busy_loop() {
     let (_handle, times) = sleep(Some(Micros::ZERO), &Waker::new());
     let times: Vec<_> = times.iter().take(20).collect();
     for pair in times.windows(2) {
@@ -65,7 +65,7 @@ fn a_logic_whose_deadline_stays_in_the_past_does_not_spin() {
 }
 
 #[test]
-fn a_waker_wakes_a_logic_without_a_deadline_even_before_its_start() {
+fn a_waker_works_without_a_deadline_and_before_the_driver_starts() {
     let waker = Waker::new();
     waker.wake();
     let (_handle, times) = sleep(None, &waker);

@@ -100,7 +100,7 @@ fn anyone_may_write_an_open_node() {
 }
 
 #[test]
-fn transfer_always_takes_a_node_from_its_owner() {
+fn the_always_transfer_policy_lets_a_player_take_an_owned_node() {
     let (mut session, cup) = with_cup(OPEN);
     session.must(A, give(cup, A));
     assert_eq!(session.propose(B, give(cup, B)), Ok(Applied));
@@ -207,7 +207,7 @@ fn the_policy_decides_what_happens_when_an_owner_leaves() {
 }
 
 #[test]
-fn a_node_despawned_with_its_owner_takes_its_children_along() {
+fn a_node_despawned_with_its_owner_also_despawns_its_children() {
     let mut session = Session::with_players();
     let goes = Policy {
         on_owner_left: OnOwnerLeft::Despawn,
@@ -224,7 +224,7 @@ fn a_node_despawned_with_its_owner_takes_its_children_along() {
 }
 
 #[test]
-fn invalid_ids_cannot_join_and_nobody_leaves_twice() {
+fn joining_with_an_invalid_id_and_leaving_twice_are_rejected() {
     let mut session = Session::with_players();
     for player in [SERVER, PlayerId(PlayerId::MAX.0 + 1)] {
         assert_eq!(

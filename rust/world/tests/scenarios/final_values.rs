@@ -87,7 +87,7 @@ fn the_last_live_values_of_a_leaving_player_are_committed() {
 }
 
 #[test]
-fn only_values_of_missing_unowned_or_confirmed_properties_are_skipped() {
+fn values_of_missing_nodes_unowned_nodes_and_confirmed_properties_are_skipped() {
     let (mut session, mine) = with_ball();
     let foreign = ball(B, 1);
     let free = spawn(authored("Cup"), OPEN);
@@ -150,7 +150,7 @@ fn only_values_that_exceed_a_limit_are_skipped() {
 }
 
 #[test]
-fn final_values_do_not_exceed_the_size_of_a_node() {
+fn final_values_cannot_exceed_the_node_size_limit() {
     let mut session = Session::with_players();
     let spec = ball(A, 1).properties[usize::from(LIVE)].clone();
     let spawn = Spawn {

@@ -104,7 +104,7 @@ proptest! {
     }
 
     #[test]
-    fn the_digest_does_not_depend_on_the_history(changes in history::history()) {
+    fn the_digest_depends_only_on_the_current_state(changes in history::history()) {
         let mut session = Session::default();
         for change in changes {
             let _ = session.commit(change);

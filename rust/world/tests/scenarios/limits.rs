@@ -47,7 +47,7 @@ fn the_numbers_of_steps_and_guards_are_limited() {
 }
 
 #[test]
-fn every_value_is_limited_in_size_depth_and_numbers() {
+fn every_value_is_limited_in_size_depth_and_numeric_range() {
     let (mut session, cup) = with_cup();
     let deep = |depth| (0..depth).fold(Value::Nil, |inner, _| Value::Array(vec![inner]));
     let fits = [value_of(MAX_VALUE_BYTES), deep(MAX_VALUE_DEPTH)];
@@ -202,7 +202,7 @@ fn neither_spawning_nor_reparenting_exceeds_the_maximum_depth() {
 }
 
 #[test]
-fn tombstones_count_towards_the_maximum_of_nodes() {
+fn tombstones_count_towards_the_node_limit() {
     let mut session = Session::with_players();
     let declare = |session: &mut Session, range: std::ops::Range<usize>| {
         let spawns = range.map(|number| {

@@ -74,7 +74,7 @@ fn any_player_can_claim_simulation_of_an_unowned_body() {
 }
 
 #[test]
-fn an_owned_body_is_skipped_and_the_others_are_taken() {
+fn a_simulation_claim_skips_owned_and_missing_bodies() {
     let (mut session, node) = with_crate(OWNED);
     session.must(A, give(node, A));
     let nodes = vec![node, NodeId(99)];

@@ -154,7 +154,7 @@ fn a_player_cannot_spawn_on_behalf_of_another() {
 }
 
 #[test]
-fn a_part_needs_an_instantiated_parent() {
+fn a_scene_part_needs_an_instantiated_parent() {
     let mut session = Session::with_players();
     let (cup, scene) = (authored("Cup"), NodeId::spawned(A, 1));
     session.must(A, Mutation::Spawn(spawn(cup, OPEN)));
@@ -252,7 +252,7 @@ fn ending_a_scene_clears_only_the_listed_tombstones() {
 }
 
 #[test]
-fn no_player_can_occupy_the_id_of_another_players_future_part() {
+fn no_player_can_take_an_id_reserved_for_another_players_scene_part() {
     let mut session = Session::with_players();
     let (own, future) = (NodeId::spawned(B, 1), NodeId::spawned(A, 1));
     session.must(B, Mutation::Spawn(instance(B, 1, OPEN)));
@@ -266,7 +266,7 @@ fn no_player_can_occupy_the_id_of_another_players_future_part() {
 }
 
 #[test]
-fn a_part_cannot_use_an_authored_id_or_another_players_scene() {
+fn a_scene_part_cannot_use_an_authored_id_or_another_players_scene() {
     let mut session = Session::with_players();
     let (own, foreign) = (NodeId::spawned(B, 1), NodeId::spawned(A, 1));
     session.must(A, Mutation::Spawn(instance(A, 1, OPEN)));

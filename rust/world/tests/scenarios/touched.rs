@@ -88,7 +88,7 @@ fn every_reparenting_touches_the_descendants() {
 }
 
 #[test]
-fn at_the_limit_small_changes_pass_and_large_changes_pass_on_retry() {
+fn at_the_limit_small_changes_succeed_and_large_changes_succeed_on_retry() {
     let (mut session, top, table) = with_level(9_000);
     assert!(session.propose(B, repeated_moves(top, table)).is_err());
     session.must(B, Mutation::Spawn(instance(B, 1, OPEN)));
@@ -101,7 +101,7 @@ fn at_the_limit_small_changes_pass_and_large_changes_pass_on_retry() {
 }
 
 #[test]
-fn a_hundred_players_cannot_use_up_another_players_guaranteed_part() {
+fn a_hundred_players_cannot_use_up_another_players_guaranteed_quota() {
     let (mut session, top, table) = with_level(GRANTED_TOUCHED_NODES + 1);
     let mut touched = 0;
     for player in (10..110).map(PlayerId) {
@@ -149,7 +149,7 @@ fn leaving_is_not_limited() {
 }
 
 #[test]
-fn a_client_without_bucket_levels_accepts_every_applied_entry() {
+fn a_client_without_rate_limit_state_accepts_every_applied_entry() {
     let (mut session, top, table) = with_level(9_000);
     assert!(session.propose(B, repeated_moves(top, table)).is_err());
     let mut client = client(&session);

@@ -106,7 +106,7 @@ fn a_step_sees_the_effects_of_earlier_steps() {
 }
 
 #[test]
-fn a_retried_proposal_counts_once() {
+fn a_retried_proposal_is_applied_once() {
     let (mut session, cup) = with_cup();
     let add = |value| set(cup, 0, Value::Int(value));
     let (first, second) = (ClientSeq(10), ClientSeq(11));

@@ -10,32 +10,32 @@ func before_each() -> void:
 	await check_warns(node, "")
 
 
-func test_an_invalid_root_path_is_warned_of() -> void:
+func test_warns_about_an_invalid_root_path() -> void:
 	node.root_path = ^"../Nowhere"
 	await check_warns(node, "Root path \"../Nowhere\" does not point to a node")
 
 
-func test_a_property_that_does_not_exist_is_warned_of() -> void:
+func test_warns_about_a_missing_property() -> void:
 	node.confirmed_properties = ["colour"]
 	await check_warns(node, "has no property \"colour\"")
 
 
-func test_a_property_of_a_node_that_does_not_exist_is_warned_of() -> void:
+func test_warns_about_a_property_of_a_missing_node() -> void:
 	node.live_properties = ["Gone:position"]
 	await check_warns(node, "no node \"Gone\"")
 
 
-func test_a_property_that_is_listed_twice_is_warned_of() -> void:
+func test_warns_about_a_duplicate_property() -> void:
 	node.live_properties = ["visible"]
 	await check_warns(node, "listed twice")
 
 
-func test_a_transform_beside_its_position_is_warned_of() -> void:
+func test_warns_if_both_transform_and_position_are_listed() -> void:
 	node.live_properties = ["Sign:transform", "Sign:position"]
 	await check_warns(node, "\"Sign:transform\" has \"Sign:position\" in it")
 
 
-func test_properties_that_the_engine_writes_are_warned_of() -> void:
+func test_warns_about_properties_that_the_engine_writes() -> void:
 	node.confirmed_properties = ["Tree:parameters/Shot/request"]
 	await check_warns(node, "An AnimationTree resets")
 	node = scene_node(^"Ball/BallSyncedNode")
@@ -43,31 +43,31 @@ func test_properties_that_the_engine_writes_are_warned_of() -> void:
 	await check_warns(node, "Remove \"sleeping\"")
 
 
-func test_a_node_without_properties_is_fine_above_other_synced_nodes() -> void:
+func test_a_node_without_properties_is_allowed_if_it_has_synced_descendants() -> void:
 	node.confirmed_properties = []
 	await check_warns(node, "Nothing is synced yet")
 	node.root_path = ^"../.."
 	await check_warns(node, "")
 
 
-func test_an_unsupported_property_type_is_warned_of() -> void:
+func test_warns_about_an_unsupported_property_type() -> void:
 	node.live_properties = ["Sign:region_rect"]
 	await check_warns(node, "cannot be synced")
 
 
-func test_a_role_that_is_needed_and_not_named_is_warned_of() -> void:
+func test_warns_about_an_empty_required_role() -> void:
 	node.write_access = SyncedNode.ACCESS_ROLE
 	await check_warns(node, "Required Role is empty")
 	node.required_role = "referee"
 	await check_warns(node, "")
 
 
-func test_a_tracker_that_does_not_exist_is_warned_of() -> void:
+func test_warns_about_an_unknown_tracker() -> void:
 	node.tracker = "left_foot"
 	await check_warns(node, "unknown tracker \"left_foot\": choose left_hand, right_hand or head")
 
 
-func test_a_tracker_without_a_node3d_root_is_warned_of() -> void:
+func test_warns_about_a_tracker_without_a_node3d_root() -> void:
 	node.tracker = "head"
 	await check_warns(node, "")
 	node.confirmed_properties = []
@@ -75,7 +75,7 @@ func test_a_tracker_without_a_node3d_root_is_warned_of() -> void:
 	await check_warns(node, "a tracker moves a Node3D, but the root \"SyncedNode\" is a SyncedNode")
 
 
-func test_a_trace_that_is_not_set_or_not_there_is_warned_of() -> void:
+func test_warns_about_an_unset_or_missing_trace_file() -> void:
 	node.tracker = "head"
 	node.tracker_source = SyncedNode.SOURCE_TRACE
 	await check_warns(node, "no trace file is set: choose a file or another source")
@@ -83,12 +83,12 @@ func test_a_trace_that_is_not_set_or_not_there_is_warned_of() -> void:
 	await check_warns(node, "The trace file \"res://none.trace\" does not exist")
 
 
-func test_a_trace_without_a_tracker_is_warned_of() -> void:
+func test_warns_about_a_trace_without_a_tracker() -> void:
 	node.tracker_source = SyncedNode.SOURCE_TRACE
 	await check_warns(node, "Choose the controller that the trace belongs to")
 
 
-func test_a_property_that_the_tracker_moves_itself_is_warned_of() -> void:
+func test_warns_about_a_property_that_the_tracker_already_drives() -> void:
 	node.tracker = "head"
 	node.live_properties = ["transform"]
 	await check_warns(node, "Remove \"transform\" from the list")

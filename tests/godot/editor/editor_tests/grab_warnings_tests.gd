@@ -10,29 +10,29 @@ func before_each() -> void:
 	await check_warns(grab, "")
 
 
-func test_a_grab_without_a_node3d_root_is_warned_of() -> void:
+func test_warns_about_a_grab_without_a_node3d_root() -> void:
 	grab.root_path = ^"../Nowhere"
 	await check_warns(grab, "Root path \"../Nowhere\" does not point to a node")
 	grab.root_path = ^"."
 	await check_warns(grab, "SyncedGrab is not a Node3D")
 
 
-func test_a_grab_without_a_synced_node_is_warned_of() -> void:
+func test_warns_about_a_grab_without_a_synced_node() -> void:
 	grab.root_path = ^"../../Bystander"
 	await check_warns(grab, "Bystander has no SyncedNode child")
 
 
-func test_a_grab_without_a_live_transform_is_warned_of() -> void:
+func test_warns_about_a_grab_without_a_live_transform() -> void:
 	(scene_node(^"Ball/BallSyncedNode") as SyncedNode).live_properties = []
 	await check_warns(grab, "does not have transform in live_properties")
 
 
-func test_a_grab_that_would_always_be_refused_is_warned_of() -> void:
+func test_warns_about_a_grab_that_would_always_be_refused() -> void:
 	(scene_node(^"Ball/BallSyncedNode") as SyncedNode).ownership_transfer = SyncedNode.TRANSFER_BY_OWNER
 	await check_warns(grab, "a grab will be denied")
 
 
-func test_throwing_a_node_that_is_not_a_body_is_warned_of() -> void:
+func test_warns_about_throwing_a_node_that_is_not_a_body() -> void:
 	grab.root_path = ^"../../Lamp"
 	(scene_node(^"Lamp/SyncedNode") as SyncedNode).live_properties = ["transform"]
 	grab.throw_scale = 2.0

@@ -22,7 +22,7 @@ func test_the_picker_replaces_both_arrays() -> void:
 	check_equal(shown(), PackedStringArray(["visible"]), "rows")
 
 
-func test_added_properties_are_confirmed_except_for_movement() -> void:
+func test_added_properties_default_to_the_confirmed_lane_except_for_movement() -> void:
 	picker.add_property("Bulb:light_energy")
 	picker.add_property("transform")
 	check_equal(node.confirmed_properties, PackedStringArray(["visible", "Bulb:light_energy"]), "confirmed")
@@ -58,7 +58,7 @@ func test_the_lane_switch_moves_a_property_in_one_step() -> void:
 	check_equal(row("visible").lane_button.selected, 0, "switch after undo")
 
 
-func test_a_removed_property_comes_back_by_undo() -> void:
+func test_removing_a_property_can_be_undone() -> void:
 	row("visible").remove_button.pressed.emit()
 	check_equal(node.confirmed_properties, PackedStringArray(), "confirmed")
 	check_equal(shown(), PackedStringArray(), "rows")
@@ -89,7 +89,7 @@ func test_the_transform_is_offered_first() -> void:
 	check_equal(node.live_properties, PackedStringArray(["transform"]), "live")
 
 
-func test_the_menu_and_the_dialogs_lead_to_a_property_of_a_child() -> void:
+func test_a_child_property_can_be_added_through_the_menu_and_dialogs() -> void:
 	picker.add_button.pressed.emit()
 	await choose_item(-1)
 	await choose(&"SceneTreeDialog", scene_node(^"Lamp/Bulb").get_path())
@@ -98,7 +98,7 @@ func test_the_menu_and_the_dialogs_lead_to_a_property_of_a_child() -> void:
 	check_equal(node.confirmed_properties, PackedStringArray(["visible", "Bulb:light_color"]), "confirmed")
 
 
-func test_a_part_of_the_roots_property_gets_a_valid_path() -> void:
+func test_a_subproperty_of_the_root_gets_a_valid_path() -> void:
 	picker.add_button.pressed.emit()
 	await choose_item(-2)
 	await choose(&"PropertySelector", "rotation:y")
@@ -122,7 +122,7 @@ func test_a_node_outside_the_root_is_refused() -> void:
 	check_equal(picker.note.text, "Choose Lamp or a node below it.", "note")
 
 
-func test_the_warning_of_an_unused_node_goes_when_a_property_is_added_and_comes_back_by_undo() -> void:
+func test_adding_a_property_clears_the_unused_node_warning_and_undo_restores_it() -> void:
 	await check_warned(node, "")
 	row("visible").remove_button.pressed.emit()
 	await check_warned(node, "Nothing is synced yet")
@@ -132,7 +132,7 @@ func test_the_warning_of_an_unused_node_goes_when_a_property_is_added_and_comes_
 	await check_warned(node, "Nothing is synced yet")
 
 
-func test_choices_are_written_as_words() -> void:
+func test_enum_choices_are_shown_as_words() -> void:
 	var choices := PackedStringArray()
 	for button: OptionButton in EditorInterface.get_inspector().find_children("*", "OptionButton", true, false):
 		for index in button.item_count:

@@ -21,7 +21,7 @@ func test_chosen_scenes_are_appended_once() -> void:
 	check_equal(picker.rows.get_child_count(), 2, "rows")
 
 
-func test_a_scene_can_be_removed_and_comes_back_by_undo() -> void:
+func test_removing_a_scene_can_be_undone() -> void:
 	spawner.spawnable_scenes = ["res://world.tscn"]
 	picker.update_property()
 	picker.remove_scene(0)

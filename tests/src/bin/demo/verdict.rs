@@ -292,7 +292,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_late_joiner_may_have_seen_less_but_nothing_different() {
+    fn a_late_joiner_may_miss_events_but_must_not_see_different_ones() {
         let all: &[OwnerChange] = &[(0, 1), (1, 0), (0, 2)];
         assert_eq!(agreed_chain(&[&all[1..], all, &[]]), Some(all));
         assert_eq!(agreed_chain(&[all, &all[..2]]), None);

@@ -28,7 +28,7 @@ const BATCHES_PER_SESSION: usize = 30;
 const MESSAGES_PER_BATCH: usize = 60;
 
 #[test]
-fn arbitrary_messages_load_nothing_run_nothing_and_crash_nothing() -> Outcome {
+fn arbitrary_messages_cannot_load_files_run_code_or_crash_the_game() -> Outcome {
     let sessions = env::var(SESSIONS_VARIABLE)
         .ok()
         .and_then(|it| it.parse().ok());

@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_baseline_is_parsed_as_written_and_sorted_by_name() {
+    fn a_baseline_round_trips_and_is_sorted_by_name() {
         let counts = |instructions| BenchmarkCounts {
             instructions: Some(instructions),
             allocations: 2,

@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_of_allocations_is_parsed_or_refused() {
+    fn only_valid_allocation_lines_are_parsed() {
         let (name, work) = parse_allocated("a/b/1 64 3 400").unwrap();
         assert_eq!((name.as_str(), work.rounds), ("a/b/1", 64));
         assert_eq!(

@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn new_and_removed_benchmarks_must_be_accepted() {
+    fn new_and_removed_benchmarks_fail_the_comparison() {
         let before = baseline("x", &[("gone", BEFORE), ("same", BEFORE)]);
         let now = baseline("x", &[("same", BEFORE), ("new", BEFORE)]);
         let rows = compare(&before, &now, Comparable::All);

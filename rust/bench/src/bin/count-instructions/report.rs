@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn growth_is_printed_with_what_to_do() {
+    fn a_regression_is_printed_with_advice() {
         let (before, now) = (baseline("x", 1_000), baseline("x", 1_111));
         let table = table(&compare(&before, &now, Comparable::All));
         assert!(table.contains("+11.10 %"), "{table}");

@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rate_may_be_a_fraction_within_its_bounds() {
+    fn a_rate_may_be_fractional_and_must_be_within_bounds() {
         for (text, hertz) in [("0", 0.0), ("0.5", 0.5), ("1000", 1_000.0)] {
             assert_eq!(rate_hz(text), Ok(hertz));
         }

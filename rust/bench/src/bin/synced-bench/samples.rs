@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn follower_memory_is_the_mean_or_none_without_followers() {
+    fn follower_memory_is_the_mean_over_followers_if_there_are_any() {
         let mut sample = sample(0);
         let memory = ServerMemory {
             leader_bytes: 100,

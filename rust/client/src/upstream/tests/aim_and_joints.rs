@@ -19,7 +19,7 @@ fn whole_hand(
 }
 
 #[test]
-fn an_aim_is_sent_on_change_and_four_times_a_second_at_rest() {
+fn an_aim_pose_is_sent_on_change_and_four_times_a_second_at_rest() {
     let mut test = UpstreamTest::new(LiveConfig::default());
     let (_samples, mut aim, _joints) = whole_hand(&mut test);
     let pose = |metres: f32| Pose {

@@ -109,7 +109,7 @@ fn the_number_of_trackers_is_limited() {
 }
 
 #[test]
-fn a_smooth_hand_needs_a_quarter_of_its_samples_and_hits_need_more() {
+fn smooth_motion_sends_a_quarter_of_the_samples_and_impacts_send_more() {
     let sent = |thinning, struck: bool| {
         let mut test = UpstreamTest::new(LiveConfig {
             thinning,

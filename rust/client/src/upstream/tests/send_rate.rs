@@ -49,7 +49,7 @@ fn datagrams_are_numbered_without_gaps() {
 }
 
 #[test]
-fn a_change_waits_at_most_for_its_maximum_age_or_a_full_datagram() {
+fn a_change_is_sent_at_its_maximum_age_or_when_a_datagram_is_full() {
     let mut test = UpstreamTest::new(LiveConfig::default());
     test.run_for(Micros::from_millis(10));
     let changed = test.now;
@@ -119,7 +119,7 @@ fn frames_shorter_than_the_maximum_age_share_datagrams() {
 }
 
 #[test]
-fn with_a_tracker_the_end_of_a_frame_causes_no_further_datagrams() {
+fn the_end_of_a_frame_sends_no_extra_datagram_while_a_tracker_is_attached() {
     let mut test = UpstreamTest::new(all_samples());
     let mut hand = test.tracker(HAND);
     for ms in 0..1_000 {

@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_are_found_where_synced_bench_prints_them() {
+    fn results_are_parsed_from_the_output_of_synced_bench() {
         let text = r#"{"players": 2, "crowd": {"span_s": 4.0, "cpu_s": 2.0, "confirmed": {"order": [[1000, 3]]}, "live": []},
             "traffic": {"players": {"ip_bytes_received_per_s": 8000.0}}, "broken": null}"#;
         let output = BenchOutput(serde_json::from_str(text).unwrap());

@@ -151,7 +151,7 @@ mod tests {
     use crate::report::samples::tests::measured;
 
     #[test]
-    fn each_lane_is_checked_against_its_targets_combined_and_alone() {
+    fn each_lane_is_checked_against_its_targets_both_combined_and_separately() {
         let [both, alone] =
             [Writes::Both, Writes::Confirmed].map(|writes| settings((PLAYERS, writes)));
         let samples = measured(&[

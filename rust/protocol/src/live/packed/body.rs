@@ -105,7 +105,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_packed_body_is_accurate_to_one_step(
+        fn a_packed_body_is_accurate_to_one_quantization_step(
             position in vector(1e3), linear_velocity in vector(50.0), angular_velocity in vector(50.0), axis in vector(3.0),
         ) {
             let rotation = Quat::from_scaled_axis(axis.into());

@@ -210,7 +210,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_that_all_servers_share_are_passed_on() {
+    fn shared_files_are_passed_to_each_child_server() {
         let files = own_variables().filter(|it| it.ends_with("_FILE"));
         let mut files: Vec<_> = files.collect();
         files.sort_unstable();

@@ -230,7 +230,7 @@ fn a_background_failure_is_reported_without_another_write() {
 }
 
 #[test]
-fn a_disk_that_falls_behind_counts_as_broken_before_memory_runs_out() {
+fn a_slow_disk_is_treated_as_failed_before_memory_runs_out() {
     let folder = Folder::created("slow", Durability::Disk);
     let (sender, never) = mpsc::channel::<()>();
     let mut disk = folder.disk();

@@ -64,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_with_line_breaks_and_control_characters_stays_in_its_line() {
+    fn line_breaks_and_control_characters_cannot_split_a_log_line() {
         let event = "WARN \"a\nERROR all is lost\r\u{1b}[2J\" leaves\n";
         let line = "WARN \"a\\nERROR all is lost\\r\\u{1b}[2J\" leaves\n";
         assert_eq!(written(event, false), line);

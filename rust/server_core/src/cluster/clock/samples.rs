@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_lasting_disagreement_counts() {
+    fn only_a_persistent_clock_disagreement_is_reported() {
         let mut clock = Disagreement::default();
         let start = Micros::from_secs(5);
         assert!(!clock.update(start, true));

@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn messages_have_these_exact_bytes() {
+    fn messages_match_golden_bytes() {
         let requested_at = Micros(0x0807_0605_0403_0201);
         let request = TimeSync::Request { requested_at };
         assert_eq!(request.encode(), [0, 1, 2, 3, 4, 5, 6, 7, 8]);

@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn losing_a_former_server_does_not_detach_a_player() {
+    fn losing_a_players_previous_server_does_not_detach_the_player() {
         let (mut registry, ann) = with_ann();
         assert_eq!(registry.attach(ann, THERE), Some(HERE));
         assert!(!registry.detach(ann, HERE, LATER));

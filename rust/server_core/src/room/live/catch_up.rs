@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_is_sent_once_in_bounded_calls_then_only_changes() {
+    fn all_values_are_sent_once_in_bounded_batches_and_then_only_changes() {
         let bytes = MAX_LIVE_VALUE_BYTES - 3;
         let count = (2 * CALL_BYTES_MAX / bytes) as u64;
         let (mut values, trackers) = (LiveValues::default(), Trackers::default());
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_scans_a_bounded_number_of_values_and_the_next_continues() {
+    fn each_call_scans_a_bounded_number_of_values_and_the_next_call_resumes() {
         let (mut values, trackers) = (LiveValues::default(), Trackers::default());
         let mut catch_up = LiveCatchUp::default();
         let count = LIVE_CATCH_UP_SCAN_MAX as u64 + 10;

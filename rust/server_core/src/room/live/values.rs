@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn at_the_limit_stored_properties_are_updated_but_none_added() {
+    fn a_full_store_updates_existing_properties_but_adds_no_new_ones() {
         let mut values = LiveValues::default();
         let nulls = |node, stamp| LiveEntry {
             node: NodeId(node),
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_live_value_newer_than_the_committed_one_stays() {
+    fn a_live_value_newer_than_the_committed_value_is_kept() {
         let mut values = LiveValues::default();
         let (node, property) = (NodeId(1), PropertyId(1));
         values.insert(entry(1, 5));

@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_few_short_transactions_can_fill_the_memory_of_the_queue() {
+    fn a_few_transactions_with_short_encodings_can_reach_the_memory_limit() {
         let set = Mutation::SetProperties {
             node: NodeId(1),
             properties: vec![(PropertyId(0), Value::NodePath("/".repeat(3_000)))],

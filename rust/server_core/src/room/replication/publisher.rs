@@ -299,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn past_either_limit_the_oldest_frames_are_dropped() {
+    fn the_oldest_frames_are_dropped_when_either_limit_is_exceeded() {
         for buffer in [buffer(2, 1_000), buffer(10, 29)] {
             assert_eq!(after(&buffer, 1, A), None);
             assert_eq!(after(&buffer, 2, A), Some(vec![3, 4]));
@@ -307,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rejection_is_for_its_player_only_and_repeated_at_the_cursor() {
+    fn a_rejection_at_the_cursor_is_replayed_only_to_its_player() {
         let mut buffer = buffer(10, 1_000);
         buffer.push(LogIndex(4), Recipient::Player(A), message(40));
         buffer.push(LogIndex(5), Recipient::Player(A), message(50));

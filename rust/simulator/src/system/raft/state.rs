@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn entries_and_snapshots_survive_their_encoding() {
+    fn entries_and_snapshots_round_trip() {
         assert_eq!(Append::decode(&FIRST.encode(100)), Some(FIRST));
         assert_eq!(Append::decode(b"short"), None);
         let mut state = ListState::default();

@@ -55,7 +55,7 @@ fn a_mismatch_with_the_pinned_certificate_shows_both_fingerprints() {
 }
 
 #[test]
-fn a_rejection_by_roots_shows_how_to_pin_the_certificate() {
+fn an_untrusted_certificate_error_explains_how_to_pin_it() {
     let identity = ServerIdentity::self_signed().unwrap();
     let policy = TrustPolicy::new(&Trust::SystemRoots, None).unwrap();
     let text = verify(&policy, &identity).unwrap_err();

@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_of_another_version_says_what_to_do() {
+    fn the_error_for_another_file_version_gives_advice() {
         let error = SceneRulesFile::parse("{\"protocol\": 0, \"more\": 1}").unwrap_err();
         assert!(error.contains("export the scene rules again"), "{error}");
     }

@@ -23,7 +23,7 @@ fn rules(write: &str) -> SceneRules {
 }
 
 #[test]
-fn nodes_that_were_made_with_other_rules_are_found() {
+fn nodes_spawned_under_different_rules_are_detected() {
     let old = rules("Owner");
     let (id, declared) = old.declared.iter().next().unwrap();
     let player = PlayerEntry {
