@@ -81,7 +81,7 @@ impl ControllerHistory {
         self.trajectory.range(from, to)
     }
 
-    /// The samples of the last `window`, oldest first.
+    /// The samples in the most recent `window` of time, oldest first.
     pub fn recent(&self, window: Micros) -> impl Iterator<Item = &InputFrame> {
         let newest = self
             .trajectory

@@ -21,7 +21,7 @@ pub struct JointsBuffer {
 }
 
 impl JointsBuffer {
-    /// Adds a measurement, unless it is older than or as old as the newest one.
+    /// Adds a measurement. Ignores it unless it is newer than all buffered measurements.
     pub(crate) fn insert(&mut self, hand: &HandJoints) {
         let is_late = |newest: &HandJoints| newest.sampled_at >= hand.sampled_at;
         if self.measured.back().is_some_and(is_late) {

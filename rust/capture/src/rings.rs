@@ -13,8 +13,8 @@ use synced_protocol::input::{HandJoints, InputFrame, Pose, Precision};
 
 /// The capacity of the ring buffer to the network thread: a quarter of a second at 1 kHz.
 const NETWORK_SAMPLES: usize = 256;
-/// The capacity of the ring buffer to the main thread, which reads once per frame. Allows for a
-/// frame of four seconds.
+/// The capacity of the ring buffer to the main thread, which reads once per frame. No samples are
+/// lost unless a frame takes more than four seconds.
 const HISTORY_SAMPLES: usize = 4_096;
 /// The capacity of the ring buffers for aim poses and joints, which are infrequent.
 const RARE: usize = 16;
@@ -110,7 +110,7 @@ pub fn sample_rings() -> (SampleWriter, TrackerFeed, SampleReader) {
 }
 
 impl SampleWriter {
-    /// Writes a sample. A stalled reader whose ring buffer is full misses it.
+    /// Writes a sample. If a reader's ring buffer is full, that reader misses the sample.
     pub fn sample(&mut self, mut frame: InputFrame) {
         if self.is_next_jump.swap(false, Relaxed) {
             // A velocity computed across the jump would make receivers overshoot.

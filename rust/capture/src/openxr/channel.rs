@@ -14,7 +14,7 @@ use super::{
 };
 use crate::rings::SampleWriter;
 
-/// An aim pose is written only if it differs from the previous one by more than this.
+/// An aim pose is written only if it has moved or rotated by more than these thresholds.
 const AIM_M: f32 = 2e-4;
 const AIM_RAD: f32 = 0.1_f32.to_radians();
 

@@ -46,7 +46,7 @@ fn next_layer() -> MutexGuard<'static, Option<NextLayer>> {
     NEXT_LAYER.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Whether this session has a sync to repeat.
+/// Whether a sync request has been stored for this session.
 pub(super) fn can_repeat(session: xr::Session) -> bool {
     let below = next_layer();
     let synced = below.as_ref().and_then(|below| below.synced);

@@ -30,7 +30,8 @@ use crate::{
 pub(super) const MAX_CHANNELS: usize = MAX_LOCATED / 2;
 /// The capacity of the command queue, which the thread drains every millisecond.
 const COMMANDS: usize = 64;
-/// If each space needs its own call, aim poses are located once in this many ticks (125 Hz).
+/// If the runtime needs one call per space, aim poses are located only once in this many ticks (125
+/// Hz).
 const TICKS_PER_AIM: u64 = 8;
 /// Joints are located once in this many ticks (30 Hz).
 const TICKS_PER_HAND: u64 = 33;

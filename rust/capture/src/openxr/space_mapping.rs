@@ -1,5 +1,5 @@
-//! Maps poses from the capture space to the space of Godot's trackers, which is that of the tracked
-//! node's parent.
+//! Maps poses from the capture space to Godot's tracker space, which is the local space of the
+//! tracked node's parent.
 
 use glam::{Quat, Vec3};
 use synced_protocol::input::{HandJoints, InputFrame, Pose};
@@ -54,7 +54,7 @@ impl SpaceMapping {
     pub(crate) fn change_from(&self, before: &Self) -> MappingChange {
         let moved = self.translation.distance(before.translation);
         let turned = angle_between(self.rotation, before.rotation);
-        // The effect on a point three meters away.
+        // Measure a change of scale by how far it moves a point three meters away.
         let scaled = 3.0 * (self.scale - before.scale).abs();
         if moved > JUMP_M || turned > JUMP_RAD || scaled > JUMP_M {
             MappingChange::Jump

@@ -61,7 +61,7 @@ pub(super) struct ChannelHandles {
     pub space: xr::Space,
     pub aim: Option<xr::Space>,
     pub joints: Option<xr::HandTrackerEXT>,
-    /// Present if buttons and axes are sampled, too.
+    /// `None` unless buttons and axes are sampled too.
     pub actions: Option<Actions>,
 }
 

@@ -24,8 +24,8 @@ impl VelocityEstimator {
     }
 
     /// Returns the linear velocity in meters per second and the angular velocity in radians per
-    /// second, relative to the newest pose that is old enough. Both are zero if there is no such
-    /// pose.
+    /// second, measured from the newest pose that is at least [`SPAN_MIN`] old. Both are zero if
+    /// there is no such pose.
     pub(super) fn velocities(&mut self, now: Micros, pose: Pose) -> (Vec3, Vec3) {
         let fits = |(at, _): &&(Micros, Pose)| {
             let span = now - *at;

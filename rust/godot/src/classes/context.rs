@@ -1,5 +1,5 @@
-//! Looks up the session singleton. Every call from the engine into a class starts here, and passes
-//! the result down.
+//! Looks up the session singleton. Each class method that the engine calls gets the session here,
+//! and passes it to the lower layers.
 
 use godot::prelude::*;
 

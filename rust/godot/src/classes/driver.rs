@@ -56,7 +56,8 @@ impl INode for SyncedDriver {
 }
 
 impl SyncedDriver {
-    /// Runs before the scripts that await `process_frame`, which precede all `_process` calls.
+    /// Runs before the scripts that await `process_frame`. Those scripts run before any `_process`
+    /// call.
     fn before_scripts(&mut self) {
         if let Passes::Early(frame) = &mut self.passes {
             frame.after_physics(&context::session());

@@ -31,12 +31,12 @@ use crate::{
 #[class(init, base = RefCounted)]
 pub(crate) struct SyncedTransaction {
     proposal: Proposal,
-    /// The first error. The transaction is not sent then.
+    /// The first error. If set, the transaction is not sent.
     fault: Option<String>,
     base: Base<RefCounted>,
 }
 
-/// The engine passes a freed object through if a script's typed variable still refers to it.
+/// The engine can pass a freed object if a script's typed variable still refers to it.
 const FREED: &str = "A node that was passed has already been freed.";
 
 #[godot_api]

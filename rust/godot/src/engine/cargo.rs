@@ -1,4 +1,5 @@
-//! Moves a carried node out of its carrier before the carrier is freed.
+//! Moves a carried node out of its carrier (the node that it was reparented to) before the carrier
+//! is freed.
 
 use godot::{classes::object::ConnectFlags, prelude::*};
 
@@ -19,8 +20,9 @@ impl Cargo {
         Self { root, pose }
     }
 
-    /// If the root is leaving because an ancestor is queued for deletion, unloads it just before
-    /// that ancestor frees its children. `home` is the root's original parent in its scene.
+    /// If the root is leaving the tree because an ancestor is queued for deletion, moves the root
+    /// out just before that ancestor frees its children. `home` is the root's original parent in
+    /// its scene.
     pub(crate) fn unload_before_deletion(
         &self,
         home: InstanceId,
@@ -32,13 +34,14 @@ impl Cargo {
         let Some(topmost) = queued.last().filter(|_| queued[0] != self.root) else {
             return;
         };
-        // The root is freed along with the scene it came from.
+        // If the root's original scene is being freed too, let the root be freed with it.
         let home = Gd::<Node>::try_from_instance_id(home).ok();
         let Some(home) = home.filter(|home| self_and_ancestors(home).all(|node| node != *topmost))
         else {
             return;
         };
-        // Without a session, the node's id is derived from its path again.
+        // Without a session, the node's id is derived from its path, so move it back to its
+        // original parent.
 
         let parent = topmost.get_parent().filter(|_| !is_offline).unwrap_or(home);
         let mut carrier = queued.swap_remove(0);

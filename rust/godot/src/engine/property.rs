@@ -96,12 +96,13 @@ const EFFECTS: [(&str, &str); 8] = [
 #[derive(Debug, Clone)]
 pub(crate) struct PropertyTarget(Rc<Resolved>);
 
-/// Reference-counted, because cloning a `StringName` is more expensive.
+/// The data of a [`PropertyTarget`]. It is reference-counted, which is cheaper than cloning a
+/// `StringName`.
 #[derive(Debug)]
 struct Resolved {
     access: PropertyAccess,
-    /// The node, if the property is the `transform` of a `Node3D`. This most frequent case is set
-    /// without a lookup by name.
+    /// The node, if the property is the `transform` of a `Node3D`. This is the most common
+    /// property, so it is set without a lookup by name.
     spatial: Option<InstanceId>,
     /// Whether the node had a script when the property was resolved, so that setters may run.
     is_scripted: bool,
@@ -119,7 +120,7 @@ enum NodeMotion {
     None,
     /// The node moves immediately.
     Immediate(Gd<Node>),
-    /// The node is a platform, whose velocity physics derives from its movement in each tick.
+    /// The node is a moving platform. Physics derives its velocity from its movement in each tick.
     Platform,
 }
 
@@ -401,8 +402,7 @@ impl Declared {
         }
     }
 
-    /// Whether the property holds objects that are not nodes. Only classes known to the engine
-    /// count.
+    /// Whether the property's type is an engine class that does not inherit from `Node`.
     fn is_other_object(&self) -> bool {
         let classes = ClassDb::singleton();
         self.kind == VariantType::OBJECT

@@ -5,7 +5,8 @@ use synced_client::playout::{EulerOrder, Meaning};
 
 use super::pose;
 
-/// The meaning of a property of `node`. `property` includes subnames, as in `rotation:y`.
+/// Returns how the values of a property of `node` are interpolated. `property` includes subnames,
+/// as in `rotation:y`.
 pub(crate) fn meaning(node: &Gd<Node>, property: &str) -> Meaning {
     meaning_by_name(property, || {
         let order = node.is_class("Node3D").then(|| node.get("rotation_order"));

@@ -27,8 +27,8 @@ impl<'a> PropertyPath<'a> {
         }
     }
 
-    /// Corrections for common mistakes: `.:rotation:y` for `rotation:y` and `rotation.y`, and
-    /// `Lid:rotation:y` for `Lid/rotation:y`.
+    /// Returns corrections for common mistakes: `rotation:y` and `rotation.y` become
+    /// `.:rotation:y`, and `Lid/rotation:y` becomes `Lid:rotation:y`.
     pub(crate) fn other_spellings(&self) -> impl Iterator<Item = String> + use<> {
         let Self { node, property } = *self;
         let (parent, last) = node.rsplit_once('/').unwrap_or((".", node));

@@ -20,7 +20,7 @@ use super::{
 /// by default.
 const CONTACTS: i32 = 4;
 
-/// Matches Godot's default 2D gravity of 980 pixels per second squared.
+/// The scale at which Godot's default 2D gravity, 980 pixels per second squared, equals 9.8 m/s².
 const METERS_PER_PIXEL: f32 = 0.01;
 
 #[derive(Debug, Clone)]
@@ -235,8 +235,8 @@ impl RigidBody {
         });
     }
 
-    /// Puts the body to sleep at its node's transform. The node's own transform notification would
-    /// wake it later.
+    /// Puts the body to sleep at its node's transform. Sets the transform in the physics server
+    /// first, or the node's transform notification would wake the body later.
     pub(crate) fn sleep_here(&mut self) {
         match self {
             Self::Flat(body, server, rid) => set_flat(server, *rid, body.get_global_transform()),

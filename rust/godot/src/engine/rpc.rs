@@ -10,8 +10,8 @@ const AUTHORITY: i64 = 2;
 /// A method that is marked with `@rpc`, `[Rpc]` or `Node.rpc_config()`.
 #[derive(Debug)]
 pub(crate) struct RpcMethod {
-    /// The name as spelled in the local project. A name from the network is only compared with this
-    /// one, because the engine normalizes strings (it drops a byte order mark, for example).
+    /// The name as spelled in the local project. A name from the network is used only for
+    /// comparison, because the engine normalizes strings (it drops a byte order mark, for example).
     pub name: StringName,
     /// Whether any player may call the method, rather than only the node's authority.
     pub is_any_peer: bool,

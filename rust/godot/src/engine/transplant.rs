@@ -54,8 +54,8 @@ impl<'a> Transplant<'a> {
         self.own_in_tree(owned);
     }
 
-    /// Sets the nodes' owner when they enter the tree. Scripts need it in `_ready()` to find unique
-    /// names, but an owner must already be an ancestor.
+    /// Sets the nodes' owner as they enter the tree. It cannot be set earlier, because an owner
+    /// must be an ancestor, or later, because `_ready()` needs it to find unique names.
     fn own_in_tree(&self, owned: Vec<Gd<Node>>) {
         let owner = self.to.clone();
         let own = Callable::from_fn("own", move |_| {

@@ -21,7 +21,8 @@ use super::{raw::EngineValue, typed, variant};
 const ERRORS_MAX: usize = 64;
 
 thread_local! {
-    /// The properties that have reported an error. A property may be resolved many times.
+    /// The properties for which an error was reported. Stored globally, because a property may be
+    /// resolved many times.
     static REPORTED: RefCell<HashSet<(InstanceId, Box<str>)>> = RefCell::default();
 }
 
@@ -119,7 +120,8 @@ impl ValueCheck {
         Some(self.node.get_indexed(container).get_type())
     }
 
-    /// Whether a value of this type keeps its meaning when the engine converts it.
+    /// Whether the engine can convert a value of this type to the property's type without producing
+    /// a nonsensical value.
     fn converts(&self, kind: VariantType) -> bool {
         use VariantType as T;
         // A getter may have freed the node.

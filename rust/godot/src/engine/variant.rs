@@ -227,9 +227,9 @@ pub(crate) fn missing_nodes(
     }
 }
 
-/// Returns a deep copy. Arrays are references, and a script that modifies its array must not modify
-/// the session's. `current` returns the value being replaced, because a typed array can only be
-/// replaced by a typed array.
+/// Returns a deep copy, because arrays are shared by reference and a script must not modify the
+/// session's copy. `current` returns the value being replaced, which is needed because a typed
+/// array can only be replaced by a typed array.
 pub(crate) fn detached<'a>(
     variant: &'a EngineValue,
     current: impl FnOnce() -> EngineValue,

@@ -56,7 +56,8 @@ impl TrackingPass {
             let wanted = match node.ownership() {
                 _ if !node.is_alive() => CaptureMode::Off,
                 Some(ownership) if ownership.is_owned_by(me) => CaptureMode::Streamed,
-                // Spawned nodes, including other players', outlive their session by one frame.
+                // Exclude spawned nodes: they may be other players', and still exist for one frame
+                // after the session ends.
                 None if is_offline && node.spawned_with().is_none() => CaptureMode::Local,
                 _ => CaptureMode::Off,
             };

@@ -30,7 +30,8 @@ pub(super) fn confirmed(session: &SessionHandle, end: &CommitEnd) {
                     confirm::own_write_decided(state, at, seq)
                 });
             }
-            // The node may have been moved back in the meantime, to allow another change.
+            // The node may have been moved back temporarily, so that another reparent could be
+            // applied.
             OptimisticChange::Reparent(node) => show_parent(session, node),
             OptimisticChange::FreedBelow(node) => restore(session, node),
             OptimisticChange::AuthorityCall(node, ref method) => {
@@ -103,8 +104,8 @@ pub(super) fn rejected(session: &SessionHandle, seq: ClientSeq, reason: Rejectio
     );
 }
 
-/// Formats a rejection with node paths instead of ids. `nodes` are the proposal's nodes, whose
-/// spawners the rejection may refer to.
+/// Formats a rejection with node paths instead of ids. `nodes` are the nodes in the proposal; their
+/// spawners' ids are replaced too.
 fn describe(session: &SessionHandle, reason: Rejection, nodes: &[NodeId]) -> String {
     let text = nodes.iter().fold(reason.to_string(), |text, node| {
         let spawner = session.with(|state| state.spawner_of(*node));
@@ -165,8 +166,8 @@ pub(super) fn unknown(session: &SessionHandle, seq: ClientSeq) {
 fn declare_rejected(session: &SessionHandle, node: NodeId, reason: Rejection) {
     match reason {
         Rejection::NodeExists(_) => {}
-        // A guest declared the node with different settings, and despawned it before the host
-        // loaded it.
+        // A guest declared the node with different settings, and then despawned it before the host
+        // had loaded the node's scene.
         Rejection::NodeDespawned(_) if session.with(|state| is_wrongly_despawned(state, node)) => {
             session.with(|state| {
                 state.forget(&[node]);
@@ -188,8 +189,8 @@ fn declare_rejected(session: &SessionHandle, node: NodeId, reason: Rejection) {
     }
 }
 
-/// Whether this player is the host and did not see the despawn of a node that only the host may
-/// despawn.
+/// Whether the despawn must be undone: only the host may despawn the node, but this player is the
+/// host and never saw the despawn.
 fn is_wrongly_despawned(state: &SessionState, id: NodeId) -> bool {
     let node = state.scene().get(id);
     node.is_some_and(|node| !node.config().policy.players_can_despawn)
@@ -231,8 +232,8 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
     }
 }
 
-/// Warns if `ownership_denied` is not connected, because the developer would not see why the node
-/// cannot be moved.
+/// Warns if `ownership_denied` is not connected. Otherwise the developer would not learn why the
+/// node cannot be moved.
 fn warn_of_denial(session: &SessionHandle, id: NodeId, node: &NodeHandle, owner: PlayerId) {
     let has_listeners = !node
         .get_signal_connection_list("ownership_denied")
@@ -269,7 +270,7 @@ fn ownership_denied(session: &SessionHandle, id: NodeId) {
         warn_of_denial(session, id, &node, owner);
         node.emit("ownership_denied", &[i64::from(owner.0).to_variant()]);
     }
-    // The signal made the holder release the body. Without this, the body would fall until its
+    // The signal made the holder drop the body. Freeze the body again, or it would fall until its
     // owner moves it.
     session.with(|state| {
         let me = state.connection().me();

@@ -22,8 +22,8 @@ const FREE_COST: Micros = Micros(5);
 
 /// Applies events until the queue is empty or the budget is used up. Returns the number applied.
 ///
-/// A commit is applied within one frame. The exception is a player's departure, which may remove or
-/// release thousands of independent nodes.
+/// A commit is applied within one frame. The exception is the commit for a leaving player, which
+/// may remove or release thousands of independent nodes.
 pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut ReparentLimit) -> u64 {
     let mut pass = ApplyPass::new(clock::now(), budget);
     while let Some(event) = session.with(|state| pass.next(state)) {
@@ -66,8 +66,8 @@ struct ApplyPass {
     within_commit: bool,
     /// The cached name of the `property_confirmed` signal.
     signal: StringName,
-    /// The value read back from the last property set. It is stored when the next event is
-    /// processed.
+    /// The value read back from the most recently set property. It is stored before the next event
+    /// is processed.
     read_back: Option<ReadBack>,
 }
 
@@ -92,7 +92,8 @@ impl ApplyPass {
         }
     }
 
-    /// Applies events until one may run a script, and returns that event. `None` ends the pass.
+    /// Applies events until it reaches an event that may run a script, and returns that event.
+    /// Returns `None` when the pass is over.
     fn next(&mut self, state: &mut SessionState) -> Option<ScriptedEvent> {
         if let Some(read_back) = self.read_back.take() {
             confirm::read_back(state, read_back);

@@ -51,8 +51,9 @@ pub(super) fn spawn(session: &SessionHandle, spawned: SpawnedNode) {
 
 /// Applies a despawn from the log. Returns the number of engine nodes that will be freed.
 ///
-/// A departure despawns children first, over several frames. The parts of a spawned scene are
-/// postponed until its root is despawned, because the root's scripts may still use them.
+/// When a player leaves, their nodes are despawned over several frames, children first. Nodes
+/// inside a spawned scene are kept until its root is despawned, because the root's scripts may
+/// still use them.
 pub(super) fn despawn_in_commit(session: &SessionHandle, id: NodeId) -> usize {
     let is_postponed = session.with(|state| {
         let scene = state.scene().get(id).and_then(|node| node.spawned_with());
@@ -69,7 +70,7 @@ pub(super) fn despawn_in_commit(session: &SessionHandle, id: NodeId) -> usize {
     }
 }
 
-/// Despawns the postponed parts whose scene survived the departure.
+/// After a player has left, despawns the postponed nodes whose spawned scene still exists.
 pub(super) fn despawn_postponed(session: &SessionHandle) {
     while let Some(id) = session.with(|state| state.waiting_mut().next_postponed_part()) {
         despawn(session, id);
@@ -98,14 +99,14 @@ pub(super) fn despawn(session: &SessionHandle, top: NodeId) -> usize {
     free(session, &nodes)
 }
 
-/// Frees the nodes spawned in a scene that has ended. The scene's own nodes are removed from the
-/// session and start over, even if they were despawned.
+/// Frees the nodes that were spawned in an unloaded scene. Nodes from the scene file are removed
+/// from the session so that they can be declared again, and are restored if they were despawned.
 pub(super) fn end_scene(session: &SessionHandle, nodes: &[NodeId]) {
     for &top in nodes {
         let known = session.with(|state| {
             state.waiting_mut().finish_ending(top);
             let node = state.replicated().get(top);
-            // Keep a newer node that this player has proposed.
+            // Skip an unconfirmed node: it is this player's pending replacement.
             let is_known = node.is_some_and(|node| node.is_confirmed());
             is_known.then(|| state.replicated().subtree(top))
         });
@@ -147,10 +148,10 @@ pub(super) fn reset_world(session: &SessionHandle) {
     }
 }
 
-/// Frees despawned nodes, given parents first. Returns the number of engine nodes they contain.
+/// Frees despawned nodes. `nodes` lists parents first. Returns the number of engine nodes freed.
 ///
-/// The local scene may differ from the session. The nodes are freed wherever they are, and other
-/// synced nodes that are only locally below them are moved back.
+/// The local tree may differ from the session's. Each node is freed wherever it is. Other synced
+/// nodes that are its descendants only locally are first moved back to their replicated parents.
 fn free(session: &SessionHandle, nodes: &[NodeId]) -> usize {
     let (mut roots, mut moved_here) = (Vec::new(), Vec::new());
     let mut seen = HashSet::new();
@@ -235,8 +236,8 @@ pub(super) fn restore(session: &SessionHandle, id: NodeId) {
     }
 }
 
-/// Sets a confirmed property and emits its signal. Returns the read-back value if it still has to
-/// be stored.
+/// Sets a confirmed property and emits `property_confirmed`. Returns the read-back value if the
+/// caller still has to store it.
 pub(super) fn show(session: &SessionHandle, confirmed: &ConfirmedProperty) -> Option<ReadBack> {
     let ConfirmedProperty {
         at,
@@ -267,8 +268,8 @@ pub(super) fn change_owner(session: &SessionHandle, id: NodeId, from: PlayerId, 
         confirm::change_owner(state, id, to)
     });
     if to == PlayerId::SERVER {
-        // Nobody will confirm the last streamed values, so every player returns to the confirmed
-        // ones.
+        // The last streamed values will never be confirmed, so every player reverts to the
+        // confirmed values.
         reset_live(session, id);
     } else {
         shown.iter().for_each(PropertyWrite::apply);

@@ -44,7 +44,7 @@ impl PlayoutPass {
         emit_jumps(&mut self.jumped);
     }
 
-    /// Moves other players' platforms in even steps, so that bodies on them ride smoothly.
+    /// Moves other players' platforms once per physics tick, so that bodies ride on them smoothly.
     pub(crate) fn run_physics(&mut self, session: &SessionHandle) {
         // Events are applied after a frame's ticks, so a tick sees older data.
         let tick = Engine::singleton().get_physics_frames().saturating_sub(1);
@@ -112,7 +112,7 @@ fn is_simulated(scene: &SceneNodes, node: NodeId) -> bool {
     body.is_some_and(SharedBody::is_simulated)
 }
 
-/// Moves each node to the pose of its controller. A pose has no scale, so the node keeps its own.
+/// Moves each node to the pose of its controller. The node's scale is unchanged.
 pub(crate) fn move_nodes(poses: &mut Vec<(Gd<Node3D>, InputFrame)>) {
     for (mut node, frame) in poses.drain(..) {
         if node.is_instance_valid() {

@@ -1,13 +1,14 @@
 //! Keeps repeated reparenting from delaying all other events.
 //!
-//! The engine's cost grows with the subtree, including nodes that the server cannot see. If a node
-//! keeps moving while the apply step is behind, it is moved directly to its latest parent.
+//! The cost of reparenting grows with the size of the subtree, which includes nodes that the server
+//! does not know about. If a node is reparented repeatedly while events are backlogged, the
+//! intermediate parents are skipped.
 
 use std::collections::HashMap;
 
 use synced_protocol::{id::NodeId, limits::MAX_NODES};
 
-/// The number of times a node is moved individually while the apply step is behind.
+/// The number of reparents per node that are applied individually while events are backlogged.
 const MOVES_MAX: u32 = 3;
 
 /// Counts each node's moves since the apply step last finished within its budget.

@@ -64,7 +64,7 @@ pub(crate) fn run(session: &SessionHandle, called: &MethodCall) {
     };
     if !rpc.is_any_peer && !is_authority {
         // An honest caller can lose ownership while the call is in flight, so only the caller
-        // reports it.
+        // reports an error.
         if is_own {
             report_lost_authority(session, *node, method);
         }
@@ -73,7 +73,8 @@ pub(crate) fn run(session: &SessionHandle, called: &MethodCall) {
     }
 }
 
-/// Reports an error if the other players refused a call that this player sent only to them.
+/// Reports an error if this player has lost authority, so that the receivers refused the call. Used
+/// for calls that do not run locally.
 pub(crate) fn check_delivered(session: &SessionHandle, node: NodeId, method: &str) {
     if !session.with(|state| state.is_authority(node, state.connection().me())) {
         report_lost_authority(session, node, method);

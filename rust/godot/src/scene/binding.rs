@@ -20,7 +20,7 @@ use crate::{
     },
 };
 
-/// When a binding pass runs.
+/// The point at which a binding pass runs, relative to the received commits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum BindingTime {
     /// More events of the current commit may follow.
@@ -35,7 +35,7 @@ enum BindingAction {
     /// Add a node that is part of every player's scene to the session.
     Declare,
     Wait,
-    /// This part of a spawned scene was despawned before this player joined.
+    /// Free the node: it is part of a spawned scene, and was despawned before this player joined.
     Free,
     Forget,
 }
@@ -175,7 +175,8 @@ fn bind(session: &SessionHandle, id: NodeId) {
         let is_unloaded = state.waiting().is_unloaded(id);
         state.directory().root(id).filter(|_| is_unloaded)
     });
-    // The confirmed transform of an unloaded node is relative to its former carrier.
+    // If the node was taken out of a freed carrier, its confirmed transform is still relative to
+    // that carrier.
     let kept = root.and_then(|root| Some((GlobalPose::of(&root)?, root)));
     let properties = targets.into_iter().zip(values);
     for (at, (target, (value, _))) in PropertyKey::all_of(id).zip(properties) {
@@ -207,14 +208,17 @@ fn is_elsewhere(session: &SessionHandle, id: NodeId) -> bool {
     })
 }
 
-/// Handles a node whose parent in the session is missing from the local scene. Returns whether the
-/// node stays unbound. Otherwise the node is synced in place, so that a path that exists for only
-/// one player cannot cut the node off for the others.
+/// Handles a node whose replicated parent is missing from the local scene. Returns whether the node
+/// must stay unbound for now.
+///
+/// If not, the node is synced under its current parent. This way, reparenting a node to a path that
+/// only one player has does not stop it from syncing for the others.
 fn waits_for_parent(session: &SessionHandle, id: NodeId) -> bool {
     let found = session.with(|state| {
         state.waiting_mut().await_parent(id);
         let parent = &state.replicated().get(id)?.spawn().parent;
-        // The game freed the parent, and the session is about to either despawn or keep both nodes.
+        // The game may have freed the parent. Wait until the session has despawned or kept both
+        // nodes.
         let is_undecided =
             state.proposals().has_node(parent.anchor) || state.waiting().has_changes();
         let path = parent.path.escape_debug().to_string();
@@ -282,8 +286,8 @@ fn attach(
     let is_held = replicated.owner() != PlayerId::SERVER;
     let is_at_rest =
         replicated.is_confirmed() && (is_held || replicated.simulator().player == PlayerId::SERVER);
-    // No updates from the simulator were tracked while the node was outside the scene, so do not
-    // treat the simulator as silent.
+    // The simulator's updates were not tracked while the node was outside the scene, so restart the
+    // simulator's timeout.
     parts
         .simulators
         .record_activity(replicated.simulator().player, clock::now());
@@ -316,8 +320,8 @@ fn declare(session: &SessionHandle, id: NodeId) {
     }
 }
 
-/// Declares the nodes outside the current scene again, right after this player's world reset, so
-/// that scripts can keep calling their methods.
+/// Redeclares the nodes outside the current scene right after this player resets the world, so that
+/// scripts can keep calling their methods.
 pub(crate) fn redeclare(session: &SessionHandle) {
     let scene = hierarchy::tree_root()
         .and_then(|root| root.get_tree_or_null())

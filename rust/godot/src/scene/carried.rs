@@ -1,9 +1,9 @@
 //! Keeps a carried node in place when its carrier is despawned or freed.
 //!
-//! The session detaches the node but has no geometry, so the confirmed transform is still relative
-//! to the carrier. Every player assumes the transform that keeps the node in place, and one player
-//! proposes it. If no new transform is confirmed, all players return to the old one, which late
-//! joiners also see.
+//! The carrier is the node's parent. The server detaches the node but cannot compute transforms, so
+//! the confirmed transform is still relative to the carrier. Every player therefore computes a
+//! provisional transform that keeps the node in place, and one player proposes it. If no new
+//! transform is confirmed, all players revert to the old transform, which late joiners also see.
 
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
@@ -45,7 +45,7 @@ pub(crate) fn detach(session: &SessionHandle, id: NodeId, reparent: impl FnOnce(
     advance(session, id, |node, id| assume_pose(session, node, id));
 }
 
-/// Proposes or abandons assumed transforms. Runs between commits, when ownership is final.
+/// Proposes or reverts provisional transforms. Runs between commits, when ownership is final.
 pub(crate) fn run(session: &SessionHandle) {
     let detached: Vec<_> = session.with(|state| {
         let channel = state.connection_mut().channel();
@@ -60,7 +60,8 @@ pub(crate) fn run(session: &SessionHandle) {
     }
 }
 
-/// Runs a step that may run scripts, and keeps the node if the step returns true.
+/// Calls `step`, which may run scripts, on a detached node. The node stays in the list of detached
+/// nodes if `step` returns true.
 fn advance(
     session: &SessionHandle,
     id: NodeId,
@@ -73,7 +74,8 @@ fn advance(
     }
 }
 
-/// Returns false if the node needs no further attention.
+/// Applies the provisional transform once the node is bound. Returns false if the node no longer
+/// needs to be tracked.
 fn assume_pose(session: &SessionHandle, detached: &mut DetachedNode, id: NodeId) -> bool {
     let Some(pose) = detached.pose else {
         return true;
@@ -115,7 +117,8 @@ fn assume_pose(session: &SessionHandle, detached: &mut DetachedNode, id: NodeId)
     true
 }
 
-/// Returns false if the node needs no further attention.
+/// Proposes the provisional transform, or reverts it after the timeout. Returns false if the node
+/// no longer needs to be tracked.
 fn settle(session: &SessionHandle, detached: &mut DetachedNode, node: NodeId) -> bool {
     if detached.pose.is_some() {
         return true;
@@ -148,7 +151,7 @@ fn settle(session: &SessionHandle, detached: &mut DetachedNode, node: NodeId) ->
     is_waiting
 }
 
-/// Builds the transaction that confirms the assumed values, if this player may write them.
+/// Builds the transaction that confirms the provisional values, if this player may write them.
 fn transaction(detached: &DetachedNode, state: &SessionState, node: NodeId) -> Option<Transaction> {
     let (me, known) = (state.connection().me(), state.replicated().get(node)?);
     let (owner, policy) = (known.owner(), known.spawn().policy);

@@ -24,13 +24,13 @@ use crate::{
 #[derive(Debug)]
 pub(crate) struct ConfirmedProperty {
     pub at: PropertyKey,
-    /// The node, if something is connected to its signal.
+    /// The node, if its `property_confirmed` signal is connected.
     pub listened: Option<NodeHandle>,
-    /// Present if the scene has a different value.
+    /// The write to apply, or `None` if the scene already has this value.
     pub write: Option<PropertyWrite>,
 }
 
-/// The value of a property after it was set, which a setter may have changed.
+/// A property's value, read back after a write. A setter may have changed the written value.
 #[derive(Debug)]
 pub(crate) struct ReadBack {
     at: PropertyKey,
@@ -43,7 +43,7 @@ impl ReadBack {
     }
 }
 
-/// Stores a confirmed value. `signal` is the name of the signal that its node emits.
+/// Stores a confirmed value. `signal` is the cached name of the `property_confirmed` signal.
 pub(crate) fn confirm(
     state: &mut SessionState,
     at: PropertyKey,
@@ -78,10 +78,12 @@ pub(crate) fn confirm_value(
     let is_other = confirmed.replace(value, version);
     let node = parts.scene.get_mut(at.node)?;
     let is_held = node.is_held_by(me);
-    // The former owner's last write is older than this player's writes since the request.
+    // If this player has requested the node, the former owner's last write is older than the local
+    // writes.
     let is_older = node.ownership().is_some_and(NodeOwnership::is_requested);
     let is_simulated = node.body().is_some_and(SharedBody::is_simulated);
-    // A resting pose is confirmed on its own, and a jump together with its frame's writes.
+    // A jump is committed together with other writes to the node, whereas a resting pose is
+    // committed alone.
     let is_jump =
         is_simulated && !is_own_write && !is_held && node.binding()?.was_written_by(version);
     let property = node.binding_mut()?.property_mut(at.property)?;
@@ -92,8 +94,8 @@ pub(crate) fn confirm_value(
     {
         live.confirmed_by_physics(version);
         if !is_own_write {
-            // Otherwise the stream would be played once the body is taken out of a snap zone
-            // locally.
+            // End the stream, or it would start playing when this player takes the body out of a
+            // snap zone.
             parts.streams.end(at);
         }
         let write = is_jump.then(|| property.write(shown));
@@ -108,7 +110,7 @@ pub(crate) fn confirm_value(
     }
     let shown = match property.state_mut() {
         PropertyState::Confirmed(slot) if is_other => slot.committed_other(shown, version).cloned(),
-        // A referenced node may have entered the scene since.
+        // The value is unchanged, but a node that it refers to may have entered the scene.
         PropertyState::Confirmed(slot) => slot.committed(shown, version, None).cloned(),
         PropertyState::Live(live) => {
             live.committed(shown, version, is_held, is_own_write || is_older)
@@ -177,8 +179,8 @@ pub(crate) fn predicted(
     state.scene_mut().property_mut(at)?.predicted(value, seq)
 }
 
-/// Ends this player's pending write of a confirmed property, after [`confirm_value`] has applied
-/// the result. Returns the value to show if the server's rules have changed it.
+/// Clears this player's pending write to a confirmed property, after [`confirm_value`] has applied
+/// the result. Returns a write if the server's rules changed the value.
 pub(crate) fn own_write_decided(
     state: &mut SessionState,
     at: PropertyKey,
@@ -194,8 +196,8 @@ pub(crate) fn write_rejected(
     seq: ClientSeq,
 ) -> Option<PropertyWrite> {
     if let Some(live) = state.scene_mut().property_mut(at)?.live_mut() {
-        // Propose the value again after the rest time, not at once, because the reason may still
-        // apply.
+        // Wait for the rest time before proposing the value again, because an immediate retry may
+        // be rejected too.
         live.unsettle(clock::now());
         return None;
     }
@@ -214,7 +216,7 @@ pub(crate) fn change_owner(
     let Some(node) = node else { return Vec::new() };
     let mut shown = Vec::new();
     if let Some(binding) = node.binding_mut() {
-        // The node has counted as this player's since the request.
+        // The node has been treated as this player's since ownership was requested.
         let was_held = is_mine && binding.ownership_mut().is_requested();
         if !is_mine {
             binding.mark_lost();
@@ -303,7 +305,7 @@ pub(crate) fn rest_at(state: &mut SessionState, at: PropertyKey, value: EngineVa
     }
 }
 
-/// The node's confirmed properties, except `at`.
+/// The confirmed properties of `at`'s node, excluding `at` itself.
 pub(crate) fn other_confirmed(
     state: &SessionState,
     at: PropertyKey,
@@ -316,7 +318,7 @@ pub(crate) fn other_confirmed(
         .map(|(other, property)| (other, property.target().clone()))
 }
 
-/// The node's properties in the scene.
+/// The resolved targets of all of the node's synced properties.
 pub(crate) fn targets(state: &SessionState, id: NodeId) -> Vec<(PropertyId, PropertyTarget)> {
     let node = state.scene().get(id);
     node.map(|node| node.targets_where(|_| true))
@@ -337,8 +339,9 @@ pub(crate) fn held_live_targets(
     })
 }
 
-/// Keeps the values that differ from the confirmed ones, or that have since been streamed and so
-/// reached other players rounded. Drops values that cannot be sent.
+/// Returns the values that need to be confirmed: values that differ from the confirmed state, and
+/// values that were streamed, because other players received them quantized. Omits values that
+/// cannot be sent.
 pub(crate) fn unconfirmed(
     state: &SessionState,
     node: NodeId,

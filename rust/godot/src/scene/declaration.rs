@@ -26,8 +26,8 @@ pub(crate) fn propose_declared(session: &SessionHandle, id: NodeId) -> Option<Sp
     })
 }
 
-/// If the host has just reloaded the node's scene, declares the new node right after the old one is
-/// removed, so that proposals from `_ready()` can refer to it.
+/// Declares the node if the host has just reloaded its scene. The declaration directly follows the
+/// removal of the old node, so that proposals from `_ready()` can refer to the new node.
 pub(crate) fn declare_if_reloaded(session: &SessionHandle, id: NodeId) {
     let is_reloaded = session.with(|state| {
         let node = state.scene().alive(id);
@@ -40,8 +40,8 @@ pub(crate) fn declare_if_reloaded(session: &SessionHandle, id: NodeId) {
     }
 }
 
-/// Warns about the first scene node whose settings are ignored because the session already has
-/// different ones.
+/// Warns if a scene node's settings are ignored because the session already has different settings
+/// for it. Warns only once per session.
 pub(crate) fn warn_of_other_settings(session: &SessionHandle, id: NodeId) {
     let found = session.with(|state| {
         let own = state
@@ -148,8 +148,8 @@ pub(crate) fn resolve(session: &SessionHandle, id: NodeId) -> Option<Vec<Propert
     Some(targets)
 }
 
-/// Disables a property that cannot be synced, so that the rest of the node still is. Reports it
-/// once.
+/// Disables a property that cannot be synced, and reports the error once. The node's other
+/// properties are still synced.
 pub(crate) fn turn_off(session: &SessionHandle, at: PropertyKey, fault: &str) -> PropertyTarget {
     if session.with(|state| state.reported_mut().refused_property(at)) {
         let message = format!(

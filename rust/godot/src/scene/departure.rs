@@ -1,8 +1,8 @@
 //! Handles the game's own tree operations on synced nodes: `queue_free()`, `free()`,
 //! `remove_child()`, `reparent()` and `replace_by()`.
 //!
-//! These cannot be told apart at the moment a node leaves the tree, so departures are classified
-//! once per frame, after the game's scripts have run.
+//! These operations look the same at the moment a node leaves the tree. Each such departure is
+//! therefore recorded, and classified once per frame after the game's scripts have run.
 
 use std::collections::HashSet;
 
@@ -106,7 +106,8 @@ pub(crate) fn run(session: &SessionHandle) {
     // Sort so that each node is followed by its former descendants.
     departed.sort_by(|one, other| order(one).cmp(&order(other)));
     let mut ended = Vec::new();
-    // Nodes covered by a despawn. The session either despawns or detaches them.
+    // The nodes that are covered by an ancestor's despawn. The session either despawns or detaches
+    // them.
     let mut decided = HashSet::new();
     for (index, departure) in departed.iter().enumerate() {
         if decided.contains(&departure.id) {
@@ -144,8 +145,9 @@ pub(crate) fn run(session: &SessionHandle) {
     session.with(|state| _ = ending::propose_end(state, &ended));
 }
 
-/// Calls [`run`] mid-frame if every departed node is either freed or inside a spawned scene that
-/// was removed from its parent. A removed scene that returns is spawned again.
+/// Calls [`run`] mid-frame if the outcome of every departure is already known: each node is either
+/// freed, or inside a spawned scene that was removed from its parent. If such a scene is added
+/// back, it is spawned again.
 pub(crate) fn run_if_final(session: &SessionHandle) {
     let is_due = session.with(|state| {
         let departed = state.waiting().departures();
@@ -175,7 +177,8 @@ fn is_final(departure: &Departure, departed: &[Departure]) -> bool {
     spawned.any(|it| it.root.as_ref().map(Gd::instance_id_unchecked) == Some(top.instance_id()))
 }
 
-/// The root of a spawned scene comes before the other `SyncedNode`s of the same root.
+/// The sort key of a departure. If several `SyncedNode`s share a root, the spawned scene's main
+/// node sorts first.
 fn order(departure: &Departure) -> (&str, bool) {
     (&departure.root_path, departure.id.is_derived())
 }
@@ -205,8 +208,8 @@ fn cause(session: &SessionHandle, departure: &Departure) -> DepartureCause {
     }
 }
 
-/// Whether this player owns the spawned node and the session is hosted by a player. Such a node is
-/// despawned with its scene.
+/// Whether the node must be despawned when its scene is unloaded: it is a spawned node that this
+/// player owns, in a session hosted by a player.
 fn is_own_spawn(departure: &Departure, state: &SessionState) -> bool {
     let replicated = state.replicated().get(departure.id);
     let is_own_spawn = replicated
@@ -246,9 +249,9 @@ fn report_removal(departure: &Departure) {
     report::error_in(&departure.path, &message);
 }
 
-/// Despawns the node for every player, if this player is allowed to. On success, returns the node
-/// and its descendants in both the session and the local tree, because another player may have just
-/// moved one out.
+/// Despawns the node for every player, if this player is allowed to. Returns the nodes that the
+/// despawn covers, or an empty list if it is not allowed. The list includes descendants in both the
+/// session and the local tree, which differ if another player has just reparented a node.
 fn despawn<'a>(
     session: &SessionHandle,
     departure: &Departure,
@@ -283,8 +286,8 @@ fn despawn<'a>(
     Vec::new()
 }
 
-/// Pools a spawned scene for reuse, along with this player's own spawned scenes below it. Nodes
-/// that it only carried stay in the game.
+/// Pools a spawned scene for reuse, along with the spawned scenes below it that this player owns.
+/// Scene nodes that were reparented below it are moved out and stay in the tree.
 fn keep_pooled<'a>(
     session: &SessionHandle,
     top: &'a Departure,

@@ -10,7 +10,8 @@ use crate::state::{OptimisticChange, Proposal, ReplicatedNode, SessionState};
 /// The number of nodes removed in one transaction.
 const NODES_PER_TRANSACTION: usize = 256;
 
-/// Proposes ending the scene of these nodes. Returns the last proposal's sequence number.
+/// Proposes removing these nodes from the session, because their scene was unloaded. Returns the
+/// last proposal's sequence number.
 pub(crate) fn propose_end(state: &mut SessionState, nodes: &[NodeId]) -> Option<ClientSeq> {
     let mut sequence = None;
     for nodes in nodes.chunks(NODES_PER_TRANSACTION) {
@@ -26,8 +27,9 @@ pub(crate) fn propose_end(state: &mut SessionState, nodes: &[NodeId]) -> Option<
     sequence
 }
 
-/// On the host, removes a node that a player spawned without access. The server could not check
-/// that before the spawner was in the host's scene. Returns whether the node is being removed.
+/// On the host, removes a node that a player spawned without permission. The server cannot check
+/// the permission until the spawner is in the host's scene. Returns whether the node is being
+/// removed.
 pub(crate) fn end_forbidden(state: &mut SessionState, id: NodeId) -> bool {
     let is_forbidden = state.connection().is_hosting() && is_forbidden(state, id);
     if is_forbidden {
@@ -36,7 +38,8 @@ pub(crate) fn end_forbidden(state: &mut SessionState, id: NodeId) -> bool {
     is_forbidden
 }
 
-/// Whether another player spawned the node with a local spawner that the player may not use.
+/// Whether another player spawned the node without permission, according to the local spawner's
+/// access rule.
 fn is_forbidden(state: &SessionState, id: NodeId) -> bool {
     let spawner = state.replicated().get(id).and_then(ReplicatedNode::scene);
     spawner.zip(id.spawner()).is_some_and(|((spawner, _), by)| {

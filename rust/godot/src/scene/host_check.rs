@@ -76,7 +76,9 @@ fn ends_spawned(session: &SessionHandle, id: NodeId, scene: NodeId) -> bool {
     is_forged
 }
 
-/// `declared_below` is present if a guest declared the node and this is its first binding.
+/// Replaces a guest's declaration with the host's if they differ. Returns `Some` if a replacement
+/// was proposed. `declared_below` is the parent that a guest declared, and is set only on the
+/// node's first binding.
 fn declares_again(
     session: &SessionHandle,
     id: NodeId,
@@ -123,7 +125,7 @@ fn declares_again(
     })
 }
 
-/// Whether a guest may have written the node since its declaration.
+/// Whether the policy lets guests change the node's properties after it is declared.
 const fn may_guests_write(policy: Policy) -> bool {
     !matches!(
         (policy.write, policy.transfer),

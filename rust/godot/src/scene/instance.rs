@@ -15,7 +15,7 @@ use crate::{
 /// property with an empty path.
 pub(crate) const FUNCTION: u16 = u16::MAX;
 
-/// The source from which a spawner creates an instance.
+/// Specifies how a spawner creates an instance.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Blueprint<'a> {
     /// The scene at this index of `spawnable_scenes`.
@@ -58,7 +58,7 @@ pub(crate) fn create(
     Ok(assign(root, parts, id, owner, &file))
 }
 
-/// Assigns the new id `id` to an instance of `file` that was spawned as `former`, before its
+/// Changes the id of a pooled instance of `file` from `former` to `id`. Must be called before its
 /// `SyncedNode`s reenter the tree. Other spawned scenes below it keep their ids.
 pub(crate) fn renew(
     session: &SessionHandle,
@@ -107,8 +107,8 @@ fn assign(
     }
 }
 
-/// Adds the instance to the tree. If scripts have freed a required part or the parent, frees the
-/// rest instead.
+/// Adds the instance to the tree. If a script has freed its root, the root's `SyncedNode` or the
+/// parent, frees the instance and returns an error.
 pub(crate) fn add_to(instance: &SceneInstance, parent: &mut Gd<Node>) -> Result<(), SceneFault> {
     if instance.is_alive() && parent.is_instance_valid() {
         parent.add_child(&instance.root);

@@ -57,8 +57,8 @@ pub(crate) fn instantiate(session: &SessionHandle, id: NodeId) {
     }
 }
 
-/// Instantiates waiting nodes whose spawner and parent now exist. Departures must be processed
-/// first.
+/// Instantiates waiting nodes whose spawner and parent now exist. The nodes that have left the tree
+/// must be processed first.
 pub(crate) fn instantiate_waiting(session: &SessionHandle) {
     let waiting = session.with(|state| state.waiting_mut().take_uninstantiated());
     for id in waiting {
@@ -80,11 +80,12 @@ pub(crate) fn follow_parent(session: &SessionHandle, id: NodeId) -> bool {
     let Some((mut root, parent)) = found else {
         return false;
     };
-    // A part that shares its scene's root moves with the scene.
+    // If the node shares its root with a spawned scene, it already moves with that scene.
     if root == parent || root.get_parent().as_ref() == Some(&parent) {
         return true;
     }
-    // Only a modified game requests this. The engine would lose its current scene.
+    // Never reparent a top-level node, or the engine would lose its current scene. Only a modified
+    // client requests this.
     if id.is_derived() && !id.is_part() && hierarchy::is_top_level(&root) {
         return true;
     }
@@ -148,8 +149,8 @@ fn find_parent(
 }
 
 /// Sets a spawned scene's synced properties and spawn properties before it enters the tree, so that
-/// its scripts start with them. Returns the synced properties of its current pose, which must
-/// [wait until it is in the tree](spawn_pose).
+/// its scripts see them from the start. Skips and returns the synced pose properties, which must be
+/// [set after the scene has entered the tree](spawn_pose).
 fn set_values<'a>(
     session: &SessionHandle,
     spawner: &SpawnerHandle,

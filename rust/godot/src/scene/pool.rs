@@ -24,8 +24,8 @@ use crate::{
     },
 };
 
-/// Prepares the spawned scene `id`, whose root has left the tree, for its return. `listed` is its
-/// number of synced properties.
+/// Pools the spawned scene `id`, whose root has left the tree, so that it is spawned again when it
+/// reenters. `listed` is its number of synced properties.
 pub(crate) fn keep(session: &SessionHandle, id: NodeId, root: &Gd<Node>, listed: usize) {
     let pooled = session.with(|state| {
         let node = state.replicated().get(id)?;
@@ -108,8 +108,8 @@ fn file(pooled: &PooledScene) -> String {
     })
 }
 
-/// Calls `propose` for each scene that has returned, with its spawner, its index in the spawner's
-/// list and its spawn properties.
+/// Calls `propose` for each pooled scene that has reentered the tree, passing its spawner,
+/// instance, index in the spawner's list and spawn properties.
 pub(crate) fn take_returned(
     session: &SessionHandle,
     propose: impl Fn(SpawnerHandle, SceneInstance, u16, Vec<PropertySpec>),

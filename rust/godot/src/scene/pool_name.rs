@@ -5,8 +5,8 @@ use synced_protocol::id::NodeId;
 
 use crate::state::SessionHandle;
 
-/// Renames a root that is spawned again as `id`, unless other players would accept its current
-/// name.
+/// Renames the root of a scene that is respawned as `id`, if other players would not accept its
+/// current name.
 pub(crate) fn adapt(root: &Gd<Node>, id: NodeId) {
     let former = root.get_name().to_string();
     let base = former.rsplitn(3, '_').last().unwrap_or_default();
@@ -17,7 +17,8 @@ pub(crate) fn adapt(root: &Gd<Node>, id: NodeId) {
     }
 }
 
-/// Names a new instance below `parent` `name`, if that is a valid name from before it was pooled.
+/// Gives a new instance the `name` that it had before it was pooled. Does nothing if the name is
+/// invalid, or is in use below `parent`.
 pub(crate) fn restore(session: &SessionHandle, root: &Gd<Node>, name: &str, parent: &Gd<Node>) {
     let is_valid = root.is_instance_valid() && parent.is_instance_valid();
     if !is_valid || !is_earlier_name(name, &root.get_name().to_string()) {
@@ -39,8 +40,8 @@ pub(crate) fn restore(session: &SessionHandle, root: &Gd<Node>, name: &str, pare
     }
 }
 
-/// Whether `name`, which may come from the network, is the `usual` name with a lower counter. Any
-/// other name could collide with another node's.
+/// Whether `name` equals `usual` except for a lower counter. `name` may come from the network, and
+/// any other name could collide with another node's.
 fn is_earlier_name(name: &str, usual: &str) -> bool {
     fn split(name: &str) -> Option<(&str, u32)> {
         let (prefix, digits) = name.rsplit_once('_')?;

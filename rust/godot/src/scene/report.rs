@@ -14,7 +14,7 @@ use crate::{
     state::{NodeHandle, SessionHandle},
 };
 
-/// A node that an error is about. It may have been freed.
+/// The node that an error refers to. It may have been freed.
 pub(crate) trait Subject {
     fn identity(&self) -> (InstanceId, ClassId);
 }
@@ -40,7 +40,8 @@ pub(crate) fn error(node: &impl Subject, message: &str) {
     }
 }
 
-/// Prints a warning about a synced node, for situations that a game may expect.
+/// Prints a warning about a synced node. Used for situations that are not necessarily bugs in the
+/// game.
 pub(crate) fn warning(node: &NodeHandle, message: &str) {
     if node.is_instance_valid() {
         godot_warn!("SyncedNode at {}: {message}", path(node));

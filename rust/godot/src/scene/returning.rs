@@ -32,7 +32,7 @@ pub(crate) fn remember(session: &SessionHandle, id: NodeId, home: String) {
     session.with(|state| state.waiting_mut().remember_home(id, location));
 }
 
-/// Restores the nodes that are due to return. Runs once per frame.
+/// Restores the nodes that are scheduled to be restored. Runs once per frame.
 pub(crate) fn run(session: &SessionHandle) {
     let returning = session.with(|state| state.waiting_mut().take_returning());
     let Some(tree_root) = hierarchy::tree_root().filter(|_| !returning.is_empty()) else {
@@ -46,7 +46,7 @@ pub(crate) fn run(session: &SessionHandle) {
             Some(node) if node.is_queued_for_deletion() => {
                 session.with(|state| state.waiting_mut().postpone_return(path, location));
             }
-            // The node returned with an ancestor, or its scene was reloaded.
+            // The node was restored along with an ancestor, or its scene was reloaded.
             Some(_) => {}
             None => fill(session, &location, &tree_root, &mut instances),
         }
@@ -71,7 +71,7 @@ fn fill(
     } else {
         tree_root.get_node_or_null(parent)
     };
-    // If the scene is no longer loaded, the node returns when the scene is loaded again.
+    // If the scene is no longer loaded, the node reappears when the scene is loaded again.
     let Some(mut parent) = parent else { return };
     let mut scenes = location.scenes.iter();
     let found = scenes.find_map(|(scene, file)| take(location, tree_root, instances, scene, file));

@@ -9,8 +9,8 @@ use godot::{
 
 use crate::{engine::pose, state::SpawnerHandle};
 
-/// Whether a spawn may set a property of the scene with this root: the root's transform, an
-/// exported variable of its script, or a property that the spawner lists.
+/// Whether a spawn may set the property at `path`. It may set the root's transform, the exported
+/// variables of the root's script, and the properties that the spawner lists.
 ///
 /// `path` is in canonical form and may come from the network. It must match a name in the local
 /// project exactly, because the engine would normalize it.

@@ -51,9 +51,9 @@ pub(crate) fn resolve_parent(
     if parent.path.is_empty() {
         return Some(anchor);
     }
-    // The path comes from the network, so it is followed one child at a time. It must not enter a
-    // spawned scene, which would have been the anchor: the session's depth limit and despawn rules
-    // consider only anchors.
+    // The path comes from the network, so it is followed one child at a time. It must not lead into
+    // a spawned scene: a valid reference would use that scene as its anchor, and the session's
+    // depth limit and despawn rules consider only anchors.
     parent.path.split('/').try_fold(anchor, |node, name| {
         let child = is_node_name(name).then(|| node.get_node_or_null(name))??;
         let id = state.directory().id_of(child.instance_id());
@@ -61,16 +61,16 @@ pub(crate) fn resolve_parent(
     })
 }
 
-/// Whether this player is the first to act for a node: its owner, or else the host or the earliest
-/// player to join.
+/// Whether this player is responsible for proposing automatic changes to a node. That is the node's
+/// owner, or else the host, or else the player who joined first.
 pub(crate) fn is_first_choice(state: &SessionState, node: NodeId) -> bool {
     let owner = state.replicated().get(node).map(|node| node.owner());
     let owner = owner.filter(|owner| *owner != PlayerId::SERVER);
     owner.or_else(|| state.roster().simulators().next()) == Some(state.connection().me())
 }
 
-/// Whether this player proposes the new parent of a bound node whose carrier the game has
-/// freed.
+/// Whether this player must propose a new parent for a bound node, because the game has freed its
+/// carrier.
 pub(crate) fn rehomes(state: &SessionState, id: NodeId) -> bool {
     state.waiting().is_unloaded(id) && is_first_choice(state, id) && state.may_write(id)
 }
@@ -91,9 +91,9 @@ pub(crate) fn path_of(state: &SessionState, id: NodeId) -> String {
         .unwrap_or_else(|| "a node that is no longer in the session".to_owned())
 }
 
-/// The id under which a node can be an anchor. A despawned node qualifies until it is freed, so
-/// that the session rejects nodes added below it. A node of a reloaded scene does not qualify while
-/// its predecessor is still in the session.
+/// Returns the node's id if the node can be the anchor of a parent reference. A despawned node
+/// qualifies until it is freed, so that the session rejects nodes added below it. A node of a
+/// reloaded scene does not qualify until the node that it replaces has left the session.
 fn anchor_at(state: &SessionState, node: &Gd<Node>) -> Option<NodeId> {
     let id = state.directory().id_of(node.instance_id())?;
     let is_current = state.replicated().contains(id) && !state.waiting().is_ending(id);

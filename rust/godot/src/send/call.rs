@@ -115,7 +115,8 @@ impl OutgoingCall {
         propose::propose(session, node, api, |node, state| {
             let method = self.rpc.name.to_string();
             let me = state.connection().me();
-            // `run` checks the calls that come back to the caller.
+            // If the call also runs locally, `rpc_call::run` checks the authority when the call
+            // arrives.
             let change = if self.rpc.is_any_peer || self.receivers.include(me, me) {
                 OptimisticChange::Call(node)
             } else {

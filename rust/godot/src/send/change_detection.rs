@@ -29,12 +29,12 @@ use crate::{
     },
 };
 
-/// Properties that this player may not write are read once in this many frames, to detect scripts
-/// that write them anyway.
+/// The polling interval, in frames, for properties that this player may not write. Polling detects
+/// scripts that write them anyway.
 const TURNS: u8 = 16;
-/// How long a property without write access may differ from the session, in addition to three round
-/// trips. An animation that runs on every machine changes it locally before the owner's change
-/// arrives, possibly after a retransmission.
+/// How long a property that this player may not write can differ from the replicated value, in
+/// addition to three round trips. For example, an animation that runs on every machine changes the
+/// property locally before the owner's change arrives, which may take a retransmission.
 const DIVERGENCE_GRACE: Micros = Micros::from_millis(250);
 
 /// The change detection pass and its reusable buffers.
@@ -47,7 +47,7 @@ pub(crate) struct ChangeDetector {
     found: Findings,
 }
 
-/// The results of a comparison. The first four lists hold the results of one node at a time.
+/// The results of a comparison. The first four lists are drained after each node.
 #[derive(Debug, Default)]
 struct Findings {
     changed: Vec<(PropertyId, Value)>,
@@ -56,7 +56,8 @@ struct Findings {
     /// Changed live values, with the local time of the change.
     streamed: Vec<(PropertyId, Micros, Value)>,
     settled: Vec<(PropertyId, EngineValue)>,
-    /// Written confirmed properties. They are proposed after their nodes' jumps have been read.
+    /// The confirmed properties that scripts have written. They are proposed after their nodes have
+    /// been checked for jumps.
     written: Vec<(NodeId, Vec<(PropertyId, Value)>)>,
     reverts: Vec<PropertyWrite>,
     /// The confirmed transforms of sleeping bodies.
@@ -69,8 +70,8 @@ struct Findings {
 struct RefusedWrite {
     at: PropertyKey,
     reason: WriteRefusal,
-    /// Whether the script could not have known. If so, the signal is emitted but no error is
-    /// printed.
+    /// Whether this player lost ownership too recently for the script to know. If so,
+    /// `write_rejected` is emitted but no error is printed.
     is_excused: bool,
 }
 
@@ -89,9 +90,9 @@ struct Comparison<'a> {
     directory: &'a NodeDirectory,
     rights: WriteRights,
     frame: FrameTime,
-    /// How long a property that this player may not write keeps a local value.
+    /// How long a local value is tolerated in a property that this player may not write.
     grace: Micros,
-    /// Whether this player may have lost the node after the scripts wrote it in this frame.
+    /// Whether this player may have lost ownership in this frame, after a script wrote to the node.
     has_just_lost: bool,
 }
 
@@ -144,8 +145,8 @@ impl ChangeDetector {
         self.found.refused.clear();
     }
 
-    /// Compares the values that were read, skipping nodes without any. In most games that skips
-    /// most nodes: other players' nodes, whether at rest or streaming.
+    /// Compares the values that were read. Nodes with no values read are skipped. In most games
+    /// that is the majority, because it includes other players' nodes.
     fn compare_all(&mut self, state: &mut SessionState, list: &mut WatchList, now: Micros) {
         self.turn = (self.turn + 1) % TURNS;
         let grace = Micros(3 * state.clock().round_trip().0) + DIVERGENCE_GRACE;
@@ -371,8 +372,8 @@ impl Findings {
             }
         }
         for (property, value, version) in self.ended.drain(..) {
-            // Every player with write access sees the effect end. A late proposal must not end the
-            // next effect.
+            // Every player with write access proposes the end of the effect. The guard keeps a late
+            // proposal from ending the next effect.
             let guard = Guard::VersionIs {
                 node,
                 property,
@@ -386,8 +387,8 @@ impl Findings {
     }
 }
 
-/// Proposes a node's written values together with its own jumps, and after its ancestors' jumps.
-/// Runs getters, which may free any node.
+/// Proposes a node's written values and its jumps in one transaction, after proposing any jumps of
+/// its ancestors. Runs getters, which may free any node.
 pub(crate) fn propose_with_jumps(
     session: &SessionHandle,
     node: NodeId,
@@ -479,7 +480,7 @@ fn report_refused(session: &SessionHandle, refused: RefusedWrite) {
     }
 }
 
-/// Reports only once per property, because the game may write it every frame.
+/// Reports a refused write once per property, because the game may repeat the write every frame.
 fn report_once(session: &SessionHandle, at: PropertyKey, reason: &str) {
     let path = session.with(|state| {
         let is_first = state.reported_mut().refused_property(at);

@@ -1,4 +1,5 @@
-//! Sends a node's jump in the same transaction as its confirmed writes from that frame.
+//! Sends a jump (a discontinuous change of a live property) in the same transaction as the node's
+//! confirmed writes from that frame.
 //!
 //! Confirmed values are shown on arrival, live values after the playout delay. A node that is moved
 //! and made visible would therefore appear at its old position first. Steady motion stays on the
@@ -21,12 +22,13 @@ use crate::{
 
 /// A property that has not changed for this long counts as at rest.
 const REST: Micros = Micros::from_millis(100);
-/// In meters. A shorter step is never a jump.
+/// The minimum distance of a jump, in meters.
 const JUMP_DISTANCE_MIN: f32 = 0.25;
-/// In meters per second. A step of a moving node is a jump only above this speed.
+/// If a node is already moving, a change counts as a jump only above this speed, in meters per
+/// second.
 const JUMP_SPEED_MIN: f32 = 10.0;
-/// The step must also be this many times faster than the previous step. The measured speed of
-/// steady motion doubles when a frame has no physics tick.
+/// A jump must also be this many times faster than the previous change. The factor is above 2,
+/// because the measured speed of steady motion doubles when a frame has no physics tick.
 const JUMP_SPEEDUP_MIN: f32 = 3.0;
 
 /// Appends the node's live values that jumped in this frame to `written`. `now` is local time. Runs
@@ -52,7 +54,7 @@ pub(crate) fn append(
     }
 }
 
-/// Returns a live property's current value if the change to it was a jump.
+/// Returns a live property's current value if the property has just jumped to that value.
 fn jumped(
     state: &SessionState,
     at: PropertyKey,
@@ -81,7 +83,8 @@ fn jumped(
         timing,
         earlier_speed: earlier_speed.unwrap_or_default(),
     };
-    // The difference between two angles is not a distance, so only a change after a rest counts.
+    // Angles have no meaningful distance, so a change counts as a jump only if the angle was at
+    // rest.
     let is_turning = property.target().meaning() != Meaning::Plain && timing.rest < REST;
     let is_visibility = |&(property, _): &(PropertyId, Value)| {
         let path = confirm::property_path(state, PropertyKey { property, ..at });
@@ -101,7 +104,7 @@ struct Step<'a> {
 }
 
 impl Step<'_> {
-    /// Whether the change is neither part of a steady motion nor its first step.
+    /// Whether the change is a jump, as opposed to the start or continuation of steady motion.
     fn is_jump(&self, changes_visibility: bool) -> bool {
         let distance = distance(self.before, self.after);
         let is_far = distance > JUMP_DISTANCE_MIN;

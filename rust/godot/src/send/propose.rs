@@ -50,8 +50,7 @@ pub(crate) fn propose(
         let proposal = build(id, state);
         state.propose(proposal)
     });
-    // A despawned node is only waiting to be freed. A script that has not noticed yet is not at
-    // fault.
+    // Report no error: the script may not know that the node was despawned.
     let is_excused = node.class().is_despawned();
     if sequence.is_none() && !is_excused && !is_known(session, id) {
         report::error(node, &format!("{method}: {NOT_YET_KNOWN}"));
@@ -121,7 +120,8 @@ pub(crate) fn reparent(session: &SessionHandle, node: &NodeHandle, new_parent: &
         report::error(node, &format!("reparent_synced: {fault}"));
         return 0;
     }
-    // The node would be freed with that parent, even if the session rejects the reparent.
+    // Do not move the node below a parent that is queued for deletion: the node would be freed too,
+    // even if the session rejects the reparent.
     if !self_and_ancestors(new_parent).any(|above| above.is_queued_for_deletion()) {
         session.with(|state| {
             state
@@ -158,7 +158,7 @@ fn reparent_fault(
     new_parent: &Gd<Node>,
 ) -> Option<&'static str> {
     if !new_parent.is_instance_valid() {
-        // The engine passes a freed object through if a script's typed variable still refers to it.
+        // The engine can pass a freed object if a script's typed variable still refers to it.
         Some("the new parent was freed")
     } else if root == new_parent || root.is_ancestor_of(new_parent) {
         Some("a node cannot become its own descendant")
@@ -173,8 +173,8 @@ fn reparent_fault(
     }
 }
 
-/// Proposes a reparent together with the new local coordinates, in one transaction, so that nobody
-/// sees one without the other. Proposes nothing if a script has freed either node.
+/// Proposes a reparent and the new local coordinates in one transaction, so that players apply both
+/// together. Proposes nothing if a script has freed the node or its new parent.
 fn propose_reparent(
     state: &mut SessionState,
     id: NodeId,

@@ -130,7 +130,7 @@ fn add(
         instance::free(&instance);
     }
     let (spawner_id, mut parent) = destination?;
-    // Scripts may free both when the scene enters the tree.
+    // Scripts may free the root and the spawner when the scene enters the tree.
     let (root, spawner) = (instance.root.clone(), spawner.clone());
     let outer = session.with(|state| state.waiting_mut().replace_nested_spawns(Some(Vec::new())));
     let added = instance::add_to(&instance, &mut parent);
@@ -152,8 +152,8 @@ fn add(
     Ok(root)
 }
 
-/// Proposes the pooled scenes that have returned. Must run before a later spawn is proposed,
-/// because the session requires increasing ids.
+/// Proposes the pooled scenes that have reentered the tree. Must run before a later spawn is
+/// proposed, because the session requires increasing ids.
 pub(crate) fn propose_returned(session: &SessionHandle) {
     pool::take_returned(session, |spawner, instance, scene, initial| {
         let root = instance.root.clone();
@@ -185,8 +185,8 @@ fn propose_added(
     confirm_in_order(session, spawned, Vec::new())
 }
 
-/// Proposes an instance and the `inner` instances that it spawned, after any scene that is still
-/// entering the tree.
+/// Proposes an instance, followed by the `inner` instances that it spawned. If an outer scene is
+/// still entering the tree, they are deferred until that scene is proposed.
 fn confirm_in_order(
     session: &SessionHandle,
     spawned: SpawnedInstance,
@@ -274,8 +274,8 @@ fn set_properties(
                 }
             }
         }
-        // The engine may convert a synced value, which is then read back. Any other value is set
-        // the same way as on the receivers.
+        // A synced value is read back afterwards, so the engine may convert it. Other values are
+        // set exactly as receivers will set them.
         let is_container = variant::is_container(value.get_type());
         match target {
             Ok(target) if !is_listed || is_container => target.set(&value.into()),

@@ -1,4 +1,5 @@
-//! `SyncedNode.teleport()`: makes the other players jump to a node's new live values.
+//! `SyncedNode.teleport()`: makes other players apply a node's new live values without
+//! interpolation.
 
 use synced_protocol::{
     id::{NodeId, PlayerId},

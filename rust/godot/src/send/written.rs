@@ -16,9 +16,9 @@ use crate::{
     state::{PropertyKey, SessionHandle, SessionState, WatchList, WatchedProperty},
 };
 
-/// Proposes pending despawns of freed and pooled nodes, teleports, and the confirmed properties
-/// that scripts have written since the last read. `subject` is the node of the operation that
-/// follows. Runs getters, which may free any node.
+/// Proposes the pending local changes: despawns of freed and pooled nodes, teleports, and writes to
+/// confirmed properties. `subject` is the node that the next operation acts on. Runs getters, which
+/// may free any node.
 pub(crate) fn flush(session: &SessionHandle, subject: Option<NodeId>) {
     departure::run_if_final(session);
     let taken = session.with(|state| {
@@ -49,12 +49,12 @@ pub(crate) fn flush(session: &SessionHandle, subject: Option<NodeId>) {
     for (node, values) in written {
         change_detection::propose_with_jumps(session, node, values, clock::now());
     }
-    // Return the list last, so that a getter that makes a call cannot start another scan.
+    // Put the watch list back last, so that a getter that makes an RPC cannot start a nested scan.
     session.with(|state| state.restore_watch_list(list));
 }
 
-/// Reads the confirmed properties that this player may have written, either of `nodes` or of all
-/// nodes.
+/// Reads the confirmed properties that this player may have written. If `nodes` is given, reads
+/// only those nodes.
 fn read(list: &WatchList, nodes: Option<&[NodeId]>) -> Vec<(PropertyKey, EngineValue)> {
     let read = |watched: &WatchedProperty| {
         let is_wanted = watched.is_read && watched.is_confirmed;

@@ -22,8 +22,8 @@ use crate::{
     state::{FrameCost, SessionHandle, SessionState},
 };
 
-/// The interval, in frames, at which players declare nodes again that they still have after the
-/// host unloaded the nodes' scene.
+/// The interval, in frames, at which a player redeclares nodes that are still loaded locally after
+/// the host has unloaded their scene.
 const DECLARE_FRAMES: u64 = 120;
 
 /// The passes before the game's scripts.

@@ -1,4 +1,5 @@
-//! Starts a session and runs the passes of each frame. Also has its settings and statistics.
+//! Starts a session and runs the per-frame passes. Also contains the session's settings and
+//! statistics.
 
 mod alloc_count;
 pub(crate) mod frame;

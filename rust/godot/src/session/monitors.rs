@@ -117,7 +117,7 @@ pub(crate) fn add(session: &SessionHandle) {
     }
 }
 
-/// Removes all monitors, which must not be called after the library is unloaded.
+/// Removes all monitors, so that the engine does not call them after the library is unloaded.
 pub(crate) fn remove() {
     let mut performance = Performance::singleton();
     for PerformanceMonitor { name, .. } in MONITORS {

@@ -1,7 +1,7 @@
 //! Retries the nodes whose parent or spawner was not in the scene.
 //!
-//! Godot has no signal for a path that starts to exist, so this module polls. Another player can
-//! create thousands of such nodes, so each frame retries only a few, round-robin.
+//! Godot has no signal for a node appearing at a given path, so this module polls. Another player
+//! can create thousands of waiting nodes, so each frame retries only a few, round-robin.
 
 use synced_protocol::{id::NodeId, time::Micros};
 use synced_transport::clock;
@@ -27,7 +27,7 @@ pub(crate) struct RetryPass {
 }
 
 impl RetryPass {
-    /// Departures must be processed first.
+    /// Retries waiting nodes. The nodes that have left the tree must be processed first.
     pub(crate) fn run(&mut self, session: &SessionHandle, time: BindingTime) {
         in_turn(
             &mut self.uninstantiated,

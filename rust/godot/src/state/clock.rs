@@ -8,11 +8,11 @@ use synced_protocol::{id::PlayerId, time::Micros};
 
 use super::tick_stamp::FrameTime;
 
-/// If the session's clock steps back by more than this, playout times follow. For smaller steps
-/// they pause until the clock has caught up, so that playout never runs backwards.
+/// If the session's clock steps back by more than this, playout times step back too. After a
+/// smaller step, playout pauses until the clock has caught up instead of running backwards.
 const STEP_BACK_MAX: Micros = Micros::from_millis(250);
-/// Physics ticks follow larger changes of the clock offset immediately, as at the start of a
-/// session.
+/// If the clock offset changes by more than this, as at the start of a session, physics tick times
+/// follow immediately.
 const OFFSET_STEP_MIN: Micros = Micros::from_millis(50);
 
 /// Session time and each player's playout time. Advances once per frame.
@@ -94,8 +94,8 @@ impl SessionClock {
         self.ticks.measure(tick, self.session_time(due_at), length);
         let has_ticked = std::mem::replace(&mut self.last_tick, tick) != tick;
         let smooth = self.ticks.time(tick).filter(|_| has_ticked);
-        // While the smooth clock recovers from a hitch, its lag would be mistaken for network
-        // delay.
+        // Clamp the time, because the smooth clock lags after a hitch, and receivers would mistake
+        // that lag for network delay.
         self.ticked_at = smooth.map(|time| {
             let local = time.shifted(self.estimate.offset_us.saturating_neg());
             local.clamp(due_at - length, due_at + length)

@@ -66,8 +66,8 @@ impl SessionConnection {
             .is_some_and(NetworkThreads::is_hosting)
     }
 
-    /// Stops this game's embedded server, if any. [`silent_end`](Self::silent_end) reports when its
-    /// port is free.
+    /// Stops this game's embedded server, if any. [`silent_end`](Self::silent_end) returns `Some`
+    /// once the server's port is free.
     pub(crate) fn close_server(&mut self) -> bool {
         let threads = self.threads.as_ref();
         self.is_closing = threads
@@ -102,7 +102,7 @@ impl SessionConnection {
         self.me
     }
 
-    /// This player with the given roles, for checking node policies.
+    /// This player's identity with the given roles, for checking node policies.
     pub(crate) fn myself<'a>(&self, roles: &'a [Role]) -> Myself<'a> {
         Myself {
             id: self.me,
@@ -157,7 +157,7 @@ impl SessionConnection {
         is_new.then_some(self.me)
     }
 
-    /// Marks the connection as lost. Returns whether it was up.
+    /// Marks the connection as lost. Returns whether it was connected before.
     pub(crate) fn reconnecting(&mut self) -> bool {
         let was_up = self.state == ConnectionState::Joined;
         if was_up {

@@ -54,7 +54,7 @@ pub(crate) trait SpawnerClass {
     fn spawn_parent(&self) -> Option<Gd<Node>>;
     /// Loads the scene at an index of `spawnable_scenes`. May run scripts.
     fn load_scene(&self, index: u16) -> Result<Gd<PackedScene>, SceneFault>;
-    /// Calls `spawn_function`, which is a script.
+    /// Calls `spawn_function`. Runs a script.
     fn call_function(&self, data: &Variant) -> Result<Gd<Node>, SceneFault>;
     /// Whether `spawn_properties` contains a canonical path.
     fn lists_property(&self, path: &str) -> bool;

@@ -9,7 +9,7 @@ use crate::engine::{raw::EngineValue, variant};
 /// The physics server writes a body's transform back, rounded, a tick or two after it was set.
 /// After each such change, the property is watched for this many more frames.
 const GUARDED_FRAMES: u8 = 12;
-/// The number of such changes after which they are no longer reverted.
+/// The maximum number of those write-backs that are reverted.
 const GUARDED_CHANGES: u8 = 60;
 
 #[derive(Debug)]
@@ -25,12 +25,12 @@ pub(crate) struct LiveProperty {
     /// Whether this player has streamed values since the last one was confirmed.
     has_streamed: bool,
     /// Whether this player has streamed values since its last proposal. Other players treat those
-    /// as newer.
+    /// values as newer than the proposal.
     has_streamed_since_proposal: bool,
-    /// The remaining frames in which local changes to another player's confirmed value are
-    /// reverted.
+    /// The number of frames left in which local changes are reverted to the value that another
+    /// player confirmed.
     guarded_frames: u8,
-    /// The remaining number of such changes that are reverted.
+    /// The number of local changes that may still be reverted.
     guarded_changes: u8,
     /// Whether a frozen body has been moved back since it came to rest.
     was_set_back: bool,
@@ -134,8 +134,8 @@ impl LiveProperty {
         Some(self.seen.clone())
     }
 
-    /// Returns the value to restore if the property was written locally while this player does not
-    /// control it. Gives up on a property that writes have repeatedly failed to restore.
+    /// Returns the value to restore if a script wrote the property while this player does not
+    /// control it. Returns `None` if restoring the value has already failed repeatedly.
     pub(crate) fn overwritten(&self, value: &EngineValue) -> Option<EngineValue> {
         let is_kept = self.is_at_rest && self.guarded_changes > 0;
         (is_kept && self.seen != *value).then(|| self.seen.clone())
@@ -146,15 +146,16 @@ impl LiveProperty {
         self.is_at_rest && self.seen != *value && !variant::nearly_equal(&self.seen, value)
     }
 
-    /// Returns the pose to restore for a frozen body, and whether it has been moved repeatedly,
-    /// which implies a script. A single move may come from physics, before the game froze the body.
+    /// Returns the pose to restore for a frozen body, and whether the body was moved before.
+    /// Repeated moves must come from a script, whereas a single move may come from physics just
+    /// before the game froze the body.
     pub(crate) fn set_back(&mut self) -> (EngineValue, bool) {
         let is_moved_again = std::mem::replace(&mut self.was_set_back, true);
         (self.seen.clone(), is_moved_again)
     }
 
-    /// Processes the value of a node that this player holds. `rest_time` is `None` while the value
-    /// must not be confirmed.
+    /// Processes the current value while this player holds the node. `rest_time` is `None` while
+    /// the value must not be confirmed.
     pub(crate) fn read(
         &mut self,
         value: &EngineValue,
@@ -186,8 +187,9 @@ impl LiveProperty {
         LiveChange::Settled
     }
 
-    /// If the property has changed to `value` in this frame, returns that step and the previous
-    /// one. After the frame's [`Self::read`], `now` must be the time passed to that call.
+    /// If the property has changed to `value` in this frame, returns the old value and the timing
+    /// of that change and of the previous change. If [`Self::read`] was already called in this
+    /// frame, `now` must be the time passed to it.
     pub(crate) fn steps_to(
         &self,
         value: &EngineValue,
@@ -223,15 +225,15 @@ impl LiveProperty {
         self.changed_at = now;
     }
 
-    /// Records that another player now changes the value, or that the scene does so identically for
+    /// Records that the value is now changed by another player, or by the scene in the same way for
     /// every player.
     pub(crate) const fn left_to_others(&mut self) {
         self.is_at_rest = false;
         self.guarded_frames = 0;
     }
 
-    /// Stores a confirmed value, and returns it if it must be applied. A player who holds the node
-    /// does not reapply their own writes, because the node has moved on since.
+    /// Stores a confirmed value, and returns it if it must be applied. The node's holder does not
+    /// reapply their own writes, because the node may have moved since.
     pub(crate) fn committed(
         &mut self,
         value: EngineValue,

@@ -33,7 +33,7 @@ pub(crate) struct LiveStream {
     target: PropertyTarget,
     /// A copy of the target's `spatial`, to avoid a cache miss.
     spatial: Option<InstanceId>,
-    /// Whether it is the transform of a physics body.
+    /// Whether the property is the transform of a physics body.
     is_body: bool,
     /// Whether the stream moves a platform, and is therefore played in physics ticks.
     moves_platform: bool,
@@ -41,8 +41,8 @@ pub(crate) struct LiveStream {
 }
 
 impl LiveStreams {
-    /// Buffers the next value of a stream. Returns the value instead if the stream does not exist,
-    /// or if it belongs to a body, which must be notified.
+    /// Buffers the next value of a stream. Returns the value to the caller if the stream does not
+    /// exist yet, or if it belongs to a body, which needs the value too.
     pub(crate) fn push(&mut self, at: PropertyKey, stamp: Micros, value: Value) -> Option<Value> {
         self.budget
             .charge(&value, &mut self.streams, |stream| &mut stream.values);

@@ -15,8 +15,8 @@ pub(crate) struct NodeOwnership {
     requested: Option<ClientSeq>,
     /// The simulator of an unowned physics body.
     simulator: Simulator,
-    /// This player's pending claim to simulate the body, and the resulting simulator. It counts as
-    /// granted.
+    /// This player's pending claim to simulate the body, and the resulting simulator. The claim is
+    /// treated as granted.
     claimed: Option<(ClientSeq, Simulator)>,
 }
 

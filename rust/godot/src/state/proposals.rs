@@ -32,8 +32,8 @@ pub(crate) enum OptimisticChange {
     Rest(NodeId),
     Reparent(NodeId),
     Despawn(NodeId),
-    /// The node was a descendant of one that the game freed. The session may have moved it
-    /// elsewhere.
+    /// The game freed an ancestor of the node. The session may have reparented the node in the
+    /// meantime.
     FreedBelow(NodeId),
     /// This player, the host, has unloaded the node's scene.
     EndScene(NodeId),
@@ -169,7 +169,8 @@ impl PendingProposals {
         self.any(wanted.node(), |change| change == wanted)
     }
 
-    /// Removes all proposals, and returns the sequence numbers that the game was given.
+    /// Removes all proposals. Returns their sequence numbers, except for automatic proposals, which
+    /// the game does not know about.
     pub(crate) fn take_all(&mut self) -> Vec<ClientSeq> {
         let is_given = |changes: &[OptimisticChange]| {
             let mut changes = changes.iter();

@@ -10,7 +10,8 @@ pub(super) enum PushWatch {
     /// The body is not watched: it is new, frozen, owned, or simulated by this player.
     #[default]
     Off,
-    /// A physics step has run since the last reading. The node gets its result in the next tick.
+    /// A physics step has run since the last reading. The node's velocities reflect it only in the
+    /// next tick.
     Stepped,
     Known(Velocities),
 }

@@ -28,7 +28,7 @@ pub(crate) struct SceneNodes {
     /// The node that is being reparented. Its descendants stay registered while they leave and
     /// reenter the tree.
     moving: Option<Gd<Node>>,
-    /// Whether the currently running scripts run identically for every player.
+    /// Whether the currently running scripts make the same changes for every player.
     runs_shared_code: bool,
     /// The nodes with a tracker. Most nodes have none.
     tracked: Vec<NodeId>,

@@ -28,11 +28,11 @@ pub(crate) struct SceneNode {
     /// The root's original path below the tree's root, if the node is part of every player's scene.
     home: Option<String>,
     tracker: Option<Tracker>,
-    /// Present while the node is bound to the session.
+    /// `None` while the node is not bound to the session.
     binding: Option<NodeBinding>,
     /// Whether this player is subscribed to the owner's stream.
     receives_live: bool,
-    /// Present if the root is a physics body whose transform is live.
+    /// `None` unless the root is a physics body with a live transform.
     body: Option<SharedBody>,
 }
 
@@ -41,9 +41,9 @@ pub(crate) struct SceneNode {
 pub(crate) struct NodeBinding {
     ownership: NodeOwnership,
     properties: Vec<SyncedProperty>,
-    /// The mark of this player's last teleport, attached to streamed values.
+    /// Identifies this player's last teleport. Sent with each streamed value.
     mark: TeleportMark,
-    /// Whether this player may have lost the node in this frame, after a script had written it.
+    /// Whether this player may have lost ownership in this frame, after a script wrote to the node.
     has_just_lost: bool,
     /// The frame number of the last teleport.
     teleported_in: Option<u64>,
@@ -82,12 +82,12 @@ impl NodeBinding {
         &mut self.properties
     }
 
-    /// Records that this player may have lost the node in this frame.
+    /// Records that this player may have lost ownership in this frame.
     pub(crate) const fn mark_lost(&mut self) {
         self.has_just_lost = true;
     }
 
-    /// Clears the mark of [`Self::mark_lost`], and returns whether it was set.
+    /// Clears the flag set by [`Self::mark_lost`], and returns whether it was set.
     pub(crate) fn take_lost(&mut self) -> bool {
         std::mem::take(&mut self.has_just_lost)
     }
@@ -245,7 +245,8 @@ impl SceneNode {
         body.is_some_and(SharedBody::is_frozen_by_game)
     }
 
-    /// Records that the body is in a holder that exists in every player's scene, and moves with it.
+    /// Records that the body is attached to a holder that exists in every player's scene, such as a
+    /// snap zone.
     pub(crate) fn body_seated(&mut self) {
         self.body.iter_mut().for_each(SharedBody::seated);
         let properties = self
@@ -267,7 +268,8 @@ impl SceneNode {
         }
     }
 
-    /// Makes the other players jump to the next values and samples that this player streams.
+    /// Marks the next streamed values and samples as a teleport, so that other players do not
+    /// interpolate to them.
     pub(crate) fn teleported(&mut self) {
         if let Some(binding) = &mut self.binding {
             binding.mark = binding.mark.next();

@@ -269,8 +269,9 @@ impl SessionState {
         self.scene.spawner(spawner).cloned()
     }
 
-    /// Finds the spawner that should have spawned a scene that a script added directly during a
-    /// session: one that lists the scene and has the same parent as its spawn path.
+    /// For a scene that a script added with `add_child()` during a session, finds the spawner that
+    /// should have been used. That spawner lists the scene, and its spawn path is the scene's
+    /// parent.
     pub(crate) fn spawner_for(&self, root: &Gd<Node>) -> Option<SpawnerHandle> {
         let scene = root.get_scene_file_path().to_string();
         if scene.is_empty() || root.get_owner().is_some() || !self.connection.is_joined() {
@@ -326,8 +327,8 @@ impl SessionState {
         self.parents_first(unbound.into_iter().collect())
     }
 
-    /// Sorts nodes by depth, because a parent is referenced relative to the nearest synced
-    /// ancestor.
+    /// Sorts nodes by depth. Ancestors must be declared first, because a parent reference is
+    /// relative to the nearest synced ancestor.
     pub(crate) fn parents_first(&self, mut nodes: Vec<NodeId>) -> Vec<NodeId> {
         nodes.sort_by_cached_key(|id| {
             let node = self.scene.alive(*id);
@@ -380,8 +381,8 @@ impl SessionState {
         }
     }
 
-    /// Queues the nodes that nobody has declared again since the host unloaded their scene. Call
-    /// this about every two seconds.
+    /// Queues for binding the nodes that no player has redeclared since the host unloaded their
+    /// scene. Call this about every two seconds.
     pub(crate) fn declare_ended(&mut self) {
         for id in self.waiting.take_overdue() {
             let node = self.scene.get(id);
@@ -412,7 +413,7 @@ impl SessionState {
         }
     }
 
-    /// The server has accepted this player, or has resumed the session.
+    /// Updates the state after the server has accepted this player or resumed the session.
     pub(crate) fn joined(&mut self, joined: &Joined) {
         self.connection.joined(joined);
         self.replicated.set_log_index(joined.log_index);
@@ -426,7 +427,7 @@ impl SessionState {
         }
     }
 
-    /// This player's id and roles, for the policies of nodes.
+    /// This player's id and roles, for checking node policies.
     pub(crate) fn myself(&self) -> Myself<'_> {
         self.connection
             .myself(self.roster.roles(self.connection.me()))

@@ -19,15 +19,15 @@ use synced_protocol::{
 use super::{ownership::BodyRole, push_watch::PushWatch};
 use crate::engine::rigid_body::RigidBody;
 
-/// A body that moves only locally, without confirmation from others, is reset after this time.
+/// A body that moves locally but not for other players is reset after this time.
 const UNCONFIRMED: Micros = Micros::from_millis(500);
-/// If a body has moved only locally for this long, no other player saw the force that moved it.
+/// If a body has moved only locally for this long, a local force is assumed to have pushed it.
 const PUSHED: Micros = Micros::from_millis(200);
 /// The speed below which a body counts as slow, in meters per second.
 const SLOW: f32 = 0.5;
-/// In meters. If datagrams are lost during a throw, the body starts its flight behind the
-/// thrower's. Beyond this distance it jumps, because a smooth correction would last for the whole
-/// flight.
+/// The maximum distance, in meters, by which a thrown body may lag behind the thrower's copy after
+/// packet loss. Beyond this distance the body jumps, because a smooth correction would last for the
+/// whole flight.
 const THROW_LAG_MAX: f32 = 0.1;
 /// A body that was in flight this recently cannot have come to rest yet.
 const IN_FLIGHT: Micros = Micros::from_millis(300);
@@ -49,7 +49,8 @@ pub(crate) struct SharedBody {
     is_taken: bool,
     /// Whether local physics moves the body, as opposed to a hand or a script.
     is_simulated: bool,
-    /// Whether the body is in a holder that exists in every player's scene, and moves with it.
+    /// Whether the body is attached to a holder that exists in every player's scene, such as a snap
+    /// zone.
     is_seated: bool,
     received: ReceivedMotion,
     /// The sender of the received motion.
@@ -82,10 +83,10 @@ enum Resting {
     No,
     /// This player has proposed its resting pose.
     Proposed,
-    /// The body must be moved to its confirmed pose. Holds the number of attempts so far.
+    /// The body must be moved to its confirmed pose. The value is the number of attempts so far.
     Due(u32),
-    /// The body is at its confirmed pose. Holds how long it has been awake since, during which
-    /// local physics may have moved it slightly.
+    /// The body is at its confirmed pose. The value is the time it has been awake since then,
+    /// during which local physics may have moved it slightly.
     Yes(Micros),
 }
 
@@ -113,8 +114,8 @@ pub(crate) struct Tick {
     pub length: Micros,
     /// The simulated time: less than `length` in slow motion, and zero while the game is paused.
     pub simulated: Micros,
-    /// Whether to put resting bodies to sleep that physics keeps awake. All must sleep in the same
-    /// tick, or they would wake each other.
+    /// Whether to force resting bodies to sleep in this tick. They must all sleep in the same tick,
+    /// or they would wake each other.
     pub puts_to_sleep: bool,
     /// The playout time of the player who moves the body, in session time.
     pub shown_at: Micros,
@@ -220,8 +221,8 @@ impl SharedBody {
         self.body.contacts(contacts);
     }
 
-    /// Whether a script has pushed the body. Unlike an impulse, a force is only detectable as
-    /// significant motion that no other player sees.
+    /// Whether a script has pushed the body. An impulse is detected directly. A force can only be
+    /// inferred from significant motion that no other player sees.
     pub(crate) fn is_pushed_here(&self, now: Micros) -> bool {
         let is_forced = matches!(self.resting, Resting::Yes(awake) if awake >= PUSHED);
         self.pushes.is_recent(now)
@@ -249,16 +250,16 @@ impl SharedBody {
         self.watch.detect(&self.body, &mut self.pushes, context);
     }
 
-    /// If this player's push now takes the body from its simulator, returns the log index at which
+    /// If this player's push takes over the simulation of the body, returns the log index at which
     /// the push began.
     pub(crate) fn decide_push(&mut self, now: Micros) -> Option<LogIndex> {
         self.pushes.decide(now)
     }
 
-    /// Makes the other players jump to the next state that this player sends.
+    /// Marks the next sent state as a teleport, so that other players do not interpolate to it.
     pub(crate) const fn teleported(&mut self) {
         self.mark = self.mark.next();
-        // Otherwise the same move would count twice.
+        // Clear the last state, or `detect_teleport` would count the same move again.
         self.last_state = None;
         self.resting = Resting::No;
     }
@@ -288,8 +289,8 @@ impl SharedBody {
         self.jump.take()
     }
 
-    /// Whether the body is close to its position at the simulating player. Fast bodies lag behind
-    /// by the playout delay.
+    /// Whether the local body is close to the simulating player's copy. Fast bodies lag behind by
+    /// the playout delay.
     pub(crate) fn is_up_to_date(&self) -> bool {
         self.sent_speed < SLOW
     }
@@ -317,8 +318,9 @@ impl SharedBody {
         }
     }
 
-    /// Whether the body's owner is streaming its flight at session time `now`. If so, a confirmed
-    /// pose predates the throw, and was delayed by a retransmission.
+    /// Whether the owner is streaming the body in flight at session time `now`. A confirmed pose
+    /// that arrives during the flight is from before the throw, and was delayed by a
+    /// retransmission.
     pub(crate) fn is_thrown(&self, now: Micros) -> bool {
         let is_flying = self.flew_at.is_some_and(|at| now.since(at) < IN_FLIGHT);
         is_flying && matches!(self.role, BodyRole::Owned(_))
@@ -355,8 +357,8 @@ impl SharedBody {
         self.is_simulated = self.is_moved_in(tick);
         let is_resting = role != BodyRole::Own && matches!(self.resting, Resting::Yes(_));
         if was_simulated && !self.is_simulated && is_resting && self.is_stuck(tick) {
-            // Physics will no longer put the body to sleep, which is when it normally gets its
-            // exact pose.
+            // A body normally gets its exact pose when it falls asleep, but physics will no longer
+            // put this body to sleep.
             self.resting = Resting::Due(0);
         }
         self.detect_teleport(tick);
@@ -375,7 +377,8 @@ impl SharedBody {
         }
     }
 
-    /// A script that moves a simulated body teleports it, whether or not it calls `teleport()`.
+    /// Treats any move of a simulated body by a script as a teleport, even without a call to
+    /// `teleport()`.
     fn detect_teleport(&mut self, tick: Tick) {
         if !self.is_simulated {
             self.last_state = None;
@@ -427,7 +430,7 @@ impl SharedBody {
             self.lost_at = now;
             self.mark = TeleportMark::default();
             if self.resting == Resting::Proposed {
-                // Another player took the body before its rest was confirmed.
+                // Another player took the body before its resting pose was confirmed.
                 self.resting = Resting::No;
             }
         }
@@ -462,7 +465,7 @@ impl SharedBody {
         }
         let mut is_asleep = self.body.is_sleeping();
         if is_asleep && self.is_vehicle {
-            // Neither the vehicle's engine nor releasing its brake would wake it.
+            // Wake the vehicle, because neither engine force nor releasing the brake would.
             self.body.set_sleeping(false);
             is_asleep = false;
         }
@@ -480,8 +483,8 @@ impl SharedBody {
         }
         if !self.rest.is_at_rest(&state, tick.simulated) {
             self.resting = Resting::No;
-            // Keep sending until the rest is confirmed, even if the body sleeps: a silent simulator
-            // counts as gone.
+            // Keep sending until the resting pose is confirmed, even if the body sleeps. Other
+            // players assume that a silent simulator has disconnected.
             return BodyUpdate::Moves(state);
         }
         match self.resting {
@@ -494,8 +497,8 @@ impl SharedBody {
         }
     }
 
-    /// Handles a body that is at or near its confirmed pose. It gets the exact pose once it sleeps.
-    /// Doing so earlier would move the bodies below and on top of it.
+    /// Handles a body that is at or near its confirmed pose. The exact pose is set only once the
+    /// body sleeps, because setting it earlier would disturb the bodies below and on top of it.
     fn settle(&mut self, is_asleep: bool, tick: Tick) -> BodyUpdate {
         if let Resting::Yes(awake) = &mut self.resting {
             *awake = *awake + tick.length;
@@ -549,8 +552,8 @@ impl SharedBody {
         self.jump = self.is_simulated.then_some(offset);
     }
 
-    /// Applies another player's velocities and wakes the body. The node would not notice the
-    /// wake-up until the next tick, and would be reset to its confirmed pose in the meantime.
+    /// Applies another player's velocities and wakes the body explicitly. Otherwise the node would
+    /// count as sleeping until the next tick, and be reset to its confirmed pose.
     fn set_in_motion(&mut self, remote: &BodyState) {
         self.body.set_velocities(remote);
         if self.is_simulated && self.body.is_sleeping() {
@@ -584,7 +587,7 @@ impl SharedBody {
         step.is_none()
     }
 
-    /// Handles a body that nobody moves: it goes to its confirmed pose and stays there.
+    /// Handles a body that no player simulates: moves it to its confirmed pose and keeps it there.
     fn lie(&mut self, tick: Tick) -> BodyUpdate {
         // Putting the body to sleep at its confirmed pose would cancel a push.
         let is_pushed = self.role == BodyRole::Free && self.pushes.is_new(tick.now);
@@ -608,8 +611,8 @@ impl SharedBody {
                     Resting::Yes(_) if is_at_rest => {
                         return self.settle(self.body.is_sleeping() && !is_pushed, tick);
                     }
-                    // The body's support may be in a slightly different position locally, so it
-                    // keeps sliding.
+                    // The body keeps sliding, perhaps because the object below it is in a slightly
+                    // different position locally.
                     Resting::Yes(awake) if *awake >= UNCONFIRMED && tick.puts_to_sleep => {
                         *resting = Resting::Due(ATTEMPTS_MAX);
                         return BodyUpdate::Place;
@@ -630,9 +633,9 @@ impl SharedBody {
         self.body.clone()
     }
 
-    /// Called after the confirmed transform was set on a body that was in the state `before`.
-    /// Returns whether the body may stay there. If not, it is moved back, and reaches the pose by
-    /// smooth correction or once it sleeps.
+    /// Called after the body was moved from the state `before` to its confirmed transform. Returns
+    /// whether the body may stay there. If not, the body is moved back, and reaches the confirmed
+    /// pose later: by smooth correction, or when it falls asleep.
     pub(crate) fn placed(&mut self, before: &BodyState, confirmed: &BodyState) -> bool {
         let Resting::Due(attempts) = self.resting else {
             return true;

@@ -8,13 +8,13 @@ use synced_protocol::{id::PlayerId, time::Micros};
 #[derive(Debug, Default)]
 pub(crate) struct SimulatorActivity {
     active_at: BTreeMap<PlayerId, Micros>,
-    /// When all received events were last applied. Measuring against this keeps a long frame from
-    /// making players look silent.
+    /// The last time at which all received events had been applied. Silence is measured up to this
+    /// time, so that a long frame does not make players appear inactive.
     applied_at: Micros,
 }
 
 impl SimulatorActivity {
-    /// The player sent a body, or is about to.
+    /// Records that the player has sent a body's state, or is about to.
     pub(crate) fn record_activity(&mut self, player: PlayerId, now: Micros) {
         self.active_at.insert(player, now);
     }

@@ -43,14 +43,14 @@ impl PropertyKey {
 #[derive(Debug)]
 pub(crate) struct SyncedProperty {
     target: PropertyTarget,
-    /// Whether it is the transform of a physics body.
+    /// Whether the property is the transform of a physics body.
     is_body: bool,
     state: PropertyState,
     /// The property's value after it was last set. A setter may clamp a value, and an angle may
     /// come back rounded.
     read_back: Option<EngineValue>,
-    /// The local time since which the property has had a local value that this player may not
-    /// write.
+    /// The local time at which the property began to differ from the replicated value, if this
+    /// player may not write it.
     diverged_at: Option<Micros>,
 }
 
@@ -153,7 +153,7 @@ impl SyncedProperty {
         PropertyWrite { target, value }
     }
 
-    /// The write that restores the present value of a confirmed property.
+    /// The write that reapplies the current value of a confirmed property.
     pub(crate) fn shown(&self) -> Option<PropertyWrite> {
         let PropertyState::Confirmed(slot) = &self.state else {
             return None;
@@ -199,10 +199,12 @@ impl SyncedProperty {
         self.read_back = Some(value);
     }
 
-    /// Drops the value that was read back once the property, now `value`, has the shown value.
+    /// Discards the read-back value once the property's current `value` equals the value that was
+    /// applied.
     ///
-    /// A setter may take effect late, such as the one that stops an animation. The value that was
-    /// read back before then must count as a write again.
+    /// Some setters take effect late, for example when stopping an animation, so the read-back
+    /// value is the old value. If a script sets that old value again later, it must be detected as
+    /// a write.
     pub(crate) fn drop_stale_read_back(&mut self, value: &EngineValue) {
         if let PropertyState::Confirmed(slot) = &self.state {
             self.read_back.take_if(|_| slot.shown() == value);

@@ -27,7 +27,7 @@ struct HostedServer {
 }
 
 impl NetworkThreads {
-    /// The thread of a client that connects to `address`.
+    /// Wraps the thread of a client that connects to `address`.
     pub(crate) const fn new(
         channel: SessionChannel,
         client: synced_transport::DriverHandle<NetworkSession>,

@@ -5,7 +5,8 @@
 
 use synced_protocol::time::Micros;
 
-/// A property counts as tick-driven once it has paused in this many frames without a tick.
+/// A property counts as tick-driven once it has stayed unchanged in this many frames that had no
+/// physics tick.
 const PAUSES_MIN: u8 = 2;
 
 /// The local times of a frame.

@@ -81,7 +81,7 @@ pub(crate) struct Departure {
     pub is_opened_scene: bool,
     /// The number of synced properties.
     pub listed: usize,
-    /// Present for a scene node that the session has reparented.
+    /// `None` unless the node is a scene node that the session has reparented.
     pub cargo: Option<Cargo>,
 }
 
@@ -90,8 +90,8 @@ pub(crate) struct Departure {
 pub(crate) struct HomeLocation {
     /// The path below the tree's root.
     pub path: String,
-    /// The scenes whose files may contain the node, as root path and file. The outermost comes
-    /// first, because it may override the scenes that it instantiates.
+    /// The scenes whose files may contain the node, as `(root path, file)` pairs. The outermost
+    /// scene comes first, because it may override the scenes that it instantiates.
     pub scenes: Vec<(String, String)>,
 }
 
@@ -99,7 +99,7 @@ pub(crate) struct HomeLocation {
 pub(crate) struct DetachedNode {
     /// The global transform. Kept until the node is bound and its local values can be computed.
     pub pose: Option<GlobalPose>,
-    /// The confirmed values that were replaced by assumed values.
+    /// The confirmed values that were replaced by provisional values.
     pub replaced: Vec<(PropertyId, Value, LogIndex)>,
     pub due_at: Micros,
     pub has_proposed: bool,

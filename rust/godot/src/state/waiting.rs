@@ -17,18 +17,18 @@ pub(crate) struct WaitingNodes {
     unbound: BTreeSet<NodeId>,
     /// Spawned nodes whose spawner or parent is not in the local scene yet.
     uninstantiated: BTreeSet<NodeId>,
-    /// `SyncedNode`s in the scene whose parent in the session is not in the scene.
+    /// `SyncedNode`s in the local scene whose replicated parent is missing from it.
     parentless: BTreeSet<NodeId>,
     /// Despawned parts of spawned scenes, which are removed with their scene's root.
     postponed_parts: BTreeSet<NodeId>,
     /// Nodes whose scene was unloaded locally, but which are still in the session.
     ending: BTreeSet<NodeId>,
-    /// Nodes whose scene the host has unloaded but this player has not, as `[newer, older]`. If
-    /// nobody declares them again, this player does.
+    /// Nodes whose scene was unloaded by the host but is still loaded locally, in two batches:
+    /// `[newer, older]`. This player redeclares them unless another player does so first.
     ended: [Vec<NodeId>; 2],
     /// The original locations of despawned scene nodes.
     away: BTreeMap<NodeId, HomeLocation>,
-    /// The despawned scene nodes that are due to return, by path.
+    /// The despawned scene nodes that are scheduled to be restored, by path.
     returning: BTreeMap<String, HomeLocation>,
     /// The nodes that have left the tree since the last frame.
     departed: Vec<Departure>,
@@ -37,7 +37,7 @@ pub(crate) struct WaitingNodes {
     spawned_within: Option<Vec<SpawnedInstance>>,
     /// Nodes that have left the tree and come back.
     moved: BTreeSet<NodeId>,
-    /// Nodes that were unloaded from a carrier that the game freed.
+    /// Nodes that were moved out of a carrier before the game freed it.
     unloaded: BTreeSet<NodeId>,
     /// On the host: scene nodes that a guest has declared and that are not bound yet, each with its
     /// declared parent.
@@ -49,7 +49,8 @@ pub(crate) struct WaitingNodes {
 }
 
 impl WaitingNodes {
-    /// Whether departures or returns are pending. They are processed at the end of the frame.
+    /// Whether any nodes have left the tree or are waiting to be restored. Both are processed at
+    /// the end of the frame.
     pub(crate) fn has_changes(&self) -> bool {
         !self.departed.is_empty() || !self.returning.is_empty()
     }
@@ -74,7 +75,7 @@ impl WaitingNodes {
         mem::take(&mut self.unbound)
     }
 
-    /// The node no longer waits for a binding pass or for its parent.
+    /// Removes the node from the queues for binding and for missing parents.
     pub(crate) fn stop_waiting(&mut self, id: NodeId) {
         self.unbound.remove(&id);
         self.parentless.remove(&id);
@@ -111,7 +112,7 @@ impl WaitingNodes {
         self.postponed_parts.pop_first()
     }
 
-    /// This player has proposed to end the scene of these nodes.
+    /// Records that this player has proposed removing these nodes along with their scene.
     pub(crate) fn begin_ending(&mut self, nodes: &[NodeId]) {
         self.ending.extend(nodes);
     }
@@ -124,12 +125,12 @@ impl WaitingNodes {
         self.ending.remove(&id);
     }
 
-    /// The host has unloaded the scene of a node that is still loaded here.
+    /// Records that the host has unloaded the scene of a node that is still loaded locally.
     pub(crate) fn add_ended(&mut self, id: NodeId) {
         self.ended[0].push(id);
     }
 
-    /// Removes the nodes that were added by [`Self::add_ended`] before the previous call.
+    /// Takes the nodes that [`Self::add_ended`] added before the previous call to this method.
     pub(crate) fn take_overdue(&mut self) -> Vec<NodeId> {
         let [newer, older] = &mut self.ended;
         mem::replace(older, mem::take(newer))
@@ -139,12 +140,12 @@ impl WaitingNodes {
         self.away.insert(id, location);
     }
 
-    /// Whether this client has seen the despawn of a node of the scene.
+    /// Whether this client has seen the despawn of this scene node.
     pub(crate) fn is_away(&self, id: NodeId) -> bool {
         self.away.contains_key(&id)
     }
 
-    /// Cancels the return of all despawned nodes of the scene.
+    /// Forgets all despawned scene nodes, so that none of them is restored.
     pub(crate) fn clear_homes(&mut self) {
         self.away.clear();
         self.returning.clear();
@@ -178,7 +179,7 @@ impl WaitingNodes {
         mem::replace(&mut self.spawned_within, list)
     }
 
-    /// Keeps the spawns if another spawned scene is entering the tree. Otherwise returns them.
+    /// Defers the spawns if another spawned scene is entering the tree. Otherwise returns them.
     pub(crate) fn defer_if_nested(
         &mut self,
         spawns: impl Iterator<Item = SpawnedInstance>,
@@ -196,12 +197,12 @@ impl WaitingNodes {
         self.moved.insert(id);
     }
 
-    /// Clears the mark of [`Self::mark_moved`], and returns whether it was set.
+    /// Clears the flag set by [`Self::mark_moved`], and returns whether it was set.
     pub(crate) fn take_moved(&mut self, id: NodeId) -> bool {
         self.moved.remove(&id)
     }
 
-    /// The node was taken out of a freed carrier, so its departure no longer counts.
+    /// Records that the node was moved out of a freed carrier, and discards its departure.
     pub(crate) fn mark_unloaded(&mut self, id: NodeId) {
         self.departed.retain(|other| other.id != id);
         self.unloaded.insert(id);

@@ -34,8 +34,8 @@ pub(crate) struct WatchedProperty {
     pub is_confirmed: bool,
     /// Whether the property must be read in the next frame.
     pub is_read: bool,
-    /// Whether the property is polled round-robin for stray writes. Properties that others stream
-    /// are overwritten anyway.
+    /// Whether the property is polled round-robin for writes without permission. False while
+    /// another player streams it, because the stream overwrites such writes anyway.
     pub has_turns: bool,
 }
 

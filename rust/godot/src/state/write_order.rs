@@ -32,7 +32,7 @@ impl WriteOrder {
         (self.reads >= READS_PER_FRAME_MAX).then(|| self.recent.iter().copied())
     }
 
-    /// Charges a scan that read `reads` of `listed` properties.
+    /// Charges the budget for a scan that read `reads` out of `listed` properties.
     pub(crate) const fn searched(&mut self, reads: usize, listed: usize) {
         self.reads += reads + listed / SKIPS_PER_READ;
     }

@@ -25,7 +25,7 @@ pub(super) enum ActiveSource {
     /// No source, because the node belongs to another player or is not in a session.
     #[default]
     Off,
-    /// The main thread samples Godot's XR tracker once per frame or, if allowed, the root's own
+    /// Once per frame, the main thread samples Godot's XR tracker or, if allowed, the root's own
     /// movement.
     EachFrame {
         tracker: XrTrackerReader,
@@ -43,7 +43,7 @@ pub(super) enum ActiveSource {
     EachEvent(Box<DeviceHand>, SampleWriter),
     /// A dedicated thread samples this controller.
     Thread(CaptureThread),
-    /// The OpenXR sampling thread samples this controller along with the others.
+    /// The shared OpenXR thread samples this controller.
     OpenXr(XrTrackerReader, OpenXrSubscription),
 }
 
@@ -115,7 +115,8 @@ impl ActiveSource {
         }
     }
 
-    /// Takes this frame's samples, unless a thread does. Returns the pose for the root.
+    /// Takes this frame's samples, unless the source has its own thread. Returns the pose for the
+    /// root.
     pub(super) fn frame(
         &mut self,
         root: &Gd<Node>,

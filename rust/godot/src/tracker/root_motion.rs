@@ -15,8 +15,8 @@ use crate::engine::math;
 /// No velocity is computed across a longer gap between frames.
 const MAX_PAUSE: Micros = Micros::from_millis(250);
 
-/// A node moved by physics stands still in frames without a physics step. This counts as rest only
-/// after this time.
+/// The time for which a node must stand still to count as at rest. A node moved by physics also
+/// stands still in frames without a physics step.
 const MIN_REST: Micros = Micros::from_millis(30);
 
 /// Samples the root's transform. The velocity is derived from the previous frame's sample.

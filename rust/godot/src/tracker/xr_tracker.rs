@@ -50,7 +50,8 @@ struct Inputs {
 }
 
 impl XrTrackerReader {
-    /// A root that follows its tracker by itself determines which pose is used.
+    /// If the root follows its tracker by itself, as an `XRNode3D` does, uses the pose that the
+    /// root is set to.
     pub(super) fn new(target: TrackerTarget, root: &Gd<Node>) -> Self {
         let moving = root.clone().try_cast::<XrNode3D>().ok();
         let is_camera = root.clone().try_cast::<XrCamera3D>().is_ok();
@@ -90,7 +91,8 @@ impl XrTrackerReader {
             position,
             orientation,
         } = math::pose(pose.get_adjusted_transform());
-        // Godot adjusts only the transform.
+        // Godot applies the reference frame and world scale only to the transform, so apply them to
+        // the velocities here.
         let rotation = math::pose(server.get_reference_frame()).orientation;
         let scale = server.get_world_scale() as f32;
         Some(InputFrame {

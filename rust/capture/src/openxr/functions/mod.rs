@@ -38,7 +38,7 @@ pub(super) struct Functions {
     locate_spaces: Option<pfn::LocateSpaces>,
     time_of: TimeOf,
     pub actions: ActionFunctions,
-    /// Present if the runtime tracks hands.
+    /// `None` if the runtime does not support hand tracking.
     pub hands: Option<HandFunctions>,
 }
 

@@ -9,7 +9,7 @@ use crate::{classes::context, scene::report};
 const ORIGINAL: &str = "_synced_original";
 
 impl SyncedNode {
-    /// Marks the node as an original. Returns whether it was a copy of another node.
+    /// Marks the node as an original. Returns whether the node was created by `duplicate()`.
     pub(super) fn take_copy_mark(&mut self) -> bool {
         let this = self.to_gd();
         let marked = this.has_meta(ORIGINAL).then(|| this.get_meta(ORIGINAL));
@@ -18,7 +18,8 @@ impl SyncedNode {
         marked.is_some_and(|marked| marked != own)
     }
 
-    /// Reports a copy that enters the tree during a session, once for all nodes copied with it.
+    /// Reports a duplicated node that enters the tree during a session. Nodes that were duplicated
+    /// together are reported once.
     pub(super) fn report_copy(&self) {
         let frame = Engine::singleton().get_process_frames();
         let is_reported = context::session().with(|state| {

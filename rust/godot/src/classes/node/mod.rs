@@ -148,7 +148,7 @@ pub(crate) struct SyncedNode {
     is_carried: bool,
     /// The root's name when it entered the tree or was last renamed.
     root_name: StringName,
-    /// Present while the node is in the tree.
+    /// `None` while the node is outside the tree.
     id: Option<NodeId>,
     base: Base<Node>,
 }

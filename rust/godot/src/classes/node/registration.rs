@@ -76,7 +76,8 @@ impl SyncedNode {
         }
     }
 
-    /// The node is still registered only if it is freed while being reparented.
+    /// Unregisters a node that is freed while being reparented. In all other cases, leaving the
+    /// tree has already unregistered it.
     fn freed(&mut self) {
         if let Some(id) = self.id.take() {
             let this = self.to_gd();
@@ -218,7 +219,7 @@ impl SyncedNode {
     }
 }
 
-/// Whether the root receives calls or, like a level, contains other synced nodes.
+/// Whether the root has RPC methods, or contains other synced nodes as a level does.
 fn is_useful_without_properties(root: &Gd<Node>) -> bool {
     let count = |class: &str| root.find_children_ex("*").type_(class).done().len();
     let calls = root.get_script().map(|script| script.get_rpc_config());

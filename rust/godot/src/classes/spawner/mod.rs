@@ -83,7 +83,7 @@ pub(crate) struct SyncedSpawner {
     loaded: HashMap<u16, Gd<PackedScene>>,
     /// Set before the spawner enters the tree if it is part of a spawned scene.
     spawned: Option<SpawnerId>,
-    /// Present while the node is in the tree.
+    /// `None` while the node is outside the tree.
     id: Option<SpawnerId>,
     base: Base<Node>,
 }

@@ -27,7 +27,7 @@ impl SyncedXrTools {
             .with(|tools| tools.hands().get(target).cloned())
     }
 
-    // Does not borrow `self`, because this node itself adds nodes.
+    // Must not borrow `self`: this node adds nodes too, which calls this method reentrantly.
     #[func(gd_self, rename = _on_node_added)]
     fn node_added(this: Gd<Self>, node: Gd<Node>) {
         if !xr_tools::is_shareable(&node) {

@@ -1,4 +1,4 @@
-//! Starts and ends holds.
+//! Grabs and releases nodes.
 
 use godot::prelude::*;
 use synced_protocol::input::InputFrame;

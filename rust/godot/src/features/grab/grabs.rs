@@ -91,13 +91,13 @@ impl Grabs {
         &self.holds
     }
 
-    /// Appends each held node with the global transform that its hand gives it.
+    /// Appends each held node and the global transform at which it follows its hand.
     pub(super) fn follow_hands(&mut self, now: Micros, moved: &mut Vec<(Gd<Node3D>, Transform3D)>) {
         let holds = self.holds.iter_mut().filter(|hold| hold.is_alive());
         moved.extend(holds.map(|hold| hold.follow_hand(now)));
     }
 
-    /// Compares each hold with the ownership of its node, and appends the consequences.
+    /// Compares each hold with the ownership of its node, and appends the required updates.
     pub(super) fn check_holds(&mut self, state: &SessionState, updates: &mut Vec<HoldUpdate>) {
         std::mem::swap(&mut self.checked, &mut self.holds);
         for mut hold in self.checked.drain(..) {

@@ -104,7 +104,7 @@ impl Hold {
         &self.parent_history
     }
 
-    /// Continues the hold with the hand of `to`. Returns `false` if that is the same hand.
+    /// Moves the held node to the hand of `to`. Returns `false` if that is the same hand.
     pub(super) fn change_hand(&mut self, to: &Self) -> bool {
         if self.hand.is_same(&to.hand) {
             return false;
@@ -118,7 +118,7 @@ impl Hold {
         true
     }
 
-    /// Records the hand's motion. Returns the root and the global transform that it has to take.
+    /// Records the hand's motion. Returns the root and its new global transform.
     pub(super) fn follow_hand(&mut self, now: Micros) -> (Gd<Node3D>, Transform3D) {
         self.record(now);
         self.adopt_scale();
@@ -171,8 +171,9 @@ impl Hold {
         self.parent_history.record(now, &parent);
     }
 
-    /// Freezes or unfreezes the body without changing its `freeze` property. If that property were
-    /// synced, the body would hang in the air for everyone after this player disconnects.
+    /// Freezes or unfreezes the body without changing its `freeze` property. The property may be
+    /// synced, and would then leave the body frozen in midair for everyone if this player
+    /// disconnected.
     pub(crate) fn keep_body(&self, is_kept: bool) {
         if let Some(mut body) = RigidBody::of(&self.root.clone().upcast()) {
             body.set_frozen(is_kept);

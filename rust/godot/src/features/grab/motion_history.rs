@@ -36,8 +36,7 @@ impl MotionHistory {
         });
     }
 
-    /// The node's velocity, fitted to at least two frames regardless of their duration. Zero after
-    /// a jump.
+    /// The node's velocity, fitted over `window` but over at least two frames. Zero after a jump.
     pub(crate) fn motion(&self, window: Micros) -> FittedVelocity {
         let mut times = self.frames.iter().rev().map(|frame| frame.sampled_at);
         let step = times

@@ -41,7 +41,8 @@ impl GrabPass {
     }
 }
 
-/// May run scripts. An earlier update may have done so too, so each node is checked first.
+/// Applies an update, which may run scripts. Checks each node first, because an earlier update may
+/// have freed it.
 fn apply(session: &SessionHandle, update: HoldUpdate) {
     match update {
         HoldUpdate::Request(synced) if synced.is_instance_valid() => {

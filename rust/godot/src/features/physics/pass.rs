@@ -20,8 +20,8 @@ use crate::{
     },
 };
 
-/// The interval at which resting bodies are put to sleep if physics keeps them awake, like a
-/// vehicle on its suspension.
+/// The interval at which resting bodies are forced to sleep. Physics keeps some of them awake, such
+/// as a vehicle on its suspension.
 const SLEEP_INTERVAL: Micros = Micros::from_secs(1);
 
 /// The physics pass and its reusable buffers.

@@ -16,8 +16,8 @@ use crate::state::{BodyRole, SessionState, SharedBody};
 
 /// The minimum interval between handovers when two players touch the same body.
 const RECLAIM_INTERVAL: Micros = Micros::from_millis(500);
-/// After this long without a touch, a player's next touch starts a new series, which counts as
-/// newer than all others.
+/// After this long without a touch, a player's next touch starts a new series of touches, which
+/// takes precedence over older series.
 const SERIES_PAUSE: Micros = Micros::from_secs(2);
 
 /// Collects the contacts of other players' bodies in the last tick.
@@ -52,7 +52,7 @@ struct TouchSeries {
 enum Collider {
     /// A synced node or one of its descendants.
     Synced(NodeId),
-    /// This player's own hand or character, which is not synced itself.
+    /// This player's own hand or character, without a `SyncedNode`.
     Own,
     /// A wall, or anything else.
     Other,
@@ -96,7 +96,8 @@ impl TouchDetector {
         body.contacts(&mut self.colliders);
         let end = self.colliders.len();
         if end > begin {
-            // Claiming a body that lags locally would move it back for everyone.
+            // Do not claim a body that lags behind locally, because that would move it back for
+            // everyone.
             let joins = has_moved && body.is_up_to_date();
             self.touched.push(TouchedBody {
                 id,

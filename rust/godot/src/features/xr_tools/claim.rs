@@ -46,7 +46,7 @@ pub(super) enum Claim {
 }
 
 impl Claim {
-    /// Returns the next state and step. `can_be_taken` is whether a request also succeeds while
+    /// Returns the next state and action. `can_be_taken` is true if a request succeeds even while
     /// another player owns the pickable.
     pub(super) fn next(
         self,

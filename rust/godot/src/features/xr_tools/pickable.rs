@@ -16,7 +16,7 @@ use crate::{features::grab::OwnershipStatus, state::NodeHandle};
 #[derive(Debug, Clone)]
 pub(super) struct Pickable {
     node: Gd<Node3D>,
-    /// The node whose owner holds the pickable.
+    /// The `SyncedNode` whose ownership determines who may hold the pickable.
     synced: NodeHandle,
     claim: Claim,
     /// Whether the pickable had no holder in the last frame.
@@ -57,7 +57,7 @@ impl Pickable {
         std::mem::replace(&mut self.was_loose, is_loose)
     }
 
-    /// Advances the ownership claim. Returns the new claim and the step to take.
+    /// Advances the ownership claim. Returns the new claim and the next action.
     pub(super) fn advance(
         &mut self,
         holder: Holder,
@@ -69,7 +69,7 @@ impl Pickable {
         (claim, step)
     }
 
-    /// The holder is not a snap zone, so the transform relative to a zone no longer applies.
+    /// Clears the transform relative to the snap zone, when no snap zone holds the pickable.
     pub(super) const fn unseat(&mut self) {
         self.zone_offset = None;
     }

@@ -18,7 +18,8 @@ use crate::{
     state::{SceneNode, SessionHandle, Shared, SharedBody},
 };
 
-/// Performs the next step. Returns whether another step will follow.
+/// Performs the next action for a pickable. Returns whether the pickable must be checked again in
+/// the next frame.
 pub(super) fn follow(
     session: &SessionHandle,
     tools: &Shared<XrTools>,

@@ -34,7 +34,8 @@ const POSE_PROPERTIES: [&str; 4] = [
     "global_position",
 ];
 
-/// Shares a node and its current descendants. Nodes that enter later are shared by [`share`].
+/// Sets up synchronization for a node and its current descendants. [`share`] handles nodes that are
+/// added later.
 pub(crate) fn share_all(
     session: &SessionHandle,
     tools: &Shared<XrTools>,
@@ -44,7 +45,7 @@ pub(crate) fn share_all(
     if !top.is_instance_valid() || !top.is_inside_tree() {
         return;
     }
-    // List the children first, because sharing a node adds others, which may run scripts.
+    // List the children first, because `share` adds nodes, which may run scripts.
     let children: Vec<_> = top.get_children().iter_shared().collect();
     share(session, tools, owner, top);
     for child in &children {
@@ -57,7 +58,8 @@ pub(crate) fn is_shareable(node: &Gd<Node>) -> bool {
     !matches!(XrClass::of(node), Ok(None))
 }
 
-/// Shares a node, if it is an XR Tools node that is not shared yet.
+/// Sets up synchronization for an XR Tools node. Does nothing for other nodes, or if it is already
+/// set up.
 pub(crate) fn share(
     session: &SessionHandle,
     tools: &Shared<XrTools>,
@@ -81,7 +83,8 @@ pub(crate) fn share(
         XrClass::Pickable if !is_worn(node) => share_pickable(session, tools, owner, spatial),
         XrClass::SnapZone if !is_worn(node) => share_snap_zone(session, tools, owner, spatial),
         XrClass::SnapZone => share_holder(session, tools, node),
-        // Do this before its handle enters the tree, when no child could be added to this node.
+        // Add the `SyncedNode` now. Once the handle is entering the tree, no child can be added to
+        // this node.
         XrClass::Driven if !is_worn(node) => _ = synced_driven(session, owner, node),
         XrClass::Pickable | XrClass::Driven => {}
     }
@@ -237,7 +240,7 @@ fn drop_when_freed(holder: &Gd<Node>) {
     holder.clone().connect("tree_exiting", &callable);
 }
 
-/// Calls `handler` with the node that a signal is about.
+/// Connects a signal to `handler`, which receives the node that the signal refers to.
 fn connect(
     session: &SessionHandle,
     tools: &Shared<XrTools>,

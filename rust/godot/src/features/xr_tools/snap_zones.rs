@@ -24,8 +24,8 @@ pub(crate) fn seat(
         return;
     }
     if let Some(held) = held {
-        // This is not a local drop, so nothing that waits for one, including this zone, may take
-        // the object.
+        // Block the pickable's signals: this is not a local drop, so no snap zone may react by
+        // taking the object.
         pickables::quietly(session, tools, &held, || {
             _ = script::call(zone, "drop_object", &[])
         });

@@ -47,7 +47,7 @@ pub(super) struct CaptureManager {
     api: Option<Gd<OpenXrApiExtension>>,
     /// Whether a tracker has asked for sampling. Nothing is created in the runtime until then.
     is_wanted: bool,
-    /// Whether this session cannot be sampled. Cleared by the next session.
+    /// Whether sampling has failed for this OpenXR session. Reset when the next session is created.
     is_latched: bool,
     /// Whether the runtime was lost without Godot noticing. Godot's trackers freeze in that case.
     is_lost: bool,
