@@ -96,8 +96,8 @@ impl ClusterView {
         }
     }
 
-    /// A term has at most one leader. A message from a server that does not know the leader yet
-    /// does not clear it. Only the leader itself can revoke its leadership within a term.
+    /// Returns the leader after this message. A term has at most one leader, so within a term only
+    /// a message from the leader itself can clear a known leader.
     fn resolve_leader(&self, message: &Leader) -> Option<ServerId> {
         let is_new = message.term > self.term || self.leader.is_none();
         let is_from_leader =

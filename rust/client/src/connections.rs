@@ -37,8 +37,8 @@ pub(crate) struct ServerConnection {
     /// The server at its other end, if known.
     pub(crate) server: Option<ServerId>,
     pub(crate) is_up: bool,
-    /// The number of hellos that await a welcome. A `Leader` message may have answered some of
-    /// them, but servers also send that message unprompted.
+    /// The number of hellos that await a welcome. A `Leader` message does not reduce the count,
+    /// because it may be unprompted rather than a response to a hello.
     pub(crate) pending_hellos: u32,
     /// Whether the server's latest status said that it accepts players.
     pub(crate) serves: bool,

@@ -13,8 +13,8 @@ const MIB: usize = 1024 * 1024;
 /// The maximum amount of memory that a hostile server or host can make a game hold, in bytes.
 ///
 /// - 320 MiB (5 × [`MAX_WORLD_MEMORY_BYTES`]): five decoded worlds, which are the replica, an
-///   arriving snapshot, two diffs as events, and the game's copy. Each has a counterpart in
-///   Variants: the confirmed, shown, read-back, script-held and temporary values.
+///   arriving snapshot, two diffs as events, and the game's copy. The game also holds up to five
+///   Variants per value: the confirmed, shown, read-back, script-held and temporary values.
 /// - 64 MiB ([`MAX_WORLD_MEMORY_BYTES`]): the game's index of references to missing nodes.
 /// - 136 MiB ([`QUEUED_EVENTS_MEMORY_MAX`] + [`EVENT_RING_MEMORY_MAX`]): events in the queue and in
 ///   the ring buffer.
@@ -24,9 +24,9 @@ const MIB: usize = 1024 * 1024;
 /// - 112 MiB: [`REMOTE_TRACKERS_MAX`] trackers, statistics for [`REMOTE_PLAYERS_MAX`] players, the
 ///   player list, timestamps, one message and QUIC's buffers.
 ///
-/// The total is never reached, because no value is the worst case for all holders at once. It
-/// excludes instances of the game's own scenes (a server can spawn up to [`MAX_NODES`]), the fixed
-/// state of their `SyncedNode`s, and any data that scripts keep.
+/// The total is never reached in practice, because no value is the worst case for all of these
+/// items at once. It excludes instances of the game's own scenes (a server can spawn up to
+/// [`MAX_NODES`]), the fixed state of their `SyncedNode`s, and any data that scripts keep.
 pub const HOSTILE_SERVER_MEMORY_MAX: usize = 6 * MAX_WORLD_MEMORY_BYTES
     + QUEUED_EVENTS_MEMORY_MAX
     + EVENT_RING_MEMORY_MAX
@@ -128,8 +128,8 @@ pub const STANDBY_RETRY_MAX: Micros = Micros::from_secs(8);
 pub const FAILOVER_GRACE: Micros = Micros::from_millis(250);
 /// A server that is suspected to have failed must respond within two round trips plus this time.
 pub const SUSPICION_MIN: Micros = Micros::from_millis(5);
-/// Live values sent this long before the last message from a failed server may have been lost with
-/// it.
+/// Live values that were sent up to this long before a failed server's last message may have been
+/// lost in the failure.
 pub const UNCERTAIN_BEFORE_LOSS: Micros = Micros::from_millis(100);
 /// The connect timeout for a server that another server recommended. It may be unreachable from the
 /// client even though other servers can reach it.

@@ -22,7 +22,7 @@ use crate::{
     validation,
 };
 
-/// The maximum size of a proposal's tag and number.
+/// The maximum size of a proposal's tag and sequence number.
 const PROPOSE_OVERHEAD_BYTES: usize = 16;
 
 /// A proposal that is not decided yet.
@@ -50,7 +50,7 @@ pub(crate) struct Proposals {
     sent: usize,
     bytes: usize,
     last_wire_seq: ClientSeq,
-    /// The newest number that was ever sent, over any connection.
+    /// The highest sequence number that was sent on any connection.
     last_sent: ClientSeq,
     rate_limit: TokenBucket,
     byte_rate_limit: TokenBucket,

@@ -5,7 +5,8 @@ use synced_protocol::id::{ClientSeq, LogIndex};
 /// A value that the player may write. Writes are shown immediately and confirmed or rejected later.
 ///
 /// Decisions arrive in proposal order, so only the newest write is tracked. While it is undecided,
-/// its value is shown even if other writes are confirmed. After that, the confirmed value is shown.
+/// its value is shown even if other writes are confirmed. Once it is decided, the confirmed value
+/// is shown.
 #[derive(Debug, Clone, PartialEq)]
 pub struct OptimisticValue<V> {
     confirmed: V,
@@ -51,7 +52,7 @@ impl<V: PartialEq> OptimisticValue<V> {
         self.version
     }
 
-    /// The number of the player's newest undecided write.
+    /// The sequence number of the player's newest undecided write.
     #[must_use]
     pub fn pending(&self) -> Option<ClientSeq> {
         self.pending.as_ref().map(|pending| pending.seq)

@@ -16,8 +16,8 @@ use crate::event::{MethodCall, SessionEvent, SpawnedNode};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Diverged;
 
-/// Applies a commit and emits its events for the player `me` in order. The effects stay in
-/// `effects` for other components.
+/// Applies a commit and emits its events in order, as seen by the player `me`. The effects remain
+/// in `effects` for other components.
 pub(crate) fn apply(
     world: &mut World,
     commit: Commit,
@@ -173,7 +173,7 @@ const fn simulator_changed(effect: &Effect) -> Option<SessionEvent> {
     }
 }
 
-/// The carrier and the event of a node that was detached.
+/// For a detached node, returns its former carrier and the event to emit.
 fn detached_from(effect: &Effect) -> Option<(NodeId, SessionEvent)> {
     let Effect::Detached {
         node,

@@ -16,7 +16,7 @@ use crate::limits::{
 #[derive(Debug, Default)]
 pub(crate) struct ServerDiscovery {
     search: Option<ServerSearch>,
-    /// Failed attempts since the session was stable.
+    /// The number of failed attempts since the session was last stable.
     failures: u32,
     /// The number of consecutive servers that did not respond in time.
     unanswered: u32,
@@ -80,8 +80,8 @@ impl ServerDiscovery {
         Micros(DISCOVERY_BACKOFF_MIN.0 << doublings.min(16)).min(DISCOVERY_BACKOFF_MAX)
     }
 
-    /// Returns the response timeout for when other servers are available. It doubles with each
-    /// timeout, because all servers may be slow.
+    /// Returns the response timeout that applies while other servers are available. It doubles with
+    /// each timeout, because all servers may be slow.
     pub(crate) fn answer_timeout(&self) -> Micros {
         Micros(ANSWER_TIMEOUT_MIN.0 << self.unanswered.min(16))
     }

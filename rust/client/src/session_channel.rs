@@ -56,10 +56,10 @@ pub fn session_channel(
 /// The game's end of the channel. It never blocks. Dropping it leaves the session.
 pub struct SessionChannel {
     commands: Producer<SessionCommand>,
-    /// Commands that did not fit into the ring buffer, and those after them.
+    /// Commands that did not fit into the ring buffer, and all later commands, in order.
     queued: VecDeque<SessionCommand>,
     events: Consumer<SessionEvent>,
-    /// The rest of a commit whose events are being returned.
+    /// The remaining events of the commit that is being returned.
     commit: VecDeque<SessionEvent>,
     /// Whether the end of the commit has not arrived yet.
     is_commit_open: bool,
@@ -156,8 +156,8 @@ impl SessionChannel {
         self.commit.pop_front()
     }
 
-    /// Whether the last event belongs to an unfinished commit in which a player leaves. Unlike a
-    /// transaction, such a commit can have an event for every node in the world.
+    /// Whether the last returned event belongs to a commit that removes a player and has further
+    /// events. Unlike a transaction, such a commit can have an event for every node in the world.
     #[must_use]
     pub fn is_within_departure(&self) -> bool {
         let before_end = self.commit.iter().rev().nth(1);
@@ -306,8 +306,8 @@ impl Logic for NetworkSession {
         self.session.poll_output()
     }
 
-    /// Events that did not fit are retried soon, since the game does not signal when it has read
-    /// some.
+    /// Events that did not fit into the ring buffer are retried soon, because the game does not
+    /// signal when it has made room.
     fn poll_deadline(&self) -> Option<Micros> {
         let retry = self.overflow.as_ref().map(|_| self.now + EVENT_RETRY);
         self.session.poll_deadline().into_iter().chain(retry).min()

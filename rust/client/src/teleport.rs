@@ -1,8 +1,9 @@
 //! Marks teleports in the timestamps of live values.
 //!
-//! A flag on one value would be lost with its datagram. A mark stays on all later values instead,
-//! so a receiver detects the teleport from whichever value arrives first. The mark replaces the two
-//! lowest bits of the timestamp, which moves the timestamp by at most 3 microseconds.
+//! A flag on a single value would be lost with its datagram. The mark is therefore repeated on all
+//! later values, so a receiver detects the teleport from whichever value arrives first. The mark
+//! replaces the two lowest bits of the timestamp, which moves the timestamp by at most 3
+//! microseconds.
 
 use synced_protocol::time::Micros;
 

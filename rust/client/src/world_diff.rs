@@ -123,7 +123,7 @@ fn spawned(node: &Node) -> SpawnedNode {
     }
 }
 
-/// Removed nodes whose parent was not removed.
+/// Returns the removed nodes whose parents were not removed.
 fn topmost_removed<'a>(old: &'a World, new: &'a World) -> impl Iterator<Item = NodeId> + 'a {
     let gone = |id: NodeId| old.node(id).is_some() && new.node(id).is_none();
     let topmost = old

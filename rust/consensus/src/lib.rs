@@ -11,8 +11,8 @@
 //!   missed ticks are run.
 //! - **The leader lease** ([`Consensus::holds_lease`]) runs from the send time of the heartbeats
 //!   that a quorum has acknowledged. It ends before a leader transfer. After a restart, a replica
-//!   grants no votes for as long as its earlier responses may support a lease. This assumes that no
-//!   clock runs more than 1% faster than another, or stops while its server runs.
+//!   grants no votes until any lease based on its earlier responses has expired. This assumes that
+//!   no clock runs more than 1% faster than another, or stops while its server runs.
 //! - **Heartbeats** of all groups to one server share a datagram and never wait for a disk.
 //! - **Proposals** are sent at once if nothing is in flight, otherwise together as a batch.
 //! - **Snapshots** are sent in chunks alongside other messages, and resume after a lost connection.
@@ -21,8 +21,8 @@
 //!   leader that is removed transfers its leadership.
 //!
 //! # Rules for the driver
-//! - Messages and events that depend on a write are returned only after [`Consensus::stored`].
-//!   Those returned earlier may be sent before the write.
+//! - Messages and events that depend on a write are returned only after [`Consensus::stored`]. The
+//!   driver may therefore send any returned message without waiting for a write.
 //! - Pass in all received messages before calling [`Consensus::advance`], so that no server is
 //!   presumed dead while its messages are queued.
 //! - Read the time for [`Consensus::receive`] after the message has arrived. A follower's promise

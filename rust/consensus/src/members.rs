@@ -118,7 +118,7 @@ pub(crate) fn update_addresses(
 }
 
 /// Returns the greatest value that a quorum has reached. Joint consensus requires a quorum of both
-/// configurations. A replica for which `value_of` returns `None` has reached no value.
+/// configurations. Replicas for which `value_of` returns `None` do not count toward a quorum.
 pub(crate) fn quorum_reached<T: Ord + Copy>(
     members: &Members,
     value_of: impl Fn(ReplicaId) -> Option<T>,

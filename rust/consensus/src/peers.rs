@@ -23,10 +23,10 @@ pub(crate) struct PeerTable {
     peers: BTreeMap<ServerId, PeerState>,
     /// Sent first, so that heartbeats never wait for other messages.
     datagrams: VecDeque<RaftOutput>,
-    /// Sent before the writes, on which they do not depend.
+    /// These messages are sent before the writes, because they do not depend on them.
     sends: VecDeque<RaftOutput>,
     writes: VecDeque<StoreWrite>,
-    /// Whether messages wait to be packed into frames or datagrams.
+    /// Whether any messages are waiting to be packed into frames or datagrams.
     has_unpacked: bool,
 }
 
@@ -77,7 +77,7 @@ impl PeerTable {
             .is_some_and(|peer| peer.is_connected)
     }
 
-    /// The latest known replica of a server.
+    /// Returns the replica id of a server's latest known incarnation.
     pub(crate) fn replica(&self, server: ServerId) -> Option<ReplicaId> {
         if server == self.own.server() {
             return Some(self.own);

@@ -10,8 +10,8 @@ use synced_protocol::{
 };
 
 /// The gap between the last known index and the indexes of a recreated log. The old log may have
-/// been longer, and no index may be committed twice with different content. Only the last moments
-/// of the log can be lost, and even an hour produces fewer entries than this.
+/// been longer, and no index may be committed twice with different content. Only the most recent
+/// entries can be lost, and the gap exceeds the number of entries that even an hour produces.
 pub const INDEX_GAP: u64 = 1 << 32;
 /// The corresponding gap for terms.
 pub const TERM_GAP: u64 = 1 << 20;

@@ -54,13 +54,13 @@ pub struct GroupStatus {
     pub failure: Option<String>,
 }
 
-/// Where the log of a group stands on this server.
+/// The position of a group's log on this server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LogPosition {
     /// The latest known term.
     pub term: Term,
-    /// The last entry that was proposed, if this server leads and has reported
-    /// [`RaftEvent::Leading`](crate::RaftEvent::Leading).
+    /// The index of the last proposed entry. `None` unless this server is the leader and has
+    /// reported [`RaftEvent::Leading`](crate::RaftEvent::Leading).
     pub last_led: Option<LogIndex>,
     /// The last entry that was reported as an event.
     pub applied: LogIndex,

@@ -100,8 +100,8 @@ pub fn decode_first<M: Message>(frame: &[u8]) -> Result<FirstFrame<M>, DecodeErr
     }
 }
 
-/// A second safeguard in addition to [`crate::bounded`]. bincode counts every number at its full
-/// width, although a `u64` may occupy only one byte of the frame.
+/// A second safeguard in addition to [`crate::bounded`]. The limit exceeds the frame size, because
+/// bincode counts every number at its full width even if it occupies only one byte.
 const MAX_COUNTED_BYTES: usize = 8 * MAX_FRAME_BYTES;
 const CONFIG: Configuration<LittleEndian, Varint, Limit<MAX_COUNTED_BYTES>> =
     bincode::config::standard().with_limit::<MAX_COUNTED_BYTES>();

@@ -118,9 +118,9 @@ impl ClientSeq {
 }
 
 const DERIVED_BIT: u64 = 1 << 63;
-/// This bit is set in the id of a part of a spawned scene.
+/// This bit is set in the id of a part, which is a synced node inside a spawned scene.
 const PART_BIT: u64 = 1 << 62;
-/// The bits of a part's id that hold the low bits of the spawning player's id.
+/// In a part's id, these bits hold the low bits of the spawning player's id.
 const PLAYER_TAG: u64 = (1 << 24) - 1;
 
 /// Identifies a spawner in the scene tree of every machine.
@@ -169,16 +169,17 @@ impl NodeId {
         Self(((player.0 as u64) << 32 | counter as u64) & !DERIVED_BIT)
     }
 
-    /// Returns the id of the node at `path`, which is the same on every machine. The id belongs to
-    /// an authored node if `parent` is the root, or to a part if `parent` is a spawned scene.
+    /// Returns the id of the node at `path`. The id is the same on every machine. If `parent` is
+    /// the root, the node is an authored node. If `parent` is a spawned scene, the node is a part
+    /// of that scene.
     ///
     /// The id is the FNV-1a hash of the parent's eight little-endian bytes and the path, mixed by
     /// the SplitMix64 finalizer, with the top bit set. The id of a part also
     /// [identifies the spawning player](Self::is_part_spawned_by), so that no other player can
     /// occupy it in advance.
     ///
-    /// Two of 65,536 authored nodes collide with a probability of 4.7e-10. A new part collides with
-    /// one of 1,000 parts of the same player with a probability of 3.6e-9.
+    /// Among 65,536 authored nodes, the probability of any collision is 4.7e-10. A new part
+    /// collides with one of 1,000 parts of the same player with a probability of 3.6e-9.
     #[must_use]
     pub fn derived(parent: Self, path: &str) -> Self {
         let bytes = parent.0.to_le_bytes().into_iter().chain(path.bytes());

@@ -69,15 +69,17 @@ pub const MAX_UNSUBSCRIBED_NODES: usize = 4_096;
 /// The maximum depth of the tree.
 pub const MAX_TREE_DEPTH: usize = 64;
 /// The maximum number of nodes that a transaction may touch indirectly, such as descendants. This
-/// is also the burst size of each player's bucket of touched nodes.
+/// is also the burst size of each player's rate limit on touched nodes.
 pub const MAX_TOUCHED_NODES: usize = MAX_NODES;
-/// The part of a player's burst that is guaranteed regardless of other players' activity.
+/// The number of touched nodes in a burst that each player is guaranteed, regardless of other
+/// players' activity.
 pub const GRANTED_TOUCHED_NODES: usize = 4_096;
-/// The burst size that all players share, in addition to their guaranteed parts.
+/// The burst of touched nodes that all players share, in addition to each player's guaranteed
+/// amount.
 pub const SHARED_TOUCHED_NODES: usize = 2 * MAX_NODES;
-/// The rate at which a player's bucket of touched nodes leaks.
+/// The rate at which a player's leaky bucket of touched nodes drains.
 pub const TOUCHED_NODES_PER_SECOND: u64 = 2_000;
-/// The rate at which the shared bucket leaks.
+/// The rate at which the shared leaky bucket drains.
 pub const SHARED_TOUCHED_NODES_PER_SECOND: u64 = 40_000;
 
 const _: () = assert!(MAX_DATAGRAM_BYTES + 90 <= MAX_UDP_PAYLOAD_BYTES);

@@ -14,7 +14,7 @@ pub const LOG_THROTTLE_INTERVAL: Micros = Micros::from_secs(60);
 #[derive(Debug)]
 pub struct LogThrottle<K = ()> {
     interval: Micros,
-    /// How far ahead of the sustained rate a key may get.
+    /// The burst allowance: the time by which a key's messages may run ahead of the sustained rate.
     tolerance: Micros,
     keys_max: usize,
     /// Recently logged keys, each with the time at which its full burst is available again.

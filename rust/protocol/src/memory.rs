@@ -33,7 +33,7 @@ pub(crate) const ENTRY_BYTES: usize = 64;
 /// The cost of an interned `StringName` or `NodePath` component, excluding its text.
 pub(crate) const NAME_BYTES: usize = 160;
 
-/// The number of bytes of memory that count as one byte of a frame.
+/// When filling a frame, this many bytes of memory cost count as one encoded byte.
 const MEMORY_PER_FRAME_BYTE: usize = 24;
 
 const _: () = assert!(MAX_NODE_MEMORY_BYTES <= MAX_NODE_BYTES * MEMORY_PER_FRAME_BYTE);
@@ -45,8 +45,8 @@ pub(crate) const fn text_bytes(text: &str) -> usize {
     96 + 5 * text.len()
 }
 
-/// Returns the number of bytes that an item counts for when filling a frame. If the items of a
-/// frame weigh at most [`MAX_FRAME_BYTES`] in total, the frame also decodes within
+/// Returns an item's weight, which is the number of bytes it is charged when filling a frame. If
+/// the total weight is at most [`MAX_FRAME_BYTES`], the frame also decodes within
 /// [`MAX_MESSAGE_MEMORY_BYTES`].
 #[must_use]
 pub fn frame_weight(encoded_bytes: usize, memory_bytes: usize) -> usize {

@@ -144,7 +144,8 @@ pub struct Leader {
     pub term: Term,
     /// The leader, if it is known and ready.
     pub leader: Option<ServerId>,
-    /// Whether the sender accepts players. Any server that can reach the leader does.
+    /// Whether the sender accepts players. A server accepts players whenever it can reach the
+    /// leader.
     pub serves: bool,
     /// A server with fewer players to which the sender redirects the client, if any.
     pub go_to: Option<ServerId>,
@@ -333,8 +334,8 @@ pub struct FinalValue {
     pub node: NodeId,
     /// The property.
     pub property: PropertyId,
-    /// The value is newer than this log index. It does not overwrite a value written by a later
-    /// entry.
+    /// The value is newer than this log index. The value is skipped if a later entry has written
+    /// the property.
     pub newer_than: LogIndex,
     /// The value.
     pub value: Value,
@@ -395,8 +396,8 @@ pub enum Change {
         #[serde(deserialize_with = "bounded::list")]
         values: Vec<FinalValue>,
     },
-    /// A player is known to hold a resume token, which invalidates all earlier tokens. This entry
-    /// is not sent to clients.
+    /// Records that a player has received a resume token, which invalidates all earlier tokens.
+    /// This entry is not sent to clients.
     TokenUsed {
         /// The player.
         player: PlayerId,

@@ -19,8 +19,8 @@ pub enum Mutation {
     /// Spawns a node.
     Spawn(Spawn),
     /// Removes a node and its descendants. Descendants that were reparented below the node (carried
-    /// nodes) move to its parent instead. The exception is a carried spawned scene that the player
-    /// may despawn and no other player owns, which is removed too.
+    /// nodes) move to its parent instead. However, a carried spawned scene is removed too if the
+    /// player may despawn it and no other player owns it.
     Despawn {
         /// The root of the subtree to remove.
         node: NodeId,
@@ -62,8 +62,8 @@ pub enum Mutation {
         receivers: Receivers,
     },
     /// Claims simulation authority over physics bodies for the proposing player. Skips nodes that
-    /// are missing, are not bodies, are owned by another player, or for which the claim is
-    /// insufficient.
+    /// are missing, are not bodies or are owned by another player. Also skips bodies for which the
+    /// claim does not succeed.
     Simulate {
         /// The bodies.
         #[serde(deserialize_with = "bounded::list")]
@@ -165,8 +165,8 @@ pub struct Policy {
     pub transfer: Transfer,
     /// The action to take when the node's owner leaves.
     pub on_owner_left: OnOwnerLeft,
-    /// Whether players other than the host may despawn an [authored](Origin::Authored) node if they
-    /// have write access. Ignored for other origins.
+    /// Whether players with write access may despawn an [authored](Origin::Authored) node even if
+    /// they are not the host. Ignored for other origins.
     pub players_can_despawn: bool,
 }
 

@@ -54,8 +54,8 @@ pub const fn is_fair_site_share(own: usize, left: usize, always: usize) -> bool 
 }
 
 /// Whether a network may hold `own` units of a resource when `left` units remain free. A network
-/// may hold no more than it leaves free, so capacity always remains for new networks. Up to
-/// `always` units are allowed regardless of how many remain.
+/// may not hold more units than remain free, so there is always capacity for new networks. Up to
+/// `always` units are allowed in any case.
 #[must_use]
 pub const fn is_fair_share(own: usize, left: usize, always: usize) -> bool {
     own <= left || own <= always

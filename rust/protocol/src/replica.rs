@@ -137,8 +137,9 @@ pub struct ForwardedProposal {
     pub player: PlayerId,
     /// The proposal's sequence number.
     pub seq: ClientSeq,
-    /// The player's previous forwarded proposal, or 0 if all earlier proposals are decided. If the
-    /// leader has not received that proposal, it ignores this one, and both are resent.
+    /// The sequence number of the player's previous forwarded proposal, or 0 if all earlier
+    /// proposals are decided. If the leader has not received the previous proposal, it ignores the
+    /// new proposal, and both are resent.
     pub after: ClientSeq,
     /// The transaction.
     pub transaction: Transaction,

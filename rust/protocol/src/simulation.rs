@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 use crate::id::{LogIndex, PlayerId};
 
 /// The simulation authority of an unowned physics body. When bodies of two players collide, the
-/// greater `Simulator` takes both, so the player who interacted most recently wins.
+/// `Simulator` that compares greater takes over both, so the player who interacted most recently
+/// wins.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize,
 )]
@@ -28,8 +29,8 @@ pub enum SimulationClaim {
         /// See [`Simulator::since`].
         since: LogIndex,
     },
-    /// Bodies that the player simulates collide with the claimed bodies. This claim succeeds
-    /// against a lesser [`Simulator`].
+    /// Bodies that the player simulates collide with the claimed bodies. This claim succeeds if the
+    /// current [`Simulator`] compares less than the claimant.
     Contact {
         /// See [`Simulator::since`].
         since: LogIndex,

@@ -1,4 +1,5 @@
-//! Values of replicated properties: the Godot Variants that mean the same on every machine.
+//! Values of replicated properties: the Godot Variant types that can be transferred between
+//! machines.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 
@@ -354,8 +355,9 @@ impl Value {
         }
     }
 
-    /// The last `reserved` bytes of the input belong to the enclosing arrays and dictionaries. A
-    /// container is charged to the budget before it is allocated.
+    /// Decodes a value at nesting level `depth`. The last `reserved` bytes of the input belong to
+    /// the enclosing arrays and dictionaries. A container is charged to the budget before it is
+    /// allocated.
     fn decode_at(
         reader: &mut Reader<'_>,
         budget: &mut MemoryBudget,

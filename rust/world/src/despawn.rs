@@ -21,8 +21,9 @@ pub(crate) enum Tombstones {
     Omit,
 }
 
-/// Despawns `top` with the descendants that belong to it, children before parents. A carried node
-/// for which `despawns_too` is false moves to the parent of `top` first, with all its descendants.
+/// Despawns `top` and the descendants that belong to it, children before parents. Carried nodes
+/// first move to the parent of `top` with their descendants, unless `despawns_too` returns true for
+/// them.
 ///
 /// Visits each despawned or detached node once.
 pub(crate) fn despawn(

@@ -1,13 +1,13 @@
 //! A digest of the world, to compare replicas.
 //!
-//! The digest is the sum, modulo 2^64, of a hash for each part: each node's header (id, origin,
-//! parent, home, name, policy, owner, simulator, and the path and lane of each property), each
-//! property's value and version, each player, and each tombstone. The order of the parts does not
-//! matter, and a change costs one subtraction and one addition. The log index, decided proposals
-//! and spawn counters are not part of it.
+//! The digest is the sum, modulo 2^64, of one hash per item. The items are each node's header (id,
+//! origin, parent, home, name, policy, owner, simulator, and the path and lane of each property),
+//! each property's value and version, each player, and each tombstone. The order of the items does
+//! not matter, and a change costs one subtraction and one addition. The digest excludes the log
+//! index, decided proposals and spawn counters.
 //!
-//! A hash chains [`mix`] over its content in words of eight bytes. Two different worlds collide
-//! with a probability of 2^-64; the digest is not cryptographic.
+//! Each hash applies [`mix`] to the item's content, eight bytes at a time. Two different worlds
+//! collide with a probability of 2^-64. The digest is not cryptographic.
 
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId, SpawnerId, mix},
@@ -116,7 +116,7 @@ pub(crate) fn hash_shares(shares: &Shares) -> u64 {
     hasher.0
 }
 
-/// Separates the hashes of different kinds of parts.
+/// Separates the hashes of different kinds of items.
 #[derive(Clone, Copy)]
 enum Domain {
     Header = 1,

@@ -13,7 +13,7 @@ use synced_protocol::{
 };
 
 /// A leaky bucket, represented by the time at which it will be empty. Each player has a bucket.
-/// Usage beyond a player's guaranteed part also fills a shared bucket.
+/// Usage beyond a player's guaranteed amount also fills a shared bucket.
 #[derive(Debug, Default, Clone, Copy)]
 pub(crate) struct TouchBucket {
     empty_at: Micros,

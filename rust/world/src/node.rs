@@ -218,7 +218,7 @@ impl Node {
         self.creator = creator;
     }
 
-    /// The amount that the node counts toward its creator's quota.
+    /// The usage that the node adds to its creator's quota.
     pub(crate) const fn amount(&self) -> Amount {
         Amount {
             nodes: 1,

@@ -62,7 +62,8 @@ impl<'a> Proposer<'a> {
         if !self.hosts && is_protected(node) {
             return Err(Rejection::NotDespawnable(node.id()));
         }
-        // The player could take ownership first. Collecting a coin should not need that extra step.
+        // The player could take ownership first, so skip that step. Collecting a coin should need
+        // only a despawn.
         let is_free = node.origin() == Origin::Authored && node.owner() == PlayerId::SERVER;
         if is_free && self.may_come_to_write(node.policy()) {
             return Ok(());
@@ -123,8 +124,8 @@ impl<'a> Proposer<'a> {
         let free = node.owner() == PlayerId::SERVER;
         let may = self.owns(node)
             || match node.policy().transfer {
-                // The owner is the RPC authority, so the default rule must not grant ownership of a
-                // node that is restricted to the server or a role.
+                // The owner is the RPC authority. The default rule must therefore not grant
+                // ownership if write access is restricted to the server or a role.
                 Transfer::WhenFree if takes && free => {
                     return match node.policy().write {
                         Access::Owner => Ok(()),

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use synced_protocol::{message::NetworkHash, network::is_fair_share};
 
-/// The number of nodes and bytes that a network is always allowed. Beyond that, a network may use
-/// no more than it leaves free.
+/// The number of nodes and bytes that a network is always allowed. Beyond that, a network may not
+/// use more than remains free.
 const NODES_MIN: usize = 1_024;
 const BYTES_MIN: usize = 1024 * 1024;
 const MEMORY_BYTES_MIN: usize = 4 * 1024 * 1024;
@@ -18,8 +18,9 @@ pub(crate) struct Amount {
     pub(crate) memory_bytes: usize,
 }
 
-/// The amount that each network has spawned, regardless of who owns the nodes now. Nodes spawned by
-/// the host are not counted. All networks of a [site](NetworkHash::site) share one quota.
+/// The nodes and bytes that each network has spawned, regardless of who owns the nodes now. Nodes
+/// spawned by the host are not counted. All networks of a [site](NetworkHash::site) share one
+/// quota.
 #[derive(Debug, Default, Clone)]
 pub(crate) struct Shares {
     by_network: BTreeMap<NetworkHash, Amount>,

@@ -37,7 +37,7 @@ pub struct SnapshotWriter {
 #[derive(Debug)]
 enum Cursor {
     Player(PlayerId),
-    /// A stack of nodes whose parents are written.
+    /// A stack of nodes whose parents have already been written.
     Nodes(Vec<NodeId>),
     Despawned(NodeId),
     Nothing,
@@ -113,7 +113,7 @@ impl SnapshotWriter {
         }
     }
 
-    /// Moves past the item.
+    /// Advances to the next item.
     fn advance(&mut self) {
         let world = &self.world;
         match &mut self.next {

@@ -7,7 +7,8 @@ use synced_protocol::{
 
 use crate::{permissions::Proposer, tree::Tree};
 
-/// Checks that the proposer may spawn the node. Advances `last_counter` if it is a scene's root.
+/// Checks that the proposer may spawn the node. Advances `last_counter` if the node is the root of
+/// a spawned scene.
 pub(crate) fn check_spawn(
     tree: &mut Tree,
     proposer: &Proposer<'_>,
@@ -25,8 +26,9 @@ pub(crate) fn check_spawn(
     }
 }
 
-/// Only the host may own an authored node at spawn. Otherwise the server owns it, because the first
-/// player to load the scene spawns it for everyone.
+/// Checks the initial owner. Only the host may own an authored node when it is spawned. For other
+/// players the owner must be the server, because the first player to load a scene spawns its nodes
+/// for everyone.
 fn check_owner(proposer: &Proposer<'_>, spawn: &Spawn) -> Result<(), Rejection> {
     let (node, owner) = (spawn.node, spawn.owner);
     if owner == PlayerId::SERVER {

@@ -485,8 +485,8 @@ impl Tree {
         self.touch(nodes.div_ceil(VISITS_PER_TOUCHED_NODE))
     }
 
-    /// Charges for touched nodes. A count that exceeds even an empty bucket is rejected as too
-    /// large, because a retry cannot succeed.
+    /// Charges for touched nodes. A count that exceeds the bucket's whole capacity is rejected as
+    /// too large, because a retry cannot succeed.
     fn touch(&mut self, nodes: usize) -> Result<(), Rejection> {
         self.touched += nodes;
         if self.touched_max.is_none_or(|max| self.touched <= max) {

@@ -2,7 +2,7 @@
 
 use synced_protocol::time::Micros;
 
-/// The interval between two recorded offsets (marks).
+/// The interval at which the offset is recorded. Each record is called a mark.
 const MARK_INTERVAL: Micros = Micros::from_secs(8);
 /// The number of marks to keep. Over a minute, offsets accurate to 0.5 ms give the rate to about 15
 /// ppm.

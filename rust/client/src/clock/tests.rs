@@ -65,7 +65,7 @@ proptest! {
         quiet in 20..50_usize,
     ) {
         let mut sync = ClockSync::new(START, truth(START) - Micros(base_us));
-        // Occasionally neither direction has jitter. The estimator relies on these samples.
+        // Occasionally neither direction has jitter. The estimator relies on such samples.
         let trips = trips.into_iter().enumerate().map(|(index, (there, back, lost))| {
             let calm = index == quiet || index == 55;
             let [there_us, back_us] = [there, back].map(|jitter| {

@@ -2,8 +2,8 @@
 
 use synced_protocol::time::Micros;
 
-/// Every sender tolerates this many consecutive lost datagrams unless it is rate limited. Their
-/// samples are either repeated or can be interpolated.
+/// Unless a sender is rate limited, this many of its datagrams can be lost in a row without harm.
+/// The lost samples are either repeated or can be interpolated.
 const COVERED_LOSSES: u64 = 2;
 
 /// The recent intervals between the samples of one controller.

@@ -76,8 +76,8 @@ struct DatagramSummary {
     /// Whether all batches are contiguous with the previous samples, or `None` if there are no
     /// batches.
     connected: Option<bool>,
-    /// The maximum, over all moving streams, of the time between a stream's previous timestamp and
-    /// the arrival of this datagram.
+    /// The time from a moving stream's previous timestamp to the arrival of this datagram. If
+    /// several streams move, this is the maximum.
     lateness: Option<Micros>,
 }
 
@@ -145,7 +145,7 @@ impl Downstream {
         Ok(())
     }
 
-    /// Returns the event for a live value of a snapshot, if it is new.
+    /// Returns the event for a live value from a snapshot, if the value is new.
     pub(crate) fn receive_entry(
         &mut self,
         entry: LiveEntry,
@@ -324,8 +324,8 @@ impl Downstream {
         }
     }
 
-    /// Accepts timestamps of the new owner or simulator from the time of the change, because its
-    /// clock may be slightly behind the previous sender's.
+    /// Resets the node's newest timestamps to the time at which its owner or simulator changed. The
+    /// new sender's clock may be slightly behind the previous sender's.
     fn sender_changed(&mut self, node: NodeId, at: Micros) {
         self.trackers.forget(node);
         for (_, stamp) in self.values.range_mut(keys_of(node)) {
@@ -344,8 +344,8 @@ impl Downstream {
 }
 
 impl DatagramSummary {
-    /// Measures the lateness of a stream that advanced to `newest`. Only moving streams count,
-    /// meaning those whose step is no longer than `span`.
+    /// Measures the lateness of a stream whose timestamp advanced to `newest`. The stream counts
+    /// only if it is moving, that is, if the timestamp advanced by at most `span`.
     fn observe_motion(
         &mut self,
         before: Option<Micros>,

@@ -50,7 +50,7 @@ impl RemotePlayer {
         }
     }
 
-    /// Records the lateness of moving data, and returns the playout delay if it has changed.
+    /// Records the lateness of a moving stream, and returns the playout delay if it has changed.
     pub(super) fn arrived(&mut self, now: Micros, lateness: Micros) -> Option<Micros> {
         if self.is_first {
             return None;

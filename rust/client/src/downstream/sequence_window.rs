@@ -27,7 +27,7 @@ pub(super) struct SequenceOutcome {
     pub(super) after_gap: bool,
     /// The number of sequence numbers that left the window.
     pub(super) decided: u32,
-    /// The number of those sequence numbers that were never received.
+    /// The number of sequence numbers that left the window without being received.
     pub(super) lost: u32,
 }
 
@@ -110,7 +110,7 @@ mod tests {
 
     use super::*;
 
-    /// Returns the loss count after receiving these sequence numbers in order.
+    /// Returns the loss count after receiving `numbers` in the given order.
     fn lost(numbers: &[u32]) -> u64 {
         let mut counters = Counters::default();
         let mut window = SequenceWindow::before(numbers[0]);

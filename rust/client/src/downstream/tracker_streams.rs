@@ -85,8 +85,8 @@ impl TrackerStreams {
         })
     }
 
-    /// Emits an aim if it is newer than the previous aim, even if it is unchanged. The game may
-    /// have dropped it when the node was reparented or unsubscribed.
+    /// Emits an aim pose that has a newer timestamp, even if the pose is unchanged. The game may
+    /// have dropped the previous pose when the node was reparented or unsubscribed.
     pub(super) fn receive_aim(
         &mut self,
         node: NodeId,

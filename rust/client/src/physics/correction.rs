@@ -115,8 +115,8 @@ impl BodyCorrection {
     }
 }
 
-/// Whether a body is about to come to rest in nearly the same pose locally and remotely. Correcting
-/// it would keep touching bodies awake, and its resting pose will be confirmed anyway.
+/// Whether a body is about to come to rest in nearly the same pose locally and remotely. A
+/// correction would keep adjacent bodies awake, and the resting pose will be confirmed anyway.
 #[must_use]
 pub fn nearly_rests_alike(here: &BodyState, there: &BodyState) -> bool {
     let is_slow = |state: &BodyState| {
@@ -128,8 +128,8 @@ pub fn nearly_rests_alike(here: &BodyState, there: &BodyState) -> bool {
     is_slow(here) && is_slow(there) && BodyOffset::between(here, there).is_unnoticed()
 }
 
-/// Whether the velocities of a body cannot explain its movement in a physics step of this length,
-/// so that a script must have moved it.
+/// Whether a body moved further in one physics step than its velocities can explain, which means
+/// that a script moved it.
 #[must_use]
 pub fn is_discontinuous(before: &BodyState, after: &BodyState, step: Micros) -> bool {
     let seconds = step.as_secs_f64() as f32;

@@ -15,18 +15,18 @@ use synced_protocol::{
 
 /// Smaller velocity changes, in meters per second, are rounding errors.
 const CHANGE_MIN: f32 = 1e-3;
-/// A push claims a body if the velocity change is at least this much plus a fraction of the speed.
-/// Scripts that limit the speed on every machine cause smaller changes.
+/// A push claims a body if the velocity changes by at least `CLAIM_MIN` plus a fraction of the
+/// body's speed. Scripts that limit the speed on every machine cause smaller changes.
 const CLAIM_MIN: f32 = 0.02;
 const CLAIM_SPEED_FRACTION: f32 = 0.03;
 /// The radius in meters that is used to convert an angular velocity to a speed.
 const RADIUS: f32 = 0.1;
 /// A push after a longer pause begins a new series.
 const SERIES_PAUSE: Micros = Micros::from_millis(500);
-/// The time within which the simulator's stream must show the same push.
+/// The length of a trial: the time within which the simulator's stream must show the same push.
 const TRIAL: Micros = Micros::from_millis(120);
-/// The baseline for comparison is the stream's velocity from one to two of these intervals before
-/// the push.
+/// A push is compared with the stream's earlier velocity, which was recorded one to two of these
+/// intervals before the push.
 const HISTORY_INTERVAL: Micros = Micros::from_millis(50);
 
 /// The linear and angular velocity of a body, or a change in them.
@@ -180,7 +180,8 @@ impl LocalPushes {
     }
 
     /// Decides a push whose trial has ended. If the simulator's stream did not contain the push,
-    /// returns the start of its series, with which this player claims the body.
+    /// this player claims the body. In that case, returns the log index at which the series of
+    /// pushes began.
     pub fn decide(&mut self, now: Micros) -> Option<LogIndex> {
         let trial = self.trial.take_if(|trial| now >= trial.ends_at)?;
         self.next_trial_at = now + SERIES_PAUSE;
@@ -217,7 +218,7 @@ mod tests {
         }
     }
 
-    /// Pushes the body upward while a rival simulates it since log entry 5.
+    /// Pushes the body upward. Another player has been simulating it since log entry 5.
     fn push(pushes: &mut LocalPushes, now: Micros, log_index: u64, speed: f32) {
         let context = PushContext {
             now,

@@ -9,8 +9,8 @@ use crate::teleport::TeleportMark;
 
 /// Half a second at 240 ticks a second.
 const CAPACITY: usize = 120;
-/// States from before a confirmed teleport may have timestamps up to this long after the newest
-/// known state.
+/// A state sent before a confirmed teleport may have a timestamp up to this much later than the
+/// newest known state.
 const STALE: Micros = Micros::from_millis(50);
 
 /// How another player moves a body.
@@ -18,8 +18,8 @@ const STALE: Micros = Micros::from_millis(50);
 pub enum BodyMotion {
     /// The body is moved by physics.
     Simulated(BodyState),
-    /// The body is moved by physics, and was just teleported. This is only an output, for the first
-    /// state with a new [`TeleportMark`].
+    /// The body is moved by physics, and was just teleported. This variant is never pushed. It is
+    /// returned for the first state with a new [`TeleportMark`].
     Teleported(BodyState),
     /// The body is moved by a hand or a script, and its transform is streamed like any other
     /// property.
@@ -32,7 +32,7 @@ pub struct ReceivedMotion {
     motions: VecDeque<(Micros, BodyMotion)>,
     /// The timestamp of the newest physics state.
     simulated_at: Micros,
-    /// The mark of the state that was shown last.
+    /// The teleport mark of the state that was shown last.
     mark: TeleportMark,
     /// The timestamp of the newest state at the time the last teleport was confirmed.
     before_jump: Option<Micros>,
@@ -85,7 +85,8 @@ impl ReceivedMotion {
     }
 
     /// Drops the physics states up to a session time, because this player is simulating the body.
-    /// `Held` motions are kept, because a hand that holds the body still sends no further updates.
+    /// `Held` motions are kept, because no further updates are sent while a held body is
+    /// motionless.
     pub fn skip_until(&mut self, shown_at: Micros) {
         self.motions
             .retain(|(stamp, motion)| *stamp > shown_at || *motion == BodyMotion::Held);

@@ -3,9 +3,9 @@
 use glam::{Quat, Vec3};
 use synced_protocol::{time::Micros, value::BodyState};
 
-/// A body that has not moved for this long is at rest, even if physics keeps nudging it, so stacks
-/// neither creep nor jitter. A thrown body is still for less time at its apex. Velocity is ignored,
-/// because a vehicle on its suspension always has some.
+/// A body that has not moved for this long is at rest, even if physics keeps nudging it. This stops
+/// stacks from creeping and jittering. A thrown body pauses at its apex for a shorter time.
+/// Velocity is ignored, because it is never zero for a vehicle on its suspension.
 const STILL: RestThreshold = RestThreshold {
     time: Micros::from_millis(433),
     distance: 2e-3,

@@ -9,8 +9,8 @@ use synced_protocol::{time::Micros, value::BodyState};
 const BYTES_PER_SECOND: f32 = 13_500.0;
 /// The average size of a body in a datagram.
 const BODY_BYTES: f32 = 26.0;
-/// When the budget does not cover all bodies, they are batched until a datagram is full or the
-/// maximum pause has passed. A player who is silent for longer is considered absent.
+/// When the budget does not cover all bodies, they are batched until a datagram is full or
+/// `PAUSE_MAX` has passed. After a longer pause, other players would consider this player absent.
 const BATCH_BYTES: f32 = 900.0;
 const PAUSE_MAX: Micros = Micros::from_millis(60);
 /// The maximum unused budget that can accumulate.

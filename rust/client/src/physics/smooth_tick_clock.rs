@@ -1,4 +1,4 @@
-//! The session time of physics ticks, for motion that is computed from it.
+//! A smoothed session time for physics ticks, used for motion that is a function of time.
 
 use synced_protocol::time::Micros;
 
@@ -36,8 +36,8 @@ impl SmoothTickClock {
         Some(time + Micros(passed.round() as u64))
     }
 
-    /// Adjusts the clock. Call it once per frame with the last `tick`, the time `measured` at which
-    /// that tick was due, and its `length`.
+    /// Adjusts the clock. Call it once per frame. `tick` is the number of the last tick, `measured`
+    /// is the time at which it was due, and `length` is its duration.
     pub fn measure(&mut self, tick: u64, measured: Micros, length: Micros) {
         let time = self.time(tick);
         let time = time.filter(|time| measured.offset_from(*time).unsigned_abs() <= ERROR_MAX.0);

@@ -2,8 +2,8 @@
 
 use synced_protocol::{id::PlayerId, time::Micros};
 
-/// After this long without an update for a remotely simulated body, the first remaining player
-/// takes it over. This is longer than a frame hitch or two lost packets.
+/// The first player in takeover order takes over a remotely simulated body after this long without
+/// an update. This is longer than a frame hitch or two lost packets.
 pub const SILENCE_MAX: Micros = Micros::from_millis(200);
 /// Each further player waits this much longer than the previous player.
 const RANK_DELAY: Micros = Micros::from_millis(40);

@@ -5,7 +5,7 @@ use synced_protocol::time::Micros;
 /// The clock jumps if its error is larger than this, such as after a hitch or while the game is
 /// paused.
 const STEP: Micros = Micros::from_millis(50);
-/// Each tick corrects a smaller error by 1/`SHARE`.
+/// Below that threshold, each tick corrects 1/`SHARE` of the error.
 const SHARE: i64 = 16;
 
 /// Provides the timestamp for the state of bodies in a physics tick. An engine may run several

@@ -190,7 +190,7 @@ fn or_even(known: [Vec3; 2], even: Vec3) -> [Vec3; 2] {
 
 /// Extrapolates from the last sample, decelerating to a stop at [`EXTRAPOLATION_MAX`].
 ///
-/// `sampled_at` of the result is the time up to which it was extrapolated.
+/// The result's `sampled_at` is the time up to which the sample was extrapolated.
 #[must_use]
 pub fn extrapolate(last: &InputFrame, time: Micros) -> InputFrame {
     if time <= last.sampled_at {

@@ -12,10 +12,10 @@ pub const WINDOW: Micros = Micros::from_secs(4);
 pub const ARRIVALS_MAX: usize = 1_024;
 /// The minimum number of arrivals needed to recommend a delay.
 pub const ARRIVALS_MIN: usize = 16;
-/// One in this many arrivals, and at least one, is discarded as an outlier. A single stall is not
-/// typical of the network.
+/// The number of arrivals per discarded outlier. At least one outlier is always discarded, because
+/// a single stall is not typical of the network.
 pub const STALL_ONE_IN: usize = 500;
-/// The buffer may be empty for 1/N of the time, where N is this value.
+/// The buffer may be empty for 1/`LATE_TIME_ONE_IN` of the time.
 pub const LATE_TIME_ONE_IN: u64 = 200;
 /// The margin added for the time between an arrival and the frame that shows it.
 pub const MARGIN: Micros = Micros(1_500);
@@ -28,10 +28,10 @@ pub const FALL_DELAY: Micros = Micros::from_secs(2);
 
 /// Recommends a playout delay for one player's streams.
 ///
-/// The *lateness* of an arrival is the time since the previous newest timestamp. If the delay is
-/// shorter than the lateness, the buffer ran empty for the difference. The recommended delay keeps
-/// the buffer empty for less than 1/[`LATE_TIME_ONE_IN`] of the time, ignoring stalls, and adds a
-/// margin. It increases immediately, and decreases once a noticeably shorter delay has been
+/// The *lateness* of an arrival is the time from the previous newest timestamp to that arrival. If
+/// the lateness exceeds the delay, the buffer was empty for the excess time. The recommended delay
+/// keeps the buffer empty for less than 1/[`LATE_TIME_ONE_IN`] of the time, ignoring stalls, and
+/// adds a margin. It increases immediately, and decreases once a noticeably shorter delay has been
 /// sufficient for [`FALL_DELAY`].
 #[derive(Debug)]
 pub struct PlayoutDelay {
@@ -42,8 +42,8 @@ pub struct PlayoutDelay {
     next_check_at: Micros,
     delay: Option<Micros>,
     jitter: Micros,
-    /// The time since which a shorter delay has been sufficient, and the longest delay needed since
-    /// then.
+    /// The start of the period in which a shorter delay has been sufficient, and the longest delay
+    /// needed in that period.
     lower_since: Option<(Micros, Micros)>,
 }
 
@@ -74,8 +74,8 @@ impl PlayoutDelay {
         self.jitter
     }
 
-    /// Records that moving data arrived at `now` with this lateness. Returns the recommended delay
-    /// if it has changed.
+    /// Records that data from a moving stream arrived at `now` with this lateness. Returns the
+    /// recommended delay if it has changed.
     pub fn arrived(&mut self, now: Micros, lateness: Micros) -> Option<Micros> {
         if self.arrivals.len() == ARRIVALS_MAX {
             self.arrivals.pop_front();
@@ -197,7 +197,7 @@ mod tests {
             }
         }
 
-        /// An arrival every 4 ms, with a lateness of `base` and up to `jitter` more.
+        /// Simulates an arrival every 4 ms, with a lateness between `base` and `base + jitter`.
         fn run(&mut self, millis: u64, base: Micros, jitter: Micros) {
             for _ in 0..millis / 4 {
                 self.now = self.now + Micros::from_millis(4);

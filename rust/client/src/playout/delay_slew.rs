@@ -16,7 +16,7 @@ pub struct DelaySlew {
 }
 
 impl DelaySlew {
-    /// Starts with a delay.
+    /// Creates a slew with this initial delay.
     #[must_use]
     pub const fn new(delay: Micros) -> Self {
         Self {
@@ -26,7 +26,7 @@ impl DelaySlew {
         }
     }
 
-    /// Slews towards another delay from `now` on.
+    /// Starts slewing toward `delay` at `now`.
     pub fn aim(&mut self, now: Micros, delay: Micros) {
         if delay != self.target {
             self.delay = self.delay_at(now);

@@ -7,8 +7,8 @@ use synced_protocol::value::Value;
 const SKEW_MAX: f32 = 1e-3;
 /// The maximum difference between the squared length of a rotation and 1.
 const UNIT_ERROR_MAX: f32 = 1e-4;
-/// The maximum change of an axis, relative to its length, for which a basis is interpolated
-/// directly by its axes.
+/// A basis is interpolated axis by axis if no axis changes by more than this fraction of its
+/// length.
 const NEAR_MAX: f32 = 0.25;
 
 /// Interpolates from `a` at `t` = 0 to `b` at `t` = 1, using slerp for rotations and linear
@@ -228,8 +228,7 @@ fn mix_2d(a: &[f32; 6], b: &[f32; 6], t: f32) -> [f32; 6] {
     [x[0], x[1], y[0], y[1], origin[0], origin[1]]
 }
 
-/// Two axes in polar coordinates: the angle of the first, the angle from there to the second, and
-/// their lengths.
+/// Two axes in polar coordinates: the angle of the x axis, the angle from x to y, and both lengths.
 #[derive(Debug, Clone, Copy)]
 struct Axes2 {
     angle: f32,

@@ -1,8 +1,8 @@
-//! Estimates the derivative of noisy values at the newest value, by weighted least squares.
+//! Fits noisy values by weighted least squares, to estimate their derivative at the newest value.
 //!
-//! The values are fitted with shifted Legendre polynomials, with the oldest value at 0 and the
-//! newest at 1. The polynomials are nearly orthogonal over the samples, so the cubic term can be
-//! shrunk independently when it is mostly noise.
+//! The values are fitted with shifted Legendre polynomials, with time scaled so that the oldest
+//! value is at 0 and the newest at 1. The polynomials are nearly orthogonal over the samples, so
+//! the cubic term can be shrunk independently when it is mostly noise.
 
 use glam::DVec3;
 
@@ -104,8 +104,8 @@ impl LeastSquares {
         let freedom = (self.count - self.terms) as f64;
         let mean_square = (self.squares - explained).max(0.0) / (3.0 * self.weight);
         let noise = mean_square * self.count as f64 / freedom;
-        // For N evenly spaced values, the k-th coefficient has (2k + 1) / N times their variance on
-        // each of the three axes.
+        // For N evenly spaced values, the variance of the k-th coefficient is (2k + 1) / N times
+        // the variance of the values, on each of the three axes.
         let highest = (2 * TERMS_MAX - 1) as f64;
         let from_noise = 3.0 * noise * highest / self.count as f64;
         (1.0 - CAUTION * from_noise / found[TERMS_MAX - 1].length_squared()).max(0.0)

@@ -1,5 +1,5 @@
-//! Interpolates values that need more than their type to be interpolated correctly, such as angles
-//! and other cyclic numbers.
+//! Interpolates angles and other cyclic numbers, for which the value's type alone does not
+//! determine the interpolation.
 
 use std::f64::consts::TAU;
 
@@ -8,11 +8,11 @@ use synced_protocol::value::Value;
 
 use super::interpolate::interpolate;
 
-/// Euler angles are interpolated separately, unless two of them change by more than this many
+/// Each Euler angle is interpolated separately, unless two angles change by more than this many
 /// radians.
 const EULER_STEP_MAX: f64 = 0.5;
 
-/// The meaning of a property's numbers.
+/// How a property's numbers are interpolated: as plain numbers, as angles or as a cycle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Meaning {
     /// The type of the value determines the interpolation.
@@ -38,7 +38,7 @@ impl Default for EulerOrder {
 }
 
 impl EulerOrder {
-    /// The order for `glam`, and the component of a vector that holds each of its angles.
+    /// Returns the order as a `glam` type, and the index of the vector component for each angle.
     const fn axes(self) -> (EulerRot, [usize; 3]) {
         match self.0 {
             0 => (EulerRot::XYZ, [0, 1, 2]),

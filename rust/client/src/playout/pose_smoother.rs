@@ -13,9 +13,9 @@ pub const SMOOTHED_M_MAX: f32 = 1.0;
 
 /// Shows a trajectory without visible corrections.
 ///
-/// Extrapolated poses can turn out to be wrong, and late samples change the past. In both cases,
-/// the difference between the last shown pose and the corrected pose for that time is added to the
-/// following poses as a decaying offset. A real jump of the controller is still shown as a jump.
+/// Extrapolated poses can turn out to be wrong, and late samples change poses that were already
+/// shown. In both cases, the error of the last shown pose is added to the following poses as a
+/// decaying offset. A real jump of the controller is still shown as a jump.
 #[derive(Debug, Clone, Default)]
 pub struct PoseSmoother {
     last: Option<LastShown>,
@@ -45,8 +45,8 @@ impl PoseSmoother {
         *self = Self::default();
     }
 
-    /// The pose to show at a session time, which must not decrease. Velocities are those of the
-    /// trajectory.
+    /// Returns the pose to show at session time `at`, which must not decrease between calls. The
+    /// velocities come from the trajectory.
     pub fn show(&mut self, trajectory: &Trajectory, at: Micros) -> Option<InputFrame> {
         let (truth, newest) = trajectory.sample_at(at).zip(trajectory.newest())?;
         if let Some(last) = self.last {

@@ -43,8 +43,7 @@ pub(crate) fn angle_between(a: Quat, b: Quat) -> f32 {
     rotation_vector_between(a, b).length()
 }
 
-/// The angular velocity of a curve of rotation vectors at `rotation_vector`, where its derivative
-/// is `rate`.
+/// Returns the angular velocity of a changing `rotation_vector` whose derivative is `rate`.
 pub(super) fn angular_velocity(rotation_vector: Vec3, rate: Vec3) -> Vec3 {
     let squared = rotation_vector.length_squared();
     let angle = squared.sqrt();

@@ -5,8 +5,8 @@ use synced_protocol::value::Value;
 use super::value_stream::ValueStream;
 use crate::limits::PLAYOUT_MEMORY_MAX;
 
-/// The amount of memory pushed between two checks. A buffer's capacity grows by at most twice this
-/// amount.
+/// The total is checked each time this many bytes have been pushed. Between checks, a buffer's
+/// capacity grows by at most twice this amount.
 const CHECK_INTERVAL_BYTES: usize = PLAYOUT_MEMORY_MAX / 4;
 
 /// Keeps streams within [`PLAYOUT_MEMORY_MAX`]. Values with timestamps in the future are never
@@ -51,7 +51,8 @@ mod tests {
     use super::*;
     use crate::playout::Meaning;
 
-    /// Pushes 64 values to each stream without playing any. Returns the peak surplus memory.
+    /// Pushes 64 values to each stream without playing any. Returns the peak memory use, excluding
+    /// the newest values.
     fn fill(streams: &mut [ValueStream], value_of: impl Fn(usize) -> Value) -> usize {
         let (mut budget, mut most) = (StreamBudget::default(), 0);
         for stamp in (1..=64).map(Micros) {

@@ -68,9 +68,9 @@ impl Trajectory {
         self.frames.range(first..end)
     }
 
-    /// Returns the controller's state at a session time, or `None` if there are no samples. The
-    /// state is interpolated with a [`Curve`] between samples, extrapolated with [`extrapolate`]
-    /// after the newest sample, and equal to the oldest sample before it.
+    /// Returns the controller's state at a session time, or `None` if there are no samples. Between
+    /// samples, the state is interpolated with a [`Curve`]. After the newest sample, it is computed
+    /// by [`extrapolate`]. Before the oldest sample, it equals that sample.
     ///
     /// The result's `sampled_at` is the time for which it is valid, and its velocities come from
     /// the curve.
@@ -101,7 +101,7 @@ impl Trajectory {
     }
 
     /// Returns the index of the first sample after `time`. Checks the newest sample first, because
-    /// it is usually earlier than `time`.
+    /// `time` is usually later than all samples.
     fn index_after(&self, time: Micros) -> usize {
         match self.frames.back() {
             Some(newest) if newest.sampled_at > time => self

@@ -21,8 +21,8 @@ const JUMP_M_PER_S_MIN: f32 = 50.0;
 const JUMP_STEPS_MIN: f32 = 4.0;
 /// A number has wrapped around if it moves backwards by this many times its recent step size.
 const WRAP_STEPS_MIN: f32 = 10.0;
-/// The recent step of a number shrinks by at most this factor with each value, so that a smooth
-/// turning point does not count as a wrap.
+/// The recent step size shrinks by at most this factor per value, so that a smooth change of
+/// direction does not count as a wrap.
 const STEP_DECAY: f32 = 0.75;
 
 /// The latest values of one property with their times.
@@ -34,7 +34,7 @@ pub struct ValueBuffer {
     values: SmallVec<[TimedValue; 4]>,
     capacity: usize,
     meaning: Meaning,
-    /// The size of a number's recent steps, with the sign of the last one.
+    /// The recent step size of a numeric value, with the sign of the last step.
     recent_step: f32,
 }
 
@@ -58,7 +58,7 @@ impl ValueBuffer {
         }
     }
 
-    /// Sets the meaning of the buffer's values.
+    /// Sets how values are interpolated: as plain numbers, as angles or as a cycle.
     #[must_use]
     pub fn with_meaning(self, meaning: Meaning) -> Self {
         Self { meaning, ..self }
@@ -123,7 +123,7 @@ impl ValueBuffer {
         self.values.last().map(|last| (last.stamp, &last.value))
     }
 
-    /// Whether a value after `after` and until `until` was a jump.
+    /// Whether a value jumped in the interval from `after` (exclusive) to `until` (inclusive).
     pub(super) fn jumped(&self, after: Micros, until: Micros) -> bool {
         let mut jumps = self.values.iter().filter(|value| value.is_jump);
         jumps.any(|jump| jump.stamp > after && jump.stamp <= until)
@@ -150,7 +150,7 @@ impl ValueBuffer {
         Some(mixed.map_or(Cow::Borrowed(&from.value), Cow::Owned))
     }
 
-    /// Whether a number of unknown meaning has wrapped around, as a script's angle or timer may.
+    /// Detects that a plain number has wrapped around, such as an angle or a timer in a script.
     fn wraps(&mut self, value: &Value) -> bool {
         let (Some((_, Value::Float(last))), Value::Float(value)) = (self.newest(), value) else {
             return false;

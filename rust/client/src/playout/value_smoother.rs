@@ -51,7 +51,7 @@ impl ValueSmoother {
         self.catching_up.is_some()
     }
 
-    /// The value to show at a session time, which must not decrease.
+    /// Returns the value to show at session time `at`, which must not decrease between calls.
     pub fn show(&mut self, buffer: &ValueBuffer, at: Micros) -> Option<Value> {
         let known = buffer.sample_at(at).map(Cow::into_owned)?;
         let (newest, _) = buffer.newest()?;
@@ -86,8 +86,8 @@ impl ValueSmoother {
         }
     }
 
-    /// Moves the shown value toward the known value, by the fraction of the remaining time that has
-    /// elapsed.
+    /// Moves the shown value toward the known value, at a rate that reaches it when the correction
+    /// ends.
     fn approach(
         &mut self,
         last: LastShown,
@@ -187,7 +187,7 @@ mod tests {
         fn late_values_never_make_the_shown_value_jump(
             lateness_ms in prop::collection::vec(0..80_u64, 60), frame_ms in 1..20_u64,
         ) {
-            // A value between 0 and 1, a new one every 10 ms.
+            // Generates a value between 0 and 1 every 10 ms.
             let value = |index: usize| (index as f64 * 0.7).sin() * 0.5 + 0.5;
             let mut buffer = ValueBuffer::new(32);
             let mut smoother = ValueSmoother::new();

@@ -17,7 +17,7 @@ pub struct ValueStream {
 }
 
 impl ValueStream {
-    /// Creates an empty stream for values with this meaning.
+    /// Creates an empty stream. `meaning` determines how its values are interpolated.
     #[must_use]
     pub fn new(meaning: Meaning) -> Self {
         Self {
@@ -33,8 +33,8 @@ impl ValueStream {
         self.is_playing = true;
     }
 
-    /// Returns the value to show at a session time, which must not decrease. Returns `None` once
-    /// all values have been played.
+    /// Returns the value to show at session time `shown_at`, which must not decrease between calls.
+    /// Returns `None` once all values have been played.
     pub fn play(&mut self, shown_at: Micros) -> Option<Value> {
         if !self.is_playing {
             return None;

@@ -49,7 +49,8 @@ impl Session {
         }
     }
 
-    /// After a reconnection, the server resends rejections that may already have been received.
+    /// Handles a rejection. Duplicates are ignored, because the server resends rejections after a
+    /// reconnection.
     pub(super) fn handle_rejected(&mut self, wire_seq: ClientSeq, reason: Rejection) {
         match self.proposals.resolve(wire_seq) {
             Ok(Some(pending)) if pending.is_rejection_reported => {}
@@ -158,8 +159,8 @@ impl Session {
             .is_some_and(|node| world.may_stream(player, node))
     }
 
-    /// Reports proposals that were decided while disconnected and whose outcome the server does not
-    /// resend.
+    /// Reports proposals that were decided while this client was disconnected, if the server does
+    /// not resend their outcome.
     pub(super) fn report_unknown_outcomes(&mut self, last_wire_seq: ClientSeq) {
         while let Some(pending) = self.proposals.pop_decided(last_wire_seq) {
             self.emit(SessionEvent::OutcomeUnknown { seq: pending.seq });

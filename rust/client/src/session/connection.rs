@@ -241,8 +241,9 @@ impl Session {
     }
 }
 
-/// Whether another attempt could succeed. Refusals and orderly closes are final, an untrusted
-/// server stays untrusted, and a superseded client would only displace its replacement.
+/// Whether another attempt could succeed. Refusals, orderly closes and untrusted certificates are
+/// final. A superseded client does not retry either, because it would disconnect the client that
+/// replaced it.
 fn is_retryable(reason: &CloseReason) -> bool {
     !matches!(
         reason,

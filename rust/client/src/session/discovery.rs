@@ -47,8 +47,8 @@ impl Session {
         }
     }
 
-    /// Shortens the timeout for a server that another server recommended. It should accept the
-    /// player, unless it is unreachable from this client.
+    /// Shortens the timeout for a server that another server recommended. Such a server accepts the
+    /// player promptly unless it is unreachable from this client.
     fn expect_soon(&mut self) {
         let latest = self.now + NAMED_SERVER_TIMEOUT;
         let connection = self.connection();
@@ -134,8 +134,8 @@ impl Session {
         }
     }
 
-    /// Retries the best route after learning that another server may be available, unless that
-    /// route is already being tried.
+    /// Switches to the best route after learning that another server may be available. Does nothing
+    /// if that route is already being tried.
     pub(super) fn follow(&mut self) {
         if let Some(connection) = self.connection() {
             let current = self.connections.get(connection);

@@ -91,7 +91,7 @@ impl Session {
         due.into_iter().flatten().min()
     }
 
-    /// A live value of a snapshot is dropped only when the queue is close to its limits.
+    /// Emits a live value from a snapshot, unless the event queue is close to its limits.
     pub(super) fn emit_live_value(&mut self, entry: LiveEntry) {
         let Some(world) = &self.replica else {
             return;
@@ -106,7 +106,7 @@ impl Session {
         }
     }
 
-    /// Emits other players' hands as of the snapshot.
+    /// Emits another player's hand pose from a snapshot.
     pub(super) fn emit_pose(&mut self, pose: &LivePose) {
         let is_own = self.may_stream(pose.node);
         let Some(world) = self.replica.as_ref().filter(|_| !is_own) else {
@@ -126,7 +126,7 @@ impl Session {
         counters.datagrams_malformed += u64::from(result.is_err());
     }
 
-    /// The live lane's part of the statistics.
+    /// Returns the statistics of the live lane.
     pub(super) fn live_stats(&mut self) -> LiveStats {
         let rates = self.meter.sample_bits(&self.reported_counters);
         self.reported_counters = self.meter.counters;

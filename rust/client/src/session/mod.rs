@@ -13,8 +13,8 @@
 //! expired, when the player leaves, or when no attempts remain.
 //!
 //! In a cluster, every server accepts players. The client also keeps hot standby connections to
-//! other servers, which report when the current server may have failed. If it then does not
-//! respond, the session continues on another server.
+//! other servers, which report when the current server may have failed. If the current server then
+//! fails to respond, the session continues on another server.
 
 mod confirmed_lane;
 mod connection;
@@ -68,7 +68,7 @@ pub struct Session {
     phase: Phase,
     now: Micros,
     identity: Option<Identity>,
-    /// The world as it was sent to the game.
+    /// The world that results from all events emitted to the game so far.
     replica: Option<World>,
     /// Whether the replica cannot be trusted, so that the next connection must request a full
     /// snapshot.
@@ -89,7 +89,7 @@ pub struct Session {
     /// The response deadline, while the current server is suspected to have failed.
     suspected_until: Option<Micros>,
     proposals: Proposals,
-    /// The game's rules, if their decisions are predicted.
+    /// The local copy of the game's rules, if prediction is enabled.
     rules: Option<Box<dyn PredictedRules>>,
     upstream: Upstream,
     downstream: Downstream,
@@ -110,7 +110,7 @@ enum Phase {
     Waiting { until: Micros },
     /// The connection is being established.
     Connecting { connection: ConnectionId },
-    /// The connection is up and the hello sent.
+    /// The connection is up, and the hello has been sent.
     HelloSent {
         connection: ConnectionId,
         deadline: Micros,
@@ -146,7 +146,8 @@ struct LossReport {
 #[derive(Debug, Clone, Copy)]
 struct Identity {
     player: PlayerId,
-    /// A server that has restarted without its state may assign the same id to another player.
+    /// Distinguishes players with the same id. A server that has restarted without its state may
+    /// assign the id to another player.
     incarnation: u64,
     token: ResumeToken,
     /// Whether the join has been reported to the game.

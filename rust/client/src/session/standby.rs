@@ -177,8 +177,8 @@ impl Session {
         }
     }
 
-    /// Handles a welcome for an earlier hello. That connection is used, and the connection being
-    /// tried is closed.
+    /// Handles a late welcome on a connection that was tried earlier. The session switches to that
+    /// connection, and closes the connection it is currently trying.
     fn welcomed_by_earlier_hello(&mut self, connection: ConnectionId, welcome: Welcome) {
         if self.is_served() {
             self.close(connection, CloseCode::Done);

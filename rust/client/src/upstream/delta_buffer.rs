@@ -81,7 +81,7 @@ impl DeltaBuffer {
         self.retain(|other| other != node);
     }
 
-    /// Keeps only the values of some nodes.
+    /// Keeps only the values of nodes for which `keep` returns true.
     pub(super) fn retain(&mut self, keep: impl Fn(NodeId) -> bool) {
         self.values.retain(|key, _| keep(key.0));
         self.changed.retain(|key| keep(key.0));
@@ -106,7 +106,7 @@ impl DeltaBuffer {
         }
     }
 
-    /// Sends all values again that were sent at this time or later.
+    /// Resends all values that were last sent at or after `since`.
     pub(super) fn resend_since(&mut self, now: Micros, since: Micros) {
         for (key, buffered) in &mut self.values {
             if buffered.sent_at >= since {

@@ -8,7 +8,7 @@ use synced_protocol::time::Micros;
 pub(super) struct LatestValue<T> {
     source: Consumer<T>,
     current: Option<Stamped<T>>,
-    /// The local time from which the value may be sent.
+    /// The earliest local time at which the value may be sent.
     waiting_since: Option<Micros>,
     sent_at: Option<Micros>,
     interval: SendInterval,
@@ -68,7 +68,7 @@ impl<T> LatestValue<T> {
         }
     }
 
-    /// Returns the time since which the value has been waiting, if it may be sent now.
+    /// Returns the time at which the value became due, or `None` if it is not due.
     pub(super) fn oldest(&self, now: Micros) -> Option<Micros> {
         self.waiting_since.filter(|since| *since <= now)
     }
@@ -88,7 +88,7 @@ impl<T> LatestValue<T> {
         self.sent_at = None;
     }
 
-    /// Drops the value and everything in the source.
+    /// Drops the current value and all values queued in the source.
     pub(super) fn clear(&mut self) {
         while self.source.pop().is_ok() {}
         self.current = None;
@@ -123,7 +123,7 @@ mod tests {
         (producer, LatestValue::new(source, INTERVAL))
     }
 
-    /// The times and numbers sent, polled every millisecond.
+    /// Polls every millisecond, and returns each number that was sent with its send time.
     fn sent(
         latest: &mut LatestValue<u64>,
         mut producer: Producer<u64>,

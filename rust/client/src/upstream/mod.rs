@@ -2,9 +2,9 @@
 //!
 //! Data is batched until the oldest item has waited for
 //! [`send_interval`](crate::config::LiveConfig::send_interval) or a datagram is full. Without
-//! trackers, changes are sent at the end of their frame, unless a datagram was sent within the
-//! interval or the frame also made a proposal. The oldest data is written first, so nothing starves
-//! under the rate limit.
+//! trackers, changes are normally sent at the end of their frame. They wait if a datagram was sent
+//! within the interval, or if the frame also made a proposal. The oldest data is written first, so
+//! nothing starves under the rate limit.
 
 mod delta_buffer;
 mod latest_value;
@@ -347,7 +347,7 @@ impl Upstream {
         }
     }
 
-    /// The finished datagram, as part of a chunk to save allocations.
+    /// Returns the finished datagram. It is copied into a shared chunk, to save allocations.
     fn take_datagram(&mut self) -> Bytes {
         if self.chunk.capacity() < MAX_UP_DATAGRAM_BYTES {
             self.chunk.reserve(CHUNK_BYTES);

@@ -1,8 +1,8 @@
-//! Estimates the sensor noise of a resting controller, which is not worth sending.
+//! Estimates the sensor noise of a resting controller, so that the noise need not be sent.
 //!
-//! Hand motion has almost no third derivative within a millisecond, so the third difference of
-//! consecutive samples is noise, with 20 times the noise variance. Sending the noise of a
-//! controller on a table exactly would use many times the bandwidth of a throw, with no visible
+//! Hand motion has almost no third derivative within a millisecond. The third difference of
+//! consecutive samples is therefore noise, with 20 times the noise variance. Without this estimate,
+//! a controller lying on a table would use many times the bandwidth of a throw, with no visible
 //! benefit.
 
 use glam::Vec3;
@@ -15,11 +15,11 @@ use crate::playout::rotation_vector_between;
 
 /// Over longer intervals, movement cannot be distinguished from noise.
 const INTERVAL_MAX: Micros = Micros::from_millis(3);
-/// The third difference of independent noise has (1 + 9 + 9 + 1) times its variance, on each of
-/// three axes.
+/// The variance of the third difference is (1 + 9 + 9 + 1) times the variance of independent noise,
+/// on each of three axes.
 const THIRD_DIFFERENCE: f32 = 3.0 * 20.0;
-/// The weight of one sample in the moving average of the variance, and the factor at which outliers
-/// such as drum hits are clamped.
+/// The weight of one sample in the moving average of the variance. Outliers, such as drum hits, are
+/// clamped by the factor `OUTLIER`.
 const VARIANCE_WEIGHT: f32 = 1.0 / 64.0;
 const OUTLIER: f32 = 4.0;
 /// The noise floor, in meters and radians.
@@ -59,7 +59,8 @@ pub(super) struct NoiseEstimator {
     angle: NoiseChannel,
 }
 
-/// The position or the orientation, as differences between consecutive samples.
+/// The noise estimate for either the position or the orientation, based on differences between
+/// consecutive samples.
 #[derive(Debug, Default)]
 struct NoiseChannel {
     steps: [Vec3; 2],

@@ -72,9 +72,9 @@ fn residual(loss: f32, repeats: u8) -> f32 {
 /// Returns the end-to-end loss of this player's datagrams, from this client through the server to
 /// the player with the worst connection.
 ///
-/// Receivers measure loss from the sender's sequence numbers. A single receiver has only this
-/// sender, so its measurement covers both hops. With several players, each reports the minimum over
-/// all senders, which approximates its own downlink.
+/// Receivers measure loss from the sender's sequence numbers. With two players, the receiver has
+/// only this sender, so its measurement covers both hops. With more players, each receiver reports
+/// the minimum over all senders, which approximates the loss on its own downlink.
 pub(super) fn end_to_end_loss(up: Loss, peers: Loss, others: usize) -> f32 {
     let (up, peers) = (up.ratio(), peers.ratio());
     if others <= 1 {

@@ -7,8 +7,8 @@ use synced_protocol::input::InputFrame;
 use super::{noise::ErrorBounds, thinning::mark_between};
 use crate::limits::{REDUNDANCY_MAX, TRACKER_BACKLOG_MAX};
 
-/// The maximum number of batches that are still repeated: each datagram adds one and completes
-/// another.
+/// The maximum number of buffered batches. Each datagram adds a new batch and repeats the oldest
+/// batch for the last time.
 const BATCHES_MAX: usize = REDUNDANCY_MAX as usize + 1;
 
 /// The number of refinement passes. A sample that one loss pattern needs may slightly worsen the
@@ -34,7 +34,7 @@ pub(super) struct ResendBuffer {
 #[derive(Debug, Clone, Copy, Default)]
 struct SentBatch {
     samples: usize,
-    /// The number of times the batch was sent or had the chance to be sent.
+    /// The number of datagrams that included the batch or could have included it.
     times_sent: u8,
 }
 
@@ -73,7 +73,7 @@ impl ResendBuffer {
         self.count > 0
     }
 
-    /// Adds new samples; returns how many unsent ones had to be dropped.
+    /// Adds new samples. Returns the number of unsent samples that had to be dropped.
     pub(super) fn push(&mut self, new: &[InputFrame]) -> usize {
         self.frames.extend_from_slice(new);
         let from = self.sent_count();
@@ -90,9 +90,8 @@ impl ResendBuffer {
     /// Selects repeated and new samples for the next datagram. Also returns the number of repeated
     /// samples.
     ///
-    /// A receiver that missed some of the repeated batches has the sample before them, and now
-    /// receives the first new sample. Repeated samples that lie on the curve between those two are
-    /// omitted.
+    /// If a receiver missed some of the repeated batches, it can interpolate from its last sample
+    /// to the first new sample. Repeated samples that lie on that curve are omitted.
     pub(super) fn select(&mut self, options: SendOptions) -> (&[InputFrame], usize) {
         let skipped = self.count.saturating_sub(usize::from(options.redundancy));
         let start = self.sample_count(..skipped);

@@ -18,7 +18,7 @@ pub(super) struct SampleSource {
     source: Consumer<InputFrame>,
     precision: Precision,
     noise: NoiseEstimator,
-    /// The last sample that was returned, if any, and the new ones after it.
+    /// The last sample that was returned, if any, followed by the new samples.
     read: Vec<InputFrame>,
     kept: Vec<bool>,
     newest: Micros,
@@ -93,8 +93,8 @@ impl SampleSource {
         }
     }
 
-    /// An omitted sample counts as sent now, together with the samples that it is interpolated
-    /// from.
+    /// Omits samples that receivers can interpolate. For the latency statistics, an omitted sample
+    /// counts as sent now.
     fn thin(&mut self, session_now: Micros, meter: &mut SessionMeter) {
         mark_kept(&self.read, self.bounds(), &mut self.kept);
         let left_out = self.read.iter().zip(&self.kept).filter(|(_, kept)| !**kept);

@@ -12,7 +12,7 @@ use crate::playout::{Curve, angle_between};
 /// The resolution on the wire: 1/255 for trigger and grip, 1/127 for the stick.
 const AXIS_ERROR_MAX: f32 = 1.0 / 255.0;
 const STICK_ERROR_MAX: f32 = 1.0 / 127.0;
-/// The maximum size of the stack of unsplit parts.
+/// The maximum size of the stack of ranges that remain to be split.
 const DEPTH_MAX: usize = 64;
 
 /// Marks the samples that must be sent so that the rest can be interpolated within the bounds. The

@@ -39,7 +39,7 @@ pub(super) struct TrackerSender {
     buffer: ResendBuffer,
     aim: LatestValue<Pose>,
     joints: LatestValue<HandJoints>,
-    /// Local time since which new samples, or repetitions, are waiting.
+    /// The local time at which new or repeated samples started waiting to be sent.
     waiting_since: Option<Micros>,
     sent_at: Micros,
     is_finishing: bool,
@@ -249,8 +249,8 @@ impl TrackerSender {
     }
 }
 
-/// The maximum number of new samples in a batch, so that later datagrams have room for its
-/// repetitions.
+/// Returns the maximum number of new samples in a batch. The limit leaves later datagrams enough
+/// room to repeat the batch.
 fn new_max(redundancy: u8) -> usize {
     MAX_BATCH_FRAMES / (usize::from(redundancy) + 1)
 }

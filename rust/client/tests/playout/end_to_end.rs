@@ -43,8 +43,8 @@ fn a_thinned_trajectory_keeps_its_precision_with_bursts_of_two_losses() {
     }
 }
 
-/// The 99th percentile of the errors in millimeters and degrees, and the largest jump in
-/// millimeters beyond the hand's own motion.
+/// Returns the 99th percentile of the errors, in millimeters and degrees, and the largest jump in
+/// millimeters that the hand's own motion does not explain.
 fn errors(motion: Motion, path: NetworkConditions) -> (f32, f32, f32) {
     let mut scene = TrackedHand::new(path, 7, true);
     scene.play(motion, Micros::from_secs(6));

@@ -18,7 +18,7 @@ pub(crate) enum Motion {
     Ballistic,
     /// A repeated throwing swing: up to 5 m/s at the release, in the middle of the swing.
     Throw,
-    /// A circle of 30 cm, once a second, while it rotates.
+    /// A rotating hand that moves in a 30 cm circle once a second.
     Circle,
     /// A drum stick, four hits per second: the velocity reverses within 2 ms.
     Drum,
@@ -96,7 +96,7 @@ fn ballistic(t: f32) -> (Vec3, Vec3) {
     (speed * t + 0.5 * gravity * t * t, speed + gravity * t)
 }
 
-/// The speed is a sine: at the release it is highest, and the acceleration is zero.
+/// The speed follows a sine curve. At the release, the speed peaks and the acceleration is zero.
 fn throw(t: f64) -> (Vec3, Vec3) {
     let peak = 5.0;
     let frequency = f64::from(FRAC_PI_2 / THROW_RELEASE_S);
@@ -114,7 +114,7 @@ fn circle(t: f64) -> (Vec3, Vec3) {
     (position, velocity)
 }
 
-/// Down onto the drum at 4 m/s and up again; the hit takes 2 ms.
+/// The stick hits the drum at 4 m/s and rises again. The hit takes 2 ms.
 fn drum(t: f64) -> (Vec3, Vec3) {
     const HIT_S: f64 = 0.002;
     const SPEED: f64 = 4.0;
@@ -134,7 +134,7 @@ fn drum(t: f64) -> (Vec3, Vec3) {
             let height = low - speed * since + acceleration * since * since / 2.0;
             (height, acceleration * since - speed)
         } else {
-            // Up again in reverse, and a rest at the top.
+            // The stick rises with the reversed motion, then rests at the top.
             let rise = (since - HIT_S).min(before);
             (
                 low + speed * rise - fall * rise * rise / 2.0,

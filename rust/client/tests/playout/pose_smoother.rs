@@ -7,8 +7,8 @@ use synced_protocol::{id::mix, input::InputFrame, time::Micros};
 
 use crate::motion::{MOTIONS, Motion, START, angle_between, at_ms};
 
-/// The arrivals of a motion's samples: batches of four every 4 ms, with jitter of up to `jitter_ms`
-/// and some lost.
+/// Returns the arrivals of a motion's samples. Batches of four are sent every 4 ms, with up to
+/// `jitter_ms` of jitter, and some are lost.
 fn arrivals(
     motion: Motion,
     jitter_ms: u64,
@@ -67,8 +67,8 @@ proptest! {
         let motion = MOTIONS[motion];
         for [before, after] in shown(motion, (jitter_ms, loss_percent, seed), frame_us, delay_us) {
             let seconds = frame_us as f32 * 1e-6;
-            // An extrapolation error after at most 35 ms at full speed decays, and each frame
-            // corrects a part of it.
+            // The extrapolation error is at most 35 ms of motion at full speed. Each frame corrects
+            // a fraction of it.
             let share = 1.0 - (-seconds / SMOOTHING.as_secs_f64() as f32).exp();
             let max = motion.speed_max() * (1.6 * seconds + 0.05 * share) + 1e-5;
             let leap = before.position.distance(after.position);
@@ -167,7 +167,7 @@ fn a_jump_is_shown_at_once_even_if_its_sample_is_late() {
 fn an_error_above_the_smoothing_limit_is_corrected_at_once() {
     for (metres, at_once) in [(SMOOTHED_M_MAX - 0.1, false), (SMOOTHED_M_MAX + 0.1, true)] {
         let mut stall = StalledHand::new();
-        // Slow enough not to be a jump.
+        // Move slowly enough that this does not count as a jump.
         for ms in 139..=400 {
             stall.trajectory.insert(elsewhere(ms, metres, false));
         }

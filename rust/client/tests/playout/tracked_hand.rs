@@ -22,7 +22,7 @@ const FRAME: Micros = Micros(11_111);
 /// No sample arrives later than this.
 const SETTLED: Micros = Micros::from_millis(200);
 
-/// Two players: the first one's hand is tracked, the second one shows it.
+/// Two players. The first has a tracked hand, which the second displays.
 pub(crate) struct TrackedHand {
     pub(crate) net: Network,
     hand: NodeId,
@@ -40,7 +40,8 @@ pub(crate) struct Screen {
     /// The largest error of the trajectory after all late samples have arrived, in meters and
     /// radians.
     pub(crate) drawn: (f32, f32),
-    /// The largest distance between two frames beyond the hand's maximum movement, in meters.
+    /// The largest amount, in meters, by which the movement between two frames exceeded the hand's
+    /// maximum movement.
     pub(crate) leap_max: f32,
     before: Option<InputFrame>,
 }
@@ -73,7 +74,7 @@ impl TrackedHand {
         }
     }
 
-    /// Moves and shows the hand; errors count after the first second.
+    /// Moves and displays the hand. Errors in the first second are ignored.
     pub(crate) fn play(&mut self, motion: Motion, span: Micros) {
         let begun = self.net.now();
         let mut frame_at = begun;

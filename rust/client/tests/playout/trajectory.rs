@@ -227,7 +227,7 @@ proptest! {
         for frame in motion.samples(START, at_ms(700), Micros::from_millis(interval_ms)) {
             trajectory.insert(frame);
         }
-        // A cubic across a drum hit exceeds the speeds at its ends by up to a half.
+        // A cubic across a drum hit is up to 50% faster than at its ends.
         let max = 1.6 * motion.speed_max() * 1e-4 + 1e-6;
         for step in 0..1_000 {
             let [a, b] = [step, step + 1].map(|step| {

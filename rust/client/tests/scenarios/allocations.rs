@@ -22,7 +22,7 @@ use synced_protocol::{
     value::Value,
 };
 
-/// The allowance for pings and statistics.
+/// The number of allocations per second allowed for pings and statistics.
 const PER_SECOND_MAX: u64 = 16;
 
 /// A session in which the other player has a hand.

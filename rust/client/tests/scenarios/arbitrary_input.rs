@@ -102,7 +102,7 @@ fn messages() -> impl Strategy<Value = ServerMessage> {
     ]
 }
 
-/// Generates leader messages, both truthful and false.
+/// Generates `Leader` messages, both accurate and inaccurate.
 fn leaders() -> impl Strategy<Value = Leader> {
     let server = || (0..6_u16).prop_map(ServerId);
     let servers = prop::collection::vec(server(), 0..6);
@@ -254,7 +254,7 @@ impl TestDriver {
         Event::Woken
     }
 
-    /// A connection by its index from the newest.
+    /// Returns a connection by index, where 0 is the newest connection.
     fn connection(&self, at: usize) -> ConnectionId {
         let newest_first = self.connections.iter().rev().cycle().nth(at);
         newest_first.copied().unwrap_or(ConnectionId(0))

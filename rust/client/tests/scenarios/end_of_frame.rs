@@ -13,7 +13,7 @@ use synced_protocol::{
     value::Value,
 };
 
-/// A frame in which the game moves something, and may also make a proposal.
+/// Runs a frame in which the game sets a live value, and optionally makes a proposal.
 fn frame(script: &mut ScriptedServer, proposes: bool) {
     let (node, at) = (NodeId::spawned(ME, 1), script.now);
     script.outputs.clear();

@@ -70,7 +70,7 @@ fn a_transfer_to_the_current_owner_causes_no_event() {
     assert!(painted < given, "{events:?}");
 }
 
-/// A live datagram as the leader relays it, with one value.
+/// Returns a live datagram with one value, as a server relays it.
 fn relayed(player: PlayerId, sequence: u32, node: NodeId, stamp: Micros) -> Bytes {
     let mut writer = LiveWriter::default();
     writer.begin(sequence, stamp);

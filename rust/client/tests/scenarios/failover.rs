@@ -21,9 +21,9 @@ use synced_protocol::{
     time::Micros,
 };
 
-/// The time from a leader's end to the election of the next.
+/// The time from a leader's failure to the election of the next leader.
 const ELECTION: Micros = Micros::from_millis(8);
-/// The maximum time that a player then waits for the dead leader to respond.
+/// The maximum time that a player waits for the dead leader to respond after the election.
 const SUSPICION: Micros = Micros(4 * LATENCY.0 + SUSPICION_MIN.0);
 
 fn config() -> SessionConfig {
@@ -52,7 +52,7 @@ fn is_decided(cluster: &SimulatedCluster, seq: ClientSeq) -> bool {
     cluster.client(0).game.decisions.contains_key(&seq)
 }
 
-/// Kills the leader and elects the next; returns the time until a proposal was confirmed again.
+/// Kills the leader and elects `next`. Returns the time until the next proposal is confirmed.
 fn fail_over(cluster: &mut SimulatedCluster, next: usize) -> Micros {
     let leader = cluster.true_leader().unwrap();
     let killed_at = cluster.now();
@@ -74,7 +74,7 @@ fn a_failover_takes_two_round_trips_after_the_election_and_is_not_reported() {
     let before = cluster.client(0).session.poll_deadline();
     assert!(before.is_some());
     let span = fail_over(&mut cluster, 1);
-    // The announcement, hello and welcome, the proposal and its confirmation.
+    // Five one-way trips: the announcement, hello, welcome, proposal and confirmation.
     assert_eq!(span, ELECTION + SUSPICION + Micros(5 * LATENCY.0));
     let game = &cluster.client(0).game;
     assert_eq!((game.joins.len(), game.attempts.as_slice()), (1, &[][..]));

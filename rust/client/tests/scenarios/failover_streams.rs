@@ -13,7 +13,7 @@ use synced_protocol::{
 
 const ANN: usize = 0;
 const BOB: usize = 1;
-/// The time from a leader's end to the election of the next, in milliseconds.
+/// The time from a leader's failure to the election of the next leader, in milliseconds.
 const ELECTION: u64 = 8;
 
 struct HandFailover {
@@ -67,7 +67,8 @@ impl HandFailover {
         self.swing(500);
     }
 
-    /// The longest time between two samples that the other player received, since a session time.
+    /// Returns the longest gap between the samples that the other player received, starting at
+    /// session time `from`.
     fn longest_gap(&self, from: Micros) -> Micros {
         let frames = &self.cluster.client(BOB).game.inputs[&self.node];
         let times = frames.iter().map(|frame| frame.sampled_at);

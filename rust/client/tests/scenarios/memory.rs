@@ -1,4 +1,4 @@
-//! Each component that stores data from a hostile server stays within its part of
+//! Tests that each component that stores data from a hostile server stays within its share of
 //! `HOSTILE_SERVER_MEMORY_MAX`.
 
 use allocation_counter::measure;
@@ -30,7 +30,7 @@ use crate::common::{
     },
 };
 
-/// 296 bytes of memory for each encoded byte.
+/// Returns a value that costs 296 bytes of memory per encoded byte.
 fn dictionaries(count: usize) -> Value {
     Value::Array(vec![Value::Dictionary(Vec::new()); count])
 }

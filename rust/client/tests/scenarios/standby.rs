@@ -95,7 +95,7 @@ impl ScriptedCluster {
         self.script.event(Event::Frame { connection, bytes });
     }
 
-    /// A standby server announces another leader, and the former one does not answer.
+    /// A standby server announces a new leader, and the former leader does not respond.
     fn lose_leader(&mut self, connection: ConnectionId, message: Leader) {
         self.send(connection, &ServerMessage::Leader(message));
         assert_eq!(self.closed(), [], "the old leader may still serve players");
@@ -229,7 +229,7 @@ fn the_only_server_that_accepts_players_is_found() {
     }
 }
 
-/// Server 1 is lost, and servers 2 to 4 accept no players, although one of them may be the leader.
+/// Server 1 is lost. Servers 2 to 4 do not accept players, although one of them may be the leader.
 fn find_the_fifth(leader: Option<u16>) {
     let takes_none = |server| {
         ServerMessage::Leader(Leader {
@@ -257,7 +257,7 @@ fn find_the_fifth(leader: Option<u16>) {
                 Target::At(address) if address == "server-1:7000" => {
                     cluster.close(attempt, CloseReason::TimedOut);
                 }
-                // The first of the configured addresses that answers.
+                // Connect to the first configured address that responds.
                 _ => {
                     cluster.connected(attempt);
                     cluster.send_first(attempt, &takes_none(4));
@@ -397,7 +397,7 @@ fn two_welcomes_are_accepted_after_two_hellos_on_one_connection() {
     let [second, _] = cluster.standbys;
     cluster.lose_leader(second, leader_message(2, 4, Some(2)));
     assert!(cluster.sent_hello(second));
-    // Both were sent before the hello was received.
+    // The server sent both messages before it received the hello.
     cluster.send(second, &ServerMessage::Leader(leader_message(2, 5, None)));
     cluster.send(
         second,

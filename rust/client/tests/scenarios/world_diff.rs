@@ -26,7 +26,7 @@ const _: () = assert!(
         <= SNAPSHOT_LIVE_MEMORY_MAX
 );
 
-/// A world with random changes, some of which it rejects.
+/// A world that receives random changes and rejects some of them.
 #[derive(Clone)]
 struct RandomWorld {
     world: World,
@@ -164,7 +164,7 @@ proptest! {
         show(&mut script, &random);
         script.game.assert_equals(&random.world);
 
-        // The server may even have another history with the same ids.
+        // The server may even have restarted with a different world that reuses the same ids.
         if restarted {
             random = RandomWorld::new();
         }

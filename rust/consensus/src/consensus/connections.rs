@@ -18,8 +18,8 @@ use crate::{
     group::Group,
 };
 
-/// The number of servers that a non-member remembers. Beyond this, the least recently received
-/// servers are dropped.
+/// The number of servers that a non-member remembers. Beyond this, it drops the servers that were
+/// least recently listed in a roster.
 const KNOWN_SERVERS_MAX: usize = MAX_REPLICAS;
 
 impl Consensus {

@@ -45,7 +45,8 @@ pub struct Consensus {
     events: VecDeque<(GroupId, RaftEvent)>,
     last_write: WriteId,
     written_bytes: u64,
-    /// Addresses of the initial members and from rosters, used while this server is not a member.
+    /// The addresses of the initial members and of the servers in received rosters. Used while this
+    /// server is not a member.
     known_servers: Vec<MemberAddress>,
     requested_connections: Option<Vec<PeerAddress>>,
     next_hello: Micros,
@@ -122,7 +123,8 @@ impl Consensus {
             let (_, mut io) = self.split();
             Group::store_empty(&mut io, group);
         }
-        // The voters must stay connected for this group, even after they leave the other groups.
+        // Store the voters' addresses, so that they stay connected for this group even after they
+        // leave the other groups.
         let address = |voter: &ReplicaId| {
             let mut known = self.groups.values().flat_map(|it| &it.members().addresses);
             known.find(|it| it.peer.server == voter.server()).cloned()
@@ -377,7 +379,7 @@ impl Consensus {
         Some(status)
     }
 
-    /// Where the log of a group stands; `None` if this server does not have it.
+    /// Returns the log position of a group, or `None` if the group is unknown.
     #[must_use]
     pub fn position(&self, group: GroupId) -> Option<LogPosition> {
         self.groups.get(&group).map(Group::position)

@@ -14,7 +14,7 @@ use crate::codec::{
     VoteResponse,
 };
 
-/// The context by which raft-rs marks vote requests of a leader transfer.
+/// The context string with which raft-rs marks the vote requests of a leader transfer.
 const CAMPAIGN_TRANSFER: &[u8] = b"CampaignTransfer";
 
 /// Converts an entry for raft-rs. A membership change goes into `context`: raft-rs would parse

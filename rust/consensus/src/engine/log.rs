@@ -27,7 +27,8 @@ const LAG_FACTOR: usize = 4;
 pub(crate) struct RaftLog {
     /// The consecutive entries after `start`.
     entries: VecDeque<Entry>,
-    /// Index and term of the entry that precedes `entries`. It is never after the snapshot.
+    /// The index and term of the entry that precedes `entries`. The index never exceeds the
+    /// snapshot's index.
     start: (u64, u64),
     snapshot: Arc<LogSnapshot>,
     hard_state: HardState,
@@ -168,7 +169,8 @@ impl RaftLog {
     }
 }
 
-/// An entry without the `data` that only raft-rs's own codec needs.
+/// Returns a copy of the entry. The `data` of a membership change is cleared, because only the
+/// raft-rs codec needs it.
 fn without_data(entry: &Entry) -> Entry {
     let mut without_data = entry.clone();
     if without_data.get_entry_type() != EntryType::EntryNormal {

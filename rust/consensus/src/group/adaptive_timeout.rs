@@ -1,10 +1,10 @@
 //! An election timeout that adapts to recent gaps in contact with live leaders.
 //!
 //! A leader or follower that is short of CPU time causes gaps in contact (silences) even though the
-//! leader is alive. If silences are frequent, a follower waits longer than their recent length
-//! before it campaigns or grants a pre-vote. Otherwise the configured timeout applies, so a dead
-//! leader is replaced quickly. The follower promises the leader not to vote for that long, and
-//! keeps the promise even if its timeout shrinks.
+//! leader is alive. If silences are frequent, a follower raises its timeout above their recent
+//! length before it campaigns or grants a pre-vote. Otherwise the configured timeout applies, so a
+//! dead leader is replaced quickly. The follower promises the leader not to vote for the duration
+//! of the timeout, and keeps the promise even if the timeout shrinks.
 
 use synced_protocol::time::Micros;
 
@@ -32,8 +32,8 @@ impl AdaptiveTimeout {
         }
     }
 
-    /// Records that a message from the leader arrived `silence` later than expected, without this
-    /// replica having campaigned.
+    /// Records that a message from the leader arrived `silence` later than expected, but before
+    /// this replica campaigned.
     pub(super) fn record_silence(&mut self, now: Micros, silence: Micros, tick: Micros) {
         self.rotate(now);
         let ticks = usize::try_from(silence.0 / tick.0).unwrap_or(TICKS_MAX);

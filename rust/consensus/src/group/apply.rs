@@ -39,8 +39,8 @@ impl Group {
         self.start_serving(io, term);
     }
 
-    /// Once an entry of the leader's own term is committed, all earlier ones are too (Raft, section
-    /// 8).
+    /// Starts serving once an entry from the leader's own term is committed, which implies that all
+    /// earlier entries are committed (Raft, section 8).
     fn start_serving(&mut self, io: &mut GroupIo<'_>, term: u64) {
         let Some(leadership) = self
             .leadership

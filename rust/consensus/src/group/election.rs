@@ -87,16 +87,17 @@ impl Group {
         }
     }
 
-    /// A single voter wins immediately, and raft-rs does not expect unstored entries at that point.
+    /// Whether this replica may campaign. A single voter waits until its entries are stored,
+    /// because it wins immediately and raft-rs does not expect unstored entries at that point.
     fn may_campaign(&self, io: &GroupIo<'_>) -> bool {
         !self.election.sticks_to_leader(io)
             && !self.has_unstored_snapshot()
             && (self.unstored.is_empty() || members::all_voters(&self.members).len() > 1)
     }
 
-    /// Whether to ignore a vote request, because there is a current leader or this replica may have
-    /// made a promise to a leader before it restarted. Pre-votes are also ignored while this
-    /// replica would not campaign itself.
+    /// Whether to ignore a vote request. Requests are ignored while there is a current leader, or
+    /// while a promise made before a restart may still hold. Pre-votes are also ignored while
+    /// leader contact is too recent for this replica to campaign.
     pub(super) fn ignores_vote_request(&self, io: &GroupIo<'_>, pre_vote: bool) -> bool {
         self.election.sticks_to_leader(io)
             || (pre_vote && self.election.has_recent_contact(io))

@@ -122,8 +122,8 @@ impl ElectionTimer {
         };
     }
 
-    /// Records that a quorum has acknowledged a heartbeat sent after `before`. Any delay caused by
-    /// this leader's own longer ticks is not counted.
+    /// Records that a quorum has acknowledged a heartbeat sent after `before`. Delay that results
+    /// from the leader's lengthened ticks does not count as silence.
     pub(super) fn record_quorum_contact(&mut self, io: &GroupIo<'_>, before: Micros) {
         let waited = self.tick.since(io.config.tick);
         let silence = io.now.since(before).since(waited);
@@ -136,9 +136,9 @@ impl ElectionTimer {
         io.now < self.no_votes_until.max(self.last_contact + least)
     }
 
-    /// Promises not to vote for as long as this replica would not campaign itself, and returns that
-    /// duration for the heartbeat response. This keeps the lease of a busy leader from expiring
-    /// between late heartbeats.
+    /// Promises not to vote until this replica's own election timeout is about to expire, and
+    /// returns that duration for the heartbeat response. This keeps the lease of a busy leader from
+    /// expiring between late heartbeats.
     pub(super) fn stick_to_leader(&mut self, io: &GroupIo<'_>) -> Micros {
         let stickiness = self.stickiness(io).min(stickiness_max(io.config));
         let until = io.now + stickiness;

@@ -19,7 +19,8 @@ pub(crate) struct GroupIo<'a> {
     pub(crate) last_write: &'a mut WriteId,
     /// Bytes of the entries that all groups have written since the start.
     pub(crate) written_bytes: &'a mut u64,
-    /// The maximum growth of `written_bytes` between two snapshots of a group that has new entries.
+    /// A group with new entries takes a snapshot once `written_bytes` has grown by this much since
+    /// its last snapshot.
     pub(crate) snapshot_span_bytes: u64,
 }
 

@@ -103,8 +103,8 @@ impl Group {
         if voters == now {
             return self.finish();
         }
-        // A voter that has lost its store counts as failed until it is replaced, and a smaller
-        // group tolerates fewer failures.
+        // Do not shrink the group while a voter that lost its store is being replaced. That voter
+        // counts as failed, and a smaller group tolerates fewer failures.
         let is_being_replaced = |voter: &ReplicaId| {
             io.peers.is_connected(voter.server()) && io.peers.replica(voter.server()) > Some(*voter)
         };
@@ -133,8 +133,8 @@ impl Group {
         }
     }
 
-    /// Finishes a change once all target servers are voters. Returns an update for one changed
-    /// address, or `None` if the change is complete.
+    /// Finishes a change once all target servers are voters. If a server's address has changed,
+    /// returns the update for that address. Returns `None` when the change is complete.
     fn finish(&mut self) -> Option<MembershipChange> {
         let target = self.target_members.as_ref()?;
         let known = &self.members.addresses;
@@ -224,8 +224,8 @@ impl Group {
         Some(voters).filter(|voters| voters.iter().ne(self.members.voters.iter()))
     }
 
-    /// Whether a majority of these voters is reachable. Otherwise the change would leave the group
-    /// without a quorum, unable even to undo it.
+    /// Whether a majority of these voters is reachable. If not, the change would leave the group
+    /// without a quorum, and could not even be undone.
     fn has_reachable_quorum(&self, io: &GroupIo<'_>, voters: &BTreeSet<ReplicaId>) -> bool {
         let is_latest = |voter: ReplicaId| io.peers.replica(voter.server()) == Some(voter);
         let is_reachable_voter = |voter: ReplicaId| {

@@ -123,12 +123,13 @@ impl Group {
         std::mem::replace(&mut self.peers_changed, false)
     }
 
-    /// Servers that are to become members.
+    /// Returns the servers that an operator has requested as members.
     pub(crate) fn target_members(&self) -> &[MemberAddress] {
         self.target_members.as_deref().unwrap_or_default()
     }
 
-    /// Whether this replica is not a member, or not yet.
+    /// Whether this replica is outside the group, either because it was removed or because it has
+    /// not been added yet.
     pub(crate) fn is_nonmember(&self) -> bool {
         !members::contains(&self.members, self.own)
     }
@@ -168,7 +169,7 @@ impl Group {
         queue_write(io, self.id, fill)
     }
 
-    /// Begins a group in the store, without members and entries.
+    /// Creates a group in the store, with no members and no entries.
     pub(crate) fn store_empty(io: &mut GroupIo<'_>, group: GroupId) {
         let nothing = LogSnapshot::initial(Members::default());
         queue_write(io, group, |write| write.snapshot = Some(Arc::new(nothing)));

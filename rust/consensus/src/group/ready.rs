@@ -196,7 +196,7 @@ impl Group {
         }
     }
 
-    /// Reports a change of term, leader or own role.
+    /// Reports a change of the term, the leader or this replica's role.
     fn update_role(&mut self, io: &mut GroupIo<'_>) {
         let (term, is_leader) = (self.term(), self.is_leader());
         let led = self.leadership.map(|leadership| leadership.term);

@@ -75,7 +75,7 @@ impl Group {
         }
     }
 
-    /// Whether this replica follows a leader in this term.
+    /// Whether this replica is a follower of `leader` in `term`.
     pub(super) fn follows(&self, leader: ReplicaId, term: u64) -> bool {
         let raft = &self.engine.raft;
         raft.state == StateRole::Follower && (raft.term, raft.leader_id) == (term, leader.0)
@@ -121,8 +121,8 @@ impl Group {
         }
     }
 
-    /// TimeoutNow is accepted only from the leader of the current term, and not by a single voter,
-    /// which would win at once.
+    /// Whether to accept TimeoutNow. It must come from the leader of the current term. A single
+    /// voter ignores it, because that voter would win immediately.
     fn accepts_timeout_now(&self, from: ReplicaId, term: u64) -> bool {
         let raft = &self.engine.raft;
         term == raft.term
@@ -194,7 +194,8 @@ impl Group {
         io.peers.send_heartbeat_response(from, times, response);
     }
 
-    /// A failed replica still tracks the leader, so that it can report it.
+    /// Handles a heartbeat after this replica has failed. The replica still tracks the leader, in
+    /// order to report it.
     fn receive_heartbeat_as_failed(
         &mut self,
         io: &mut GroupIo<'_>,

@@ -54,7 +54,7 @@ fn repeated_heartbeats_get_the_same_response_with_a_new_timestamp() {
     assert_eq!(first.1, second.1);
 }
 
-/// Every message that a leader sends; the snapshot offer first, because the chunk belongs to it.
+/// Returns every kind of message that a leader sends. The snapshot offer comes before its chunk.
 fn leader_messages() -> Vec<Message> {
     let position = SnapshotPosition { index: 9, term: 2 };
     let append = AppendEntries {
@@ -120,7 +120,7 @@ fn every_message_from_the_leader_counts_as_contact() {
         assert_eq!(responses, [], "message {position}");
         let mut replica = follower(2);
         replica.receive(CONTACT, 2, &leader_messages()[0]);
-        // Silences of three ticks have raised its timeout from five.
+        // Silences of three ticks have raised the replica's timeout from five ticks to six.
         assert_eq!(
             ticks_until_campaign(&mut replica, message),
             6,

@@ -166,8 +166,8 @@ fn a_leader_ignores_vote_requests_except_in_a_leader_transfer() {
     }
 }
 
-/// A follower reports its progress, so that it is sent all missing entries, while heartbeats are
-/// due.
+/// Heartbeats are due at the moment when a follower's progress report triggers the sending of all
+/// its missing entries.
 #[test]
 fn heartbeats_are_sent_before_all_other_messages() {
     let (mut replica, now) = serving_leader();

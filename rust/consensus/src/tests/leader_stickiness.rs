@@ -12,12 +12,12 @@ use crate::{
     tests::TestReplica,
 };
 
-/// The time of contact with the leader.
+/// The time at which the follower receives the leader's heartbeat.
 pub(crate) const CONTACT: Micros = Micros::from_millis(100);
 /// Five ticks minus half a tick.
 pub(crate) const STICKINESS: Micros = Micros(4_500);
 
-/// Last moment of leader stickiness, and the first after it.
+/// The last instant of leader stickiness, and the first instant after it.
 const LAST: Micros = Micros(CONTACT.0 + STICKINESS.0 - 1);
 const AFTER: Micros = Micros(CONTACT.0 + STICKINESS.0);
 
@@ -80,8 +80,8 @@ pub(crate) fn follower(term: u64) -> TestReplica {
     replica
 }
 
-/// Asserts that no vote is granted until leader stickiness ends, and that a vote is granted in this
-/// term afterward.
+/// Asserts that no vote is granted until leader stickiness ends, and that a vote in `term` is
+/// granted afterward.
 fn assert_sticks_to_leader(start: impl Fn() -> TestReplica, term: u64) {
     for request in [VOTE, PRE_VOTE] {
         for term in [term - 1, term, term + 1] {
@@ -179,7 +179,7 @@ fn the_response_to_a_repeated_heartbeat_echoes_its_timestamp() {
 
 #[test]
 fn a_restarted_replica_grants_no_vote_until_stickiness_ends() {
-    // The replica may have promised this long before the restart.
+    // This is the longest promise not to vote that the replica may have made before the restart.
     let longest = Micros(63_500);
     let restarted = || TestReplica::restart(follower(2).stored, LAST - (longest - Micros(1)));
     assert_eq!(restarted().status().leader, None);

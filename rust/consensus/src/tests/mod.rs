@@ -51,7 +51,7 @@ fn start_at(stored: StoredGroup, now: Micros) -> Consensus {
     consensus
 }
 
-/// A frame with one message between first incarnations.
+/// Encodes a frame with one message. Sender and receiver are both in their first incarnation.
 pub(crate) fn frame(message: &Message) -> Bytes {
     let mut bytes = Vec::new();
     Header {

@@ -1,4 +1,4 @@
-//! Random faults from many seeds; after they end the cluster must recover with all committed
+//! Injects random faults from many seeds. Afterward, the cluster must recover with all committed
 //! entries.
 
 use synced_consensus::{RaftConfig, ReplicaStatus, TargetMembers};
@@ -188,7 +188,8 @@ fn change(cluster: &mut TestCluster, incarnation: &mut u32) {
                 (0..odd as u64).map(|n| server(u16::try_from((first + n - 1) % 7 + 1).unwrap()));
             change_members(cluster, &servers.collect::<Vec<_>>());
         }
-        // Only one server at a time may lose its store: a quorum in memory tolerates no more.
+        // Only one server at a time may lose its store, because a quorum with in-memory durability
+        // tolerates no more.
         2 if all_voters_are_current(cluster) => {
             *incarnation += 1;
             cluster.kill_and_lose_store(one, *incarnation);

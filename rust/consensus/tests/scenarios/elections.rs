@@ -82,8 +82,8 @@ fn at_most_two_missed_ticks_are_run_after_a_stall() {
     cluster.run(Micros(3_490));
     cluster.shared().sent.clear();
     cluster.run(Micros(20));
-    // Two heartbeats to each of two followers. Their times are equal, so they share one datagram or
-    // two.
+    // Each of two followers is sent two heartbeats. They have the same send time, so they may share
+    // a datagram.
     let datagrams = cluster.shared().sent["datagrams"];
     assert!((2..=4).contains(&datagrams), "{datagrams}");
     cluster.run_ms(50);

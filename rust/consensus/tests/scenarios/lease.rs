@@ -102,7 +102,7 @@ fn a_leader_has_no_lease_after_a_long_stall() {
     );
 }
 
-/// A rolling restart to a longer election timeout, with the leader as the first server.
+/// Simulates a rolling restart that raises the election timeout, starting with the leader.
 #[test]
 fn a_lease_is_limited_by_the_followers_election_timeout() {
     for seed in 0..20 {
@@ -173,8 +173,8 @@ fn one_follower_that_loses_contact_does_not_depose_the_leader() {
     assert!(cluster.holds_lease(leader));
 }
 
-/// Two followers lose contact with the leader and would elect another. The other two followers
-/// restart, which erases their memory of the leader.
+/// Two followers lose contact with the leader and try to elect a new leader. The other two
+/// followers restart, which erases their memory of the leader.
 #[test]
 fn restarted_voters_do_not_break_the_lease() {
     for seed in 0..50 {

@@ -12,8 +12,8 @@ fn target(servers: impl IntoIterator<Item = u16>) -> TargetMembers {
     }
 }
 
-/// Changes the voters under load and runs until that is complete; only few proposals may be
-/// rejected meanwhile.
+/// Changes the voters under load and runs until the change is complete. Asserts that few proposals
+/// are rejected meanwhile.
 fn change(cluster: &mut TestCluster, servers: &[u16]) {
     let leader = cluster.leader().unwrap();
     let requested = target(servers.iter().copied());

@@ -60,7 +60,8 @@ fn proposals_are_batched_while_others_are_in_flight() {
         cluster.propose(leader, GROUP, "x").unwrap();
     }
     cluster.run(Micros(6_500));
-    // The first entry, its responses and commit, then the other 99 in one batch.
+    // Expect frames for the first entry, its responses and its commit, then one batch with the
+    // other 99 entries.
     assert!(
         cluster.shared().sent["frames"] <= 7,
         "{:?}",
@@ -188,7 +189,7 @@ fn heartbeats_of_many_groups_to_one_server_share_a_datagram() {
     );
     cluster.shared().sent.clear();
     cluster.run_ms(100);
-    // To each of two followers and back, every tick.
+    // Each tick has one heartbeat and one response for each of two followers.
     let datagrams = cluster.shared().sent["datagrams"];
     assert!(
         (380..=420).contains(&datagrams),

@@ -256,7 +256,7 @@ impl PeerLogic for TestServer {
     }
 
     fn poll_peer_output(&mut self) -> Option<PeerOutput> {
-        // All servers are connected, so that servers outside the group get a chance to disturb it.
+        // Connect all servers, so that non-members have the opportunity to disrupt the group.
         if !std::mem::replace(&mut self.has_requested_peers, true) {
             let peers = (1..=SERVERS_MAX)
                 .map(|id| address(ServerId(id)).peer)

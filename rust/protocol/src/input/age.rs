@@ -1,5 +1,4 @@
-//! The age of a batch's first sample when its datagram is sent, in ticks, as a variable-length
-//! number.
+//! Encodes the age of a batch's first sample at send time, as a variable-length number of ticks.
 
 use crate::{
     bits::{BitReader, BitWriter},

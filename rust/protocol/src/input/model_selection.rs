@@ -1,4 +1,4 @@
-//! Chooses the prediction models of a batch by their errors on the samples, before quantization.
+//! Chooses the prediction models for a batch by comparing their errors on the unquantized samples.
 
 use super::{
     model::{PoseModel, PredictionModel, VelocityModel},
@@ -22,7 +22,7 @@ pub(super) struct ModelSelector {
     angular: PredictionErrors,
 }
 
-/// The change between two samples, in steps.
+/// The change between two samples, in quantized units.
 #[derive(Debug)]
 struct MotionDelta {
     ticks: f64,
@@ -32,7 +32,7 @@ struct MotionDelta {
     angular: [f64; 3],
 }
 
-/// The error of each model in steps, summed over the axes.
+/// The error of each model in quantized units, summed over the axes.
 #[derive(Debug, Default)]
 struct PredictionErrors {
     constant: f64,
@@ -59,7 +59,7 @@ impl ModelSelector {
         }
     }
 
-    /// Excludes the next sample, which is not predicted.
+    /// Starts a new sequence, because the next sample is not predicted.
     pub(super) fn restart(&mut self) {
         self.before = None;
         self.last_delta = None;
@@ -169,7 +169,7 @@ mod tests {
     use crate::input::Precision;
 
     /// Returns the best model for ten samples at 1 ms intervals. Positions and velocities are given
-    /// in steps.
+    /// in quantized units.
     fn best(position: impl Fn(f64) -> f64, linear: impl Fn(f64) -> f64) -> PredictionModel {
         let scale = StepSizes::of(Precision::Fine);
         let mut selector = ModelSelector::new(scale);
@@ -186,7 +186,7 @@ mod tests {
         selector.best()
     }
 
-    /// The linear velocity of one position step per millisecond, in steps.
+    /// The quantized linear velocity that moves the position by one quantized unit per millisecond.
     const VELOCITY_PER_STEP: f64 = 11.0;
 
     #[test]

@@ -1,4 +1,4 @@
-//! Conversion between samples and quantization steps, before rounding.
+//! Converts samples to and from quantized units, without rounding.
 
 use glam::DQuat;
 
@@ -10,7 +10,7 @@ use super::{
 };
 use crate::time::Micros;
 
-/// The pose and velocities of a controller, in steps.
+/// The pose and velocities of a controller, in quantized units.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Motion {
     pub(super) position: [f64; 3],

@@ -17,7 +17,7 @@ use super::{
 };
 use crate::time::Micros;
 
-/// A sample with a larger residual, in steps, becomes a keyframe.
+/// A sample becomes a keyframe if its residual exceeds this many quantized units.
 const RESIDUAL_MAX: f64 = 2_000.0;
 
 /// The data that the encoder will write for a batch.
@@ -50,7 +50,7 @@ impl Default for SampleBuffer {
     }
 }
 
-/// The difference between a sample and its prediction, in steps.
+/// The difference between a sample and its prediction, in quantized units.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Residual {
     pub(super) linear: [i32; 3],
@@ -192,7 +192,7 @@ impl ResidualSource for ResidualMeter {
     }
 }
 
-/// Rounds to the nearest step.
+/// Rounds to the nearest quantized unit.
 #[inline]
 fn rounded(difference: [f64; 3]) -> Result<[i32; 3], ResidualTooLarge> {
     if difference

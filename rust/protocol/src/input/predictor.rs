@@ -1,8 +1,8 @@
 //! Predicts the next sample, identically in encoder and decoder.
 //!
-//! Predictions are in steps but not rounded: with a residual of zero, the prediction itself is the
-//! decoded sample. So an accurate prediction costs no bits, wherever the sample lies between two
-//! steps.
+//! Predictions are in quantized units but are not rounded. If the residual is zero, the prediction
+//! itself is the decoded sample. An accurate prediction therefore costs no bits, even if the sample
+//! lies between two grid points.
 //!
 //! The arithmetic is part of the protocol: additions, multiplications, divisions and square roots
 //! of 64-bit floats, which give the same bits on every machine.
@@ -23,7 +23,8 @@ pub(super) enum MotionVector {
     Position,
 }
 
-/// Provides the residual for each prediction, in the order velocities, position, orientation.
+/// Provides the residual for each prediction: first the velocities, then the position, then the
+/// orientation.
 pub(super) trait ResidualSource {
     type Error;
     fn vector(
@@ -43,7 +44,7 @@ pub(super) struct Predictor {
     angular: VectorPredictor,
     position: VectorPredictor,
     orientation: [f64; 4],
-    /// The rotation rate in steps per tick. Zero unless the model is extrapolated.
+    /// The rotation rate in quantized units per tick. Zero unless the model is extrapolated.
     rotation_rate: [f64; 3],
 }
 

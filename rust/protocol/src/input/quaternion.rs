@@ -1,10 +1,10 @@
 //! Quantized orientations: a variant of the "smallest three" encoding, which stores the ratios of
 //! the other components to the largest one.
 //!
-//! This projects the sphere of unit quaternions onto the faces of a hypercube, one for each
-//! component that may be the largest; opposite quaternions are the same orientation. Two
-//! orientations differ by an angle of at most twice the distance of their ratios, so a uniform grid
-//! bounds the error everywhere.
+//! This projects the sphere of unit quaternions onto the faces of a hypercube, with one face for
+//! each component that may be the largest. Opposite quaternions represent the same orientation. The
+//! angle between two orientations is at most twice the distance between their ratios, so a uniform
+//! grid bounds the error everywhere.
 
 use crate::{
     bits::{BitReader, BitWriter},

@@ -1,7 +1,7 @@
 //! Rotations as Gibbs vectors, in arithmetic that gives the same bits on every machine.
 //!
-//! A Gibbs vector is the axis times the tangent of half the angle, so that no sine is needed.
-//! Orientations differ by an angle of at most twice the distance of their vectors.
+//! A Gibbs vector is the axis times the tangent of half the angle, which avoids computing sines.
+//! The angle between two orientations is at most twice the distance between their Gibbs vectors.
 
 use glam::Quat;
 

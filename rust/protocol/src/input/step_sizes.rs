@@ -4,8 +4,8 @@ use glam::Vec3;
 
 use super::{Precision, quaternion::QuaternionGrid};
 
-/// Step sizes. A decoded number is off by at most half a step, a vector by half the diagonal of a
-/// cube of steps.
+/// The quantization step sizes. The error of a decoded number is at most half a step. For a vector,
+/// this applies to each component.
 #[derive(Debug)]
 pub(super) struct StepSizes {
     /// The resolution of time, in microseconds; a divisor of [`NOMINAL_INTERVAL_US`].
@@ -19,7 +19,8 @@ pub(super) struct StepSizes {
 /// The interval between samples of a 1 kHz runtime.
 pub(super) const NOMINAL_INTERVAL_US: u64 = 1_000;
 
-/// The maximum magnitude of any number, in steps. This is about 55 km at the finest precision.
+/// The maximum magnitude of any number, in quantized units. This is about 55 km at the finest
+/// precision.
 const STEPS_MAX: f64 = 1e9;
 
 static EXACT: StepSizes = StepSizes {
@@ -57,18 +58,18 @@ impl StepSizes {
         (NOMINAL_INTERVAL_US / self.tick_us) as u32
     }
 
-    /// The change in position per tick, in steps, caused by one step of linear velocity.
+    /// The change in position per tick at a linear velocity of 1, both in quantized units.
     pub(super) const fn position_per_linear(&self) -> f64 {
         self.linear_m_s * self.tick_us as f64 / (1e6 * self.position_m)
     }
 
-    /// Half of the rotation per tick, in radians, caused by one step of angular velocity.
+    /// Half of the rotation per tick, in radians, at an angular velocity of one quantized unit.
     pub(super) const fn half_angle_per_angular(&self) -> f64 {
         self.angular_rad_s * self.tick_us as f64 / 2e6
     }
 }
 
-/// Converts a vector to steps, without rounding. NaN becomes zero.
+/// Converts a vector to quantized units, without rounding. NaN becomes zero.
 pub(super) fn to_steps(vector: Vec3, step: f64) -> [f64; 3] {
     let per_metre = 1.0 / step;
     vector.to_array().map(|number| {

@@ -41,8 +41,8 @@ impl VectorPredictor {
         add_scaled(self.value, self.rate, elapsed.ticks)
     }
 
-    /// Returns the state after a correction. With extrapolation, the rate is adjusted to the value
-    /// that would have predicted the sample.
+    /// Returns the state after a correction. With extrapolation, the new rate is the rate that
+    /// would have predicted the sample exactly.
     #[inline]
     pub(super) fn corrected(
         self,

@@ -13,15 +13,15 @@ use crate::{
 /// A compressed node id. Resolving it requires the sender's id and the receiver's world.
 ///
 /// Spawned ids are exact. A derived id is shortened to a prefix if the prefix is unique in the
-/// sender's world. If the receiver finds no match or several, it is at a different log index than
-/// the sender. It then skips the value and waits for a later update.
+/// sender's world. If the receiver finds no match or several, its world is at a different log index
+/// than the sender's. The receiver then skips the value and waits for a later update.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum NodeRef {
     /// The counter of a node that the sender spawned.
     Own(u32),
     /// A node that another player spawned.
     Spawned(PlayerId, u32),
-    /// The 24 bits of a derived id after the top one, which is always set.
+    /// The first 24 bits of a derived id, excluding the top bit, which is always set.
     Prefix(u32),
     /// The full id.
     Id(NodeId),

@@ -18,7 +18,7 @@ use synced_protocol::{
 
 const NODE: NodeId = NodeId(1);
 
-/// Values of `count` items that are short when encoded and large in memory.
+/// Generators of values with `count` items. Each value is small when encoded but large in memory.
 const SHAPES: [fn(usize) -> Value; 7] = [
     |count| Value::Array(vec![Value::Nil; count]),
     |count| Value::Array(vec![Value::Dictionary(Vec::new()); count]),

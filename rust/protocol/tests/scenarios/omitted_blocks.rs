@@ -1,5 +1,5 @@
-//! When a server drops blocks from a datagram, the remaining blocks keep their meaning and the
-//! datagram does not grow.
+//! When a server drops blocks from a datagram, the remaining blocks decode to the same values and
+//! the datagram does not grow.
 
 use proptest::{prelude::*, sample::subsequence};
 use synced_protocol::{

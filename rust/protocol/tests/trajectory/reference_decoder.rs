@@ -75,7 +75,7 @@ impl Bits<'_> {
     }
 }
 
-/// A sample in steps.
+/// A sample in quantized units.
 #[derive(Debug, Clone, Copy, Default)]
 struct Sample {
     tick: u64,

@@ -82,7 +82,7 @@ fn everything() -> [InputFrame; 4] {
         [0.499_95, 1.199_99, -0.299_97],
         [0.5, 0.0, -0.25, 1.0],
     );
-    // The mean of both velocities applied for 0.9 ms, plus one step.
+    // The mean of both velocities applied for 0.9 ms, plus one quantization step.
     let way = Vec3::new(4.01, -2.0, -0.01) * 0.45e-3 + Vec3::new(0.0, 0.000_11, 0.0);
     let second = InputFrame {
         sampled_at: SENT_AT - Micros(10_100),

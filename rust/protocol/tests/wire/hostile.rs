@@ -27,7 +27,7 @@ const VALUE_BYTES_PER_BYTE: usize = size_of::<Value>();
 /// A despawn has the highest ratio of memory to encoded size, at two bytes per mutation. While a
 /// list grows, its old buffer of half the size is also allocated.
 const FRAME_BYTES_PER_BYTE: usize = 3 * size_of::<Mutation>() / 2;
-/// The initial capacity of nested lists, and the text of an error.
+/// A fixed allowance for the initial capacity of nested lists and for an error message.
 const FRAME_BYTES_AT_ONCE: usize = 1024;
 
 fn allocated(read: impl FnOnce()) -> usize {
@@ -205,7 +205,7 @@ fn a_large_number_anywhere_in_a_frame_allocates_little() {
     }
 }
 
-/// Returns `beginning` followed by as many repetitions of `again` as fit.
+/// Returns `beginning`, followed by `again` repeated as often as fits in `bytes`.
 fn filled(beginning: &str, again: &str, bytes: usize) -> Vec<u8> {
     let mut filled = hex(beginning);
     let again = hex(again);

@@ -110,7 +110,7 @@ fn each_mutation_matches_golden_bytes() {
     assert_no_tag::<ClientMessage>(&[PROPOSE, "08"].concat());
 }
 
-/// Returns [`CUP`] with the line that has this comment replaced by `bytes`.
+/// Returns [`CUP`] with one line replaced by `bytes`. `comment` selects the line.
 fn cup_with(comment: &str, bytes: &str) -> String {
     let lines = CUP.lines().map(|line| match line.split_once('#') {
         Some((_, found)) if found.trim().starts_with(comment) => bytes,
@@ -121,7 +121,8 @@ fn cup_with(comment: &str, bytes: &str) -> String {
     lines.join("\n")
 }
 
-/// A proposal to spawn [`CUP`], up to the line with this comment, then `bytes`.
+/// Returns a proposal to spawn [`CUP`] that is cut off at the line with `comment` and continues
+/// with `bytes`.
 fn cup_until(comment: &str, bytes: &str) -> String {
     let cup = cup_with(comment, "|");
     let before = cup.split('|').next().unwrap_or_default();

@@ -198,8 +198,9 @@ impl World {
     /// A transaction from [`PlayerId::SERVER`] may write, call and transfer any node, but cannot
     /// spawn nodes.
     ///
-    /// An entry at or below [`World::log_index`] is a duplicate. So is a proposal at or below the
-    /// player's last sequence number, even if the original was rejected.
+    /// An entry is a duplicate if its index is at most [`World::log_index`]. A proposal is also a
+    /// duplicate if its sequence number is at most the player's last, even if the original was
+    /// rejected.
     ///
     /// # Errors
     /// Returns the [`Rejection`] and leaves `effects` unchanged if the entry is rejected.
@@ -329,8 +330,8 @@ impl World {
         Ok(ApplyOutcome::Applied)
     }
 
-    /// Sets each valid value and skips the rest. Since the leader proposed this entry, a node may
-    /// have been despawned, changed owner or received a newer value.
+    /// Sets each valid value and skips the rest. A node may have been despawned, changed owner or
+    /// received a newer value after the leader proposed this entry.
     fn set_final_values(
         &mut self,
         player: PlayerId,
@@ -390,7 +391,8 @@ impl World {
         effects: &mut Vec<Effect>,
     ) -> Result<ApplyOutcome, Rejection> {
         if id == PlayerId::SERVER {
-            // The maximum spawn counter leaves no ids, so the server cannot spawn nodes.
+            // Passing the maximum spawn counter leaves no free ids, so the server cannot spawn
+            // nodes.
             let executed = self.execute(id, u32::MAX, transaction, effects);
             return executed.map(|_| ApplyOutcome::Applied);
         }

@@ -34,7 +34,7 @@ fn with_ball() -> (Session, NodeId) {
     (session, ball)
 }
 
-/// A value newer than the whole log.
+/// Returns a final value that is newer than every log entry.
 fn value(session: &Session, node: NodeId, property: u8, value: Value) -> FinalValue {
     FinalValue {
         node,

@@ -1,4 +1,4 @@
-//! Invariants that hold for every history.
+//! Invariants that hold for every sequence of log entries.
 
 use crate::common::{Session, history};
 use proptest::{prelude::*, strategy::ValueTree, test_runner::TestRunner};

@@ -12,12 +12,12 @@ use synced_protocol::{
 };
 use synced_world::{Node, SnapshotWriter, World};
 
-/// 80 bytes of memory for each encoded byte.
+/// Returns a value that costs 80 bytes of memory per encoded byte.
 fn nulls(count: usize) -> Value {
     Value::Array(vec![Value::Nil; count])
 }
 
-/// 296 bytes of memory for each encoded byte.
+/// Returns a value that costs 296 bytes of memory per encoded byte.
 fn dictionaries(count: usize) -> Value {
     Value::Array(vec![Value::Dictionary(Vec::new()); count])
 }

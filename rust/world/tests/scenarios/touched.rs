@@ -39,7 +39,8 @@ fn with_level(nodes: usize) -> (Session, NodeId, NodeId) {
     (session, top, table)
 }
 
-/// Moves all nodes down and up again in every step but the last, which fails.
+/// Returns a transaction that repeatedly reparents `top` between the table and the root. Its last
+/// step fails.
 fn repeated_moves(top: NodeId, table: NodeId) -> Transaction {
     let anchors = [table, NodeId::ROOT].into_iter().cycle();
     let moves = anchors.map(|anchor| reparent(top, anchor));

@@ -26,7 +26,7 @@ struct UpstreamTest {
     sent: Vec<(Micros, Bytes)>,
 }
 
-/// Without thinning, for tests that count samples.
+/// Returns a configuration without thinning, for tests that count samples.
 fn all_samples() -> LiveConfig {
     LiveConfig {
         thinning: false,

@@ -265,7 +265,7 @@ impl Logic for Player {
 struct Core {
     server: Server,
     count: usize,
-    /// The latest term, and its leader once that is ready.
+    /// The latest term. `leader` is set once the term's leader is ready.
     term: Term,
     leader: Option<ServerId>,
     last_connection: u64,
@@ -277,7 +277,8 @@ pub struct Frontend {
     /// The term and leader that this server knows.
     term: Term,
     leader: Option<ServerId>,
-    /// When this server will learn of a term and its leader.
+    /// Pending announcements: the time at which this server learns of a term, the term, and its
+    /// leader.
     announcements: Vec<(Micros, Term, Option<ServerId>)>,
     /// Connections that have sent their first frame.
     connections: BTreeMap<ConnectionId, Connection>,
@@ -350,7 +351,8 @@ impl Frontend {
         });
     }
 
-    /// Drops the event if the player is not joined, like a leader that was deposed unknowingly.
+    /// Forwards an event to the core. Drops the event if the player is not joined, as a leader
+    /// would that does not know it was deposed.
     fn forward(
         &self,
         now: Micros,

@@ -42,7 +42,8 @@ pub struct Mirror {
     pub clock: ClockEstimate,
     pub stats: ClientStats,
     pub ended: Option<EndReason>,
-    /// Whether the server may have restarted with another history: then log indices may decrease.
+    /// Whether the server may have restarted with a different log, in which case log indexes may
+    /// decrease.
     pub another_history: bool,
     /// The number of times that the host has reset the world.
     pub world_resets: u32,
@@ -147,7 +148,7 @@ impl Mirror {
         }
     }
 
-    /// The nodes of a world as the mirror has them.
+    /// Converts a world's nodes to the mirror's representation.
     pub fn nodes_of(world: &World) -> BTreeMap<NodeId, MirrorNode> {
         let mirrored = world.nodes().map(|node| {
             let values = node.properties().iter();

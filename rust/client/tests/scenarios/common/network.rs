@@ -44,7 +44,7 @@ const TIMEOUTS: Timeouts = Timeouts {
 const UP: usize = 0;
 const DOWN: usize = 1;
 
-/// Returns whether a datagram of the player with this index is delivered.
+/// Decides whether a datagram is delivered. The first argument is the player's index.
 pub type Filter = Box<dyn FnMut(usize, &Datagram<'_>) -> bool>;
 
 pub struct Network {

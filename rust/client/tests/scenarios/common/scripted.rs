@@ -159,7 +159,7 @@ impl ScriptedServer {
         self.event(Event::Woken);
     }
 
-    /// The numbers of the proposals sent since the outputs were cleared.
+    /// Returns the sequence numbers of the proposals sent since the outputs were cleared.
     pub fn proposed(&self) -> Vec<u64> {
         let messages = self.frames();
         let seqs = messages.iter().filter_map(|frame| match decode(frame) {

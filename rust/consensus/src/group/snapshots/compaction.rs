@@ -17,8 +17,8 @@ use crate::{
     group::{Group, GroupIo},
 };
 
-/// Servers compact at this many different log lengths, from the configured one to almost twice
-/// that.
+/// The number of different compaction thresholds across servers. They range from the configured log
+/// size to almost twice that size.
 const LOG_LENGTHS: usize = 8;
 
 fn is_small_enough(parts: &[Bytes]) -> bool {
@@ -84,7 +84,8 @@ impl Group {
         self.write(io, |write| write.snapshot = Some(snapshot));
     }
 
-    /// The last entry that every reachable follower has, or will have after a snapshot in transfer.
+    /// Returns the last index that every reachable follower has stored, counting snapshots that are
+    /// still being transferred.
     fn min_matched(&self, io: &GroupIo<'_>) -> u64 {
         let is_reachable = |id: u64| {
             let silence = self.lease.silence(ReplicaId(id));

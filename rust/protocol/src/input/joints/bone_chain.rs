@@ -16,8 +16,8 @@ use crate::{
     },
 };
 
-/// The maximum magnitude of a bone component, in steps. Hands that exceed it use the independent
-/// layout.
+/// The maximum magnitude of a bone component, in quantized units. Hands that exceed it use the
+/// independent layout.
 const BONE_STEPS_MAX: f64 = 2_000.0;
 const WIDTH_BITS: u32 = 5;
 

@@ -1,4 +1,4 @@
-//! Conversion between a hand's joints and quantization steps, before rounding.
+//! Converts a hand's joints to and from quantized units, without rounding.
 
 use glam::{DQuat, Vec3};
 
@@ -13,9 +13,9 @@ use crate::{
 };
 
 const STEP_M: f64 = 1e-3;
-/// 100 km.
+/// The maximum coordinate, which corresponds to 100 km.
 const STEPS_MAX: f64 = 1e8;
-/// The largest radius, in steps.
+/// The largest radius, in quantized units.
 pub(super) const RADIUS_MAX: i32 = 63;
 pub(super) const RADIUS_BITS: u32 = 6;
 pub(super) const ORIENTATIONS: QuaternionGrid = QuaternionGrid { steps: 200 };
@@ -64,7 +64,7 @@ impl HandInSteps {
     }
 }
 
-/// NaN becomes zero.
+/// Converts meters to quantized units. NaN becomes zero.
 fn to_steps(metres: f32) -> f64 {
     let steps = f64::from(metres) / STEP_M;
     if steps.is_nan() {

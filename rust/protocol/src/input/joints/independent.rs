@@ -55,7 +55,7 @@ pub(super) fn take(reader: &mut BitReader<'_>) -> Result<HandInSteps, DecodeErro
     Ok(hand)
 }
 
-/// The palm has no parent.
+/// Returns the position of a joint's parent, or the origin for the palm, which has no parent.
 fn parent(positions: &[[i32; 3]; JOINTS], joint: usize) -> [i32; 3] {
     match joint {
         0 => [0; 3],

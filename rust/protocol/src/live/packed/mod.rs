@@ -1,7 +1,7 @@
 //! Quantized transforms, with the error bounds of a [`Precision`].
 //!
-//! Values are sent unpacked if they are not finite, too far from the origin, skewed or mirrored. So
-//! are short vectors, whose relative quantization error would be large.
+//! Values are sent unpacked if they are not finite, too far from the origin, skewed or mirrored.
+//! Short vectors are also sent unpacked, because their relative quantization error would be large.
 
 mod body;
 mod position;
@@ -30,8 +30,8 @@ use crate::{
 /// The header fields: the precision and the bit width of a coordinate.
 const PRECISION_BITS: u32 = 2;
 const WIDTH_BITS: u32 = 5;
-/// The minimum length of a packed vector, in steps. A shorter vector may be a scale or a velocity,
-/// for which a step is too coarse.
+/// The minimum length of a packed vector, in quantized units. A shorter vector may be a scale or a
+/// velocity, for which the quantization is too coarse.
 const VECTOR_STEPS_MIN: i32 = 512;
 
 /// A quantized value.

@@ -6,8 +6,8 @@ use crate::{
     input::Precision,
 };
 
-/// The exclusive limit of a coordinate, in steps. The step size is a power of two, so `f32`
-/// represents every smaller multiple exactly.
+/// The exclusive limit of a coordinate, in quantized units. The step size is a power of two, so
+/// `f32` represents every smaller multiple exactly.
 const STEPS_MAX: i32 = 1 << 24;
 /// The bit width of a signed coordinate below [`STEPS_MAX`].
 const WIDTH_MAX: u32 = 25;
@@ -15,7 +15,8 @@ const WIDTH_MAX: u32 = 25;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct PackedPosition([i32; 3]);
 
-/// Returns the number of steps per meter. The error of a coordinate is at most half a step.
+/// Returns the number of quantization steps per meter. The error of a coordinate is at most half a
+/// step.
 pub(super) const fn steps_per_metre(precision: Precision) -> f32 {
     match precision {
         Precision::Exact => (1 << 14) as f32,
@@ -46,7 +47,7 @@ impl PackedPosition {
         self.0.map(|steps| steps as f32 / steps_per_unit)
     }
 
-    /// The largest coordinate, in steps.
+    /// The largest absolute coordinate, in quantized units.
     pub(super) fn longest(self) -> i32 {
         self.0.map(i32::abs).into_iter().fold(0, i32::max)
     }

@@ -8,7 +8,7 @@ use crate::{bytes_io::Reader, error::DecodeError};
 /// rounding errors of repeated rotations.
 pub(super) const UNIT_ERROR_MAX: f32 = 1e-4;
 
-/// A basis: a rotation after a scale.
+/// A basis that applies a scale and then a rotation.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ScaledRotation {
     pub(super) rotation: Quat,

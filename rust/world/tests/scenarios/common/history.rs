@@ -1,4 +1,4 @@
-//! Random histories of log entries, most of them valid.
+//! Generates random sequences of log entries, most of which are valid.
 
 use proptest::prelude::*;
 use synced_protocol::{
@@ -19,7 +19,7 @@ use super::Session;
 /// The number of players is small, so that their transactions conflict.
 const PLAYERS: u32 = 4;
 
-/// Changes with sequence numbers, most of which refer to existing nodes.
+/// Generates a sequence of numbered changes, most of which refer to existing nodes.
 pub fn history() -> impl Strategy<Value = Vec<Change>> {
     let changes = prop::collection::vec(change(), 0..80);
     changes.prop_map(|mut changes| {
@@ -49,7 +49,7 @@ fn joins(id: u32) -> Change {
     }
 }
 
-/// Adjusts a random change so that it is plausible at its index in the history.
+/// Adjusts a random change so that it is plausible at its index in the sequence.
 fn fit(change: &mut Change, index: u32, known: &mut Vec<NodeId>) {
     match change {
         Change::Transaction {
@@ -113,7 +113,7 @@ fn fit_step(step: &mut Mutation, player: PlayerId, counter: u32, known: &mut Vec
     }
 }
 
-/// Leaves one id in sixteen unchanged.
+/// Makes the id of a spawn valid, except in one case out of sixteen.
 fn fit_spawn(spawn: &mut Spawn, player: PlayerId, counter: u32) {
     if spawn.node.0.is_multiple_of(16) {
         return;
