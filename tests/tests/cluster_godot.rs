@@ -177,9 +177,9 @@ fn longest_failover(player: &mut Player) -> Outcome<Duration> {
     player.get(monitor).map(Duration::from_secs_f64)
 }
 
-/// Finds two frames between which the displayed hand moved farther than its top speed allows, plus
-/// the correction for movement missed during the failover. Asserts that the display time never
-/// decreases.
+/// Looks for a jump: two frames between which the displayed hand moved farther than its top speed
+/// allows, even after adding the movement missed during the failover. Asserts that the display time
+/// never decreases.
 fn leap(player: &mut Player, outage: Duration) -> Outcome<Option<String>> {
     let missed_m = SPEED_M_S_MAX * outage.as_secs_f64();
     let shown: Vec<Shown> = player.get("act(\"Recorder\").shown")?;

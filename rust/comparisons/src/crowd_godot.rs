@@ -1,5 +1,5 @@
 //! Measures real Godot clients in a crowd of headless players: the latency from writing an
-//! operation until it is in another game's scene tree.
+//! operation until it appears in another game's scene tree.
 //!
 //! Every player writes timestamped operations of 1 KB. All players share this machine's clock.
 

@@ -24,7 +24,7 @@ pub struct FrameRecording {
 struct RecordedFrame {
     /// When the frame was shown, as a Unix time in microseconds.
     at_usec: f64,
-    /// When the stamped object was moved to its shown position, on the same clock.
+    /// When the host moved the timestamped object to the position shown, on the same clock.
     stamp_usec: f64,
     /// The shown position of each recorded object, in meters.
     positions: Vec<DVec2>,
@@ -57,7 +57,7 @@ impl FrameRecording {
         })
     }
 
-    /// The rate at which updates of the stamped object were shown, per second.
+    /// The number of updates of the timestamped object that were shown per second.
     #[must_use]
     pub fn updates_hz(&self) -> f64 {
         let seconds = match &self.frames[..] {
@@ -82,7 +82,8 @@ impl FrameRecording {
         values.into()
     }
 
-    /// The times from each move of the stamped object to the end of the first frame that shows it.
+    /// The times from each move of the timestamped object to the end of the first frame that shows
+    /// it.
     fn latencies_ms(&self) -> impl Iterator<Item = f64> {
         let pairs = self.frames.windows(2);
         let updates = pairs.filter(|pair| pair[0].stamp_usec != pair[1].stamp_usec);
@@ -103,8 +104,8 @@ impl FrameRecording {
         gaps.collect()
     }
 
-    /// The p99 distance between an object's shown position and its true position a constant lag
-    /// earlier, using the lag that minimizes it.
+    /// The p99 distance between an object's shown position and its true position, after
+    /// compensating for the constant lag that fits best.
     fn error_p99_mm(&self) -> f64 {
         let with_lag = |step: u32| {
             let lag_usec = LAG_STEP_USEC * f64::from(step);

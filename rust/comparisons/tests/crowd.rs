@@ -39,8 +39,8 @@ fn two_godot_clients_receive_writes_from_the_crowd_and_each_other() -> Outcome {
         assert!(times.count() * 2 > made, "{what}: {}", times.count());
     }
     let headless = &figures.headless;
-    // A Godot client does not mark its last operation, so its stream always counts as unseen. A
-    // long stall of the machine drops connections, which then reconnect.
+    // A Godot client does not mark its last operation, so its stream is always counted as `unseen`.
+    // Reconnects are allowed, because a long machine stall drops connections.
     let of_godots = ErrorCounts {
         unseen: (plan.headless * plan.godots) as u64,
         reconnects: headless.broken.reconnects,

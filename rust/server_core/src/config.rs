@@ -18,8 +18,8 @@ pub const HANDSHAKE_TIMEOUT: Micros = Micros::from_secs(5);
 pub const RESUME_GRACE: Micros = Micros::from_secs(10);
 /// The default maximum number of players.
 pub const PLAYERS_MAX: u32 = 128;
-/// The number of players that any network may have. A network gets more seats only if it leaves at
-/// least as many to other networks.
+/// The number of player slots that every network may use. Beyond this, a network must leave at
+/// least as many slots free as it uses.
 pub const NETWORK_PLAYERS_MIN: usize = 16;
 /// The quota for the changes of all players of one network, in bytes. The burst allows loading a
 /// level, and the rate suits receivers with slow connections.
@@ -27,44 +27,45 @@ pub const NETWORK_CHANGES: RateLimit = RateLimit::new(512 << 10, 8 << 20);
 /// The minimum cost of a transaction step against [`NETWORK_CHANGES`] and [`NETWORK_PACE`], in
 /// bytes. Every player has to apply the step, however short it is.
 pub const STEP_BYTES_MIN: usize = 256;
-/// This many bytes of a transaction's [memory](synced_protocol::memory) count as at least one byte
-/// of [`NETWORK_CHANGES`] and [`NETWORK_PACE`], since every player has to decode and queue it.
+/// The ratio at which a transaction's decoded [memory](synced_protocol::memory) is charged: this
+/// many bytes cost at least one byte of [`NETWORK_CHANGES`] and [`NETWORK_PACE`]. Every player has
+/// to decode and queue the transaction.
 pub const MEMORY_PER_CHANGE_BYTE: usize = 8;
 /// The maximum size of all proposals that wait for [`NETWORK_PACE`], in bytes. One network may use
 /// half of the free space; further proposals are rejected.
 pub const PACED_BYTES_MAX: usize = 64 << 20;
-/// The maximum number of paced proposals per connection, and of undecided ones. The protocol allows
-/// far fewer, so a client with more is disconnected.
+/// The maximum number of proposals per connection that wait for pacing, and separately for a
+/// decision. The protocol allows far fewer, so a client that exceeds this is disconnected.
 pub const WAITING_PROPOSALS_MAX: usize = 16 * MAX_PROPOSALS_IN_FLIGHT;
 /// The maximum size of one player's undecided proposals, in bytes. Further proposals are rejected.
 pub const UNDECIDED_BYTES_MAX: usize =
     MAX_PROPOSALS_IN_FLIGHT * (MAX_MUTATION_BYTES + PROPOSAL_OVERHEAD_BYTES);
-/// The rate at which the changes of one network are passed on, in bytes. Changes beyond the burst
-/// wait, so that they do not delay those of other players.
+/// The rate limit, in bytes, for forwarding the changes from one network. Changes beyond the burst
+/// are queued, so that they do not delay other players' changes.
 pub const NETWORK_PACE: RateLimit = RateLimit::new(512 << 10, 256 << 10);
 /// The quota for the live data of all players of one network, in bytes. It suffices for 16 players
 /// with tracked hands.
 pub const NETWORK_STREAMS: RateLimit = RateLimit::new(1 << 20, 128 << 10);
-/// The minimum cost of a datagram against [`NETWORK_STREAMS`], in bytes. A shorter datagram takes
-/// as much processing.
+/// The minimum cost of a datagram against [`NETWORK_STREAMS`], in bytes. Shorter datagrams are no
+/// cheaper to process.
 pub const NETWORK_STREAMS_DATAGRAM_BYTES_MIN: usize = 200;
-/// The number of tracked networks from which idle ones are evicted.
+/// Idle networks are evicted once this many networks are tracked.
 pub const NETWORKS_COUNTED_MIN: usize = 64;
 /// The longest time between two refreshes of every live value, unless configured otherwise.
 pub const GLOBAL_DATA_UPDATE_INTERVAL: Micros = Micros::from_secs(1);
-/// How far ahead of session time a player's datagram may claim to have been sent.
+/// How far a datagram's send time may be ahead of session time.
 pub const CLOCK_OFFSET_MAX: Micros = Micros::from_millis(500);
-/// The distance that a hand may move between two samples beyond the speed limit, in meters. It
-/// allows for noise and quantization.
+/// The extra distance that a hand may move between two samples, on top of the speed limit, in
+/// meters. It allows for noise and quantization.
 pub const MOVE_SLACK_M: f32 = 0.1;
-/// The longest gap between two samples across which speed is checked. No client interpolates over a
-/// longer gap.
+/// Speed is checked only between samples that are at most this far apart. No client interpolates
+/// over a longer gap.
 pub const MOVE_JUDGED_MAX: Micros = Micros::from_secs(1);
 /// The maximum size of the input batches that are stored for late joiners, in bytes.
 pub const POSES_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// The time window over which lost datagrams are counted.
 pub const LOSS_WINDOW: Micros = Micros::from_secs(4);
-/// A datagram that is missing counts as lost only after this time; before, it may just be
+/// A missing datagram counts as lost only after this time. Until then, it may just have been
 /// reordered.
 pub const REORDERING_MAX: Micros = Micros::from_millis(250);
 /// Packet loss is not computed from fewer datagrams than this.
@@ -73,11 +74,11 @@ pub const LOSS_SAMPLES_MIN: u32 = 32;
 pub const LOSS_REPORT_AGE_MAX: Micros = Micros::from_secs(3);
 /// A client that exceeds a throttled rate by this factor is disconnected.
 pub const FLOOD_FACTOR: u32 = 4;
-/// The rate of leader queries and repeated hellos above which a client is disconnected.
+/// The rate limit for leader queries and repeated hellos. A client that exceeds it is disconnected.
 pub const LEADER_QUERIES: RateLimit = RateLimit::new(20, 200);
-/// The rate of reconnections per player above which the new connection is closed.
+/// The rate limit for reconnections per player. A connection that exceeds it is closed.
 pub const RESUMES: RateLimit = RateLimit::new(2, 10);
-/// The delay before a token is verified again while the verifier loads its keys.
+/// The retry delay for verifying a token while the verifier is loading its keys.
 pub const TOKEN_RETRY: Micros = Micros::from_millis(50);
 /// The maximum number of distinct refusals that are logged per minute.
 pub const REFUSALS_LOGGED_MAX: usize = 32;
@@ -87,10 +88,10 @@ pub const RECENT_REDIRECTS_TIME: Micros = Micros::from_secs(10);
 pub const RECENT_REDIRECTS_MAX: usize = 256;
 /// How long a client waits for this server's log to reach the client's cursor.
 pub const CATCH_UP_MAX: Micros = Micros::from_millis(50);
-/// The delay after which a client that was ahead of this server's log may retry.
+/// The retry delay for a client whose cursor is ahead of this server's log.
 pub const RETRY_WHEN_BEHIND: Micros = Micros::from_millis(100);
-/// How many of a resuming player's latest proposals are checked for rejections by another server.
-/// The number exceeds the largest burst that a client can send.
+/// When a player resumes, this many of its latest proposals are checked for rejections by another
+/// server. The number exceeds the largest burst that a client can send.
 pub const SKIPPED_REJECTIONS_MAX: u64 = 4_096;
 /// The maximum number of proposals that wait for the log.
 pub const APPEND_QUEUE_MAX: usize = 1_024;
@@ -103,14 +104,15 @@ pub const LEDGER_PART_PLAYERS: usize = 768;
 pub const LIVE_VALUES_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// The target size of a join snapshot's parts, in bytes.
 pub const SNAPSHOT_PART_BYTES: usize = 32 * 1024;
-/// The time between two parts of a join snapshot, so that other events wait for one part at most.
+/// The time between two parts of a join snapshot. Other events are handled in between, so they wait
+/// for at most one part.
 pub const SNAPSHOT_PART_INTERVAL: Micros = Micros(500);
-/// The bytes of a client's backlog that are sent per turn, in addition to the bytes queued since
-/// the previous turn.
+/// How many bytes of a client's backlog are sent per turn, in addition to the bytes queued since
+/// the previous turn. Clients with a backlog take turns.
 pub const BACKLOG_TURN_BYTES: usize = SNAPSHOT_PART_BYTES;
 /// The fixed cost of each frame in a turn, in bytes. It limits a turn to about 50 small frames.
 pub const BACKLOG_FRAME_OVERHEAD_BYTES: usize = 512;
-/// The time between two turns, across all clients.
+/// The time between two backlog turns, across all clients.
 pub const BACKLOG_TURN_INTERVAL: Micros = Micros(100);
 /// The target size of frames with live values and poses, in bytes.
 pub const LIVE_CATCH_UP_FRAME_BYTES: usize = 32 * 1024;
@@ -124,12 +126,12 @@ pub const LOG_SNAPSHOT_PART_BYTES: usize = 16 * 1024;
 pub const LOG_SNAPSHOT_PART_INTERVAL: Micros = Micros::from_millis(1);
 /// The target size of log entries with final live values, in bytes.
 pub const FINAL_VALUES_ENTRY_BYTES: usize = 32 * 1024;
-/// The bytes of a proposal's frame in addition to its transaction: tag and sequence number.
+/// The overhead of a proposal's frame, in bytes: its tag and sequence number.
 pub const PROPOSAL_OVERHEAD_BYTES: usize = 10;
-/// The number of players from which relayed datagrams are batched.
+/// The minimum number of players at which relayed datagrams are batched.
 pub const RELAY_BATCH_PLAYERS_MIN: usize = 9;
-/// The duration of a relay batch per player. If a batch fits into one packet per player, this
-/// limits the server to 25,000 packets per second.
+/// A relay batch lasts this long times the number of players. If a batch fits into one packet per
+/// player, this limits the server to 25,000 packets per second.
 pub const RELAY_BATCH_TIME_PER_PLAYER: Micros = Micros(40);
 /// A batch is sent early when it holds this many bytes: about half of what the transport accepts at
 /// once.
@@ -153,9 +155,8 @@ pub struct ServerConfig {
     pub game: Game,
     /// The maximum number of players, including disconnected ones who may still resume.
     pub players_max: u32,
-    /// The player who joins with this secret as its resume token hosts the session:
-    /// [`Access::Server`](synced_protocol::mutation::Access::Server) in a policy includes that
-    /// player.
+    /// The player who presents this secret as a resume token becomes the host, and is granted
+    /// [`Access::Server`](synced_protocol::mutation::Access::Server).
     pub host_token: Option<ResumeToken>,
     /// The Unix time at which the driver's clock was zero.
     pub epoch_offset: Micros,
@@ -166,7 +167,7 @@ pub struct ServerConfig {
     /// The maximum time after which clients resend each live value. It is sent in the welcome
     /// message.
     pub global_data_update_interval: Micros,
-    /// How far ahead of session time a player's datagram may claim to have been sent.
+    /// How far a datagram's send time may be ahead of session time.
     pub clock_offset_max: Micros,
     /// The limits that an operator may want to change.
     pub limits: Limits,
@@ -193,19 +194,22 @@ impl ServerConfig {
 /// The limits of each connection and of the resume buffer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
-    /// Proposals per connection. More are rejected; at [`FLOOD_FACTOR`] times the rate the client
-    /// is disconnected.
+    /// The rate limit for proposals per connection. Excess proposals are rejected, and at
+    /// [`FLOOD_FACTOR`] times the rate the client is disconnected.
     pub proposals: RateLimit,
-    /// Interest messages per connection. At a higher rate the client is disconnected.
-    pub interests: RateLimit,
-    /// Bounds of tracked input. Input outside of them is not relayed.
-    pub input: InputLimits,
-    /// Datagrams per connection. More are dropped; at [`FLOOD_FACTOR`] times the rate the client is
+    /// The rate limit for `Interest` messages per connection. A client that exceeds it is
     /// disconnected.
+    pub interests: RateLimit,
+    /// The limits for tracked input. Input that exceeds them is not relayed.
+    pub input: InputLimits,
+    /// The rate limit for datagrams per connection. Excess datagrams are dropped, and at
+    /// [`FLOOD_FACTOR`] times the rate the client is disconnected.
     pub datagrams: RateLimit,
-    /// Bytes of frames and datagrams per connection. At a higher rate the client is disconnected.
+    /// The rate limit for the bytes received per connection, in frames and datagrams. A client that
+    /// exceeds it is disconnected.
     pub bytes: RateLimit,
-    /// Bytes of a snapshot to one client. The rest waits in its backlog.
+    /// The rate limit for sending a snapshot to one client, in bytes. Unsent parts wait in the
+    /// client's backlog.
     pub snapshot_bytes: RateLimit,
     /// The maximum size of one client's backlog in bytes, including an overhead per frame. A client
     /// that exceeds it is disconnected.

@@ -9,7 +9,7 @@
 //! - `room`: one world with its players, rules, log and live values;
 //! - `admin`: requests of operators.
 //!
-//! A proposal on the confirmed lane passes these steps:
+//! A proposal on the confirmed lane goes through these steps:
 //!
 //! 1. The gateway decodes the frame and applies rate limits. A protocol violation closes the
 //!    connection and affects no other client.

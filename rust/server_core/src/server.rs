@@ -40,7 +40,8 @@ pub struct Server {
     cluster: Cluster,
     room: Room,
     admin: Admin,
-    /// When the server stops even if no other server has taken over leadership.
+    /// The deadline for a graceful stop. The server then stops even if no other server has taken
+    /// over leadership.
     stop_deadline: Option<Micros>,
     is_finished: bool,
 }
@@ -133,8 +134,8 @@ impl Server {
         self.cluster.leads(now)
     }
 
-    /// Returns whether this server accepts players: it leads or reaches the leader, and is not
-    /// drained.
+    /// Returns whether this server accepts players: it is not drained, and it is the leader or can
+    /// reach the leader.
     #[must_use]
     pub fn serves(&self, now: Micros) -> bool {
         self.room.serves(now, &self.gateway, &self.cluster)
@@ -183,8 +184,8 @@ impl Server {
         self.gateway.close_all();
     }
 
-    /// Stops gracefully. A leader first transfers leadership, and waits at most [`HANDOVER_MAX`]
-    /// for that, so that its players learn the new leader.
+    /// Stops gracefully. A leader first transfers leadership, so that its players learn of the new
+    /// leader. It waits at most [`HANDOVER_MAX`] for the transfer.
     pub fn begin_stop(&mut self, now: Micros) {
         if self.cluster.is_leader() && self.cluster.transfer_leadership(None).is_ok() {
             self.stop_deadline = Some(now + HANDOVER_MAX);
@@ -223,7 +224,7 @@ impl Server {
         true
     }
 
-    /// Passes the events of Raft to the room. Runs after every event.
+    /// Passes Raft's events to the room. Runs after every input event.
     fn process_log(&mut self, now: Micros) {
         let (room, _, mut io) = self.split(now);
         room.flush(&mut io);

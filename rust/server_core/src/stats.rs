@@ -99,7 +99,7 @@ counters! {
 counters! {
     /// Rejected blocks of live datagrams, by reason.
     BlockRejections:
-    /// The node does not exist, belongs to another player, or the property is not live.
+    /// The node does not exist or belongs to another player, or the property is not live.
     authority,
     /// The speed exceeded the limit.
     speed,

@@ -25,11 +25,10 @@ pub struct RunReport {
     pub counts: EventCounts,
     /// The times from a fault at the leader until another server holds the lease, in microseconds.
     pub failovers_us: Vec<u64>,
-    /// The part of each failover during which a quorum could elect a leader undisturbed, in
-    /// microseconds.
+    /// For each failover, the time during which no fault prevented an election, in microseconds.
     pub elections_us: Vec<u64>,
-    /// The times from the end of a partition without a leader until a server holds the lease, in
-    /// microseconds.
+    /// The recovery times after partitions that left no leader: from the end of the partition until
+    /// a server holds the lease, in microseconds.
     pub recoveries_us: Vec<u64>,
     /// The error of each player's session time at the end, relative to the leader, in microseconds.
     pub clock_errors_us: Vec<u64>,
@@ -69,7 +68,7 @@ pub struct Summary {
     pub counts: EventCounts,
     /// Failover times.
     pub failovers_us: Durations,
-    /// The undisturbed parts of the failover times.
+    /// The parts of the failover times during which no fault prevented an election.
     pub elections_us: Durations,
     /// Recovery times after partitions.
     pub recoveries_us: Durations,

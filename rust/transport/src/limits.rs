@@ -15,8 +15,8 @@ use synced_protocol::{rate_limit::RateLimit, time::Micros};
 
 /// The default maximum number of connections per server, including handshakes in progress.
 pub const CONNECTIONS_MAX: usize = 1024;
-/// The number of connections that one network may always have. Beyond this, a network must leave at
-/// least as many slots free as it uses.
+/// The number of connections that every network may use. Beyond this, a network must leave at least
+/// as many slots free as it uses.
 pub const NETWORK_CONNECTIONS_MIN: usize = 64;
 /// The rate limit for new player connections from one IPv4 address or IPv6 /48. A handshake and a
 /// join cost the server far more than they cost the client.
@@ -113,18 +113,19 @@ pub const PEER_HANDSHAKES_UNVALIDATED_MAX: usize = 16;
 pub const PEER_LOOPBACK_HANDSHAKES_MAX: usize = 32;
 /// The maximum number of concurrent streams: a peer's two streams, or an operator's requests.
 pub const PEER_STREAMS_MAX: u32 = 2;
-/// The timeout for accepting a peer's TLS handshake, and separately for opening the streams.
+/// The timeout for accepting a peer's TLS handshake. The same timeout applies again to opening the
+/// streams.
 pub const PEER_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(1);
-/// The timeout for a peer's first response to a connection attempt, and separately for completing
-/// the handshake. If no packets arrive at all, [`PEER_IDLE_TIMEOUT`] expires first.
+/// The timeout for a peer's first response to a connection attempt. The same timeout applies again
+/// to completing the handshake. If no packets arrive at all, [`PEER_IDLE_TIMEOUT`] expires first.
 pub const PEER_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// The idle timeout between servers. It exceeds the stalls measured on virtual machines (160 ms),
 /// which would otherwise close all peer connections.
 pub const PEER_IDLE_TIMEOUT: Duration = Duration::from_millis(200);
 /// The keep-alive interval between servers.
 pub const PEER_KEEP_ALIVE_INTERVAL: Duration = Duration::from_millis(50);
-/// After losing a connection that lasted at least this long, a server reconnects without delay.
-/// After a shorter connection, it skips the delay only if the connection timed out.
+/// A server reconnects without delay if the lost connection lasted at least this long, or if it
+/// timed out.
 pub const PEER_STABLE_TIME_MIN: Duration = Duration::from_secs(1);
 /// The interval between connection attempts while a peer does not respond.
 pub const PEER_RECONNECT_INTERVAL: Duration = Duration::from_millis(50);
@@ -177,8 +178,8 @@ const _: () = assert!(PEER_LOOPBACK_HANDSHAKES_MAX < PEER_CONNECTIONS_MAX);
 const _: () = assert!(3 * PEER_KEEP_ALIVE_INTERVAL.as_millis() < PEER_IDLE_TIMEOUT.as_millis());
 const _: () =
     assert!(PEER_FAST_RECONNECT_INTERVAL.as_millis() < PEER_RECONNECT_INTERVAL.as_millis());
-// If all responses to a server are lost, that server causes at most this many concurrent
-// handshakes. This must not force address validation on the other servers.
+// A server that receives no responses keeps starting handshakes. They must stay below the number at
+// which other servers have to pass address validation.
 const _: () = assert!(
     PEER_FAST_RECONNECT_TIMEOUT.as_millis() / PEER_FAST_RECONNECT_INTERVAL.as_millis()
         + PEER_IDLE_TIMEOUT.as_millis() / PEER_RECONNECT_INTERVAL.as_millis()

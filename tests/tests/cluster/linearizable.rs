@@ -41,7 +41,7 @@ const ROUNDS_VARIABLE: &str = "SYNCED_NODE_ROUNDS";
 const PAUSE: Duration = Duration::from_millis(900);
 /// How long a server stays frozen: longer than an election.
 const FREEZE: Duration = Duration::from_millis(300);
-/// A step limit well above the normal cost of a search.
+/// The step limit for the linearizability search, well above its normal cost.
 const STEPS_MAX: usize = 5_000_000;
 const SPAWN_TIME_MAX: Duration = Duration::from_secs(30);
 

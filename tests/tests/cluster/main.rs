@@ -34,7 +34,8 @@ const GAME: (&str, &str) = ("Cluster tests", "1");
 const WRITE_INTERVAL: Duration = Duration::from_millis(5);
 /// The timeout for a command or a log line. Allows for a busy machine.
 const CLUSTER_COMMAND_TIME: Duration = Duration::from_secs(60);
-/// Long, because on a busy machine players may be slow to find the next leader.
+/// The resume grace period. It is long, because on a busy machine players may be slow to find the
+/// next leader.
 const RESUME_GRACE_MSEC: u32 = 60_000;
 /// The number of confirmed writes that demonstrates progress.
 const WRITES: u64 = 200;

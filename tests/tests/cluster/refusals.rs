@@ -27,7 +27,7 @@ fn a_server_with_another_clusters_certificate_is_refused_and_logged() -> Outcome
     cluster
         .process(leader)?
         .wait_for_line("a refusal", crate::CLUSTER_COMMAND_TIME, |line| {
-            // The server with the lower number connects, and the other one refuses.
+            // The server with the lower id connects, and the other server refuses the connection.
             (line.contains("refused") || line.contains("did not sign it")).then_some(())
         })?;
     workload.wait_for_more(WRITES)?;

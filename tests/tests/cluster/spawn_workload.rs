@@ -114,7 +114,7 @@ impl SpawnPlayers {
         Ok(())
     }
 
-    /// The node's counter is the proposal's sequence number.
+    /// Proposes the next spawn. The node's counter equals the proposal's sequence number.
     fn create(&mut self) {
         self.proposed += 1;
         let node = self.node(ClientSeq(self.proposed.into()));

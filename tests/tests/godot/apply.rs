@@ -12,7 +12,8 @@ const SPAN: Duration = Duration::from_secs(4);
 
 #[test]
 fn frames_that_apply_a_hundred_commits_are_measured() -> Outcome {
-    // Long frames, so that a whole load arrives within one even on a busy machine.
+    // Use long frames, so that a whole batch of updates arrives within one frame even on a busy
+    // machine.
     let load = ApplyLoad {
         frames_hz: 15,
         every: 5,

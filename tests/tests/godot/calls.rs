@@ -137,7 +137,7 @@ fn the_authority_is_the_owner_or_else_the_host() -> Outcome {
         ben.until("purse(\"Second\").calls == [[\"fine\", 1]]")?;
     }
 
-    // The first call follows the request, and the last two follow the release.
+    // Ben makes two calls while he owns the node, and three more after releasing it.
     ben.run(
         "var node := synced(\"First\"); node.request_ownership(); node.call_synced(\"fine\"); \
          node.call_synced(\"notify_others\"); node.release_ownership(); node.call_synced(\"fine\"); \

@@ -253,7 +253,7 @@ fn play(name: &str, code: &str, build: &str) -> Outcome<[Player; 2]> {
         .map_err(|_| Failure::new("expected two players"))
 }
 
-/// Quits the guest first, which would otherwise report a lost session.
+/// Quits both players. The guest quits first, or it would report a lost session.
 fn end([host, guest]: [Player; 2]) -> Outcome {
     guest.quit()?;
     host.quit()

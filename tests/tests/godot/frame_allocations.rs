@@ -6,7 +6,7 @@ use serde::Deserialize;
 use synced_tests::{Outcome, game_session::GameSession, player::Player, print_uncaptured};
 
 const NODES: u32 = 100;
-/// The time that buffers get to reach their final size.
+/// The warm-up time, during which buffers grow to their final size.
 const WARM_UP_SEC: u32 = 3;
 const STEADY_SEC: u32 = 1;
 /// The number of measured windows. Only the median is checked: an allocation on the steady path

@@ -72,7 +72,8 @@ world.add("Ball", world.drifting(RigidBody3D.new()), ["transform"], settings)
 world.set_meta("steps", {"Resting": 0.2, "Flying": 8.0, "Ball": 0.9, "Called": 0.1})"#,
     )?;
     ann.run(r#"await world.take(["Resting", "Flying", "Called", "Runner", "Car", "Ball"])"#)?;
-    // The priority counts the uses of a pooled node. Each use moves the node one step further.
+    // `process_priority` counts how often a pooled node was reused. Each reuse moves the node one
+    // step further.
     ben.run(
         r#"for path in ["Resting", "Flying", "Called", "Ball"]:
 	var node := world.get_node(path)
@@ -103,7 +104,8 @@ world.set_meta("versions", versions.values().map(func(it): return it.size()))"#,
     )?;
     let [runner, car]: [u32; 2] = ann.get(r#"world.get_meta("versions")"#)?;
     assert_eq!(runner, 1, "steady motion went through the log");
-    // A stall within a frame makes one step of a fast node look like a jump. There are 60 steps.
+    // A stall within a frame makes one step of a fast node look like a jump, so allow a few of the
+    // 60 steps.
     assert!(car <= 15, "{car} steps of the car went through the log");
     ben.until(r#"world.get_node("Called").process_priority == 5"#)?;
     for (name, behind) in seen(&mut ben)? {

@@ -76,7 +76,8 @@ await seconds(0.2)",
         )?;
         player.until("is_settled()")?;
     }
-    // The effects end on the other machine long before this player reports their end.
+    // At this low frame rate, the effects end on the other machine long before this player reports
+    // their end.
     ben.run("Engine.max_fps = 11; synced(\"Effects0\").request_ownership()")?;
     for turn in 1..=TURNS {
         ben.run("for effects in world.get_children(): effects.start()")?;
@@ -113,7 +114,7 @@ fn a_late_transition_to_a_queued_animation_does_not_stop_a_newer_animation() -> 
     }
     ann.run(&format!(r#"{animation}.play("attack")"#))?;
     ben.until(&format!(r#"{animation}.current_animation == "attack""#))?;
-    // The attack ends for Ben in a frame that began before Ann's jump was confirmed.
+    // Ben's attack animation ends in a frame that began before Ann's jump was confirmed.
     let file = session.folder().join("ann-has-jumped");
     ben.run(&format!(
         r#"var stall := func() -> void:
@@ -138,7 +139,8 @@ fn a_write_just_before_another_player_takes_the_node_causes_no_error() -> Outcom
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("synced(\"Cup1\").request_ownership()")?;
     ben.until("synced(\"Cup1\").get_owner_id() == 1")?;
-    // `process_frame` comes before the frame's events, so the last write precedes the loss.
+    // `process_frame` is emitted before the frame's events are applied, so the last write comes
+    // before the loss of ownership.
     ann.run(
         "var cup := thing(\"Cup1\")
 var write := func() -> void:

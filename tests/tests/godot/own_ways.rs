@@ -124,7 +124,7 @@ fn a_pooled_scene_disappears_for_everyone_and_returns_with_its_name() -> Outcome
     ann.until("has_thing(\"Deck/Carrier_2_1\")")?;
     ben.run(&format!("{it}; deck.remove_child(it)"))?;
     ann.until("not has_thing(\"Deck/Carrier_2_1\")")?;
-    // The spawn in the same frame has a later id.
+    // The node that is spawned in the same frame gets a later id.
     ben.run(&format!(
         "{it}; it.label = \"back\"; deck.add_child(it); spawner().spawn(\"res://things/thing.tscn\", {{label = \"next\"}})"
     ))?;

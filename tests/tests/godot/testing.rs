@@ -140,7 +140,8 @@ fn a_run_that_checks_nothing_fails() -> Outcome {
     must_fail(&project, passes, &["--player=3"], "Unknown option --player")
 }
 
-/// The 300 ms setting applies only to the guest, and the options apply to both players.
+/// A test that checks the network conditions: the 300 ms setting applies only to the guest, and the
+/// options apply to both players.
 const CONDITIONS_TEST: &str = "extends 'res://addons/synced_node/testing/player_test.gd'
 func _test():
 	await open('res://empty.tscn')

@@ -23,7 +23,7 @@ fn a_synthetic_hand_is_sampled_faster_than_frames_and_seen_by_others() -> Outcom
         "{samples_per_frame} samples per frame at 60 fps"
     );
 
-    // The trajectory's center and extent, including the quantization error.
+    // The hand must stay within the trajectory's bounds, plus the quantization error.
     ben.until("act(\"Watcher\").positions.size() > 60")?;
     let seen: Vec<(f64, f64, f64)> = ben.get("as_numbers(act(\"Watcher\").positions)")?;
     let is_on_the_way = |&&(x, y, z): &&(f64, f64, f64)| {
@@ -62,7 +62,7 @@ fn a_hand_trace_is_played_back_and_seen_by_others() -> Outcome {
         xs.iter().any(|x| *x > 0.8) && xs.iter().any(|x| *x < 0.2),
         "the hand did not cover the whole path: {xs:?}"
     );
-    // An axis has 256 steps.
+    // Axes are quantized to 256 levels.
     ben.until("absf(hand().synced.get_controls().trigger - 0.5) < 0.003 and absf(hand().synced.get_controls().grip - 0.25) < 0.003")?;
     ben.until("hand().synced.get_controls().buttons == 3")?;
     session.end([ann, ben])

@@ -142,8 +142,8 @@ fn the_playout_delay_follows_jitter_up_and_down_without_jumps() -> Outcome {
     record(&mut [&mut ben], 0)?;
     relay.set_network(Network::losing(50).with_jitter(Duration::from_millis(JITTER_MSEC)));
     ben.until(&format!("{delay} > {calm} + 0.015"))?;
-    // Long enough that the delay exceeds what a busy machine causes by itself, or it could not go
-    // down again.
+    // Wait until the delay is higher than a busy machine alone could cause. Otherwise it might not
+    // drop again.
     ben.run("await seconds(5.0)")?;
     let rough: f64 = ben.get(delay)?;
     relay.set_network(Network::default());

@@ -18,7 +18,7 @@ const SECONDS: f64 = 40.0;
 /// The packet loss each way, per mille.
 const LOST_PERMILLE: u16 = 50;
 const SETTLING: Duration = Duration::from_secs(3);
-/// The delay between an event and the reading of its samples. Players keep samples for two seconds.
+/// How long after an event its samples are read. Players keep samples for two seconds.
 const LOOKED_AFTER_USEC: f64 = 700_000.0;
 /// The search window on each side of a hit.
 const AROUND_HIT_USEC: f64 = 60_000.0;
@@ -32,7 +32,7 @@ const HIT_ERROR_USEC_MAX: f64 = 2_000.0;
 const EVENTS_PER_INEXACT: usize = 4;
 /// The largest difference between session time and the wall clock at which times can be compared.
 const CLOCK_OFFSET_USEC_MAX: f64 = 500.0;
-/// A drummer's hand is faster than this up to the hit, in m/s.
+/// The minimum speed of a drummer's hand just before a hit, in m/s.
 const STRIKING_MPS: f64 = 1.0;
 
 /// A release or hit: its time on this machine's clock, and the hand.

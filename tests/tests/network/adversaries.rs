@@ -33,7 +33,7 @@ use crate::{
 
 const HANDSHAKE_TIMEOUT_MSEC: u32 = 1_000;
 const JUNK_DATAGRAMS: usize = 5_000;
-/// More than any rate limit allows in that time.
+/// The number of messages in a flood, which exceeds every rate limit.
 const FLOOD: u64 = 200_000;
 /// The delay before a player reconnects, during which other players write.
 const MEANWHILE: Duration = Duration::from_millis(500);
@@ -188,7 +188,7 @@ impl Adversary {
             .unwrap_or(CloseCode::Flooding))
     }
 
-    /// Each `Hello` requests everything since the player joined.
+    /// Repeats a `Hello` that requests every commit since the player joined.
     async fn repeats_its_hello(&self) -> Outcome<CloseCode> {
         let (raw, welcome) = RawClient::welcomed(self.address, &self.identity, "Returning").await?;
         tokio::time::sleep(MEANWHILE).await;
@@ -212,8 +212,8 @@ impl Adversary {
             .unwrap_or(CloseCode::Flooding))
     }
 
-    /// Valid messages with one byte changed. Some can still be decoded, so the server need not
-    /// close the connection.
+    /// Sends valid messages with one byte changed. Some can still be decoded, so the server need
+    /// not close the connection.
     async fn sends_damaged_messages(&self) -> Outcome {
         for seed in 0..DAMAGED {
             let mut raw = self.join(&format!("Damaged {seed}")).await?;
@@ -239,7 +239,7 @@ impl Adversary {
         Ok(())
     }
 
-    /// The runtime is stopped after the first packet, so nothing more is sent.
+    /// Starts handshakes and abandons them, by stopping the runtime after the first packet.
     fn abandons_handshakes(&self) -> Outcome {
         let abandon = || {
             for _ in 0..HANDSHAKES {
@@ -264,7 +264,7 @@ impl Adversary {
         Ok((endpoint, connecting.map_err(failure)?))
     }
 
-    /// The writes of the bystanders fill every buffer for this client.
+    /// Joins and never reads, so that the other players' writes fill every buffer for this client.
     async fn never_reads(&self) -> Outcome<CloseCode> {
         self.join("Deaf").await?.close_code().await
     }
@@ -276,7 +276,8 @@ impl Adversary {
         Ok(raw)
     }
 
-    /// Its runtime is stopped, so not even a close is sent.
+    /// Vanishes in the middle of a frame. The client's runtime is stopped, so it does not even
+    /// close the connection.
     fn vanishes_within_a_frame(self) -> Outcome {
         let vanish = move || {
             let runtime = Builder::new_current_thread()

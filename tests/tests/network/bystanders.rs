@@ -22,7 +22,7 @@ use crate::scripted::{ReceivedEvents, ScriptedPlayer};
 const WRITE: Duration = Duration::from_millis(4);
 /// Large enough to exceed the transport's buffers for a client that never reads.
 const WRITE_BYTES: usize = 4_000;
-/// Fewer writes would not overlap with all adversaries.
+/// The minimum number of writes, so that they overlap with all attacks.
 const WRITES_MIN: u64 = 500;
 
 /// Two players who write their own nodes, and watch each other's.

@@ -24,7 +24,7 @@ use crate::scripted::{ScriptedPlayer, server};
 /// The duration of a frame at 60 fps.
 const FRAME: Duration = Duration::from_micros(16_667);
 const FRAMES: usize = 180;
-/// Half the size that Godot's `MultiplayerSynchronizer` needs per update with 100 objects.
+/// Half the bytes per update that Godot's `MultiplayerSynchronizer` needs with 100 objects.
 const UPDATE_BYTES_MAX: f64 = 23.0;
 const OBJECTS: usize = 100;
 /// The speed of an object, in meters per frame.
@@ -103,7 +103,7 @@ fn pose(index: f32, frame: f32) -> Value {
     Value::Transform3D(transform)
 }
 
-/// The bytes of the peer with the most traffic.
+/// Returns the bytes of the peer with the most traffic.
 fn busiest<'a>(
     packets: impl Iterator<Item = &'a CapturedPacket>,
     peer: fn(&CapturedPacket) -> u16,

@@ -66,7 +66,7 @@ fn fill_the_world(player: &mut ScriptedPlayer) -> Outcome<Nodes> {
             Lane::Confirmed,
             Value::PackedByteArray(vec![7; NODE_BYTES]),
         )]);
-        // This keeps below the player's bandwidth limit.
+        // Wait for the confirmation, to stay below the player's bandwidth limit.
         player.until("confirmed", |seen| seen.confirmed.len() == node)?;
     }
     let live = (0..LIVE_PROPERTIES)

@@ -1,4 +1,4 @@
-//! Which crate may depend on which.
+//! Checks the allowed dependencies between crates.
 
 use std::collections::BTreeSet;
 
@@ -95,7 +95,8 @@ const EVERYTHING: &[&str] = &[
     "synced-godot",
 ];
 
-/// External crates that only some of the workspace's crates may use, in tests too, and why.
+/// External crates that are reserved for certain workspace crates, with the reason. The restriction
+/// also applies to tests.
 const RESERVED: [(&str, &[&str], &str); 5] = [
     (
         "godot",

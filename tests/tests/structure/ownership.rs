@@ -2,7 +2,7 @@
 //!
 //! A struct is *stateful* if it has a method that takes `&mut self` and is not a plain value. A
 //! *plain value* (a message, a configuration, a set of counters) has no private field, and derives
-//! a trait that treats it as nothing but its contents: one of [`VALUE_TRAITS`].
+//! one of [`VALUE_TRAITS`].
 
 use std::collections::BTreeSet;
 

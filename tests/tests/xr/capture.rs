@@ -20,9 +20,11 @@ const KEPT_SHARE_MIN: f64 = 0.5;
 const BUSY_SHARE_MAX: f64 = 0.3;
 /// An upper bound on the frame rate that the runtime requests.
 const FRAMES_HZ_MAX: f64 = 25.0;
-/// The counters are not read at the same time, and missed deadlines are counted later.
+/// The tolerance for counts: the counters are not read at the same time, and missed deadlines are
+/// counted late.
 const COUNT_SLACK: f64 = 5.0;
-/// The latency from a sample to the network: the batch interval is 4 ms, a frame 50 ms.
+/// The maximum latency from a sample to the network. It lies between the batch interval (4 ms) and
+/// the frame time (50 ms).
 const WIRE_US_MAX: u64 = 25_000;
 
 /// The player's counters at a time of its own clock.
@@ -56,10 +58,11 @@ struct CaptureWindow {
     frames_hz: f64,
     /// The sum of samples taken and deadlines skipped.
     accounted: f64,
-    /// The number of deadlines that the thread may have counted late or not yet.
+    /// The uncertainty of that sum: the number of deadlines that the thread may have counted late
+    /// or not yet.
     in_doubt: f64,
     busy_share: f64,
-    /// The rate of a thread that only sleeps, at the same time.
+    /// The wake-up rate of a thread that only sleeps, measured during the same window.
     idle_rate_hz: f64,
 }
 

@@ -93,7 +93,8 @@ pub(crate) fn capture_threads(player: &Player) -> Outcome<usize> {
     Thread::named(CAPTURE, player.process_id()).map(|threads| threads.len())
 }
 
-/// The thread is not joined, so it ends a moment later.
+/// Waits until the capture thread has ended. The thread is not joined, so it ends a moment after
+/// sampling does.
 pub(crate) fn until_no_thread(player: &mut Player) -> Outcome {
     const LOOKS_MAX: u32 = 200;
     for _ in 0..LOOKS_MAX {

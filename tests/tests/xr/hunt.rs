@@ -57,7 +57,7 @@ fn restarting_sampling_leaks_no_thread_file_or_memory() -> Outcome {
     let restarts = RESTARTS * rounds()?;
     let fixture = XrFixture::begin("xr-restarts", Motions::circles(600.0))?;
     let mut ann = fixture.host("ann")?;
-    // Excludes what is allocated only once.
+    // Restart once before measuring, to exclude one-time allocations.
     restart(&mut ann)?;
     let growth_kb_max = GROWTH_KB_MAX + GROWTH_KB_PER_RESTART_MAX * restarts as u64;
     let before = ProcessResources::by(ann.process_id())?;

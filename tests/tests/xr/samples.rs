@@ -23,14 +23,15 @@ const FEED_HZ: u32 = 2_000;
 /// The number of seconds measured, most of which must pass.
 const SECONDS: u32 = 5;
 const SAMPLES_MIN: usize = 100;
-/// Allows for a feeder that is late too.
+/// The minimum share of samples that differ from the previous sample. It is low, because the feeder
+/// can be late too.
 const DISTINCT_SHARE_MIN: f64 = 0.5;
-/// Poses pass through unchanged, in single precision.
+/// The position tolerance. Poses pass through the runtime unchanged, but in single precision.
 const SAME_M: f64 = 2e-5;
 /// The largest median age of a sample's pose, in seconds.
 const AGE_SEC_MAX: f64 = 2e-3;
-/// The clocks agree to about 10 µs, and the runtime is queried shortly after the timestamp is
-/// taken.
+/// How much newer a pose may be than its sample's timestamp. The clocks agree to about 10 µs, and
+/// the runtime is queried shortly after the timestamp is taken.
 const EARLY_SEC_MAX: f64 = 0.5e-3;
 /// How long a stalled runtime may keep an old pose.
 const HELD_SEC_MAX: f64 = 0.5;
@@ -89,7 +90,7 @@ fn buttons_and_finger_joints_are_seen_by_others() -> Outcome {
     ben.until(&format!("{RIGHT}.get_hand_joints().size() == 26"))?;
     let open = reach(&mut ben)?;
     fixture.feeder.set_controls(Hand::Right, pressed);
-    // An axis has 256 steps.
+    // Axes are quantized to 256 levels.
     ben.until(&format!("absf({RIGHT}.get_controls().trigger - 0.75) < 0.003 and absf({RIGHT}.get_controls().grip - 0.5) < 0.003"))?;
     ben.until(&format!("{RIGHT}.get_controls().stick.distance_to(Vector2(0.5, -1)) < 0.02 and {RIGHT}.get_controls().buttons != 0"))?;
     fixture.feeder.set_controls(

@@ -13,9 +13,10 @@ use crate::fixture::XrFixture;
 
 /// The number of frames checked. The runtime paces them at 20 Hz.
 const FRAMES: usize = 40;
-/// Positions pass through the runtime unchanged, in single precision.
+/// The position tolerance. Positions pass through the runtime unchanged, but in single precision.
 const DISTANCE_M_MAX: f64 = 1e-5;
-/// The runtime may combine the position of one fed frame with the rotation of the next.
+/// The rotation tolerance. The runtime may combine the position of one fed pose with the rotation
+/// of the next.
 const ANGLE_RAD_MAX: f64 = 0.02;
 
 #[test]

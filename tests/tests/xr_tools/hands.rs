@@ -1,4 +1,4 @@
-//! Other players see a hand where its own player sees it.
+//! Other players see a hand in the same position as its owner does.
 
 use synced_tests::{Outcome, player::all_run};
 

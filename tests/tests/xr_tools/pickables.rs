@@ -61,7 +61,7 @@ fn a_late_joiner_cannot_take_an_object_that_a_hand_holds() -> Outcome {
     ann.until("synced(\"Ball\").is_owner() and not synced(\"Ball\").is_pending()")?;
     ann.run("await seconds(0.5)")?;
     let mut ben = room.join("ben")?;
-    // The hand touches the ball, and would push it away.
+    // Ben's hand touches the ball, and must not push it away.
     ben.run(
         "await world.move_to(Vector3(0.3, 1.8, 0.6)); await world.press_grip(); await seconds(0.5)",
     )?;

@@ -62,8 +62,8 @@ fn objects_follow_the_tray_or_belt_that_they_are_snapped_to() -> Outcome {
         player.until("world.pickable(\"Tray\").global_position.y > 1.6")?;
         player.until(is_on_tray)?;
     }
-    // A belt's position differs for each player, so the belt's player keeps ownership of a snapped
-    // object.
+    // A belt's position differs on each machine, so the player who wears the belt keeps ownership
+    // of a snapped object.
     ben.run("await world.take(\"FarBall\"); await world.move_to(Vector3(0, 0.6, 1.1)); await world.release_grip()")?;
     ben.until("world.has_snapped(\"XROrigin3D/Belt\", \"FarBall\")")?;
     ben.run("world.get_node(\"XROrigin3D\").position.x = 2.0")?;

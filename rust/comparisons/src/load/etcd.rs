@@ -81,7 +81,8 @@ async fn connect(address: SocketAddr, load: WriteLoad) -> Outcome<Vec<EtcdClient
     Ok(clients)
 }
 
-/// The start of a write's latency: its scheduled time at a fixed rate, otherwise its send time.
+/// The time from which a write's latency is measured: its scheduled time at a fixed rate, otherwise
+/// its send time.
 fn counts_from(began: Instant, due: Duration, load: &WriteLoad) -> Instant {
     match load.pace {
         Pace::PerSecond(_) => began + due,

@@ -63,7 +63,7 @@ struct Writer {
     state: WriterState,
     player: PlayerId,
     began: Micros,
-    /// The writes in flight, each with the start of its latency.
+    /// The writes in flight, each with the time from which its latency is measured.
     in_flight: VecDeque<(ClientSeq, Micros)>,
     next: u64,
     figures: WriteFigures,

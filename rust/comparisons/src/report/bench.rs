@@ -1,5 +1,5 @@
-//! The measurement harness for the report's sections. It interleaves repetitions, and repeats those
-//! that other load on the machine has disturbed.
+//! The measurement harness for the report's sections. It interleaves repetitions, and reruns any
+//! repetition that was disturbed by other load on the machine.
 
 use synced_tests::{
     Outcome,
@@ -8,7 +8,7 @@ use synced_tests::{
 
 use super::samples::{MeasuredValue, RunSettings, Sample};
 
-/// The extent of a run.
+/// How thorough a run is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RunLength {
     /// Everything, five times: about 15 minutes.
@@ -29,7 +29,7 @@ const CLOCK_SET_MS_MAX: f64 = 2.0;
 
 /// Measures one section.
 pub struct Bench<'a> {
-    /// The requested extent of the run.
+    /// How thorough the run is.
     length: RunLength,
     /// The seed of the simulated networks.
     seed: u64,
@@ -159,7 +159,7 @@ impl<'a> Bench<'a> {
     }
 }
 
-/// The disturbance relative to its limits. Values above 1 are too high.
+/// The disturbance as a fraction of the tolerated maximum. A value above 1 is too high.
 fn disturbance(surroundings: &Surroundings) -> f64 {
     let stall = surroundings.stall_ms_max / STALL_MS_MAX;
     stall.max(surroundings.clock_set_ms / CLOCK_SET_MS_MAX)

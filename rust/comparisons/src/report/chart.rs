@@ -43,8 +43,8 @@ const COLORS: [RGBColor; 8] = [
 ];
 
 impl Chart {
-    /// Draws one line per subject and figure through its medians, against the setting `x` on a
-    /// logarithmic scale. Returns `None` unless `x` has at least two values.
+    /// Plots the medians against the setting `x` on a logarithmic scale, with one line per subject
+    /// and metric. Returns `None` unless `x` has at least two values.
     ///
     /// # Errors
     /// Fails if rendering fails.

@@ -19,14 +19,14 @@ pub struct BenchRun {
     /// The command-line options.
     options: String,
     samples: Vec<Sample>,
-    /// Remarks by section name, such as why a figure is missing.
+    /// Remarks by section name, such as why a result is missing.
     remarks: Vec<(String, String)>,
 }
 
 /// The selection of measurements for a run.
 #[derive(Debug, Clone)]
 pub struct Suite {
-    /// The extent of the run.
+    /// How thorough the run is.
     pub length: RunLength,
     /// The seed of the simulated networks.
     pub seed: u64,

@@ -7,7 +7,7 @@ use synced_bench::LatencyHistogram;
 
 use crate::distribution::Distribution;
 
-/// One figure of one repetition.
+/// One measured value from one repetition.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Sample {
     /// The report section that measured the sample.
@@ -76,7 +76,7 @@ impl fmt::Display for RunSettings {
 }
 
 impl MeasuredValue {
-    /// Creates a value for a subject's figure.
+    /// Creates a value for one metric of a subject.
     pub fn new(subject: &str, figure: &'static str, unit: &'static str, value: f64) -> Self {
         Self {
             subject: subject.to_owned(),
@@ -131,7 +131,7 @@ pub fn csv(samples: &[Sample]) -> String {
     text
 }
 
-/// The repetitions of one figure; `None` if it was not measured.
+/// Returns the values of one metric from all repetitions, or `None` if it was not measured.
 #[must_use]
 pub fn find(
     samples: &[Sample],
@@ -157,7 +157,7 @@ pub fn distinct<T: PartialEq>(values: impl Iterator<Item = T>) -> Vec<T> {
     all
 }
 
-/// A Markdown table with a row for each subject and setting, and a column for each figure.
+/// A Markdown table with a row for each subject and setting, and a column for each metric.
 #[must_use]
 pub fn table(samples: &[Sample]) -> String {
     let columns = distinct(
@@ -198,7 +198,7 @@ pub fn table(samples: &[Sample]) -> String {
     text
 }
 
-/// A Markdown table of the ratio of `ours` to `theirs` for each figure. Each cell is the median of
+/// A Markdown table of the ratio of `ours` to `theirs` for each metric. Each cell is the median of
 /// the per-repetition ratios, in bold if `theirs` is better.
 #[must_use]
 pub fn ratios(samples: &[Sample], ours: &str, theirs: &str) -> String {
@@ -228,7 +228,7 @@ pub fn ratios(samples: &[Sample], ours: &str, theirs: &str) -> String {
     text
 }
 
-/// The only figure for which higher is better.
+/// The only metric for which a higher value is better.
 pub const UPDATES: &str = "updates";
 
 fn ratio(

@@ -4,15 +4,15 @@ use std::fmt;
 
 use crate::distribution::Distribution;
 
-/// A figure and its upper limit.
+/// A metric and its upper limit.
 #[derive(Debug, Clone, PartialEq)]
 pub struct FigureTarget {
-    /// A description of the figure.
+    /// A description of the metric.
     pub what: String,
-    /// The repetitions, whose median is compared with the limit. `None` if the figure was not
-    /// measured.
+    /// The values from all repetitions, or `None` if the metric was not measured. Their median is
+    /// compared with the limit.
     pub measured: Option<Distribution>,
-    /// The unit of the figure and the limit.
+    /// The unit of the metric and the limit.
     pub unit: &'static str,
     /// The upper limit.
     pub at_most: f64,

@@ -191,9 +191,8 @@ impl GodotSession<'_> {
         Ok([of(self.host)?, of(&self.clients[0])?])
     }
 
-    /// Disconnects the clients before the host, so that none loses its host. They leave one at a
-    /// time, because ENet's host logs an error if it notifies a departing client of another's
-    /// departure.
+    /// Disconnects the clients before the host, so that no client loses its connection. Clients
+    /// leave one at a time, because ENet's host logs an error if two leave at once.
     fn close(&mut self) -> Outcome {
         self.host.run("world.rest()")?;
         for (left, client) in (1..).zip(&mut *self.clients) {

@@ -21,7 +21,8 @@ struct Backup {
 }
 
 impl Backups {
-    /// Returns the parts from number `from` on. Part 0 starts a new backup of the present world.
+    /// Returns the next parts, starting at index `from`. Index 0 starts a new backup of the current
+    /// world.
     pub(super) fn next_parts(
         &mut self,
         from: usize,

@@ -92,7 +92,8 @@ impl Admin {
     }
 }
 
-/// Reads and changes of the world need a leader with a valid lease, which has all commits.
+/// Only a leader with a valid lease may read or change the world, because only it is certain to
+/// have all commits.
 fn check_leadership(request: &Request, io: &RoomIo<'_>) -> Result<(), RequestError> {
     let cluster = &*io.cluster;
     match request {

@@ -91,7 +91,8 @@ fn despawned_below(path: &str, room: &Room) -> Vec<NodeId> {
         .strip_prefix("/root/")
         .unwrap_or(path)
         .trim_matches('/');
-    // Without scene rules the server knows only ids, which it can derive from an exact path.
+    // Without scene rules, the server knows only node ids, so it can find a node only by its exact
+    // path.
     let exact = [path.to_owned(), format!("{path}/SyncedNode")];
     let exact = exact.map(|path| NodeId::derived(NodeId::ROOT, &path));
     let declared = room

@@ -51,9 +51,9 @@ pub(super) enum Request {
 #[serde(deny_unknown_fields)]
 pub(super) struct NewServer {
     pub(super) server: u16,
-    /// The address for other servers, as `host:port`.
+    /// The address that other servers connect to, as `host:port`.
     pub(super) peer: String,
-    /// The address for players, as `host:port`.
+    /// The address that players connect to, as `host:port`.
     pub(super) players: String,
 }
 
@@ -84,17 +84,16 @@ impl fmt::Display for Target {
 pub(super) struct RequestError {
     /// The problem and its remedy.
     pub(super) error: String,
-    /// Present if the request should be repeated: the leader's id, or null while there is no
-    /// leader.
+    /// Set if the request should be retried: the leader's id, or null while there is no leader.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) leader: Option<Option<u16>>,
-    /// The leader's address for other servers and operators.
+    /// The address at which the leader accepts other servers and operators.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) leader_address: Option<String>,
 }
 
 impl RequestError {
-    /// An error after which the operator's command retries.
+    /// Creates an error that makes the operator's command retry the request.
     pub(super) fn temporary(error: &str) -> Self {
         Self {
             leader: Some(None),

@@ -31,20 +31,21 @@ pub const CLOCK_STEP_MAX: Micros = Micros::from_millis(250);
 pub const DISAGREEMENT_MAX: Micros = Micros::from_secs(2);
 /// How long a load report is valid. A report is sent with each clock measurement.
 pub const LOAD_AGE_MAX: Micros = Micros::from_millis(200);
-/// A server redirects new players once it has 25 % plus this many more players than another server.
-/// The margin keeps a small group on one server.
+/// A server redirects new players once its player count exceeds another server's by 25 % plus this
+/// number. The margin keeps a small group on one server.
 pub const PLAYERS_MORE_MAX: usize = 4;
-/// How long a server serves its players without a leader. An election takes less time.
+/// How long a server keeps serving its players while there is no leader. This is longer than an
+/// election takes.
 pub const LEADERLESS_MAX: Micros = Micros::from_millis(100);
-/// The time between two updates of live values to the other servers.
+/// The interval at which live values are replicated to the other servers.
 pub const LIVE_REPLICATION_INTERVAL: Micros = Micros::from_millis(100);
 /// The maximum size of one update of live values to one peer, in bytes. The rest follows in the
 /// next update.
 pub const LIVE_REPLICATION_BYTES_MAX: usize = 256 * 1024;
-/// How long a leader that shuts down waits for another to take over.
+/// How long a leader that is shutting down waits for another server to take over.
 pub const HANDOVER_MAX: Micros = Micros::from_millis(500);
 
-/// The name of a region, of at most 16 bytes, followed by zeros.
+/// A region's name: at most 16 bytes, padded with zeros.
 pub type RegionName = [u8; 16];
 
 /// The configuration of a server in a cluster.

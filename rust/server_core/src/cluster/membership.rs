@@ -102,8 +102,8 @@ impl Membership {
         self.members.voters.iter().map(|voter| voter.server())
     }
 
-    /// Returns a leader update for clients. It lists the most likely next leader first: the voters
-    /// by id, then the disconnected ones, then the present leader.
+    /// Returns a leader update for clients. The servers are ordered by how likely they are to lead
+    /// next: connected voters by id, then disconnected voters, then the current leader.
     pub(super) fn leader_update(&self, is_connected: impl Fn(ServerId) -> bool) -> Leader {
         let is_up = |server| server == self.own_id || is_connected(server);
         let mut voters: Vec<_> = self.voters().collect();

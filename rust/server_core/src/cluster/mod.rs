@@ -1,4 +1,4 @@
-//! The cluster as one server sees it: Raft, the other servers, and the common clock.
+//! The cluster as one server sees it: Raft, the other servers, and the shared clock.
 //!
 //! Every message between servers starts with `[version u8][kind u8][hlc u64 LE]`. The kinds are:
 //!
@@ -11,8 +11,8 @@
 //! | 4, 5 | a request to the leader on behalf of a player, and the reply |
 //! | 6 | the sender's load |
 //!
-//! A datagram that starts with the byte 2 instead is a player's datagram, in the form in which
-//! clients receive it.
+//! The exception is a datagram that starts with the byte 2. It is a relayed datagram from a player,
+//! in the format in which clients receive it.
 
 mod clock;
 pub mod config;
@@ -58,7 +58,7 @@ pub use self::{
 };
 use crate::timers::earliest;
 
-/// A message of another server for the room.
+/// A message from another server that the room must handle.
 #[derive(Debug)]
 pub(crate) enum PeerMessage<'a> {
     Request(LeaderRequest),
@@ -72,7 +72,7 @@ pub(crate) enum PeerMessage<'a> {
     },
 }
 
-/// One server's part in its cluster. A standalone server is a cluster with one voter.
+/// This server's view of its cluster. A standalone server is a cluster with one voter.
 #[derive(Debug)]
 pub(crate) struct Cluster {
     consensus: Consensus,
@@ -91,7 +91,7 @@ pub(crate) struct Cluster {
 
 // Construction and state.
 impl Cluster {
-    /// Creates a standalone server's cluster with a new log that is not stored.
+    /// Creates the cluster of a standalone server, with an empty log that is kept only in memory.
     pub(crate) fn in_memory(epoch_offset: Micros) -> Result<Self, ConsensusError> {
         let replica = ReplicaId::new(ServerId(1), 0);
         let members = Members {
@@ -168,7 +168,7 @@ impl Cluster {
         !self.is_leader() && self.membership.leader().is_some()
     }
 
-    /// Whether Raft has made this server the leader, even if the event is still to come.
+    /// Whether Raft has elected this server, even if the election event has not been handled yet.
     pub(crate) fn is_elected(&self) -> bool {
         self.status()
             .is_some_and(|status| status.role == RaftRole::Leader)
@@ -198,7 +198,7 @@ impl Cluster {
         self.consensus.status(GROUP)
     }
 
-    /// Returns the statistics of a member of a cluster, and `None` for a standalone server.
+    /// Returns the cluster statistics, or `None` for a standalone server.
     pub(crate) fn stats(&self) -> Option<ClusterStats> {
         let status = self.status().filter(|_| self.membership.is_clustered())?;
         let own_id = self.membership.own_id();
@@ -254,7 +254,7 @@ impl Cluster {
         self.sync_clock(now);
     }
 
-    /// Sends one clock probe that is due, and returns its receiver.
+    /// Sends the next clock probe that is due, and returns the peer that it was sent to.
     pub(crate) fn send_next_probe(&mut self, now: Micros) -> Option<ServerId> {
         let peer = self.clock.take_due_probe(now)?;
         let probe = TimeSync::Request { requested_at: now }.encode();
@@ -320,7 +320,7 @@ impl Cluster {
         self.consensus.snapshot(GROUP, index, parts);
     }
 
-    /// An idle leader sends fewer heartbeats.
+    /// Marks the group as idle or active. The leader of an idle group sends fewer heartbeats.
     pub(crate) fn set_idle(&mut self, now: Micros, is_idle: bool) {
         self.consensus.set_idle(GROUP, now, is_idle);
     }
@@ -348,7 +348,7 @@ impl Cluster {
         self.consensus.store_failed(now, reason);
     }
 
-    /// Returns the next Raft event, after the membership and the clock have followed it.
+    /// Returns the next Raft event, after applying it to the membership and the clock.
     pub(crate) fn poll_event(&mut self, now: Micros) -> Option<RaftEvent> {
         loop {
             let (group, event) = self.consensus.poll_event().or_else(|| {
@@ -384,7 +384,8 @@ impl Cluster {
         self.clock.add_peer(now, server);
         self.consensus.peer_up(now, server);
         self.has_changed = true;
-        // A server with an empty disk knows only the initial members, who may all have left.
+        // Send the current members: a server with an empty disk knows only the initial members,
+        // which may all have left.
         if let Some(roster) = self.consensus.roster(GROUP) {
             self.send(now, server, PeerLane::Bulk, EnvelopeKind::Roster, &roster);
         }
@@ -414,12 +415,12 @@ impl Cluster {
         self.peers.loads(now).any(|(_, load)| load.accepts_players)
     }
 
-    /// Returns a server of this region that has clearly fewer than `players` players.
+    /// Returns a server in this region that has significantly fewer than `players` players.
     pub(crate) fn reserve_less_loaded(&mut self, now: Micros, players: usize) -> Option<ServerId> {
         self.peers.reserve_less_loaded(now, players, self.region)
     }
 
-    /// Handles a message of another server, and returns it if it is for the room.
+    /// Handles a message from another server. Returns the message if the room must handle it.
     pub(crate) fn receive<'a>(
         &mut self,
         now: Micros,
@@ -459,7 +460,8 @@ impl Cluster {
         let envelope = envelope::decode(bytes).map_err(ReplicaError::Broken)?;
         let body = envelope.body;
         let handled = match envelope.kind {
-            // Clocks are compared by these messages, so their timestamps cannot be judged.
+            // These messages are used to compare the clocks, so their timestamps cannot be
+            // validated yet.
             EnvelopeKind::TimeSync => self.on_time_sync(now, from, &body),
             _ if !self.observe(now, from, envelope.hlc) => Ok(()),
             EnvelopeKind::LiveValues => {
@@ -501,7 +503,7 @@ impl Cluster {
         self.send_encoded(now, to, PeerLane::Frame, EnvelopeKind::Reply, &reply);
     }
 
-    /// Sends live values in order with the requests.
+    /// Sends live values on the same ordered stream as requests.
     pub(crate) fn hand_over_live_values(
         &mut self,
         now: Micros,

@@ -42,8 +42,8 @@ impl Peers {
         recent.map(|(server, (load, _))| (*server, load))
     }
 
-    /// Returns a server of the region that has clearly fewer than `players` players. The redirected
-    /// player is counted there until the next report.
+    /// Returns a server in the region that has significantly fewer than `players` players. The
+    /// redirected player is added to that server's count until its next load report.
     pub(super) fn reserve_less_loaded(
         &mut self,
         now: Micros,

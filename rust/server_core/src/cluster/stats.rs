@@ -34,7 +34,7 @@ pub struct ClusterStats {
     pub applied: u64,
     /// The index of the last entry in the snapshot.
     pub snapshot: u64,
-    /// The bytes of the entries after the snapshot.
+    /// The size of the entries after the snapshot, in bytes.
     pub log_bytes: u64,
     /// The voters.
     pub voters: Vec<u16>,
@@ -74,7 +74,7 @@ pub struct PeerCounters {
     pub stamps_refused: u64,
     /// Session times from other servers that were rejected as implausible.
     pub answers_refused: u64,
-    /// Whether more than half of the peers have had another session time for too long.
+    /// Whether more than half of the peers have had a different session time for too long.
     pub disagrees: bool,
     /// Frames with live values sent to all peers.
     pub standby_frames_sent: u64,
@@ -86,9 +86,9 @@ pub struct PeerCounters {
 pub struct PeerStats {
     /// The peer's id.
     pub server: u16,
-    /// The peer's address for other servers.
+    /// The address at which the peer accepts other servers.
     pub peer: String,
-    /// The peer's address for players.
+    /// The address at which the peer accepts players.
     pub players: String,
     /// Whether the peer is connected.
     pub up: bool,
@@ -107,7 +107,7 @@ pub struct PeerStats {
     pub in_snapshot: bool,
 }
 
-/// Returns the statistics that Raft knows.
+/// Creates the statistics from Raft's status.
 pub(super) fn from_raft(
     status: &GroupStatus,
     own_id: ServerId,

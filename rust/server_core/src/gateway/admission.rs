@@ -47,7 +47,8 @@ pub struct Grant {
     pub admission: Option<message::Admission>,
 }
 
-/// The verifier, if tokens are required, and the hellos that wait for it.
+/// The token verifier, if tokens are required, and the hellos that are waiting for it to load its
+/// keys.
 #[derive(Debug, Default)]
 pub(crate) struct Admission {
     verifier: Option<Box<dyn TokenVerifier>>,
@@ -67,8 +68,8 @@ impl Admission {
         Ok(verifier.account(subject))
     }
 
-    /// Verifies a token. `expiry` is the reason, if any, why the client's earlier session has
-    /// ended; such a client is refused whatever its token is.
+    /// Verifies a token. If the client's earlier session has ended, `expiry` gives the reason, and
+    /// the client is refused regardless of its token.
     pub(crate) fn verify(&mut self, token: &str, expiry: Option<&str>) -> TokenVerdict {
         let Some(verifier) = &mut self.verifier else {
             return TokenVerdict::Valid(Box::default());

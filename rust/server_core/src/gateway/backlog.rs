@@ -9,12 +9,14 @@ use crate::config::{BACKLOG_FRAME_OVERHEAD_BYTES, BACKLOG_TURN_BYTES, Limits};
 
 /// Frames that wait to be sent to one client.
 ///
-/// A frame is normally sent at once. Snapshots, missed frames and the frames behind them are paced,
-/// and clients take turns, so that neither the transport's queue nor the live lane is flooded.
+/// A frame is normally sent at once. Snapshots, missed frames and any frames queued behind them are
+/// paced, so that neither the transport's queue nor the live lane is flooded. Clients with a
+/// backlog take turns.
 #[derive(Debug)]
 pub(crate) struct Backlog {
     frames: VecDeque<Bytes>,
-    /// The frames that were published while the snapshot is incomplete.
+    /// The frames that were published during a snapshot. They are held back until the snapshot is
+    /// complete.
     after_snapshot: Option<VecDeque<Bytes>>,
     bytes: usize,
     bytes_max: usize,
@@ -51,7 +53,7 @@ impl Backlog {
     }
 
     /// Queues a published frame. The frame's size is added to the send budget, so that the client
-    /// catches up at any rate of commits.
+    /// catches up however fast new commits arrive.
     pub(crate) fn push(&mut self, frame: Bytes) -> Result<(), BacklogFull> {
         self.bytes += queued_bytes(&frame);
         self.pace.refund(frame.len());
@@ -80,7 +82,7 @@ impl Backlog {
         self.check_size()
     }
 
-    /// Queues the published frames behind the last part.
+    /// Queues the held-back frames behind the snapshot's last part.
     pub(crate) fn end_snapshot(&mut self) {
         self.frames
             .extend(self.after_snapshot.take().into_iter().flatten());
@@ -118,8 +120,8 @@ impl Backlog {
         })
     }
 
-    /// Schedules the next turn, unless one is scheduled already or nothing waits. `after_others`
-    /// returns the first free turn.
+    /// Schedules the next turn, unless a turn is already scheduled or the backlog is empty.
+    /// `after_others` returns the time of the first free turn.
     pub(crate) fn schedule_turn(
         &mut self,
         now: Micros,

@@ -21,7 +21,8 @@ pub struct Ban {
 }
 
 impl Ban {
-    /// Bans an account or, without one, a network. Returns `None` for the server's own machine.
+    /// Bans the account if there is one, and otherwise the network. Returns `None` if that would
+    /// ban the server's own machine.
     pub(crate) fn new(
         who: &str,
         account: Option<AccountHash>,
@@ -82,14 +83,14 @@ impl BanList {
         self.0 = bans;
     }
 
-    /// Adds bans in place of those with the same names, and drops the expired ones.
+    /// Adds bans, replacing any with the same names, and drops expired bans.
     pub(crate) fn add(&mut self, now: Micros, bans: Vec<Ban>) {
         self.0
             .retain(|old| old.until > now && bans.iter().all(|new| new.who != old.who));
         self.0.extend(bans);
     }
 
-    /// Returns whether a ban with this name existed.
+    /// Removes the ban with this name. Returns whether it existed.
     pub(crate) fn remove(&mut self, who: &str) -> bool {
         self.0.extract_if(.., |ban| ban.who == who).count() > 0
     }

@@ -36,12 +36,12 @@ impl ConnectionState {
     }
 }
 
-/// A message of a client that has passed the gateway's checks.
+/// A client message that has passed the gateway's checks.
 #[derive(Debug)]
 pub(crate) enum ClientEvent {
     /// The client asks to join or to resume.
     Hello(ConnectionId, Box<Hello>),
-    /// A watching client is due a leader update.
+    /// A watching client needs a leader update.
     LeaderQuery(ConnectionId),
     /// The player leaves the session.
     Leave(ConnectionId),
@@ -58,7 +58,7 @@ pub(crate) struct Proposal {
     pub(crate) content: Option<(Transaction, Bytes)>,
 }
 
-/// A datagram of a client that has passed the gateway's rate limits.
+/// A client datagram that has passed the gateway's rate limits.
 #[derive(Debug)]
 pub(crate) enum ClientDatagram<'a> {
     Ping {

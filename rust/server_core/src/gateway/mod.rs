@@ -1,7 +1,7 @@
 //! The gateway: owns the client connections, limits their input and queues their output.
 //!
-//! Frames need no rate limit by count: proposals, subscriptions and leader queries each have their
-//! own, and every other frame ends the handshake or the connection.
+//! The number of frames needs no rate limit of its own. Proposals, subscriptions and leader queries
+//! each have a limit, and every other frame ends the handshake or the connection.
 
 pub(crate) mod admission;
 mod backlog;
@@ -62,7 +62,7 @@ pub(crate) struct Gateway {
     handshake_timeout: Micros,
     secret: Secret,
     connections: BTreeMap<ConnectionId, Connection>,
-    /// Connections that no longer belong to their player, with their former state.
+    /// Connections that were detached from their player, with their former state.
     released: VecDeque<(ConnectionId, ConnectionState)>,
     outbox: Outbox,
     timers: Timers<Timer>,
@@ -76,7 +76,7 @@ pub(crate) struct Gateway {
     counters: Counters,
     is_draining: bool,
     is_stopping: bool,
-    /// Whether watching clients are due a leader update.
+    /// Whether watching clients need a leader update.
     has_leader_update: bool,
 }
 
@@ -85,8 +85,8 @@ struct Connection {
     remote: SocketAddr,
     network: NetworkHash,
     state: ConnectionState,
-    /// A client that has watched may mistake a leader update for the answer to its hello, and may
-    /// therefore repeat the hello.
+    /// Whether the client has been a watcher. Such a client may mistake a leader update for the
+    /// response to its hello, so it is allowed to repeat the hello.
     has_watched: bool,
     /// Only the first frame to a client has a preface.
     has_sent_first_frame: bool,
@@ -109,7 +109,7 @@ struct Connection {
 struct Outbox {
     outputs: VecDeque<Output>,
     sent: SentTraffic,
-    /// The last turn that was reserved for a client with a backlog.
+    /// The time of the last turn that was reserved for a client with a backlog.
     last_turn: Micros,
 }
 
@@ -210,7 +210,7 @@ impl Gateway {
             .count()
     }
 
-    /// Accepts no more players until the process is restarted.
+    /// Stops accepting players until the process is restarted.
     pub(crate) const fn begin_drain(&mut self) {
         self.is_draining = true;
         self.has_leader_update = true;
@@ -294,7 +294,7 @@ impl Gateway {
         self.close(id, CloseCode::Refused);
     }
 
-    /// Separates a connection from its player, but keeps the connection open.
+    /// Detaches a connection from its player, but keeps the connection open.
     pub(crate) fn release(&mut self, id: ConnectionId) {
         if let Some(client) = self.connections.get_mut(&id) {
             client.backlog.clear();
@@ -361,7 +361,8 @@ impl Gateway {
                 Ok(Some(ClientEvent::LeaderQuery(id)))
             }
             (Watching, ClientMessage::Leave) => Err(CloseCode::Done),
-            // The client was a player until just now, and repeats these on its next connection.
+            // The client has just been redirected. It will resend these messages on its next
+            // connection.
             (Watching, ClientMessage::Propose { .. } | ClientMessage::Interest { .. }) => Ok(None),
             (_, ClientMessage::Leave) => Ok(Some(ClientEvent::Leave(id))),
             (state, ClientMessage::Hello(hello)) if client.has_watched => {
@@ -516,7 +517,7 @@ impl Gateway {
         Ok(Some(ClientDatagram::Live { player, live }))
     }
 
-    /// Repeats a hello after [`TOKEN_RETRY`], because its token could not be verified yet.
+    /// Retries a hello after [`TOKEN_RETRY`], because its token could not be verified yet.
     pub(crate) fn retry_hello(&mut self, now: Micros, id: ConnectionId, hello: Hello) {
         self.admission.defer(id, hello);
         self.timers.set(now + TOKEN_RETRY, Timer::TokenRetry(id));
@@ -636,7 +637,8 @@ impl Gateway {
         self.send_backlog(now, id);
     }
 
-    /// Sends the due part of a backlog. Clients take turns, so that many joins delay no player.
+    /// Sends the frames of a backlog that are due. Clients take turns, so that many simultaneous
+    /// joins do not delay other players.
     fn send_backlog(&mut self, now: Micros, id: ConnectionId) {
         let Some(Connection { backlog, .. }) = self.connections.get_mut(&id) else {
             return;
@@ -655,7 +657,8 @@ impl Gateway {
         }
     }
 
-    /// Turns a client into a watcher, and sends it a leader update that says where to go.
+    /// Turns a client into a watcher, and sends it a leader update that names the server to connect
+    /// to.
     pub(crate) fn redirect(&mut self, id: ConnectionId, update: Leader) {
         self.counters.redirects += 1;
         self.set_state(id, ConnectionState::Watching);
@@ -728,8 +731,9 @@ impl Gateway {
         reports.max().unwrap_or(Loss::NONE)
     }
 
-    /// Relays a datagram of `bytes` bytes to all joined clients except its sender, at once or with
-    /// the current batch. `filter` removes the nodes that a client has unsubscribed from.
+    /// Relays a datagram to all joined clients except its sender, either at once or with the
+    /// current batch. `bytes` is the datagram's size. `filter` removes the nodes that a client has
+    /// unsubscribed from.
     pub(crate) fn relay(
         &mut self,
         now: Micros,
@@ -815,7 +819,8 @@ impl Connection {
         true
     }
 
-    /// A client with unsubscribed nodes sees gaps that are not losses, so its report is ignored.
+    /// Returns the client's recent loss report. The report is ignored if the client has
+    /// unsubscribed from nodes, because it would count the resulting gaps as losses.
     fn recent_loss(&self, now: Micros) -> Option<Loss> {
         let (loss, at) = self.loss_report?;
         let is_valid = self.state.is_joined()

@@ -1,4 +1,5 @@
-//! Limits the total traffic of the players of one network, because all players receive it.
+//! Limits the total traffic from the players of one network, because that traffic is relayed to all
+//! players.
 
 use std::{collections::BTreeMap, net::IpAddr};
 
@@ -49,8 +50,8 @@ impl NetworkBuckets {
         }
     }
 
-    /// Returns the bucket of a network. Full buckets are evicted when there are many, because they
-    /// equal new ones.
+    /// Returns the bucket of a network. When there are many buckets, full ones are evicted, because
+    /// a full bucket is equivalent to a new one.
     pub(crate) fn of(&mut self, now: Micros, network: NetworkHash) -> &mut TokenBucket {
         let Self { limit, buckets } = self;
         let network = network.site();

@@ -27,8 +27,8 @@ pub(crate) struct WaitingProposal {
     pub(crate) seq: ClientSeq,
     /// The cost against [`NETWORK_PACE`], in bytes.
     pub(crate) cost: usize,
-    /// `None` if the proposal exceeds a rate limit. It then waits only to keep its rejection in
-    /// order.
+    /// `None` if the proposal exceeds a rate limit. Such a proposal is queued only so that its
+    /// rejection is sent in order.
     pub(crate) frame: Option<Bytes>,
 }
 
@@ -37,19 +37,20 @@ pub(crate) struct WaitingProposal {
 pub(crate) enum Paced {
     /// The proposal exceeds a limit, and its rejection need not wait for earlier proposals.
     Rejected,
-    /// The proposal is queued. The first proposal of its site is due at this time.
+    /// The proposal is queued. The value is the time at which its site's first queued proposal is
+    /// due.
     Waits(Micros),
     /// The connection has too many waiting proposals.
     Flooding,
 }
 
-/// The waiting proposals of each [site](NetworkHash::site), in their order.
+/// A queue of waiting proposals for each [site](NetworkHash::site).
 #[derive(Debug)]
 pub(crate) struct ProposalPacer {
     buckets: NetworkBuckets,
-    /// Only sites with waiting proposals.
+    /// Contains only the sites that have waiting proposals.
     queues: BTreeMap<NetworkHash, SiteQueue>,
-    /// The site and the number of waiting proposals of each connection that has any.
+    /// For each connection with waiting proposals: its site, and the number of those proposals.
     connections: BTreeMap<ConnectionId, (NetworkHash, usize)>,
     bytes: usize,
 }
@@ -76,7 +77,8 @@ impl ProposalPacer {
         }
     }
 
-    /// Charges a proposal if no other proposal of its site waits and the rate allows it.
+    /// Returns whether a proposal may pass at once, and charges its cost if so. It may pass if its
+    /// site has no queued proposals and is within the rate.
     pub(crate) fn try_pass(&mut self, now: Micros, site: NetworkHash, cost: usize) -> bool {
         site == NetworkHash::UNKNOWN
             || !self.queues.contains_key(&site) && self.buckets.of(now, site).take(now, cost)

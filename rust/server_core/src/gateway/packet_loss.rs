@@ -14,12 +14,11 @@ const WORD_BITS: usize = u64::BITS as usize;
 /// Measures the loss of the datagrams that one player sends.
 #[derive(Debug)]
 pub(crate) struct UplinkLossMeter {
-    /// One bit per sequence number, at the number modulo [`SEQUENCES`]. Valid for the newest
-    /// [`SEQUENCES`] numbers.
+    /// A ring buffer with one bit for each of the newest [`SEQUENCES`] sequence numbers.
     arrived: Box<[u64; SEQUENCES / WORD_BITS]>,
     newest: u32,
-    /// Pairs of a time and the newest sequence number at that time, oldest first, at most one per
-    /// [`REORDERING_MAX`].
+    /// Checkpoints of the newest sequence number with its time, oldest first. There is at most one
+    /// per [`REORDERING_MAX`].
     marks: VecDeque<(Micros, u32)>,
 }
 
@@ -67,7 +66,7 @@ impl UplinkLossMeter {
         Loss::of(lost.count() as u64, sent.into())
     }
 
-    /// Records the number that was the newest until now.
+    /// Adds a checkpoint for the newest sequence number so far.
     fn mark(&mut self, now: Micros) {
         let last = self.marks.back();
         if last.is_some_and(|(at, _)| now.since(*at) < REORDERING_MAX) {

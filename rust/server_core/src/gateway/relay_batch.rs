@@ -17,7 +17,7 @@ pub(crate) struct RelayBatch {
 }
 
 impl RelayBatch {
-    /// Whether a datagram is sent at once.
+    /// Whether no batch is open, so that the next datagram can be sent at once.
     pub(crate) fn is_idle(&self, now: Micros) -> bool {
         self.bytes == 0 && self.flush_at <= now
     }

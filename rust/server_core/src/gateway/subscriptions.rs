@@ -1,4 +1,4 @@
-//! A client can unsubscribe from the live values of single nodes.
+//! Tracks the nodes whose live values a client has unsubscribed from.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,8 @@ impl UnsubscribedNodes {
         self.0.contains(&node)
     }
 
-    /// Nodes beyond the limit stay subscribed, which costs only this client bandwidth.
+    /// Sets a node's subscription. Once the limit is reached, further nodes stay subscribed, which
+    /// wastes only this client's bandwidth.
     pub(super) fn set(&mut self, node: NodeId, is_unsubscribed: bool) {
         if !is_unsubscribed {
             self.0.remove(&node);

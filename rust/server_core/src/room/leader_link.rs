@@ -1,4 +1,4 @@
-//! The link to the leader, which decides whether this server can serve players.
+//! The link to the leader. Its state determines whether this server can serve players.
 
 use std::mem;
 
@@ -21,7 +21,8 @@ pub(super) struct LeaderLink {
     /// The latest leader that has announced that it accepts requests.
     ready: Option<(Term, ServerId)>,
     leader: Option<ServerId>,
-    /// Until when players are served without a leader, so that an election does not disturb them.
+    /// The deadline for finding a leader. Players are served until then, so that an election does
+    /// not disturb them.
     grace_until: Option<Micros>,
 }
 
@@ -34,7 +35,8 @@ impl LeaderLink {
     pub(super) fn on_ready(&mut self, from: ServerId, term: Term) {
         if self.ready.is_none_or(|(known, _)| known <= term) {
             self.ready = Some((term, from));
-            // Even a known leader may have lost requests with an earlier connection.
+            // Reset the link even if the leader is unchanged, because requests may have been lost
+            // with the previous connection.
             self.leader = None;
         }
     }
@@ -44,8 +46,8 @@ impl LeaderLink {
         self.ready.take_if(|(_, leader)| *leader == server);
     }
 
-    /// Follows the leader of the current term once it is ready. Returns whether the link is new, so
-    /// that all undecided requests must be repeated.
+    /// Links to the leader of the current term once that leader is ready. Returns `true` if the
+    /// link is new, in which case all undecided requests must be resent.
     pub(super) fn update(&mut self, now: Micros, cluster: &Cluster) -> bool {
         let membership = cluster.membership();
         if membership.is_leader() {
@@ -67,12 +69,13 @@ impl LeaderLink {
         self.grace_until
     }
 
-    /// Returns `true` once when the grace period without a leader has ended.
+    /// Returns `true`, only once, after the deadline for finding a leader has passed.
     pub(super) fn take_timeout(&mut self, now: Micros) -> bool {
         self.grace_until.take_if(|until| *until <= now).is_some()
     }
 
-    /// Whether this server accepts players: it leads or reaches the leader, and is not drained.
+    /// Whether this server accepts players: it is not drained, and it is the leader or can reach
+    /// the leader.
     pub(super) fn serves(&self, now: Micros, gateway: &Gateway, cluster: &Cluster) -> bool {
         if gateway.is_draining() {
             false
@@ -118,7 +121,7 @@ impl LeaderLink {
         io.gateway.redirect(id, update);
     }
 
-    /// Separates a client from its player and redirects it.
+    /// Detaches a client from its player and redirects the client.
     pub(super) fn redirect_player(&self, id: ConnectionId, io: &mut RoomIo<'_>) {
         io.gateway.release(id);
         self.redirect(id, io);

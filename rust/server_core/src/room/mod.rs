@@ -1,7 +1,7 @@
 //! A room: one world with its players, rules, log and live values.
 //!
-//! [`Room`] only connects its parts. Each part has private state, takes the other parts that it
-//! needs as arguments, and returns events.
+//! [`Room`] only connects its components. Each component has private state, takes the other
+//! components that it needs as arguments, and returns events.
 
 pub(crate) mod io;
 mod leader;
@@ -69,7 +69,7 @@ pub(crate) struct Room {
     publisher: Publisher,
     join_snapshots: JoinSnapshots,
     live: LiveLane,
-    /// Whether this replica can no longer follow the log, and would diverge if it continued.
+    /// Whether this replica has stopped applying the log, because it would diverge if it continued.
     has_failed: bool,
 }
 
@@ -108,7 +108,7 @@ impl Room {
         self.rules.scene_rules()
     }
 
-    /// Returns the present players, and the recent ones who have left.
+    /// Returns the current players, and the players who left recently.
     pub(crate) fn recent_players(&self) -> impl Iterator<Item = (PlayerId, &Player)> {
         self.players.recent(&self.world)
     }
@@ -180,20 +180,21 @@ impl Room {
         self.handle_released(io);
     }
 
-    /// Does the next step of the work that is spread over time. Runs on each wake-up.
+    /// Does the next step of incremental work, such as snapshots. Runs on each wake-up.
     pub(crate) fn tick(&mut self, io: &mut RoomIo<'_>) {
         self.live.replicate(io);
         self.log.continue_snapshot(io.cluster);
         self.join_snapshots.send_next_part(&self.live, io);
     }
 
-    /// Passes the consequences of an event on to the log. Runs before the log is polled.
+    /// Handles released connections and appends queued changes. Runs after an event, before the log
+    /// is polled.
     pub(crate) fn flush(&mut self, io: &mut RoomIo<'_>) {
         self.handle_released(io);
         self.log.flush_queue(&self.world, io);
     }
 
-    /// Continues the work that waited for the log. Runs after the log was polled.
+    /// Continues the work that was waiting for the log. Runs after the log is polled.
     pub(crate) fn resume_waiting_work(&mut self, io: &mut RoomIo<'_>) {
         if self
             .leader
@@ -274,7 +275,7 @@ impl Room {
         io.gateway.refuse(io.now, id, refusal.clone(), "");
     }
 
-    /// Redirects all players of this server to another one.
+    /// Redirects all of this server's players to another server.
     pub(crate) fn redirect_all(&mut self, io: &mut RoomIo<'_>) {
         self.join_snapshots.cancel();
         let players = io
@@ -385,7 +386,7 @@ impl Room {
         }
     }
 
-    /// Sends the rejections without a log entry that follow no undecided proposal.
+    /// Sends the rejections that have no log entry, once all earlier proposals are decided.
     fn send_early_rejections(&mut self, player: PlayerId, io: &mut RoomIo<'_>) {
         while let Some((seq, reason)) = self.proposals.pop_rejected(player) {
             self.send_rejection(player, seq, reason, io);
@@ -441,7 +442,8 @@ impl Room {
         }
     }
 
-    /// Appends transactions of the game's rules or of the operator. Only the leader may call this.
+    /// Appends transactions made by the game's rules or by the operator. Only the leader may call
+    /// this.
     pub(crate) fn append_as_server(
         &mut self,
         transactions: impl IntoIterator<Item = Transaction>,
@@ -461,8 +463,8 @@ impl Room {
         }
     }
 
-    /// Sends a request to the leader, which may be this server. A request without a leader is
-    /// dropped, and [`Self::repeat_requests`] sends it again.
+    /// Sends a request to the leader, which may be this server. If there is no leader, the request
+    /// is dropped, and [`Self::repeat_requests`] resends it later.
     fn ask_leader(&mut self, request: LeaderRequest, io: &mut RoomIo<'_>) {
         if self.leader.is_some() {
             let from = io.cluster.membership().own_id();
@@ -472,7 +474,7 @@ impl Room {
         }
     }
 
-    /// Sends a new leader all requests that are not decided yet.
+    /// Resends all undecided requests to a new leader.
     fn repeat_requests(&mut self, io: &mut RoomIo<'_>) {
         let proposals = self
             .proposals
@@ -484,7 +486,8 @@ impl Room {
         }
     }
 
-    /// Gives the leader a player's latest live values before it learns that the player is gone.
+    /// Sends the leader a player's latest live values. Must be called before the leader is told
+    /// that the player is gone.
     fn hand_over_live_values(&self, player: PlayerId, io: &mut RoomIo<'_>) {
         if self.leader.is_none()
             && let Some(leader) = self.link.leader()
@@ -495,7 +498,8 @@ impl Room {
         }
     }
 
-    /// Runs `action` if this server is the leader, and handles the replies to this server.
+    /// Runs `action` if this server is the leader, and then handles the replies addressed to this
+    /// server.
     fn as_leader(
         &mut self,
         io: &mut RoomIo<'_>,
@@ -537,7 +541,8 @@ impl Room {
                 key_hash,
                 for_network,
             } => self.players.refuse_join(key_hash, for_network, io),
-            // The refusal of a former leader is void: the proposal was resubmitted to the next one.
+            // Ignore a refusal from a former leader: the proposal was resubmitted to the new
+            // leader.
             LeaderReply::Refused { .. } if io.cluster.membership().leader() != Some(from) => {}
             LeaderReply::Refused {
                 player,
@@ -560,7 +565,7 @@ impl Room {
         }
     }
 
-    /// As leader, asks other servers to send their requests.
+    /// If this server is the leader, asks `servers` to send their requests.
     fn announce_leadership(&self, servers: &[ServerId], io: &mut RoomIo<'_>) {
         if self.leader.is_some() {
             let term = io.cluster.membership().term();
@@ -622,7 +627,7 @@ impl Room {
         self.update_link(io);
     }
 
-    /// Replaces the world by a snapshot. The players must reconnect, because this server does not
+    /// Replaces the world with a snapshot. The players must reconnect, because this server does not
     /// have the commits that they missed.
     fn restore(&mut self, parts: &[Bytes], io: &mut RoomIo<'_>) {
         let (world, hlc) = match restore::decode_snapshot(parts) {
@@ -678,8 +683,8 @@ impl Room {
         self.log.on_applied(hlc, io.cluster.session_time(io.now));
     }
 
-    /// Rejects a player's proposals before `seq` that are not in the log. A limit has rejected
-    /// them, possibly on another server.
+    /// Sends rejections for a player's proposals before `seq` that are not in the log. Those
+    /// proposals exceeded a limit, possibly on another server.
     fn reject_skipped(&mut self, player: PlayerId, seq: ClientSeq, io: &mut RoomIo<'_>) {
         let Some(first) = self
             .world
@@ -703,7 +708,7 @@ impl Room {
         }
     }
 
-    /// Lets all parts follow a commit that has changed the world, and publishes it.
+    /// Updates all components after a commit has changed the world, and publishes the commit.
     fn on_applied(&mut self, mut commit: Commit, io: &mut RoomIo<'_>) {
         self.log.count_commit();
         let mut joined = None;

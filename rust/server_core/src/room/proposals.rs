@@ -1,8 +1,8 @@
-//! The proposals of this server's players, until they are decided.
+//! Keeps the proposals of this server's players until they are decided.
 //!
-//! A proposal is forwarded to the leader, and again to each later leader. A proposal that a limit
-//! rejects has no log entry. Its rejection waits until all earlier proposals are decided, so that
-//! each decision also acknowledges all lower sequence numbers.
+//! A proposal is forwarded to the leader, and resent to each new leader. A proposal that exceeds a
+//! limit is rejected without a log entry. Its rejection waits until all earlier proposals are
+//! decided, so that each decision also acknowledges all lower sequence numbers.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -31,7 +31,8 @@ pub(super) struct Proposals {
 }
 
 impl Proposals {
-    /// Starts over for a new connection, on which the client repeats all proposals after `decided`.
+    /// Resets a player's state for a new connection, on which the client resends all proposals
+    /// after `decided`.
     pub(super) fn open(&mut self, player: PlayerId, decided: ClientSeq) {
         self.players
             .insert(player, UndecidedProposals::after(decided));
@@ -52,7 +53,8 @@ impl Proposals {
             .is_some_and(|undecided| undecided.queue.len() >= WAITING_PROPOSALS_MAX)
     }
 
-    /// Records a proposal. Returns it for the leader, unless it is a duplicate or exceeds a limit.
+    /// Records a proposal. Returns the proposal to forward to the leader, or `None` if it is a
+    /// duplicate or exceeds a limit.
     pub(super) fn receive(&mut self, proposal: Proposal) -> Option<ForwardedProposal> {
         let Proposal {
             player,
@@ -101,8 +103,8 @@ impl Proposals {
         self.players.get_mut(&player)?.pop_rejected()
     }
 
-    /// Handles the commit of proposal `decided`. Returns an earlier proposal that the log has
-    /// skipped, if one is left.
+    /// Handles the commit of proposal `decided`. Returns the next earlier proposal that is missing
+    /// from the log, if any.
     pub(super) fn pop_skipped(
         &mut self,
         player: PlayerId,
@@ -143,7 +145,7 @@ struct UndecidedProposals {
     bytes: usize,
     /// The highest sequence number that was received.
     received: ClientSeq,
-    /// The last proposal that was forwarded to the present leader.
+    /// The last proposal that was forwarded to the current leader.
     submitted: ClientSeq,
 }
 
@@ -189,7 +191,8 @@ impl UndecidedProposals {
         self.queue.binary_search_by_key(&seq, |entry| entry.seq)
     }
 
-    /// Keeps a proposal until it is decided. Returns the previously forwarded one.
+    /// Keeps a proposal until it is decided. Returns the sequence number of the previously
+    /// forwarded proposal.
     fn submit(&mut self, seq: ClientSeq, frame: Bytes) -> ClientSeq {
         self.bytes += frame.len();
         let state = UndecidedState::Submitted(frame);

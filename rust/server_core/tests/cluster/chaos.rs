@@ -16,8 +16,8 @@ const PLAYERS_MAX: usize = 12;
 /// The one-way delay between servers that are far apart.
 const FAR: Micros = Micros::from_millis(6);
 
-/// With `is_spread`, each player joins at a different server, and odd seeds put the servers far
-/// apart.
+/// Runs one seed. With `is_spread`, each player joins at a different server, and odd seeds put the
+/// servers far apart.
 fn play(seed: u64, is_spread: bool) {
     let mut random = Random::new(seed, Purpose::Faults);
     let skew = |id: u16| Skew {

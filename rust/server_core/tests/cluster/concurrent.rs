@@ -217,8 +217,8 @@ fn writes_succeed_but_backups_are_refused_if_round_trips_exceed_the_lease() {
     assert!(refused["leader_address"].is_null(), "{refused}");
 }
 
-/// Cuts those of the ten links between five servers whose bits are set in `cut`, unless that
-/// separates the leader from the majority.
+/// Cuts links between five servers: each bit of `cut` selects one of the ten links. Skips cuts that
+/// would separate the leader from the majority.
 fn play_without_links(cut: u32) {
     let links = (1..=5).flat_map(|one| (one + 1..=5).map(move |other| [one, other].map(server)));
     let links = links.enumerate().filter(|(bit, _)| cut >> bit & 1 == 1);

@@ -50,7 +50,8 @@ proptest! {
     }
 }
 
-/// A time request is nine arbitrary bytes, and an empty list of live values is valid.
+/// Whether all the random messages could be valid. A time request accepts almost any bytes, and an
+/// empty list of live values is valid.
 fn may_all_be_valid(junk: &[(Lane, Vec<u8>)]) -> bool {
     let may = |bytes: &[u8]| bytes.len() >= 12 && bytes[0] == 1 && bytes[1] < 3;
     junk.iter().all(|(_, bytes)| may(bytes))

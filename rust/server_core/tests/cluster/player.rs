@@ -1,4 +1,5 @@
-//! The real client, with a record of the messages that it receives and a way to inject its own.
+//! The real client, wrapped so that tests can inspect its received messages and inject outgoing
+//! ones.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -26,7 +27,7 @@ use synced_world::World;
 pub struct Received {
     pub confirmed: BTreeMap<ClientSeq, LogIndex>,
     pub rejected: BTreeMap<ClientSeq, Rejection>,
-    /// The number of proposals whose outcome is hidden in a snapshot.
+    /// The number of proposals whose outcome is unknown, because a snapshot replaced their commits.
     pub unknown: usize,
     /// Commits, with their time of arrival.
     pub commits: Vec<(Micros, LogIndex, HlcTimestamp)>,

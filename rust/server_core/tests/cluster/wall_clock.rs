@@ -5,7 +5,8 @@ use synced_protocol::{id::ServerId, time::Micros};
 use crate::net::{Net, Skew, server};
 
 const SECOND_US: i64 = 1_000_000;
-/// Slightly more than whole seconds, so that network delays do not change the rounded number.
+/// Slightly more than a whole number of seconds, so that network delays do not change the rounded
+/// value.
 const WRONG_US: i64 = 5 * SECOND_US + 500;
 
 /// A cluster in which one server's clock is wrong.

@@ -35,8 +35,8 @@ fn add_entry(stored: &mut StoredGroup, data: Bytes) {
     stored.hard_state.committed = index;
 }
 
-/// Lets Cid spawn nodes until the server has taken a snapshot of its log. The last result is the
-/// digest of the world in that snapshot.
+/// Lets Cid spawn nodes until the server has taken a snapshot of its log. Also returns the snapshot
+/// and the digest of its world.
 fn with_a_log_snapshot() -> (TestSession, Arc<LogSnapshot>, u64) {
     let mut raft = raft_config();
     raft.log_bytes_kept_max = 4_000;

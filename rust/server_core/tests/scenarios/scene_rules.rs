@@ -214,8 +214,8 @@ fn a_spawned_scene_gets_the_rules_listed_by_its_spawner() {
     assert_eq!(session.client(ann).rejected[0].2, refused);
 }
 
-/// Lets a player spawn a coin that everybody may write, or another scene. Returns the node's id,
-/// and the rejection if there is one.
+/// Makes a player spawn a scene with write access for everybody. Returns the node's id, and the
+/// rejection if there is one.
 fn spawn_with(
     session: &mut TestSession,
     by: ConnectionId,
@@ -257,8 +257,8 @@ fn the_server_enforces_spawner_access_against_modified_clients() {
         role: Role::new("guest"),
     };
     let server_only = Rejection::ServerOnly(for_server.spawner);
-    // A spawner's spawn function is not a scene of its list, and the location that a client claims
-    // for a spawner is ignored.
+    // The server also checks spawns by a spawn function, which is not in the spawner's list. It
+    // ignores the location that the client claims for the spawner.
     let elsewhere = SpawnerId {
         within: NodeId(7),
         ..for_guests

@@ -65,7 +65,7 @@ impl<O: Oracle> CommittedLog<O> {
         self.history.last()
     }
 
-    /// Records that a replica has stored entries as durably as configured.
+    /// Records that a replica has stored entries with the configured durability.
     pub fn stored(&mut self, replica: ReplicaId, entries: &[RaftEntry]) {
         self.history.stored(replica, entries);
     }
@@ -76,7 +76,7 @@ impl<O: Oracle> CommittedLog<O> {
         self.history.members()
     }
 
-    /// Updates the members, from a server that has applied all entries.
+    /// Updates the members, as reported by a server that has applied all entries.
     pub fn set_members(&mut self, members: Members) {
         self.history.set_members(members);
     }

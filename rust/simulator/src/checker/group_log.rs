@@ -49,7 +49,7 @@ impl GroupLog {
         self.entries.last().map_or(0, |entry| entry.chain)
     }
 
-    /// Records that a replica has stored entries as durably as configured.
+    /// Records that a replica has stored entries with the configured durability.
     pub(super) fn stored(&mut self, replica: ReplicaId, entries: &[RaftEntry]) {
         let last = self.last();
         for entry in entries.iter().filter(|entry| entry.index > last) {
@@ -60,7 +60,7 @@ impl GroupLog {
         }
     }
 
-    /// Updates the members, from a server that has applied all entries.
+    /// Updates the members, as reported by a server that has applied all entries.
     pub(super) fn set_members(&mut self, members: Members) {
         self.members.swap(0, 1);
         self.members[0] = members;

@@ -31,8 +31,8 @@ struct PlayerHistory {
     /// For each join request in flight, by connection: the latest index that any player had seen
     /// when the request was sent.
     joining: BTreeMap<u32, VecDeque<LogIndex>>,
-    /// The oldest state at which the player may join: the value in `joining` of the earliest
-    /// request that reached a server able to accept it.
+    /// The lowest log index at which the player may join. It is taken from `joining`, for the first
+    /// request that reached a server that could accept it.
     min_index: Option<LogIndex>,
     pending: BTreeMap<Op, Option<HlcTimestamp>>,
     calls: BTreeMap<Op, LogIndex>,
@@ -57,9 +57,9 @@ impl Observations {
         }
     }
 
-    /// Records that the oldest join request in flight on a connection has reached a server, which
-    /// either can accept it or redirects the player. If the player repeats the request before the
-    /// response arrives, the response belongs to the first request.
+    /// Records that the oldest join request in flight on a connection has reached a server.
+    /// `can_accept` is `false` if that server redirects the player. If the player repeats the
+    /// request before the response arrives, the response belongs to the first request.
     pub fn join_received(&mut self, player: u64, connection: u32, can_accept: bool) {
         let Some(player) = self.players.get_mut(&player) else {
             return;
@@ -266,8 +266,8 @@ mod tests {
     use super::*;
     use crate::system::raft::ListState;
 
-    /// Whether player 2 joining at index 3 is a violation, when player 1 saw index 5 between its
-    /// two join requests.
+    /// Player 2 sends two join requests, and player 1 sees index 5 in between. Returns whether it
+    /// is a violation if player 2 then joins at index 3.
     fn is_stale_join(first_reaches_leader: bool) -> bool {
         let mut observations = Observations::default();
         observations.join_sent(2, 7);

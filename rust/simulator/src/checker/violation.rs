@@ -20,8 +20,8 @@ pub enum Invariant {
     /// Causality: timestamps increase along the log, and are later than every timestamp that the
     /// proposer had seen.
     CauseFirst,
-    /// A player never reads a state that is older than one that the player has seen, or that any
-    /// player had seen before this player joined.
+    /// A player's state never goes back in the log, and a joining player gets everything that any
+    /// player had seen before the join.
     NoStaleRead,
     /// Raft's Election Safety: each term has at most one leader. In addition, at most one server
     /// holds the lease at any time.

@@ -38,15 +38,15 @@ pub enum FaultKind {
     Stall,
     /// A network partition.
     Partition(PartitionShape),
-    /// Everything that one server sends to another arrives only after the fault.
+    /// All packets from one server to another are delayed until the fault ends.
     Clog,
     /// Additional packet loss on all paths.
     Loss(f64),
     /// Additional mean delay on all paths.
     Delay(Micros),
-    /// A server's clock jumps ahead by between half of this amount and the full amount. Small jumps
-    /// add up: session time follows the leader's clock, and a server whose clock is off by more
-    /// than `max_offset` at startup ignores all messages.
+    /// A server's clock jumps ahead by 50 to 100 % of this amount. Small jumps accumulate, because
+    /// session time follows the leader's clock. A server whose clock is off by more than
+    /// `max_offset` at startup ignores all messages.
     ClockJump(Micros),
     /// A server's clock drifts by up to this many ppm.
     ClockDrift(u32),

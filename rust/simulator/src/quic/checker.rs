@@ -231,7 +231,7 @@ impl CheckerState {
         }
     }
 
-    /// Describes something that has not converged yet, or returns `None` if everything has.
+    /// Describes a server or player that has not converged yet, or returns `None` if all have.
     #[must_use]
     pub fn not_converged(&self) -> Option<String> {
         let last = self.committed_log.last();

@@ -34,7 +34,8 @@ pub struct SimulatedPacketNetwork {
 #[derive(Debug)]
 struct NetworkState {
     inboxes: BTreeMap<SocketAddr, Inbox>,
-    /// A stream for each path, so that the order of packets on different paths does not matter.
+    /// A random stream for each path, so that the order of packets on different paths does not
+    /// matter.
     random_streams: BTreeMap<(SocketAddr, SocketAddr), Random>,
     last_ports: BTreeMap<IpAddr, u16>,
     /// The number of the last created socket.

@@ -120,7 +120,7 @@ impl Logic for QuicPlayer {
         if let Output::Frame { bytes, .. } = &output
             && FullSystem::is_join_request(bytes)
         {
-            // The receiving server is unknown here, so every request counts as acceptable.
+            // The receiving server is unknown here, so assume that it can accept the request.
             let mut state = self.checker.lock();
             state.observations_mut().join_sent(self.number, 0);
             state.observations_mut().join_received(self.number, 0, true);

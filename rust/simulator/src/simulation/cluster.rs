@@ -109,7 +109,7 @@ impl<S: SystemUnderTest> Cluster<S> {
         self.settle(env, host)
     }
 
-    /// Carries out the outputs of a server and checks the invariants, unless it is stalled.
+    /// Performs a server's outputs and checks the invariants, unless the server is stalled.
     pub(super) fn settle(
         &mut self,
         env: &mut Environment<S>,
@@ -170,8 +170,8 @@ impl<S: SystemUnderTest> Cluster<S> {
         }
     }
 
-    /// Crashes a server and schedules its restart. Does nothing if the cluster would lose
-    /// acknowledged entries on more replicas than it can tolerate.
+    /// Crashes a server and schedules its restart. Does nothing if the crash would lose
+    /// acknowledged entries on more replicas than the cluster can tolerate.
     pub(super) fn crash(
         &mut self,
         env: &mut Environment<S>,

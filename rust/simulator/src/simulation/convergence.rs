@@ -28,7 +28,7 @@ pub(super) fn check_failures<S: SystemUnderTest>(cluster: &Cluster<S>) -> Result
     Ok(())
 }
 
-/// Describes something that has not converged yet, or returns `None` if everything has.
+/// Describes a server or player that has not converged yet, or returns `None` if all have.
 pub(super) fn divergence<S: SystemUnderTest>(
     env: &Environment<S>,
     cluster: &Cluster<S>,

@@ -29,10 +29,11 @@ impl HostId {
 
 /// One direction between two hosts: sender and receiver.
 pub(super) type Path = (HostId, HostId);
-/// One end of a connection: the connection's index, and 0 for the end that opened it or else 1.
+/// One end of a connection: the connection's index, and the side (0 for the opening end, 1 for the
+/// other).
 pub(super) type End = (u32, usize);
 
-/// Events with a `generation` are ignored if the host has started another process since.
+/// An event with a `generation` is ignored if the host has restarted since the event was scheduled.
 #[derive(Debug)]
 pub(super) enum SimulatorEvent {
     Network(NetworkEvent),
@@ -70,7 +71,7 @@ pub(super) enum NetworkEvent {
         id: ConnectionId,
         code: CloseCode,
     },
-    /// An idle timeout has passed since the path was blocked at this time.
+    /// The path was blocked at the given time, and an idle timeout has passed since.
     PathIdle(Path, Micros),
     /// A server tries to connect to a peer, after this many failed attempts.
     Dial(Path, u32),

@@ -37,7 +37,7 @@ pub(super) struct FailoverTimer {
 struct LeaderFault {
     at: Micros,
     term: Term,
-    /// Since when a quorum has been able to elect another leader.
+    /// The time since which a quorum has been able to elect another leader.
     electable_since: Option<Micros>,
 }
 
@@ -119,7 +119,8 @@ impl FailoverTimer {
     }
 }
 
-/// Returns whether servers respond within a tick. Otherwise elections overlap, and have no limit.
+/// Returns whether servers respond within a tick. Otherwise, elections can overlap, and no time
+/// limit applies.
 fn is_fast(plan: &FaultPlan) -> bool {
     let sync_us = if plan.is_on_disk() {
         plan.disks.sync_us[1]
@@ -136,8 +137,8 @@ fn term_with_commit<S: SystemUnderTest>(server: &SimulatedServer<S>) -> Option<T
     (committed.term == status.term).then_some(status.term)
 }
 
-/// Returns whether some server is connected, without additional delay or loss, to a quorum whose
-/// logs are not newer than its own.
+/// Returns whether some server could win an election: it reaches a quorum without extra delay or
+/// loss, and no log in that quorum is newer than its own.
 fn can_elect<S: SystemUnderTest>(env: &Environment<S>, servers: &[SimulatedServer<S>]) -> bool {
     let (plan, conditions, members) = (
         &env.config.plan,

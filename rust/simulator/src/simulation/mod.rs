@@ -194,7 +194,8 @@ impl<S: SystemUnderTest> Simulation<S> {
         } = &mut self.env;
         let delivery = match event {
             NetworkEvent::Deliver(end, lane, bytes) => {
-                // Data may overtake the last packet of the handshake, and implies that packet.
+                // Data may overtake the last packet of the handshake, so its arrival also completes
+                // the handshake.
                 let connected = transport.establish(scheduler, end);
                 self.deliver(connected)?;
                 let delivery = self.env.transport.receive(end, lane, bytes);

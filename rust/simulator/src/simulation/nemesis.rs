@@ -263,7 +263,7 @@ pub(super) fn recover<S: SystemUnderTest>(
         Recovery::Resume(host) => resume(env, cluster, host, 1)?,
         Recovery::RollingRestart(step) => rolling_restart(env, cluster, step)?,
         Recovery::Unclog => {}
-        // `end_all_faults` has already undone the remaining kinds.
+        // `end_all_faults` has already undone the remaining kinds of faults.
         _ if is_converging => {}
         Recovery::Unblock(paths) => {
             unblock(env, cluster, &paths);

@@ -224,7 +224,7 @@ impl Network {
         }
     }
 
-    /// Lets an end time out after at least half of the idle timeout.
+    /// Schedules a timeout for one end, after 50 to 100 % of the idle timeout.
     pub(super) fn schedule_timeout(&mut self, scheduler: &mut Scheduler, end: End) {
         let idle = self.idle_timeout(end).0;
         scheduler.after(
@@ -271,7 +271,8 @@ impl Network {
         }
     }
 
-    /// Times out the remote ends of a host that stalls for longer than their idle timeout.
+    /// Makes a stalled host's connections time out at the remote end, if the stall exceeds the idle
+    /// timeout.
     pub(super) fn stall_host(&self, scheduler: &mut Scheduler, host: HostId, until: Micros) {
         for end in self.ends_of(host).into_iter().map(other) {
             let idle_at = scheduler.now() + self.idle_timeout(end);

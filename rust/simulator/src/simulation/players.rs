@@ -21,7 +21,7 @@ pub(super) struct Players<S: SystemUnderTest> {
     last_number: u64,
 }
 
-/// A host that players use one after another: when one leaves, the next one joins.
+/// A simulated machine for one player at a time. When the player leaves, the next player joins.
 struct Slot<P> {
     logic: Option<P>,
     generation: u32,

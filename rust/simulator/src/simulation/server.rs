@@ -55,7 +55,7 @@ pub(super) struct SimulatedServer<S: SystemUnderTest> {
     replica: ReplicaId,
     /// `None` while the server is down.
     logic: Option<S::Server>,
-    /// The number of starts.
+    /// How many times the server has been started.
     generation: u32,
     clock: VirtualClock,
     wall_error_us: i64,
@@ -344,8 +344,8 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
             .then_some(Input::Peer(PeerEvent::Stored { write }))
     }
 
-    /// Returns the crash point if the server has reached it, with the step that it actually
-    /// reached.
+    /// If the server has reached its crash point, returns that point, updated to the step that was
+    /// actually reached.
     pub(super) fn reached_crash_point(&mut self, env: &Environment<S>) -> Option<CrashPoint> {
         let point = self.crash_point.filter(|_| env.injects_faults())?;
         let position = S::consensus(self.logic()?).position(GROUP)?;

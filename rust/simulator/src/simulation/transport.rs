@@ -438,7 +438,7 @@ impl Transport {
         }
     }
 
-    /// Of two servers, the one with the lower id dials.
+    /// Schedules a connection attempt. Of two servers, the one with the lower id connects.
     fn schedule_dial(&mut self, scheduler: &mut Scheduler, path @ (from, to): Path, wait: Micros) {
         let own = self.endpoint(from);
         if from < to

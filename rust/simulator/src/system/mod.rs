@@ -126,8 +126,8 @@ pub struct PlayerBoot {
 
 /// A player: a client, and a random workload in place of the game.
 pub trait Player: Logic {
-    /// Performs one action if possible. Returns whether the player proposed an operation, which
-    /// then has the id `op`.
+    /// Performs one action if possible. Returns `true` if the player proposed an operation, using
+    /// the id `op`.
     fn act(&mut self, now: Micros, op: Op, random: &mut Random) -> bool;
     /// Leaves the session.
     fn leave(&mut self, now: Micros);

@@ -40,7 +40,7 @@ pub(super) struct Schedule {
     conditions: NetworkConditions,
     /// The start of the first outage interval.
     started_at: Micros,
-    /// The end of a single outage.
+    /// The end of the one-off outage.
     outage_ends_at: Micros,
 }
 
@@ -59,7 +59,7 @@ impl Schedule {
         self.conditions.is_perfect() && now >= self.outage_ends_at
     }
 
-    /// The conditions for a packet at `now`. An outage is a loss of 1.
+    /// The conditions for a packet at `now`. During an outage, the loss probability is 1.
     pub(super) fn at(&self, now: Micros) -> NetworkConditions {
         let conditions = self.conditions;
         let period = conditions.outage_interval + conditions.outage;

@@ -41,7 +41,7 @@ impl NetworkConditioner {
         self.change(|schedule, now| schedule.set(now, conditions));
     }
 
-    /// Drops all packets for `length`, starting now. Replaces any earlier single outage.
+    /// Drops all packets for `length`, starting now. Replaces any earlier one-off outage.
     pub fn begin_outage(&self, length: Micros) {
         self.change(|schedule, now| schedule.begin_outage(now, length));
     }
@@ -50,7 +50,8 @@ impl NetworkConditioner {
         self.0.is_active.load(Relaxed)
     }
 
-    /// The conditions for a packet at `now`. Deactivates the conditioner after a single outage.
+    /// The conditions for a packet at `now`. Deactivates the conditioner once it no longer affects
+    /// packets.
     pub(super) fn conditions_at(&self, now: Micros) -> NetworkConditions {
         let schedule = self.schedule();
         self.0.is_active.store(!schedule.is_idle(now), Relaxed);

@@ -25,7 +25,8 @@ use crate::{clock, limits::CONDITIONER_READS_MAX, timer::PreciseTimer};
 #[derive(Debug)]
 pub(crate) struct ConditionedSocket {
     conditioner: NetworkConditioner,
-    /// Whether received packets are still being delayed. This can outlast the conditions.
+    /// Whether received packets are still being delayed, which can be the case after the conditions
+    /// were reset.
     has_incoming: AtomicBool,
     shared: Arc<Shared>,
 }
@@ -101,7 +102,8 @@ impl ConditionedSocket {
                 }
             }
         }
-        // The system has more packets, so it will not wake the task.
+        // More packets are waiting, and the system will not wake the task for them, so wake it
+        // here.
         cx.waker().wake_by_ref();
         Ok(())
     }
@@ -142,7 +144,7 @@ impl Shared {
             if let Some(receiver) = queues.receiver.take() {
                 receiver.wake();
             }
-            // The receiver notifies this task after it has taken the packets.
+            // The packets are due. The receiving task notifies this task after it has taken them.
             incoming = NEVER;
         }
         Some(incoming.min(outgoing.unwrap_or(NEVER)))
@@ -189,7 +191,7 @@ impl AsyncUdpSocket for ConditionedSocket {
             return self.shared.socket.poll_recv(cx, buffers, metas);
         }
         let mut queues = self.shared.queues();
-        // Set first, since an error can leave packets in the queue.
+        // Set the flag first, since an error can leave packets in the queue.
         self.has_incoming.store(true, Relaxed);
         self.read_into(&mut queues.incoming, cx, buffers, metas)?;
         let (now, mut count) = (clock::now(), 0);

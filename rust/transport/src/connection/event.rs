@@ -6,7 +6,8 @@ use synced_protocol::link::CloseCode;
 
 use super::slots::ConnectionSlot;
 
-/// An event of a connection whose id has type `I`. `C` is an event that only one policy has.
+/// An event on a connection whose id has type `I`. `C` is the type of the events that are specific
+/// to players or to peers.
 #[derive(Debug)]
 pub(crate) enum ConnectionEvent<I, C> {
     /// Boxed to keep the frequent variants small.
@@ -14,7 +15,7 @@ pub(crate) enum ConnectionEvent<I, C> {
     Datagram(ConnectionKey<I>, Bytes),
     Frame(ConnectionKey<I>, Bytes),
     Bulk(ConnectionKey<I>, Bytes),
-    /// Follows all frames of the connection.
+    /// The connection has ended. This event follows all of the connection's frames.
     Closed(ConnectionKey<I>, ConnectionEnd),
     Custom(C),
 }
@@ -46,7 +47,7 @@ pub(crate) type BidiStream = (SendStream, RecvStream);
 pub(crate) enum ConnectionEnd {
     /// This side closed the connection.
     Local(CloseCode),
-    /// The remote side violated the protocol. The text is a predicate, such as "sent a datagram".
+    /// The remote side violated the protocol. The text says what it did, such as "sent a datagram".
     Violation(String),
     /// The remote side closed the connection, or QUIC failed.
     Lost(ConnectionError),

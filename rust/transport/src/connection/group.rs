@@ -8,7 +8,8 @@ use crate::limits::OUTPUTS_MAX;
 pub(crate) trait ConnectionGroup<L> {
     type Event: Send;
 
-    /// Waits for the next event. Returns `None` if the logic has nothing to do. Cancel-safe.
+    /// Waits for the next event. Returns `None` if the event need not be passed to the logic.
+    /// Cancel-safe.
     fn next_event(&mut self) -> impl Future<Output = Option<Self::Event>> + Send;
 
     /// Passes an event to the logic.

@@ -7,8 +7,8 @@ use synced_protocol::{network::Network, rate_limit::TokenBucket, time::Micros};
 use crate::limits::{SITE_HANDSHAKES, SITES_UNVALIDATED_MAX};
 
 const BURST: usize = SITE_HANDSHAKES.burst as usize;
-/// The part of a site's burst that only validated addresses can use, so that packets with a forged
-/// source address cannot lock the site out.
+/// The share of a site's burst that is reserved for validated addresses, so that packets with a
+/// forged source address cannot lock the site out.
 const VALIDATED_RESERVE: usize = 3 * BURST / 4;
 /// How often idle sites are removed.
 const PRUNE_INTERVAL: Micros = Micros::from_secs(1);
@@ -21,8 +21,8 @@ pub(crate) struct HandshakeRate {
 }
 
 impl HandshakeRate {
-    /// Counts a handshake, and returns whether it is within the rate limit. A client that is
-    /// rejected while not `validated` may still be admitted after address validation.
+    /// Counts a handshake, and returns whether it is within the rate limit. If a client is rejected
+    /// before address validation, it may still be admitted after validation.
     pub(crate) fn admits(&mut self, now: Micros, client: IpAddr, validated: bool) -> bool {
         let Some(site) = Network::of(client).map(Network::site) else {
             return true;

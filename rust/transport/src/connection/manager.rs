@@ -125,7 +125,7 @@ where
         self.context.stats.set_connections(self.connections.len());
     }
 
-    /// Closes a connection once its queued frames have been delivered. `Closed` follows.
+    /// Closes a connection once its queued frames have been delivered. A `Closed` event follows.
     pub(crate) fn close(&self, id: I, code: CloseCode) {
         if let Some(handle) = self.handle(id) {
             handle.close(code);
@@ -178,7 +178,8 @@ where
         }
     }
 
-    /// Waits for the next event. Returns `None` if the owner has nothing to do for it. Cancel-safe.
+    /// Waits for the next event. Returns `None` if the event need not be passed to the owner.
+    /// Cancel-safe.
     pub(crate) async fn next(&mut self) -> Option<ConnectionEvent<I, C>> {
         let has_bulk = self.context.policy.has_bulk_stream;
         let event = tokio::select! {
@@ -306,8 +307,8 @@ where
     }
 }
 
-/// Takes a queued item if the budget allows. An empty channel uses up its budget, so that it is
-/// not checked again.
+/// Takes a queued item if the budget allows. If the channel is empty, its budget is set to zero, so
+/// that it is not checked again.
 fn take<T>(channel: &mut mpsc::Receiver<T>, budget: &mut usize) -> Option<T> {
     let left = budget.checked_sub(1)?;
     let item = channel.try_recv().ok();

@@ -14,7 +14,7 @@ pub(crate) struct ConnectionPolicy {
     pub(crate) frame_bytes_max: usize,
     /// The capacity of each stream's send queue.
     pub(crate) queue_bytes_max: usize,
-    /// Whether the logic still receives data from a connection after closing it.
+    /// Whether the logic still receives data from a connection that it has closed.
     pub(crate) receives_while_closing: bool,
     /// Whether sending an empty or oversized frame closes the connection. The frame is dropped in
     /// either case.

@@ -210,7 +210,7 @@ mod tests {
     use super::*;
     use crate::{ClientEndpoint, ClientEndpointConfig};
 
-    /// A logic that is finished while a thread of its runtime still runs.
+    /// A logic that finishes while another thread of its runtime is still running.
     struct BlockingLogic(Option<mpsc::Sender<()>>);
 
     impl Logic for BlockingLogic {

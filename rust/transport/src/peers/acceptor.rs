@@ -137,8 +137,8 @@ impl PeerAcceptor {
         quic::require_datagrams(connection).map_err(|error| broken(error.to_string()))?;
         let streams = match (streams::open(connection).await, connection.close_reason()) {
             (Ok(streams), _) => streams,
-            // The peer closed this connection, because it has a newer one or has removed this
-            // server.
+            // The peer closed this connection, because it has a newer connection or has removed
+            // this server from its list.
             (Err(_), Some(end)) if RefusalReason::of(&end).is_none() => return Ok(()),
             (Err(error), _) => return Err(broken(error)),
         };
@@ -156,7 +156,7 @@ impl PeerAcceptor {
     }
 }
 
-/// Returns the refusal of a connection whose certificate names no known subject.
+/// Returns the refusal for a connection whose certificate identifies no known server or operator.
 fn unidentified_refusal(reason: RefusalReason, detail: &dyn fmt::Display) -> PeerRefusal {
     PeerRefusal {
         who: "a connection".to_owned(),

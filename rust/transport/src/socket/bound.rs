@@ -22,7 +22,7 @@ use crate::{
 #[derive(Debug)]
 pub(crate) enum BoundSocket {
     System(UdpSocket),
-    /// Includes the seed for the endpoint's random number generator.
+    /// A simulated socket, and the seed for the endpoint's random number generator.
     Simulated(Arc<dyn PacketSocket>, [u8; 32]),
 }
 
@@ -119,8 +119,8 @@ pub(crate) fn bind(address: SocketAddr) -> io::Result<UdpSocket> {
     Ok(socket.into())
 }
 
-/// Packets from many clients can arrive before the thread wakes up, and packets that overflow the
-/// buffer are lost.
+/// Enlarges the socket's buffers. Packets from many clients can arrive before the thread wakes up,
+/// and packets that overflow the buffer are lost.
 fn enlarge_buffers(socket: &Socket) {
     // A failure is logged below.
     let _ = socket.set_recv_buffer_size(SOCKET_BUFFER_BYTES);

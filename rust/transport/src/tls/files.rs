@@ -17,7 +17,7 @@ pub(crate) fn read(path: &Path) -> Result<String, TransportError> {
 pub(crate) fn write_new(path: &Path, text: &str) -> Result<(), TransportError> {
     let draft = draft_of(path);
     let written = write_private(&draft, text).and_then(|()| publish(&draft, path));
-    // The draft is no longer needed, whether or not publishing succeeded.
+    // The temporary file is no longer needed, whether or not publishing succeeded.
     let _ = fs::remove_file(&draft);
     written.map_err(|error| TransportError::file(path, format!("cannot be written: {error}")))
 }
@@ -37,8 +37,8 @@ fn write_private(path: &Path, text: &str) -> io::Result<()> {
     file.sync_all()
 }
 
-/// Renames the draft unless the file exists. On file systems without hard links the last of two
-/// concurrent writers wins.
+/// Renames the temporary file to `path`, unless `path` exists. On file systems without hard links,
+/// the last of two concurrent writers wins.
 fn publish(draft: &Path, path: &Path) -> io::Result<()> {
     match fs::hard_link(draft, path) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(()),

@@ -30,8 +30,8 @@ use crate::error::TransportError;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Trust {
     /// Accepts the certificate with this fingerprint, regardless of its names and dates. Also
-    /// accepts server certificates that it has signed, regardless of their names, so pinning a
-    /// cluster's authority trusts all servers of the cluster.
+    /// accepts server certificates signed by that certificate, regardless of their names. Pinning a
+    /// cluster's authority therefore trusts all servers of the cluster.
     Fingerprint(Fingerprint),
     /// Accepts certificates that match the server's name and chain to a root in this PEM file.
     Roots(PathBuf),

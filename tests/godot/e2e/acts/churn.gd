@@ -175,7 +175,8 @@ func _things() -> Array[Thing]:
 	return found
 
 
-## Excludes nodes that tests read, and nodes that follow a tracker.
+## Whether random actions may change a node. Excludes nodes that tests read, and nodes that follow a
+## tracker.
 func _is_toy(thing: Thing) -> bool:
 	var synced_node: SyncedNode = thing.get_node_or_null("SyncedNode")
 	return synced_node != null and synced_node.tracker.is_empty() and thing.name not in ["Board", "Rules"]

@@ -9,8 +9,8 @@ const SPAWNER_NAME := "Crowd"
 const BYTES := 1024
 const LIVE_PARTS := 3
 
-## One flattened row per received operation: its kind (0 confirmed, 1 live; plus 2 if a Godot player
-## wrote it), its Unix time in microseconds, and its latency.
+## A flat array with three values per received operation: its kind (0 for confirmed, 1 for live,
+## plus 2 if a Godot player wrote it), its Unix time in microseconds, and its latency.
 var seen := PackedFloat64Array()
 
 var _spawner := SyncedSpawner.new()
@@ -41,8 +41,8 @@ class Schedule:
 		return true
 
 
-## `share` of the interval passes before the first operation, so that players do not write all at
-## once.
+## Starts the player. Its first operation is delayed by the fraction `share` of the interval, so
+## that players do not all write at once.
 static func begin(player: Node, confirmed_hz: float, live_hz: float, share: float) -> void:
 	var act := CrowdPlayer.new()
 	act.name = "CrowdPlayer"

@@ -1,6 +1,6 @@
 class_name FallWatcher
 extends Node
-## Measures the longest run of physics ticks in which a flying body stood still, and its largest
+## Measures how many consecutive physics ticks a flying body stood still at most, and its largest
 ## rotation in one tick.
 
 ## A body above this height counts as flying.

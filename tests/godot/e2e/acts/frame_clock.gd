@@ -28,7 +28,8 @@ func _mark_end() -> void:
 
 
 func _on_frame_ended() -> void:
-	# Counting makes the engine sort all children again, which must not count as the frame's work.
+	# Stop the clock first: counting makes the engine sort all children again, which is not part of
+	# the frame's work.
 	var msec := (Time.get_ticks_usec() - _began_usec) / 1000.0
 	if is_instance_valid(counted):
 		frames.append([counted.get_child_count(), msec])

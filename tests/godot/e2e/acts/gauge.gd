@@ -1,8 +1,8 @@
 class_name Gauge
 extends Node
-## Records for each frame how many session events were applied, and the addon's time for it.
+## Records for each frame how many session events were applied, and how long the addon took.
 
-## A flat row for each frame: events, microseconds.
+## A flat array with two values per frame: the number of events, and the time in microseconds.
 var rows := PackedFloat64Array()
 
 
@@ -19,7 +19,7 @@ func stop() -> Array:
 	return Array(rows)
 
 
-## The previous frame is the last complete one.
+## Records the previous frame, because the current frame is not complete yet.
 func _process(_delta: float) -> void:
 	_read()
 

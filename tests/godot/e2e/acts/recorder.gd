@@ -2,10 +2,10 @@ class_name Recorder
 extends Node
 ## Records a hand's shown position and time in each frame, and all of its samples.
 
-## For each frame: the shown time since the first one in microseconds, the position, the playout
-## delay in seconds.
+## For each frame: the display time in microseconds since the first frame, the position, and the
+## playout delay in seconds.
 var shown: Array[Array] = []
-## For each sample: its time since the first shown one in microseconds, position, rotation and
+## For each sample: its time in microseconds since the first frame, and its position, rotation and
 ## velocities as numbers.
 var samples: Array[Array] = []
 var jumps := 0
@@ -37,7 +37,7 @@ func _process(_delta: float) -> void:
 	_read(at)
 
 
-## Reads samples slightly older than the displayed time, which have all arrived unless they were
+## Reads the samples from shortly before the display time. By then, all of them have arrived or are
 ## lost.
 func _read(shown_usec: int) -> void:
 	var until := shown_usec - 200_000

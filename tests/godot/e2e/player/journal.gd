@@ -13,8 +13,8 @@ const NODE: Array[StringName] = [
 ]
 const GRAB: Array[StringName] = [&"grabbed", &"grab_confirmed", &"grab_denied", &"released"]
 
-## For each emitter (a synced node's id as text, a grab's path, or "session") and signal: the
-## arguments of each emission.
+## The arguments of each emission, by emitter and signal. An emitter is a synced node's id as text,
+## a grab's path, or "session".
 var _written: Dictionary[String, Dictionary] = {}
 
 

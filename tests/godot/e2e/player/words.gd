@@ -85,7 +85,7 @@ func quit() -> void:
 	player.get_tree().quit.call_deferred()
 
 
-## The child of the player with this class name: a Churn, a Mover, a Watcher.
+## Returns the player's helper node with this class name, such as Churn, Mover or Watcher.
 func act(act_name: String) -> Node:
 	return player.get_node(act_name)
 
@@ -122,8 +122,8 @@ func is_below(label: String, parent: Node) -> bool:
 	return one(label) != null and one(label).get_parent() == parent
 
 
-## Blocks this frame until a file exists, and then calls [param then] before any changes that
-## arrived in the meantime are applied.
+## Blocks this frame until a file exists, and then calls [param then]. Changes that arrived in the
+## meantime are applied only after that call.
 func stall_until(file: String, then: Callable) -> void:
 	var stall := func() -> void:
 		while not FileAccess.file_exists(file):

@@ -5,7 +5,7 @@ extends Node
 const NUMBER_AT := 8
 
 var confirmed := PackedByteArray()
-## The parts of a live operation. Once the last part has arrived, all have, unless some were lost.
+## The parts of a live operation. The last part arrives after the others, unless they were lost.
 var live_1 := PackedByteArray()
 var live_2 := PackedByteArray()
 var live_3 := PackedByteArray()

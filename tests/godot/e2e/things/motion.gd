@@ -1,5 +1,5 @@
 extends Node3D
-## An empty stage on which the tests of motion build their nodes and record what is drawn.
+## An empty scene in which the motion tests build their nodes and record what is drawn.
 
 ## The values of each probe, one for each frame or physics tick.
 var seen: Dictionary[String, Array] = {}

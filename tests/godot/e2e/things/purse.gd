@@ -1,6 +1,7 @@
 class_name Purse
 extends Node3D
-## A node with each kind of method and variable that a remote call or a spawn may or may not reach.
+## A node with every kind of method and variable, to test which of them remote calls and spawns can
+## access.
 
 ## Every forbidden access that has happened in this process.
 static var breaches: Array[String] = []

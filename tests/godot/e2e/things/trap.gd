@@ -2,8 +2,8 @@ class_name Trap
 extends Node3D
 ## Frees nodes at unusual moments.
 
-## The action that the next spawned trap runs once at each of these moments: `set` and `get` of its
-## label, and `ready`.
+## Actions for the next spawned trap, by trigger: `set` or `get` of its label, or `ready`. Each
+## action runs once.
 static var prepared: Dictionary[StringName, Callable] = {}
 
 ## The actions that this trap runs on the next reads of its label, one per read.

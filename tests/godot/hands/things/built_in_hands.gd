@@ -5,7 +5,7 @@ extends Node3D
 
 const USEC_PER_SAMPLE := 1000.0
 
-## For each hand, the trace's sample of each millisecond.
+## Each hand's positions from the trace, one per millisecond.
 var _positions: Dictionary[String, PackedVector3Array] = {}
 var _orientations: Dictionary[String, Array] = {}
 var _begun_usec := 0.0

@@ -2,8 +2,8 @@ class_name FrameRecorder
 extends Node
 ## Records the displayed pose of both hands at the end of each frame.
 
-## A row for each frame: the time in microseconds since 1970, session time or 0, and for each hand
-## its shown time or 0, position and quaternion.
+## A row for each frame: the Unix time in microseconds, the session time, and each hand's display
+## time, position and quaternion. Unknown times are 0.
 var rows: Array = []
 
 var _hands: Node3D

@@ -2,7 +2,8 @@ class_name PeersRecorder
 extends Node
 ## Records the displayed position of some bodies at the end of each frame.
 
-## A flat row for each frame: the time, the timestamp, and x and y of each watched body.
+## A flat array with these values per frame: the time, the timestamp, and x and y of each watched
+## body.
 var numbers := PackedFloat64Array()
 
 var _world: PeersWorld

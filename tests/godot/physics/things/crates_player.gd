@@ -8,7 +8,7 @@ const TRAVEL_SPEED := 6.0
 const THROW_SPEED := 14.0
 ## How far from a tower's middle a stroke begins and ends.
 const REACH := 1.4
-## The first towers are only pushed by hand, while untouched towers remain.
+## The number of towers that a player pushes by hand before it starts to throw.
 const STROKES_BEFORE_THROWS := 3
 
 var _crates: Crates

@@ -55,7 +55,7 @@ func move_to(place: Vector3) -> void:
 	await right_hand.move_to(place, METERS_PER_SEC)
 
 
-## Moves the hand to a thing until XR Tools offers it.
+## Moves the hand to an object until XR Tools selects it for pickup.
 func reach(path: NodePath) -> void:
 	var thing := pickable(path)
 	await move_to(thing.global_position + BEFORE_IT)

@@ -298,8 +298,8 @@ impl Arbitrary {
     }
 
     fn numbers<const N: usize>(&mut self) -> [f32; N] {
-        // Restrict the choice, or long lists would nearly always contain a number that the protocol
-        // rejects.
+        // Limit the set of numbers, or long lists would nearly always contain a number that the
+        // protocol rejects.
         let allowed = &NUMBERS[..self.pick(&[6, 9, NUMBERS.len()])];
         array::from_fn(|_| self.pick(allowed))
     }

@@ -119,8 +119,8 @@ fn a_server_cannot_make_the_game_load_a_file() -> Outcome {
         anchor,
         path: path.to_owned(),
     };
-    // The level is moved away, and an impostor takes its name and claims another scene file. A
-    // despawned node of the level is then reloaded from the file of the scene at its former path.
+    // The attack: move the level away, and give its name to an impostor that claims a different
+    // scene file. The game must not load that file when it restores a despawned node of the level.
     let [carrier, impostor] = [server.next_id(host), server.next_id(host)];
     let coins = property("coins", Value::Int(0));
     let disguise = vec![

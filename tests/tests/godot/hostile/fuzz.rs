@@ -52,7 +52,7 @@ fn arbitrary_messages_cannot_load_files_run_code_or_crash_the_game() -> Outcome 
             }
             victim.settle(&mut server)?;
         }
-        // Otherwise the game would have ignored most of the messages.
+        // If the game had left the session, it would have ignored most of the messages.
         assert!(victim.player.get::<bool>("SyncedSession.is_joined()")?);
         nodes += victim
             .player
@@ -99,7 +99,7 @@ fn floods_of_values_that_expand_when_decoded_stay_within_the_memory_bound() -> O
 
         let mut server = victim.join()?;
         let guest = server.add_player(false)?;
-        // The game falls behind, so that the calls queue up.
+        // Make the game fall behind, so that the calls queue up.
         victim.player.run("SyncedSession.apply_budget_usec = 100")?;
         let greet = call(
             scene_node("/First"),
@@ -196,7 +196,7 @@ fn break_protocol(
     Ok(())
 }
 
-/// Waits for the session to end and replaces the remains of the scene with a new instance.
+/// Waits for the session to end, and replaces what is left of the scene with a new instance.
 fn reopen(victim: &mut Victim) -> Outcome {
     victim
         .player

@@ -23,8 +23,8 @@ use self::server::HostileServer;
 /// The scenes that the spawner of `purses.tscn` lists, by their index.
 const PURSE: u16 = 0;
 const SPARK: u16 = 1;
-/// The files that the game may load: its open scenes, from which despawned nodes return, and the
-/// scenes that its spawner lists.
+/// The files that the game may load: its open scenes, from which it restores despawned nodes, and
+/// the scenes that its spawner lists.
 const LISTED_FILES: [&str; 12] = [
     "res://acts/frame_clock.gd",
     "res://player/player.tscn",
@@ -165,7 +165,8 @@ fn property(path: &str, value: Value) -> PropertySpec {
     }
 }
 
-/// A spawn of a listed scene below the world, which is despawned with the player in `node`.
+/// Returns the spawn of a listed scene below the world. The node is despawned when the player who
+/// spawned it leaves.
 fn spawn(node: NodeId, scene: u16, properties: Vec<PropertySpec>) -> Spawn {
     Spawn {
         node,

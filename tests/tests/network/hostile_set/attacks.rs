@@ -110,7 +110,7 @@ async fn be_refused(stranger: &Stranger) -> Outcome {
     }
 }
 
-/// Each `Hello` requests every commit since the attacker joined.
+/// Repeats a `Hello` that requests every commit since the attacker joined.
 async fn repeat_hello(stranger: &Stranger) -> Outcome {
     let talker = stranger.join("returns").await?;
     sleep(Duration::from_millis(300)).await;

@@ -29,7 +29,7 @@ const WRITES_MIN: usize = 2_000;
 
 pub(super) struct HonestCrowd {
     stop: Arc<AtomicBool>,
-    /// The frames from each write to its confirmation.
+    /// The number of frames from each write to its confirmation.
     frames: Arc<Mutex<Vec<u64>>>,
     thread: JoinHandle<Outcome>,
 }

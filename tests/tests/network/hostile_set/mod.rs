@@ -19,8 +19,8 @@ const MEMORY_MAX: u64 = 400 << 20;
 /// The limit for log lines of one kind. Further lines are suppressed.
 const LOG_LINES_MAX: usize = 1_500;
 
-/// All processes share this machine's CPU. So the baseline latency is measured while the same
-/// attackers target another server, and latency is counted in the players' frames.
+/// All processes share this machine's CPU, so the baseline latency is measured while the same
+/// attackers target another server. Latency is counted in the players' frames.
 #[test]
 fn honest_players_stay_connected_under_attack_and_their_latency_recovers() -> Outcome {
     let folder = folder::fresh("hostile-set")?;
@@ -86,7 +86,8 @@ fn resident_bytes(server: &SyncedServer) -> Outcome<u64> {
         .ok_or_else(|| Failure::new("the server reports no memory usage"))
 }
 
-/// On a busy machine the attackers may be too slow to exceeds its quota of live data.
+/// Checks the server's log. On a busy machine, the attackers may be too slow to exceed their quota
+/// of live data.
 fn check_log(file: &Path, streams_too_much: bool) -> Outcome {
     let log = fs::read_to_string(file).map_err(Failure::of(file.display()))?;
     let is_forged = |line: &&str| line.starts_with(FORGED_LINE);

@@ -64,7 +64,7 @@ impl BenchOutput {
             .map_err(|error| Failure::new(format!("synced-bench: {error}")))
     }
 
-    /// The reason, if the figures are invalid.
+    /// The reason why the results are invalid, if they are.
     pub(super) fn broken(&self) -> Option<&str> {
         self.0.pointer("/broken/reason")?.as_str()
     }

@@ -1,9 +1,10 @@
 //! Keeps session time the same on all servers, and continuous across changes of leader.
 //!
 //! Session time is the leader's clock. Every server measures its offset to all others, as NTP does.
-//! A follower adopts the leader's session time and continues it after winning an election, so that
-//! no player's clock jumps. A server that has too few samples, or whose clock may have been set, is
-//! *not synchronized*: its timestamps follow the latest one that it received, not its own clock.
+//! A follower adopts the leader's session time and keeps it after winning an election, so that no
+//! player's clock jumps. A server is *not synchronized* if it has too few samples, or if its clock
+//! may have been changed. It then derives its timestamps from the latest timestamp that it
+//! received, instead of from its own clock.
 //!
 //! An *offset* is a clock's time minus this server's local time, in microseconds.
 
@@ -32,7 +33,7 @@ use super::{config::CLOCK_STEP_MAX, membership::Membership, stats::ClusterStats}
 #[derive(Debug)]
 pub(super) struct ClusterClock {
     hlc: HlcClock,
-    /// The offset of session time.
+    /// Session time minus local time.
     offset_us: i64,
     is_synced: bool,
     max_offset: Micros,
@@ -41,7 +42,7 @@ pub(super) struct ClusterClock {
     last_event_at: Option<Micros>,
     wall: WallClock,
     peers: BTreeMap<ServerId, PeerClock>,
-    /// Tracks whether most peers have another session time.
+    /// Tracks whether most peers have a different session time.
     disagreement: Disagreement,
     offsets_refused: u64,
     log_throttle: LogThrottle,
@@ -96,8 +97,8 @@ impl ClusterClock {
     }
 
     /// Records the local time. A server with peers wakes up at every tick, so a long gap means that
-    /// the process was suspended or the clock was set. Session time then continues from where it
-    /// was until it is synchronized again.
+    /// the process was suspended or the clock was changed. The gap is then excluded from session
+    /// time until the clock is synchronized again.
     pub(super) fn record_time(&mut self, now: Micros, has_peers: bool) {
         let step = now.since(self.last_event_at.replace(now).unwrap_or(now));
         if !has_peers {
@@ -128,7 +129,7 @@ impl ClusterClock {
         self.peers.values().map(PeerClock::next_probe_at).min()
     }
 
-    /// Returns a peer that is due a probe, and schedules its next one.
+    /// Returns a peer whose probe is due, and schedules that peer's next probe.
     pub(super) fn take_due_probe(&mut self, now: Micros) -> Option<ServerId> {
         let (server, peer) = self
             .peers
@@ -242,8 +243,9 @@ impl ClusterClock {
         }
     }
 
-    /// Adopts the median session time of the synchronized voters, or starts session time if none is
-    /// synchronized. Returns `false` if this server's clock is too wrong to accept their time.
+    /// Adopts the median session time of the synchronized voters, or initializes session time if no
+    /// voter is synchronized. Returns `false` if this server's clock is too far off to accept their
+    /// time.
     fn sync_as_leader(&mut self, now: Micros, membership: &Membership) -> bool {
         let others = membership
             .voters()
@@ -263,11 +265,11 @@ impl ClusterClock {
         true
     }
 
-    /// Starts session time at the median of the wall clocks, but never before the latest timestamp.
-    /// Of two clocks the earlier one counts, because both servers accept it.
+    /// Initializes session time to the median of the wall clocks, but never earlier than the latest
+    /// timestamp. With two clocks, the earlier one is used, because both servers accept it.
     ///
     /// After a jump of the local clock, the wall clocks show whether all servers were suspended
-    /// together. If this server's clock jumped alone, no other server would accept its time.
+    /// together. If only this server's clock jumped, the other servers would reject its time.
     fn start_session_time(&mut self, now: Micros, samples: &[ClockSample]) {
         let mut walls: Vec<_> = samples.iter().map(|sample| sample.wall_offset_us).collect();
         walls.push(self.wall.offset_us());
@@ -302,9 +304,8 @@ impl ClusterClock {
         (-behind_max..=ahead_max).contains(&offset_us.saturating_sub(self.offset_us))
     }
 
-    /// Whether an offset can be session time. Session time may have drifted from all wall clocks,
-    /// so an unsynchronized server also accepts that of a peer whose wall clock agrees with its
-    /// own.
+    /// Whether an offset is plausible as session time. Session time may have drifted from all wall
+    /// clocks, so an unsynchronized server also trusts a peer whose wall clock agrees with its own.
     fn is_plausible(&self, offset_us: i64) -> bool {
         let confirms = |(_, sample): (_, ClockSample)| {
             sample.is_synced
@@ -320,8 +321,8 @@ impl ClusterClock {
         self.uncertainty = Micros::ZERO;
     }
 
-    /// Logs an error if the wall clock stays far from that of most peers. An unsynchronized server
-    /// counts only the peers that respond.
+    /// Logs an error if the wall clock keeps differing from the wall clocks of most peers. An
+    /// unsynchronized server counts only the peers that respond.
     fn check_wall_clock(&mut self, now: Micros, peer_count: usize) {
         let peers = if self.is_synced {
             peer_count

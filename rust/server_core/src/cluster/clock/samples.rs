@@ -46,7 +46,7 @@ impl ClockSample {
     }
 }
 
-/// The latest samples of one peer. The one with the shortest round trip is the most accurate.
+/// The latest samples from one peer. The sample with the shortest round trip is the most accurate.
 #[derive(Debug, Default)]
 pub(super) struct PeerClock {
     samples: VecDeque<ClockSample>,
@@ -67,7 +67,8 @@ impl PeerClock {
         self.next_probe_at
     }
 
-    /// Schedules the next probe. The first ones follow quickly, so that a server can serve soon.
+    /// Schedules the next probe. The first probes are sent in quick succession, so that a new
+    /// server can accept players soon.
     pub(super) fn on_probe_sent(&mut self, now: Micros, is_synced: bool) {
         let eager_max = if is_synced {
             2 * PROBES_MIN
@@ -108,12 +109,12 @@ impl PeerClock {
     }
 }
 
-/// The local time since which this server's clock has differed from most others.
+/// The local time at which this server's clock began to disagree with most other clocks.
 #[derive(Debug, Default)]
 pub(super) struct Disagreement(Option<Micros>);
 
 impl Disagreement {
-    /// Records the present state, and returns [`Self::has_lasted`].
+    /// Records whether the clocks disagree now, and returns [`Self::has_lasted`].
     pub(super) fn update(&mut self, now: Micros, disagrees: bool) -> bool {
         self.0 = disagrees.then(|| self.0.unwrap_or(now));
         self.has_lasted(now)

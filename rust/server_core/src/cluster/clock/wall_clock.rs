@@ -37,7 +37,7 @@ impl WallClock {
         offset_us.abs_diff(self.offset_us) <= self.max_offset.0
     }
 
-    /// Records whether the clock is wrong now. Returns whether an error should be logged.
+    /// Records whether the clock is currently wrong. Returns whether an error should be logged.
     pub(super) fn should_log(&mut self, now: Micros, is_wrong: bool) -> bool {
         self.disagreement.update(now, is_wrong) && self.log_throttle.allows(now)
     }

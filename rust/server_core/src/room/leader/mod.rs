@@ -35,12 +35,12 @@ pub(super) struct LeaderContext<'a, 'io> {
 }
 
 /// The state that exists only during one term of leadership. The next leader rebuilds it from the
-/// world and from the requests that the other servers repeat.
+/// world and from the requests that the other servers resend.
 #[derive(Debug)]
 pub(super) struct LeaderState {
     registry: PlayerRegistry,
     sequences: BTreeMap<PlayerId, ProposalSequence>,
-    /// Requests for players whose join another server has applied before this one.
+    /// Requests for players whose join was applied on another server, but not yet here.
     deferred: BTreeMap<PlayerId, Vec<(ServerId, LeaderRequest)>>,
     /// The ends of the grace periods of disconnected players.
     grace_timers: Timers<PlayerId>,
@@ -69,12 +69,13 @@ impl LeaderState {
         self.grace_timers.deadline()
     }
 
-    /// Returns the next reply to a request of this server. Other replies are sent directly.
+    /// Returns the next reply to one of this server's own requests. Replies to other servers are
+    /// sent directly.
     pub(super) fn poll_local_reply(&mut self) -> Option<LeaderReply> {
         self.local_replies.pop_front()
     }
 
-    /// Handles a request, which may be a repetition.
+    /// Handles a request, which may be a duplicate.
     pub(super) fn handle(
         &mut self,
         from: ServerId,
@@ -100,7 +101,8 @@ impl LeaderState {
         !self.deferred.is_empty()
     }
 
-    /// Handles the deferred requests of players who have joined, or who have too many to wait.
+    /// Handles a player's deferred requests once the join is applied, or once too many have queued
+    /// up.
     pub(super) fn handle_deferred_requests(&mut self, context: &mut LeaderContext<'_, '_>) {
         let joined = context.world.last_player();
         let due = self.deferred.extract_if(.., |player, requests| {
@@ -256,7 +258,7 @@ impl LeaderState {
         }
     }
 
-    /// Whether another player of a network leaves enough of the remaining seats to other networks.
+    /// Whether a network can add a player and still leave enough free slots for other networks.
     fn is_fair(&self, network: NetworkHash, seats_left: usize) -> bool {
         let (in_network, in_site) = (
             self.registry.count_in_network(network),
@@ -267,7 +269,7 @@ impl LeaderState {
                 && is_fair_site_share(in_site + 1, seats_left, NETWORK_PLAYERS_MIN)
     }
 
-    /// Removes the earlier player of an account, so that no account has two seats.
+    /// Removes an account's existing player, so that no account uses two player slots.
     fn replace_account(&mut self, account: AccountHash, context: &mut LeaderContext<'_, '_>) {
         if let Some((player, server)) = self.registry.find_account(account) {
             if let Some(server) = server {
@@ -325,7 +327,8 @@ fn append(change: Change, context: &mut LeaderContext<'_, '_>) {
 /// The leader's progress through the proposals of one player.
 #[derive(Debug, Default)]
 struct ProposalSequence {
-    /// The last proposal that was appended. A refused one is decided again if it is repeated.
+    /// The last proposal that was appended. A refused proposal is not appended, so it is decided
+    /// again if it is resent.
     appended: ClientSeq,
     /// The last proposal that was received.
     received: ClientSeq,
@@ -335,12 +338,13 @@ struct ProposalSequence {
 enum Receipt {
     New,
     Duplicate,
-    /// The previous proposal is missing. The player's server will repeat both.
+    /// The previous proposal is missing. The player's server will resend both.
     Gap,
 }
 
 impl ProposalSequence {
-    /// `after` is the proposal that the player's server forwarded before this one.
+    /// Checks a proposal's place in the sequence. `after` is the previous proposal that the
+    /// player's server forwarded.
     fn receive(&mut self, seq: ClientSeq, after: ClientSeq) -> Receipt {
         if seq <= self.appended {
             Receipt::Duplicate

@@ -1,4 +1,5 @@
-//! The leader's record of each player's server, or of the end of its grace period.
+//! The leader's record of which server each player is connected to, or when a disconnected player's
+//! grace period ends.
 
 use std::collections::BTreeMap;
 
@@ -115,7 +116,7 @@ impl PlayerRegistry {
         Some(self.last_id)
     }
 
-    /// Records a player's server. Returns the previous server if it was another one.
+    /// Records a player's server. Returns the previous server if it is different.
     pub(crate) fn attach(&mut self, player: PlayerId, server: ServerId) -> Option<ServerId> {
         let known = self.players.get_mut(&player)?;
         known.leaves_at = None;
@@ -132,8 +133,8 @@ impl PlayerRegistry {
     }
 
     /// Starts a player's grace period. Returns `false` if the player has since connected to another
-    /// server. A new leader does not know the players' servers, so there any server's report can
-    /// shorten the period.
+    /// server. If the player's server is unknown, as it is to a new leader, a report from any
+    /// server can shorten the period.
     pub(crate) fn detach(&mut self, player: PlayerId, server: ServerId, leaves_at: Micros) -> bool {
         let known = self.players.get_mut(&player);
         let is_current = |it: &&mut RegisteredPlayer| match it.server {

@@ -47,8 +47,8 @@ impl CatchUpPosition {
 }
 
 impl LiveCatchUp {
-    /// Returns the next frames, at most `bytes_max` bytes in total. `tick` is the tick that begins
-    /// now.
+    /// Returns the next frames, at most `bytes_max` bytes in total. `tick` is the tick that has
+    /// just started.
     pub(crate) fn next_frames(
         &mut self,
         tick: ChangeTick,
@@ -132,7 +132,7 @@ impl FramePacker {
         self.scanned <= LIVE_CATCH_UP_SCAN_MAX
     }
 
-    /// The frame to which an entry of this size is added.
+    /// Returns the frame that has room for an entry of this size, or `None` if a limit is reached.
     fn frame_for(&mut self, bytes: usize) -> Option<&mut LiveSnapshot> {
         let bytes = ENTRY_OVERHEAD_BYTES + bytes;
         if !self.count_scanned() || self.bytes + bytes > self.bytes_max {

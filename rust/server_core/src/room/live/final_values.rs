@@ -1,7 +1,7 @@
 //! Collects the last live values of a player who leaves.
 //!
 //! Live values are not in the log, so clients that missed a datagram disagree on them. The leader
-//! therefore commits its values before it removes the player.
+//! therefore commits its own copy of the values before it removes the player.
 
 use synced_protocol::{
     id::{LogIndex, PlayerId},

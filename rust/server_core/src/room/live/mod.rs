@@ -109,8 +109,8 @@ impl LiveLane {
         Ok(())
     }
 
-    /// Relays a datagram that another server has validated. Blocks are dropped if this server does
-    /// not know their node yet, or knows it as another player's.
+    /// Relays a datagram that another server has validated. A block is dropped if its node is not
+    /// in this server's world yet, or has a different owner here.
     pub(super) fn on_relayed(
         &mut self,
         player: PlayerId,
@@ -317,7 +317,7 @@ impl LiveLane {
     }
 }
 
-/// Returns the node of a block if the player may stream it.
+/// Returns a block's node if the player is allowed to stream that node.
 fn authorized_node(player: PlayerId, block: &Block<'_>, world: &World) -> Option<NodeId> {
     let node = world.node(block.node.resolve(player, |ids| world.only_node_in(ids))?)?;
     let may_stream = match block.kind {

@@ -22,8 +22,8 @@ const CHUNK_BYTES: usize = 64 * 1024;
 pub(crate) struct RelayWriter {
     buffer: BytesMut,
     header_bytes: usize,
-    /// The node and byte range of each block. Timestamps, which apply to the blocks behind them,
-    /// have no node.
+    /// The node and byte range of each block. Timestamp blocks have no node, and apply to the
+    /// blocks that follow them.
     blocks: Vec<(Option<NodeId>, Range<usize>)>,
     /// The timestamp that was written last.
     stamp_block: Range<usize>,

@@ -17,7 +17,7 @@ use crate::config::{InputLimits, POSES_BYTES_MAX};
 #[derive(Debug, Default)]
 pub(crate) struct Trackers {
     trackers: BTreeMap<NodeId, Tracker>,
-    /// The capacity of all stored batches.
+    /// The total capacity of all stored batches, in bytes.
     bytes: usize,
     tick: ChangeTick,
 }
@@ -27,7 +27,7 @@ struct Tracker {
     samples: TokenBucket,
     newest: Option<SamplePoint>,
     sent_at: Micros,
-    /// The batch with the newest sample; empty if the limit was reached.
+    /// The batch with the newest sample. Empty if the memory limit was reached.
     batch: Vec<u8>,
     /// When the batch changed.
     tick: ChangeTick,
@@ -113,12 +113,13 @@ impl Trackers {
         self.bytes = stored.map(|tracker| tracker.batch.capacity()).sum();
     }
 
-    /// Changes from now on belong to the next tick.
+    /// Starts the next tick. Later changes are recorded under that tick.
     pub(crate) const fn advance_tick(&mut self) {
         self.tick += 1;
     }
 
-    /// Returns all nodes from `from` on, each with its batch if it changed in `tick` or later.
+    /// Iterates over the nodes starting at `from`. Each node comes with its batch if that changed
+    /// in `tick` or later.
     pub(crate) fn changed_since(
         &self,
         tick: ChangeTick,
@@ -158,7 +159,7 @@ impl Tracker {
         })
     }
 
-    /// Reuses the buffer, so that no received datagram is kept in memory.
+    /// Copies a batch into the reused buffer, so that the received datagram can be freed.
     fn store(&mut self, sent_at: Micros, batch: &[u8], bytes_max: usize) {
         self.sent_at = sent_at;
         self.batch.clear();

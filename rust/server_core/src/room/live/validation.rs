@@ -63,8 +63,8 @@ pub(crate) struct CheckedBatch {
     pub(crate) newest: SamplePoint,
 }
 
-/// Decodes and checks a batch. `previous` is the newest sample that was relayed before, `oldest`
-/// the earliest time that is accepted.
+/// Decodes and checks a batch. `previous` is the newest sample relayed so far, and `oldest` is the
+/// earliest sample time that is accepted.
 pub(crate) fn check_batch(
     limits: &InputLimits,
     batch: &[u8],
@@ -148,7 +148,7 @@ impl BatchCheck<'_> {
         last.position.distance_squared(point.position) > reach * reach
     }
 
-    /// A batch without samples is invalid.
+    /// Returns the result of the check. A batch without samples is invalid.
     fn finish(self) -> Result<CheckedBatch, InputViolation> {
         match (self.violation, self.last) {
             (Some(violation), _) => Err(violation),

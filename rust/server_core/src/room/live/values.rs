@@ -14,8 +14,8 @@ use crate::config::LIVE_VALUES_BYTES_MAX;
 
 pub(crate) type PropertyKey = (NodeId, PropertyId);
 
-/// Numbers the updates to peers, so that each update sends only the values that changed since the
-/// previous one.
+/// A counter of the updates to peers. It lets each update send only the values that changed since
+/// the previous update.
 pub(crate) type ChangeTick = u64;
 
 #[derive(Debug, Default)]
@@ -45,7 +45,7 @@ impl LiveValues {
 
     /// Stores a value from another server. That server also sends the value to all other peers.
     pub(crate) fn insert_replicated(&mut self, entry: LiveEntry) {
-        /// Only a receiver's first pass includes this tick.
+        /// Values with this tick are sent only in a receiver's first pass.
         const LONG_AGO: ChangeTick = 0;
         self.store(entry, LONG_AGO);
     }
@@ -71,8 +71,8 @@ impl LiveValues {
         self.slots.insert(key, slot);
     }
 
-    /// Records a confirmed write at `stamp`. It replaces older live values, even if they arrive
-    /// later. A live value that was sent while the commit was in flight is kept.
+    /// Records a confirmed write at `stamp`. The write supersedes older live values, even those
+    /// that arrive later. A live value that was sent while the commit was in flight is kept.
     pub(crate) fn on_confirmed(&mut self, node: NodeId, property: PropertyId, stamp: Micros) {
         if self.latest_stamp(node, property) <= stamp {
             self.clear(node, property, stamp);
@@ -99,14 +99,14 @@ impl LiveValues {
         self.bytes = self.slots.values().map(|slot| slot.bytes).sum();
     }
 
-    /// Changes from now on belong to the next tick.
+    /// Starts the next tick. Later changes are recorded under that tick.
     pub(crate) const fn advance_tick(&mut self) -> ChangeTick {
         self.tick += 1;
         self.tick
     }
 
-    /// Returns all properties from the key `from` on, each with its value if it changed in `tick`
-    /// or later.
+    /// Iterates over the properties starting at `from`. Each property comes with its value if that
+    /// changed in `tick` or later.
     pub(crate) fn changed_since(
         &self,
         tick: ChangeTick,

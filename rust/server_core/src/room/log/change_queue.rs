@@ -48,8 +48,8 @@ impl ChangeQueue {
     }
 }
 
-/// Only transactions count. Other changes are small, or hold live values, which have their own
-/// limit.
+/// Returns the memory charged for a change. Only transactions count: other changes are small, or
+/// hold live values, which have their own limit.
 fn memory_bytes(change: &Change) -> usize {
     match change {
         Change::Transaction { transaction, .. } => transaction.memory_bytes(),

@@ -1,4 +1,4 @@
-//! The room's side of the Raft log: appends changes, decodes commits and takes snapshots.
+//! The room's interface to the Raft log: appends changes, decodes commits and takes snapshots.
 
 mod change_queue;
 mod in_flight;
@@ -26,7 +26,8 @@ use crate::{
 
 #[derive(Debug, Default)]
 pub(super) struct RoomLog {
-    /// Changes that Raft cannot accept yet: too much is uncommitted, or leadership is in transfer.
+    /// Changes that Raft cannot accept yet, because too many entries are uncommitted or leadership
+    /// is being transferred.
     queue: ChangeQueue,
     in_flight: InFlight,
     is_speculative: bool,
@@ -119,7 +120,7 @@ impl RoomLog {
         Ok(())
     }
 
-    /// Discards all uncommitted changes after a change of leader. Their servers repeat them.
+    /// Discards all uncommitted changes after a change of leader. The players' servers resend them.
     pub(super) fn forget_uncommitted(&mut self) {
         self.in_flight.clear();
         self.queue.clear();
@@ -129,7 +130,7 @@ impl RoomLog {
     /// Decodes a committed entry. Returns `None` for a damaged entry, which all servers skip.
     ///
     /// # Errors
-    /// Returns [`ReplicaError::OtherVersion`] for an entry that newer servers can decode.
+    /// Returns [`ReplicaError::OtherVersion`] if only a newer server version can decode the entry.
     pub(super) fn decode(
         &mut self,
         log_index: LogIndex,
@@ -155,7 +156,7 @@ impl RoomLog {
         });
     }
 
-    /// Continues after a restored snapshot.
+    /// Resets the applied index after a snapshot was restored.
     pub(super) const fn restart_at(&mut self, log_index: LogIndex) {
         self.applied = log_index;
     }
@@ -163,7 +164,7 @@ impl RoomLog {
     /// Starts a snapshot for log compaction, unless one is being encoded.
     pub(super) fn start_snapshot(&mut self, world: &World, io: &mut RoomIo<'_>) {
         if io.cluster.is_in_memory() {
-            // No server will ever read it.
+            // Store an empty snapshot, because no server will ever read it.
             io.cluster.store_snapshot(self.applied, Vec::new());
         } else if self.snapshot.is_none() {
             let writer = LogSnapshotWriter::new(world.clone(), io.cluster.stamp(io.now));

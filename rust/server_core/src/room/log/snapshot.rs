@@ -21,7 +21,7 @@ pub(crate) struct ReplicaParts {
     world: SnapshotWriter,
     /// The last node whose creator was written.
     last_created: NodeId,
-    /// The remaining parts after the creators.
+    /// The parts that follow the creator records.
     ledger_and_end: Option<vec::IntoIter<ReplicaPart>>,
 }
 

@@ -38,10 +38,10 @@ const NO_WORLD: LogIndex = LogIndex(u64::MAX);
 /// The number of players that are remembered after they leave, so that operators can name them.
 const RECENT_PLAYERS_MAX: usize = 2_048;
 
-/// A change of a player that other parts of the room must follow.
+/// A change in a player's state that other components of the room must handle.
 #[derive(Debug)]
 pub(super) enum PlayerEvent {
-    /// The leader must be sent this request.
+    /// This request must be sent to the leader.
     Request(LeaderRequest),
     /// The player is connected to this server, and needs the commits after `cursor`.
     Attached {
@@ -56,14 +56,15 @@ pub(super) enum PlayerEvent {
     Leaving(PlayerId),
 }
 
-/// A known player that has sent another hello, and the last log entry that its client has.
+/// A known player who has sent another hello, with the last log index that the client has applied.
 #[derive(Debug, Clone, Copy)]
 struct Returning {
     player: PlayerId,
     cursor: LogIndex,
 }
 
-/// A client that comes from another server and waits until this server's log reaches its cursor.
+/// A client that has switched from another server, and is waiting for this server's log to reach
+/// its cursor.
 #[derive(Debug)]
 struct WaitingClient {
     connection: ConnectionId,
@@ -77,7 +78,7 @@ pub(super) struct Players {
     /// Ordered by deadline.
     waiting: VecDeque<WaitingClient>,
     redirects: RecentRedirects,
-    /// The players who joined last, whether or not they have left.
+    /// The players who joined most recently, including those who have left.
     recent: VecDeque<(PlayerId, Player)>,
     joined: u64,
     resumed: u64,
@@ -156,7 +157,8 @@ impl Players {
         let Some((player, number, cursor)) = by_token.or_else(by_key) else {
             return Ok(None);
         };
-        // A player who has proposed something was welcomed, and so has the first token.
+        // A player who has made a proposal must have received a welcome, and with it the first
+        // token.
         let has_token = world
             .player(player)
             .is_some_and(|known| known.last_seq() > ClientSeq::default());
@@ -167,7 +169,7 @@ impl Players {
         Ok(Some(Returning { player, cursor }))
     }
 
-    /// Identifies a player whose join another server has applied before this one.
+    /// Identifies a player whose join was applied on another server, but not yet here.
     fn find_not_yet_applied(
         &self,
         hello: &Hello,
@@ -180,7 +182,7 @@ impl Players {
     }
 
     /// Checks the signed token and the bans. A known player needs no token until its resume
-    /// deadline. Returns `None` if the client was refused, or if its hello will be repeated.
+    /// deadline. Returns `None` if the client was refused, or if its hello will be retried.
     fn admit(
         &self,
         id: ConnectionId,
@@ -194,8 +196,8 @@ impl Players {
         let expiry = if admission.is_some_and(|admission| session_time > admission.resumes_until) {
             Some("the time for resuming the session has passed")
         } else {
-            // The account may have joined again, and this stale client must not replace that
-            // player.
+            // The account may have rejoined as a new player, which this stale client must not
+            // replace.
             (known.is_none() && self.has_left(hello, world)).then_some("the player has left")
         };
         let grant = if known.is_some() && expiry.is_none() {
@@ -296,7 +298,7 @@ impl Players {
         Some(PlayerEvent::Request(request))
     }
 
-    /// Refuses a client for whom the leader has no seat.
+    /// Refuses a client because the leader has no free player slot for it.
     pub(super) fn refuse_join(
         &mut self,
         key_hash: JoinKeyHash,
@@ -445,8 +447,8 @@ impl Players {
         self.sessions.connection_of(player)
     }
 
-    /// Records that a player has proposed something, and so has received its last resume token.
-    /// Returns the token's number if the leader does not know it yet.
+    /// Records that a player has received its latest resume token, as proved by a proposal. Returns
+    /// the token's number if the leader does not know it yet.
     pub(super) fn confirm_token(&mut self, player: PlayerId) -> Option<u32> {
         self.sessions.confirm_token(player)
     }
@@ -476,7 +478,8 @@ impl Players {
             .then_some(PlayerEvent::Detached(player))
     }
 
-    /// Separates a connection from its uncommitted join. Returns its player if it has one.
+    /// Detaches a connection from its uncommitted join, if any. Returns the connection's player, if
+    /// it has one.
     fn abandon_join(
         &mut self,
         id: ConnectionId,
@@ -495,12 +498,12 @@ impl Players {
         None
     }
 
-    /// Returns the requests that a new leader needs to know this server's players.
+    /// Returns the requests that tell a new leader about this server's players.
     pub(super) fn pending_requests(&self, now: Micros) -> Vec<LeaderRequest> {
         self.sessions.pending_requests(now)
     }
 
-    /// Handles a committed join. Returns an event if the client asked this server.
+    /// Handles a committed join. Returns an event if the client joined through this server.
     pub(super) fn on_joined(
         &mut self,
         player: PlayerId,
@@ -555,7 +558,7 @@ impl Players {
         self.sessions.reset(world);
     }
 
-    /// Returns the present players, and the recent ones who have left.
+    /// Returns the current players, and the players who left recently.
     pub(super) fn recent<'a>(
         &'a self,
         world: &'a World,
@@ -591,13 +594,14 @@ fn check_game(hello: &Hello, game: &Game) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Whether a client has seen commits that this server lacks. A standalone server has all commits,
-/// so there such a cursor is invalid and leads to a snapshot.
+/// Whether a client has seen commits that this server lacks. Always `false` on a standalone server,
+/// which has all commits and answers such a cursor with a snapshot.
 fn is_ahead(cursor: LogIndex, world: &World, io: &RoomIo<'_>) -> bool {
     io.cluster.membership().is_clustered() && cursor != NO_WORLD && cursor > world.log_index()
 }
 
-/// Asks a client that is ahead of this server to try another server, or this one later.
+/// Asks a client whose cursor is ahead of this server's log to try another server, or to retry
+/// later.
 fn ask_to_retry(id: ConnectionId, io: &mut RoomIo<'_>) {
     let update = Leader {
         leader: None,

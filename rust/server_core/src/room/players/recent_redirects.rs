@@ -1,5 +1,5 @@
-//! Remembers recently redirected clients. A client that returns could not reach the other server,
-//! and may stay.
+//! Remembers recently redirected clients. If such a client comes back, it could not reach the other
+//! server, so it is not redirected again.
 
 use std::collections::VecDeque;
 

@@ -7,8 +7,8 @@ use synced_protocol::{
 
 use crate::secret::Secret;
 
-/// Derives resume tokens from the cluster's secret. A token is the player's id, the token's number,
-/// and 16 bytes of the ChaCha20 keystream with both as the nonce.
+/// Derives resume tokens from the cluster's secret. A token consists of the player's id, the
+/// token's number, and 16 bytes of ChaCha20 keystream. The id and the number form the nonce.
 #[derive(Debug)]
 pub(crate) struct TokenGenerator {
     secret: Secret,
@@ -35,7 +35,7 @@ impl TokenGenerator {
         ResumeToken(token)
     }
 
-    /// `None` for a token that was not derived from this secret.
+    /// Decodes a token. Returns `None` if it was not derived from this secret.
     pub(crate) fn read(&self, ResumeToken(token): ResumeToken) -> Option<TokenNumber> {
         let [p0, p1, p2, p3, n0, n1, n2, n3, ref secret @ ..] = token;
         let of = TokenNumber {
@@ -51,7 +51,8 @@ impl TokenGenerator {
         (difference == 0).then_some(of)
     }
 
-    /// Returns a number that distinguishes a player from one with the same id under another secret.
+    /// Returns a number that distinguishes two players who have the same id but were created with
+    /// different secrets.
     pub(crate) fn incarnation(&self, player: PlayerId) -> u64 {
         // No token has the number 0.
         let keystream = self.keystream(TokenNumber { player, number: 0 });
@@ -65,8 +66,8 @@ impl TokenGenerator {
     }
 }
 
-/// Hashes a join key, because the log must not contain the key itself. The hash is the ChaCha20
-/// keystream with the join key, repeated twice, as its key.
+/// Hashes a join key, because the log must not contain the key itself. The hash is a ChaCha20
+/// keystream, keyed with two copies of the join key.
 pub(crate) fn hash_join_key(JoinKey(key): JoinKey) -> JoinKeyHash {
     let mut secret = [0; 32];
     secret[..16].copy_from_slice(&key);

@@ -1,4 +1,4 @@
-//! The players' sessions, which outlive their connections. Every server has all of them.
+//! The players' sessions, which outlive their connections. Every server tracks all sessions.
 
 use std::collections::BTreeMap;
 
@@ -91,12 +91,12 @@ impl Sessions {
         }
     }
 
-    /// Removes a join that the leader has refused or that the client repeats.
+    /// Removes a pending join, because the leader has refused it or the client has sent it again.
     pub(crate) fn cancel_join(&mut self, key_hash: JoinKeyHash) -> Option<JoinRequest> {
         self.joining.remove(&key_hash)
     }
 
-    /// A player's join was committed. Returns the request if it came from this server.
+    /// Handles a committed join. Returns the request if it came from this server.
     pub(crate) fn on_joined(
         &mut self,
         player: PlayerId,
@@ -108,7 +108,7 @@ impl Sessions {
         self.joining.remove(&key_hash)
     }
 
-    /// Makes the sessions match the world, without connections.
+    /// Rebuilds the sessions from the world. The rebuilt sessions have no connections.
     pub(crate) fn reset(&mut self, world: &World) {
         self.by_player.clear();
         self.by_key.clear();
@@ -129,8 +129,8 @@ impl Sessions {
             .map_or(0, |session| session.token_used)
     }
 
-    /// Marks the last token as received, and returns its number if that is new. The first token
-    /// needs no log entry, because any decided proposal proves that the player has it.
+    /// Marks the latest token as received, and returns its number unless it was already marked. The
+    /// first token needs no log entry, because any decided proposal proves that the player has it.
     pub(crate) fn confirm_token(&mut self, player: PlayerId) -> Option<u32> {
         let session = self.by_player.get_mut(&player)?;
         (session.token_sent > session.token_used.max(1)).then(|| {
@@ -151,7 +151,7 @@ impl Sessions {
                 let token_used = session.token_used;
                 requests.push(LeaderRequest::Attached { player, token_used });
             } else if let Some(lost_at) = session.lost_at {
-                // The leader ignores this if the player is connected to another server.
+                // The leader ignores this request if the player is connected to another server.
                 let ago = now.since(lost_at);
                 requests.push(LeaderRequest::Detached { player, ago });
             }
@@ -168,7 +168,7 @@ impl Sessions {
         self.unless_leaving(Some(&token.player)).map(|_| token)
     }
 
-    /// Decodes a token, even of a former player. Returns `None` if the token is not authentic.
+    /// Decodes a token, even if its player has left. Returns `None` if the token is not authentic.
     pub(crate) fn read_token(&self, token: ResumeToken) -> Option<TokenNumber> {
         self.token_generator.read(token)
     }
@@ -181,7 +181,7 @@ impl Sessions {
         Some(self.token_generator.token(TokenNumber { player, number }))
     }
 
-    /// Constant from a player's join until its departure.
+    /// Returns the player's incarnation, which is constant from the join until the departure.
     pub(crate) fn incarnation(&self, player: PlayerId) -> u64 {
         self.token_generator.incarnation(player)
     }
@@ -206,7 +206,8 @@ impl Sessions {
         player.copied().filter(|_| !session.is_leaving)
     }
 
-    /// Charges a reconnection. Returns `false` if the player reconnects too often.
+    /// Counts a reconnection against the rate limit. Returns `false` if the player reconnects too
+    /// often.
     pub(crate) fn may_resume(&mut self, now: Micros, player: PlayerId) -> bool {
         let session = self.by_player.get_mut(&player);
         session.is_some_and(|session| session.resumes.take(now, 1))
@@ -223,7 +224,8 @@ impl Sessions {
         session.connection.replace(connection)
     }
 
-    /// Removes a player's connection. Returns `false` if the player has a newer one or is leaving.
+    /// Removes a player's connection. Returns `false` if the player has a newer connection or is
+    /// leaving.
     pub(crate) fn detach(
         &mut self,
         now: Micros,

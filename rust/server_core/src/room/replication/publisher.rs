@@ -112,7 +112,7 @@ impl Publisher {
         for message in self.buffer.after(cursor, player)? {
             match message {
                 ResumeMessage::Frame(frame) => frames.push(frame.clone()),
-                // The real reason is known only to the server that rejected them.
+                // Only the server that rejected these proposals knows the real reason.
                 ResumeMessage::SkippedProposals { first, last } => {
                     let rejected =
                         |seq| rejection_frame(ClientSeq(seq), log_index, Rejection::TooMany);
@@ -133,8 +133,8 @@ impl Publisher {
     }
 }
 
-/// The frame is copied to drop the encoder's spare capacity, which no queue counts: a client that
-/// does not read can have many of these frames queued.
+/// Encodes a rejection. The frame is copied to drop the encoder's spare capacity, which queue
+/// limits do not count. A client that does not read can have many of these frames queued.
 fn rejection_frame(seq: ClientSeq, log_index: LogIndex, reason: Rejection) -> Option<Bytes> {
     let frame = control::encode(&ServerMessage::Rejected {
         seq,
@@ -176,7 +176,8 @@ enum Recipient {
 enum ResumeMessage {
     /// An encoded message.
     Frame(Bytes),
-    /// Proposals that a server rejected without the log: a gap in the sequence numbers of the log.
+    /// Proposals that a server rejected without a log entry. They appear as a gap in the logged
+    /// sequence numbers.
     SkippedProposals { first: ClientSeq, last: ClientSeq },
 }
 
@@ -205,8 +206,8 @@ impl ResumeBuffer {
 
     /// Returns the messages for `player` after `cursor`, or `None` if some are no longer buffered.
     ///
-    /// Skipped proposals have the index of the preceding entry. Rejections at the cursor itself are
-    /// therefore sent again, because the player may have missed them.
+    /// Skipped proposals are stored under the index of the preceding entry. The player may
+    /// therefore have missed rejections at the cursor itself, so those are sent again.
     fn after(
         &self,
         cursor: LogIndex,
@@ -238,8 +239,8 @@ impl ResumeBuffer {
     fn drop_oldest(&mut self) {
         if let Some(frame) = self.frames.pop_front() {
             self.bytes -= frame.message.bytes();
-            // A cursor at a commit's index includes that commit, but a cursor at a rejection's
-            // index may not include the rejection.
+            // A client whose cursor is at a commit has received that commit. A client whose cursor
+            // is at a rejection may still have missed the rejection.
             self.complete_from = match frame.recipient {
                 Recipient::Player(_) => frame.log_index.next(),
                 Recipient::All => frame.log_index,

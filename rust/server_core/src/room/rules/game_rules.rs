@@ -46,5 +46,5 @@ pub trait Rules: fmt::Debug + Send {
     fn tick(&mut self, world: &World, session_time: Micros) -> Transaction;
 }
 
-/// Rules in the order in which they run. Each sees the values that earlier ones have changed.
+/// Rules in the order in which they run. Each sees the values as modified by the previous rules.
 pub type RuleSet = Vec<Box<dyn Rules>>;

@@ -55,7 +55,8 @@ impl ActiveRules {
         self.schedule_tick(now);
     }
 
-    /// Decides on a transaction that would be appended after `queued` waiting changes.
+    /// Decides whether a transaction may enter the log. `queued` is the number of changes that are
+    /// waiting ahead of it.
     pub(super) fn admit(
         &mut self,
         now: Micros,
@@ -117,7 +118,7 @@ impl ActiveRules {
         self.next_tick_at
     }
 
-    /// Returns whether a tick is due, and then schedules the next one.
+    /// Returns whether a tick is due. If so, schedules the next tick.
     pub(super) fn take_tick(&mut self, now: Micros) -> bool {
         let is_due = self.next_tick_at.is_some_and(|at| at <= now);
         if is_due {

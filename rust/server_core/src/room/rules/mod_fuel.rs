@@ -15,17 +15,17 @@ const CALL: u32 = (FUEL / UNIT) as u32;
 const PLAYER: RateLimit = RateLimit::new(20_000, 10 * CALL);
 /// The limit for all players of one [site](NetworkHash::site).
 const SITE: RateLimit = RateLimit::new(40_000, 10 * CALL);
-/// The part of [`SITE`] that is independent of the use by other sites.
+/// The share of [`SITE`] that a site always gets, regardless of other sites' usage.
 const GUARANTEED: RateLimit = RateLimit::new(1_000, 3 * CALL);
-/// The limit for all sites together, beyond their guaranteed parts.
+/// The limit for all sites together, on top of their guaranteed shares.
 const SHARED: RateLimit = RateLimit::new(80_000, 20 * CALL);
 
-/// The recently used fuel. Players on the server's own machine are subject only to the limit per
-/// player.
+/// Tracks recent fuel usage. Players on the server's own machine are subject only to the per-player
+/// limit.
 #[derive(Debug, Default)]
 pub(crate) struct ModFuel {
     players: BTreeMap<PlayerId, Account>,
-    /// An account outlives the site's players, so that joining again does not refill it.
+    /// A site's buckets outlive its players, so that rejoining does not reset them.
     sites: BTreeMap<NetworkHash, SiteAccounts>,
     shared: Account,
 }
@@ -36,8 +36,8 @@ struct SiteAccounts {
     guaranteed: Account,
 }
 
-/// A leaky bucket, stored as the time at which it is empty. It may overflow, since the cost of a
-/// call is known only afterwards.
+/// A leaky bucket, stored as the time at which it will be empty. It may overflow, since the cost of
+/// a call is known only afterwards.
 #[derive(Debug, Default, Clone, Copy)]
 struct Account {
     empty_at: Micros,
@@ -59,7 +59,7 @@ fn leak_time(units: u64, limit: RateLimit) -> Micros {
 }
 
 impl ModFuel {
-    /// Whether the mod may be asked about a proposal of this player.
+    /// Whether this player has enough fuel left for the mod to check a proposal.
     pub(crate) fn allows(&self, now: Micros, player: PlayerId, network: NetworkHash) -> bool {
         let own = self.players.get(&player).copied().unwrap_or_default();
         let site = self.sites.get(&network.site()).copied().unwrap_or_default();

@@ -162,7 +162,7 @@ fn transfer(node: NodeId, owner: PlayerId, player: PlayerId) -> Mutation {
     Mutation::TransferOwnership { node, to }
 }
 
-/// Sets a property if it has not changed since (compare and set).
+/// Returns a compare-and-set transaction: it sets a property only if its version is unchanged.
 fn guarded(world: &World, node: NodeId, op: Op) -> Transaction {
     let property = world.node(node).and_then(|node| node.property(CONFIRMED));
     let version = property.map(|property| property.version());

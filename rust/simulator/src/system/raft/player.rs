@@ -1,4 +1,4 @@
-//! A player that appends operations, and resends those that are not known to be committed.
+//! A player that appends operations, and resends each one until it is known to be committed.
 
 use std::collections::VecDeque;
 

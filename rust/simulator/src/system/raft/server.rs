@@ -240,7 +240,8 @@ impl PeerLogic for RaftServer {
             PeerEvent::Frame { server, bytes }
             | PeerEvent::Bulk { server, bytes }
             | PeerEvent::Datagram { server, bytes } => {
-                // Raft counts the messages that it rejects, and only Raft messages are sent here.
+                // Ignore the error: Raft counts the messages that it rejects, and only Raft
+                // messages are sent here.
                 let _ = self.consensus.receive(now, server, bytes);
             }
             PeerEvent::Request { request, bytes } => self.handle_admin_request(request, &bytes),

@@ -15,8 +15,8 @@ use synced_protocol::{
 pub struct SceneRulesFile {
     /// The [`PROTOCOL_VERSION`] of the exporting addon, which determines the encoding of values.
     pub protocol: u16,
-    /// The scenes that the game opens, with their paths. If two have a node at the same path, the
-    /// first one applies.
+    /// The scenes that the game opens, with their paths. If two scenes have a node at the same
+    /// path, the first scene's rules apply.
     pub opened: Vec<OpenedScene>,
     /// The scenes that have synced nodes or spawners, by file.
     pub scenes: BTreeMap<String, SceneEntry>,

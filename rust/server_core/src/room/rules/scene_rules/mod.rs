@@ -159,7 +159,8 @@ impl SceneRules {
     /// `world`.
     ///
     /// # Errors
-    /// Returns a [`Rejection`] for a transaction that no client with the same scenes would send.
+    /// Returns a [`Rejection`] if an unmodified client with the same scenes could not have sent the
+    /// transaction.
     pub(crate) fn correct(
         &mut self,
         now: Micros,
@@ -175,7 +176,8 @@ impl SceneRules {
                 continue;
             };
             match spawn.origin {
-                // Corrections add values, so many of them could make a small transaction large.
+                // Allow only one declaration per transaction. Corrections add values, so many
+                // declarations could make a small transaction large.
                 Origin::Authored if count > 1 => return Err(Rejection::TooLarge(Limit::Steps)),
                 Origin::Authored => {
                     return self.correct_declared(now, world, player, spawn);
@@ -285,7 +287,7 @@ fn correct_part(
     }
 }
 
-/// Gives a node the policy that its scene has.
+/// Applies the policy from the scene rules to a spawn.
 ///
 /// # Errors
 /// Returns [`Rejection::AgainstRules`] if the property list differs from the scene's. The root of a
@@ -313,7 +315,8 @@ fn follow(spawn: &mut Spawn, rules: &NodeRules) -> Result<(), Rejection> {
     Ok(())
 }
 
-/// The addon adds a node to each XR Tools snap zone at run time, and any player may write it.
+/// Returns the policy for a node that is in no scene. The exception is the node that the addon adds
+/// to each XR Tools snap zone at run time, which any player may write.
 fn default_policy(spawn: &Spawn) -> Policy {
     let default = Policy::default();
     let is_snapped = |spec: &PropertySpec| spec.path == "snapped" && spec.lane == Lane::Confirmed;
