@@ -3,7 +3,8 @@
 use std::fmt;
 
 /// Why a measurement failed.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
 pub struct BenchError(String);
 
 /// The result of a step of a measurement.
@@ -15,11 +16,3 @@ impl BenchError {
         Self(text.to_string())
     }
 }
-
-impl fmt::Display for BenchError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for BenchError {}

@@ -1,6 +1,6 @@
 //! Parses and validates ELF files, and decodes their instructions.
 
-use std::{fmt, ops::Range};
+use std::ops::Range;
 
 use crate::{
     instruction::Instruction,
@@ -87,50 +87,33 @@ impl Code {
 }
 
 /// Why a file cannot be loaded as a mod.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LoadError {
     /// The file is larger than [`MAX_PROGRAM_BYTES`].
+    #[error("the file is larger than {} MiB", MAX_PROGRAM_BYTES >> 20)]
     TooLarge,
     /// The code, constants and variables need this many bytes, which exceeds the limit of 16 MiB.
+    #[error(
+        "code and variables need {needed} MiB of memory, but the limit is {limit} MiB: use smaller arrays",
+        needed = .0.div_ceil(1 << 20),
+        limit = MAX_PROGRAM_MEMORY_BYTES >> 20
+    )]
     TooMuchMemory(usize),
     /// The file is not a valid ELF file.
+    #[error("not a valid ELF file ({0}): build it with `synced mod build`")]
     Broken(&'static str),
     /// The file is a valid ELF file, but was built for an unsupported target.
+    #[error("{0}: build it with `synced mod build`")]
     OtherTarget(&'static str),
     /// The file lacks this function or constant.
+    #[error("the file has no {0}: include synced_mod.h, and do not strip the file")]
     Missing(&'static str),
     /// The file was built with a different version of `synced_mod.h`.
+    #[error(
+        "the file was built for mod API version {0}, but this program supports version {ABI}: rebuild it with this program's `synced mod build`"
+    )]
     OtherVersion(u32),
 }
-
-impl fmt::Display for LoadError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::TooLarge => write!(f, "the file is larger than {} MiB", MAX_PROGRAM_BYTES >> 20),
-            Self::TooMuchMemory(bytes) => write!(
-                f,
-                "code and variables need {} MiB of memory, but the limit is {} MiB: use smaller arrays",
-                bytes.div_ceil(1 << 20),
-                MAX_PROGRAM_MEMORY_BYTES >> 20
-            ),
-            Self::Broken(what) => write!(
-                f,
-                "not a valid ELF file ({what}): build it with `synced mod build`"
-            ),
-            Self::OtherTarget(what) => write!(f, "{what}: build it with `synced mod build`"),
-            Self::Missing(name) => write!(
-                f,
-                "the file has no {name}: include synced_mod.h, and do not strip the file"
-            ),
-            Self::OtherVersion(version) => write!(
-                f,
-                "the file was built for mod API version {version}, but this program supports version {ABI}: rebuild it with this program's `synced mod build`"
-            ),
-        }
-    }
-}
-
-impl std::error::Error for LoadError {}
 
 impl Program {
     /// Reads an ELF file.

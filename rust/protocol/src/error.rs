@@ -1,15 +1,16 @@
 //! Decoding errors.
 
-use std::fmt;
-
 /// An error in data received from a peer.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
     /// The input ends early.
+    #[error("unexpected end of input")]
     Truncated,
     /// The input has trailing bytes after the value.
+    #[error("unexpected trailing bytes")]
     Trailing,
     /// An enum tag is unknown.
+    #[error("invalid {what} tag {tag}")]
     BadTag {
         /// The name of the type being decoded.
         what: &'static str,
@@ -17,6 +18,7 @@ pub enum DecodeError {
         tag: u8,
     },
     /// A length or number exceeds its limit.
+    #[error("{what} exceeds its limit of {limit}")]
     TooLong {
         /// The name of the item that exceeds the limit.
         what: &'static str,
@@ -24,33 +26,18 @@ pub enum DecodeError {
         limit: usize,
     },
     /// Values are nested deeper than [`MAX_VALUE_DEPTH`](crate::limits::MAX_VALUE_DEPTH).
+    #[error("values are nested too deeply")]
     TooDeep,
     /// A string is not valid UTF-8.
+    #[error("string is not valid UTF-8")]
     BadText,
     /// A number is out of range.
+    #[error("{what} is out of range")]
     OutOfRange {
         /// The name of the number.
         what: &'static str,
     },
     /// bincode cannot decode the frame.
+    #[error("malformed message")]
     BadMessage,
 }
-
-impl fmt::Display for DecodeError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Truncated => f.write_str("unexpected end of input"),
-            Self::Trailing => f.write_str("unexpected trailing bytes"),
-            Self::BadTag { what, tag } => write!(f, "invalid {what} tag {tag}"),
-            Self::TooLong { what, limit } => {
-                write!(f, "{what} exceeds its limit of {limit}")
-            }
-            Self::TooDeep => f.write_str("values are nested too deeply"),
-            Self::BadText => f.write_str("string is not valid UTF-8"),
-            Self::OutOfRange { what } => write!(f, "{what} is out of range"),
-            Self::BadMessage => f.write_str("malformed message"),
-        }
-    }
-}
-
-impl std::error::Error for DecodeError {}

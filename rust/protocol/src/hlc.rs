@@ -51,25 +51,17 @@ impl fmt::Display for HlcTimestamp {
 }
 
 /// A remote timestamp is further ahead of the local wall clock than `max_offset`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "a remote timestamp is {} us ahead of the local clock, but the limit is {} us",
+    .ahead.0, .max_offset.0
+)]
 pub struct ClockAhead {
     /// The amount by which the timestamp is ahead.
     pub ahead: Micros,
     /// The limit.
     pub max_offset: Micros,
 }
-
-impl fmt::Display for ClockAhead {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "a remote timestamp is {} us ahead of the local clock, but the limit is {} us",
-            self.ahead.0, self.max_offset.0
-        )
-    }
-}
-
-impl std::error::Error for ClockAhead {}
 
 /// The hybrid logical clock of one process. Each new timestamp is greater than every timestamp
 /// issued or observed before.

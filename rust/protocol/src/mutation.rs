@@ -388,19 +388,25 @@ pub enum Guard {
 }
 
 /// Why a transaction was rejected.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Rejection {
     /// The node does not exist.
+    #[error("{0} is not in the session")]
     NodeMissing(NodeId),
     /// The node already exists.
+    #[error("{0} already exists in the session")]
     NodeExists(NodeId),
     /// The node is an authored node that was despawned, so it cannot be spawned again.
+    #[error("{0} was despawned and cannot be spawned again")]
     NodeDespawned(NodeId),
     /// The id does not belong to the player, or was used before.
+    #[error("the id of {0} was already used or does not belong to this player")]
     ForeignId(NodeId),
     /// The node would become its own ancestor.
+    #[error("{0} cannot be a descendant of itself")]
     WouldCycle(NodeId),
     /// The proposing player does not own the node.
+    #[error(fmt = not_owner)]
     NotOwner {
         /// The node.
         node: NodeId,
@@ -408,10 +414,13 @@ pub enum Rejection {
         owner: PlayerId,
     },
     /// The node's policy restricts the operation to the server.
+    #[error("the session's policy for {0} allows only the server to do this")]
     ServerOnly(NodeId),
     /// The player is not in the session.
+    #[error("{0} is not in the session")]
     PlayerMissing(PlayerId),
     /// The node does not have the property.
+    #[error("{node} has no {property}")]
     PropertyMissing {
         /// The node.
         node: NodeId,
@@ -419,16 +428,22 @@ pub enum Rejection {
         property: PropertyId,
     },
     /// The guard with this zero-based index failed.
+    #[error("guard {0} of the transaction failed")]
     GuardFailed(u8),
     /// A limit was exceeded.
+    #[error("limit exceeded: {0}")]
     TooLarge(Limit),
     /// A rate limit was exceeded; the player may try again later.
+    #[error("rate limit exceeded: the player's changes are too frequent or too expensive")]
     TooMany,
     /// The game's rules rejected the transaction for this reason.
+    #[error("{0}")]
     AgainstRules(Reason),
     /// The game's rules failed with an error while checking the transaction.
+    #[error("the game's rules failed with an error: see the server log")]
     RulesFailed,
     /// The node's policy requires a role that the player does not have.
+    #[error("the policy of {node} requires the role \"{role}\"")]
     RoleMissing {
         /// The node.
         node: NodeId,
@@ -437,9 +452,15 @@ pub enum Rejection {
     },
     /// The node is authored, and its policy does not
     /// [let players despawn it](Policy::players_can_despawn).
+    #[error(
+        "{0} is part of the loaded scene, so only the host can despawn it by default: enable players_can_despawn on its SyncedNode"
+    )]
     NotDespawnable(NodeId),
     /// The value is [not valid for a physics body](Value::is_valid_for_body), or its type differs
     /// from the property's type.
+    #[error(
+        "{0} is a physics body, and the value has the wrong type, is out of range or has a scale of zero"
+    )]
     InvalidBodyValue(NodeId),
 }
 
@@ -523,54 +544,9 @@ impl Rejection {
     }
 }
 
-impl fmt::Display for Rejection {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NodeMissing(node) => write!(f, "{node} is not in the session"),
-            Self::NodeExists(node) => write!(f, "{node} already exists in the session"),
-            Self::NodeDespawned(node) => {
-                write!(f, "{node} was despawned and cannot be spawned again")
-            }
-            Self::ForeignId(node) => write!(
-                f,
-                "the id of {node} was already used or does not belong to this player"
-            ),
-            Self::WouldCycle(node) => write!(f, "{node} cannot be a descendant of itself"),
-            Self::NotOwner {
-                node,
-                owner: PlayerId::SERVER,
-            } => {
-                write!(f, "{node} has no owner: request ownership first")
-            }
-            Self::NotOwner { node, owner } => write!(f, "{node} is owned by {owner}"),
-            Self::ServerOnly(node) => write!(
-                f,
-                "the session's policy for {node} allows only the server to do this"
-            ),
-            Self::PlayerMissing(player) => write!(f, "{player} is not in the session"),
-            Self::PropertyMissing { node, property } => write!(f, "{node} has no {property}"),
-            Self::GuardFailed(index) => write!(f, "guard {index} of the transaction failed"),
-            Self::TooLarge(limit) => write!(f, "limit exceeded: {limit}"),
-            Self::TooMany => f.write_str(
-                "rate limit exceeded: the player's changes are too frequent or too expensive",
-            ),
-            Self::AgainstRules(reason) => reason.fmt(f),
-            Self::RulesFailed => {
-                f.write_str("the game's rules failed with an error: see the server log")
-            }
-            Self::RoleMissing { node, role } => {
-                write!(f, "the policy of {node} requires the role \"{role}\"")
-            }
-            Self::NotDespawnable(node) => write!(
-                f,
-                "{node} is part of the loaded scene, so only the host can despawn it by default: enable players_can_despawn on its SyncedNode"
-            ),
-            Self::InvalidBodyValue(node) => write!(
-                f,
-                "{node} is a physics body, and the value has the wrong type, is out of range or has a scale of zero"
-            ),
-        }
+fn not_owner(node: &NodeId, owner: &PlayerId, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    match *owner {
+        PlayerId::SERVER => write!(f, "{node} has no owner: request ownership first"),
+        _ => write!(f, "{node} is owned by {owner}"),
     }
 }
-
-impl std::error::Error for Rejection {}

@@ -192,27 +192,15 @@ impl control::Message for LiveSnapshot {}
 impl control::Message for LogEntry {}
 
 /// Why a message cannot be decoded.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ReplicaError {
     /// The version is unknown. The message may come from a newer server.
+    #[error("unsupported format version {0} (this program supports version {REPLICA_VERSION})")]
     OtherVersion(u8),
     /// The content is invalid.
+    #[error(transparent)]
     Broken(DecodeError),
 }
-
-impl std::fmt::Display for ReplicaError {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::OtherVersion(version) => write!(
-                f,
-                "unsupported format version {version} (this program supports version {REPLICA_VERSION})"
-            ),
-            Self::Broken(error) => error.fmt(f),
-        }
-    }
-}
-
-impl std::error::Error for ReplicaError {}
 
 /// Encodes a message with its version.
 ///

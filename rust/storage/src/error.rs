@@ -1,7 +1,7 @@
 //! Storage errors, with advice for the operator.
 
 use std::{
-    error, fmt, io,
+    io,
     path::{Path, PathBuf},
 };
 
@@ -9,22 +9,41 @@ use std::{
 pub type StorageResult<T> = Result<T, StorageError>;
 
 /// An error in a server's data folder. Its message names the file and suggests a fix.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum StorageError {
     /// The folder contains no store, because none was created or it was lost.
+    #[error(
+        "{0} contains no server data: create it with `synced cluster init`, or let the \
+         server rejoin as a new replica"
+    )]
     NotCreated(PathBuf),
     /// The machine went down while the server was running with
     /// [`Durability::Memory`](synced_protocol::store::Durability::Memory), so the last acknowledged
     /// writes may be lost.
+    #[error(
+        "the machine went down while a server was using {0}: its last acknowledged writes \
+         may be lost, so it must rejoin as a new replica; if this happened to a majority \
+         of the servers at once, stop all of them and run `synced cluster recover`"
+    )]
     MemoryLost(PathBuf),
     /// The folder already contains a store.
+    #[error("{0} already contains server data: choose another folder, or delete this one first")]
     AlreadyCreated(PathBuf),
     /// Another process is using the folder.
+    #[error("another process uses {0}: stop that server first, or choose another folder")]
     InUse(PathBuf),
     /// A different version of this program wrote the folder, in an incompatible format.
+    #[error(
+        "{0} was written by another version of this program, in an incompatible format: \
+         run that version, or delete the folder to start without its data"
+    )]
     OtherLayout(PathBuf),
     /// A file is corrupt.
+    #[error(
+        "{file} is damaged: {what}; check the disk, then delete the folder so that the server \
+         rejoins as a new replica and copies its data from the others"
+    )]
     Corrupt {
         /// The file.
         file: PathBuf,
@@ -32,6 +51,7 @@ pub enum StorageError {
         what: String,
     },
     /// An I/O error, such as a full disk, a missing permission or a failing device.
+    #[error("cannot {doing} {path}: {source}{}", advice(.source.kind()))]
     System {
         /// The file or folder.
         path: PathBuf,
@@ -41,11 +61,13 @@ pub enum StorageError {
         source: io::Error,
     },
     /// A write does not continue the stored log, which indicates a bug in this program.
+    #[error("{what}: this is a bug, please report it; the store is unchanged")]
     Refused {
         /// The reason.
         what: String,
     },
     /// An earlier write failed, so the store accepts no more writes.
+    #[error("the store in {folder} accepts no more writes after an earlier failure: {reason}")]
     Failed {
         /// The folder.
         folder: PathBuf,
@@ -70,65 +92,6 @@ impl StorageError {
     }
 }
 
-impl fmt::Display for StorageError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NotCreated(folder) => write!(
-                f,
-                "{} contains no server data: create it with `synced cluster init`, or let the \
-                 server rejoin as a new replica",
-                folder.display()
-            ),
-            Self::MemoryLost(folder) => write!(
-                f,
-                "the machine went down while a server was using {}: its last acknowledged writes \
-                 may be lost, so it must rejoin as a new replica; if this happened to a majority \
-                 of the servers at once, stop all of them and run `synced cluster recover`",
-                folder.display()
-            ),
-            Self::AlreadyCreated(folder) => write!(
-                f,
-                "{} already contains server data: choose another folder, or delete this one first",
-                folder.display()
-            ),
-            Self::InUse(folder) => write!(
-                f,
-                "another process uses {}: stop that server first, or choose another folder",
-                folder.display()
-            ),
-            Self::OtherLayout(folder) => write!(
-                f,
-                "{} was written by another version of this program, in an incompatible format: \
-                 run that version, or delete the folder to start without its data",
-                folder.display()
-            ),
-            Self::Corrupt { file, what } => write!(
-                f,
-                "{} is damaged: {what}; check the disk, then delete the folder so that the server \
-                 rejoins as a new replica and copies its data from the others",
-                file.display()
-            ),
-            Self::System {
-                path,
-                doing,
-                source,
-            } => {
-                let advice = advice(source.kind());
-                write!(f, "cannot {doing} {}: {source}{advice}", path.display())
-            }
-            Self::Refused { what } => write!(
-                f,
-                "{what}: this is a bug, please report it; the store is unchanged"
-            ),
-            Self::Failed { folder, reason } => write!(
-                f,
-                "the store in {} accepts no more writes after an earlier failure: {reason}",
-                folder.display()
-            ),
-        }
-    }
-}
-
 const fn advice(kind: io::ErrorKind) -> &'static str {
     match kind {
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
@@ -141,14 +104,5 @@ const fn advice(kind: io::ErrorKind) -> &'static str {
             "; give the server's user write access, then restart the server"
         }
         _ => "; check the disk, then restart the server",
-    }
-}
-
-impl error::Error for StorageError {
-    fn source(&self) -> Option<&(dyn error::Error + 'static)> {
-        match self {
-            Self::System { source, .. } => Some(source),
-            _ => None,
-        }
     }
 }

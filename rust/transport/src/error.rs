@@ -6,10 +6,11 @@
 use std::{fmt, io, net::SocketAddr, path::PathBuf};
 
 /// An error from setting up an endpoint.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum TransportError {
     /// The address cannot be bound.
+    #[error(fmt = cannot_bind)]
     Bind {
         /// The address.
         listen: SocketAddr,
@@ -17,6 +18,7 @@ pub enum TransportError {
         source: io::Error,
     },
     /// A certificate or key file cannot be used.
+    #[error("{path}: {problem}")]
     File {
         /// The file or folder.
         path: PathBuf,
@@ -24,6 +26,7 @@ pub enum TransportError {
         problem: String,
     },
     /// A system resource, such as a thread, a socket poller or a key, cannot be created.
+    #[error("cannot create {what}: {problem}")]
     System {
         /// The requested resource.
         what: &'static str,
@@ -31,8 +34,10 @@ pub enum TransportError {
         problem: String,
     },
     /// A server was given an operator's credentials.
+    #[error("expected a server's credentials, but found the credentials of an operator")]
     NotAServer,
     /// The endpoint's thread panicked. This is a bug, and the log has the location.
+    #[error("the network thread panicked; this is a bug, please report it and attach the log")]
     Panicked,
 }
 
@@ -52,36 +57,13 @@ impl TransportError {
     }
 }
 
-impl fmt::Display for TransportError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Bind { listen, source } if source.kind() == io::ErrorKind::AddrInUse => {
-                write!(
-                    f,
-                    "UDP port {} is already in use (listening on {listen}); stop the other program or choose another port",
-                    listen.port()
-                )
-            }
-            Self::Bind { listen, source } => write!(f, "cannot listen on UDP {listen}: {source}"),
-            Self::File { path, problem } => write!(f, "{}: {problem}", path.display()),
-            Self::System { what, problem } => {
-                write!(f, "cannot create {what}: {problem}")
-            }
-            Self::NotAServer => f.write_str(
-                "expected a server's credentials, but found the credentials of an operator",
-            ),
-            Self::Panicked => f.write_str(
-                "the network thread panicked; this is a bug, please report it and attach the log",
-            ),
-        }
+fn cannot_bind(listen: &SocketAddr, source: &io::Error, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    if source.kind() != io::ErrorKind::AddrInUse {
+        return write!(f, "cannot listen on UDP {listen}: {source}");
     }
-}
-
-impl std::error::Error for TransportError {
-    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        match self {
-            Self::Bind { source, .. } => Some(source),
-            _ => None,
-        }
-    }
+    write!(
+        f,
+        "UDP port {} is already in use (listening on {listen}); stop the other program or choose another port",
+        listen.port()
+    )
 }

@@ -146,14 +146,17 @@ fn describe(error: impl fmt::Display) -> String {
 }
 
 /// An error from sending an operator request.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum OperatorError {
     /// The address cannot be parsed.
+    #[error(transparent)]
     Address(AddressError),
     /// The credentials belong to a server.
+    #[error("expected the operator's credentials, but found the credentials of a server")]
     NotAnOperator,
     /// The server was unreachable, refused the connection, or did not respond in time.
+    #[error("no answer from {server}: {why}")]
     NoAnswer {
         /// The server's address.
         server: HostPort,
@@ -161,17 +164,3 @@ pub enum OperatorError {
         why: String,
     },
 }
-
-impl fmt::Display for OperatorError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Address(error) => error.fmt(f),
-            Self::NotAnOperator => f.write_str(
-                "expected the operator's credentials, but found the credentials of a server",
-            ),
-            Self::NoAnswer { server, why } => write!(f, "no answer from {server}: {why}"),
-        }
-    }
-}
-
-impl std::error::Error for OperatorError {}

@@ -8,7 +8,8 @@ use synced_protocol::{store::Durability, time::Micros};
 use tracing_subscriber::{EnvFilter, filter::LevelFilter};
 
 /// An error that names the allowed values and the actual value.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
 pub(crate) struct InvalidValue(String);
 
 impl InvalidValue {
@@ -16,14 +17,6 @@ impl InvalidValue {
         Self(format!("must be {allowed}, got {got:?}"))
     }
 }
-
-impl fmt::Display for InvalidValue {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for InvalidValue {}
 
 /// Implements `Deserialize` for types that are written as text.
 macro_rules! deserialize_from_text {

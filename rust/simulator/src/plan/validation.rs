@@ -1,23 +1,14 @@
 //! The limits of the values in a plan.
 
-use std::fmt;
-
 /// The maximum probability in a plan. With more loss, no message arrives in time.
 pub const PROBABILITY_MAX: f64 = 0.9;
 /// The maximum drift of a clock, in ppm. The lease tolerates this drift between two servers.
 pub const DRIFT_PPM_MAX: u32 = 500;
 
 /// An error in a plan. The message includes the valid values.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
 pub struct PlanError(String);
-
-impl fmt::Display for PlanError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for PlanError {}
 
 impl PlanError {
     pub(crate) fn new(what: impl Into<String>) -> Self {

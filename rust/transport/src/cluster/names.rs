@@ -57,19 +57,9 @@ impl FromStr for ClusterId {
 }
 
 /// The text is not a valid cluster id.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("a cluster id must consist of 1 to {LENGTH_MAX} lowercase letters (a to z) and digits")]
 pub struct InvalidClusterId;
-
-impl fmt::Display for InvalidClusterId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "a cluster id must consist of 1 to {LENGTH_MAX} lowercase letters (a to z) and digits"
-        )
-    }
-}
-
-impl std::error::Error for InvalidClusterId {}
 
 /// The subject of a certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

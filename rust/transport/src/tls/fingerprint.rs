@@ -33,16 +33,9 @@ impl fmt::Debug for Fingerprint {
 }
 
 /// The text is not 64 hexadecimal digits.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("a SHA-256 fingerprint is 64 hexadecimal digits")]
 pub struct InvalidFingerprint;
-
-impl fmt::Display for InvalidFingerprint {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a SHA-256 fingerprint is 64 hexadecimal digits")
-    }
-}
-
-impl std::error::Error for InvalidFingerprint {}
 
 impl FromStr for Fingerprint {
     type Err = InvalidFingerprint;

@@ -1,8 +1,6 @@
 //! Saves and restores the server-only state of a replica, which deduplicates retried proposals and
 //! enforces rate limits.
 
-use std::fmt;
-
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
     message::NetworkHash,
@@ -120,13 +118,16 @@ impl World {
 }
 
 /// Why a restored replica differs from the original.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ReplicaMismatch {
     /// A record refers to a player who is not in the world.
+    #[error("{0} has a record but is not in the world")]
     Player(PlayerId),
     /// A creator entry refers to a node that is not in the world.
+    #[error("{0} has a creator record but is not in the world")]
     Node(NodeId),
     /// The digests differ.
+    #[error("digest mismatch: expected {expected:016x}, found {found:016x}")]
     Digest {
         /// The digest of the original.
         expected: u64,
@@ -134,20 +135,3 @@ pub enum ReplicaMismatch {
         found: u64,
     },
 }
-
-impl fmt::Display for ReplicaMismatch {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Player(player) => {
-                write!(f, "{player} has a record but is not in the world")
-            }
-            Self::Node(node) => write!(f, "{node} has a creator record but is not in the world"),
-            Self::Digest { expected, found } => write!(
-                f,
-                "digest mismatch: expected {expected:016x}, found {found:016x}"
-            ),
-        }
-    }
-}
-
-impl std::error::Error for ReplicaMismatch {}

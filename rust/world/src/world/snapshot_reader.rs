@@ -1,7 +1,5 @@
 //! Builds a world from the parts of a snapshot.
 
-use std::fmt;
-
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
     message::{JoinKeyHash, NetworkHash, NodeEntry, PlayerEntry, SnapshotPart},
@@ -134,17 +132,22 @@ impl SnapshotReader {
 }
 
 /// An error in a snapshot received from a peer.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotError {
     /// A part belongs to a different snapshot, or follows the last part.
+    #[error("a snapshot part is out of order or belongs to another snapshot")]
     OutOfOrder,
     /// The last part is missing.
+    #[error("the snapshot's last part is missing")]
     Incomplete,
     /// A player appears twice or has an invalid id.
+    #[error("{0} has an invalid id or appears twice in the snapshot")]
     Player(PlayerId),
     /// A node's number of versions differs from its number of properties.
+    #[error("{0} has different numbers of versions and properties")]
     Versions(NodeId),
     /// A node is invalid.
+    #[error("invalid {node} in the snapshot: {reason}")]
     Node {
         /// The node.
         node: NodeId,
@@ -152,24 +155,3 @@ pub enum SnapshotError {
         reason: Rejection,
     },
 }
-
-impl fmt::Display for SnapshotError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::OutOfOrder => {
-                f.write_str("a snapshot part is out of order or belongs to another snapshot")
-            }
-            Self::Incomplete => f.write_str("the snapshot's last part is missing"),
-            Self::Player(player) => write!(
-                f,
-                "{player} has an invalid id or appears twice in the snapshot"
-            ),
-            Self::Versions(node) => {
-                write!(f, "{node} has different numbers of versions and properties")
-            }
-            Self::Node { node, reason } => write!(f, "invalid {node} in the snapshot: {reason}"),
-        }
-    }
-}
-
-impl std::error::Error for SnapshotError {}

@@ -1,7 +1,5 @@
 //! Restores the replicated state from a log snapshot.
 
-use std::fmt;
-
 use bytes::Bytes;
 use synced_protocol::{
     hlc::HlcTimestamp,
@@ -127,48 +125,21 @@ impl SnapshotContent {
 
 /// The reason why a snapshot is invalid. Checksums protect it in transit and on disk, so this
 /// indicates a bug.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum RestoreError {
     /// A part cannot be decoded or encoded.
-    Part(ReplicaError),
+    #[error(transparent)]
+    Part(#[from] ReplicaError),
     /// The world is invalid.
-    World(SnapshotError),
+    #[error(transparent)]
+    World(#[from] SnapshotError),
     /// The player records do not match the world.
-    Ledger(ReplicaMismatch),
+    #[error(transparent)]
+    Ledger(#[from] ReplicaMismatch),
     /// Parts are missing.
+    #[error("parts are missing")]
     Incomplete,
-}
-
-impl fmt::Display for RestoreError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Part(error) => error.fmt(f),
-            Self::World(error) => error.fmt(f),
-            Self::Ledger(error) => error.fmt(f),
-            Self::Incomplete => f.write_str("parts are missing"),
-        }
-    }
-}
-
-impl std::error::Error for RestoreError {}
-
-impl From<ReplicaError> for RestoreError {
-    fn from(error: ReplicaError) -> Self {
-        Self::Part(error)
-    }
-}
-
-impl From<SnapshotError> for RestoreError {
-    fn from(error: SnapshotError) -> Self {
-        Self::World(error)
-    }
-}
-
-impl From<ReplicaMismatch> for RestoreError {
-    fn from(error: ReplicaMismatch) -> Self {
-        Self::Ledger(error)
-    }
 }
 
 #[cfg(test)]
