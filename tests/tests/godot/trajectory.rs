@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, de::DeserializeOwned};
 use synced_tests::{
     Outcome,
+    distribution::Distribution,
     game_session::GameSession,
     player::Player,
     relay::{Network, Relay},
@@ -171,17 +172,12 @@ fn a_fitted_velocity_is_accurate_for_the_owner_and_for_others() -> Outcome {
         let fits: Vec<(Vector, Vector, Vector, Vector)> = player.get("Array(fits(hand()))")?;
         assert!(fits.len() > 5, "{fits:?}");
         // Use the median, because the machine may have stalled before some of the fits.
-        let off = middle(fits.iter().map(|fit| distance(fit.0, fit.1)));
-        let off_turn = middle(fits.iter().map(|fit| distance(fit.2, fit.3)));
+        let off = Distribution::from_iter(fits.iter().map(|fit| distance(fit.0, fit.1))).median();
+        let off_turn =
+            Distribution::from_iter(fits.iter().map(|fit| distance(fit.2, fit.3))).median();
         assert!(off < 0.05 && off_turn < 0.1, "{off} {off_turn} {fits:?}");
     }
     session.end([ann, ben])
-}
-
-fn middle(values: impl Iterator<Item = f64>) -> f64 {
-    let mut values: Vec<f64> = values.collect();
-    values.sort_by(f64::total_cmp);
-    values[values.len() / 2]
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use synced_tests::{
     Failure, Outcome,
+    distribution::Distribution,
     hands::{Errors, HandsComparison, Measurement, Tuning, report},
     relay::Network,
 };
@@ -57,17 +58,11 @@ fn with_packet_loss_hands_are_ten_times_more_accurate_than_with_multiplayer_sync
     assert!(good.synced.errors.p99_mm <= GOOD_P99_MM_MAX, "{good:?}");
     let bad = &all[1..];
     for p99 in [|it: Errors| it.p99_mm, |it: Errors| it.p99_deg] {
-        let ours = median(bad.iter().map(|it| p99(it.synced.errors)));
-        let theirs = median(bad.iter().map(|it| p99(it.built_in.errors)));
+        let ours = Distribution::from_iter(bad.iter().map(|it| p99(it.synced.errors))).median();
+        let theirs = Distribution::from_iter(bad.iter().map(|it| p99(it.built_in.errors))).median();
         assert!(ours * TIMES_CLOSER <= theirs, "{ours} against {theirs}");
     }
     Ok(())
-}
-
-fn median(values: impl Iterator<Item = f64>) -> f64 {
-    let mut values: Vec<_> = values.collect();
-    values.sort_by(f64::total_cmp);
-    values[values.len() / 2]
 }
 
 /// Checks that both pairs of hands moved, and that packets were lost on a bad network only.

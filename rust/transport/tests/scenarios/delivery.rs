@@ -1,7 +1,7 @@
 //! Frames and datagrams between a client and a server.
 
 use crate::support::{
-    ConnectedPair, ScriptedEndpoint, client_config, relay::UdpRelay, server_config,
+    ConnectedPair, ScriptedEndpoint, client_config, numbered, relay::UdpRelay, server_config,
 };
 use bytes::Bytes;
 use synced_protocol::{
@@ -10,13 +10,6 @@ use synced_protocol::{
 };
 
 const FRAMES: u32 = 10_000;
-
-fn numbered(number: u32) -> Bytes {
-    let length = 4 + (number as usize * 7919) % 300;
-    let mut frame = vec![0; length];
-    frame[..4].copy_from_slice(&number.to_le_bytes());
-    frame.into()
-}
 
 #[test]
 fn frames_arrive_in_order_and_once_in_both_directions() {

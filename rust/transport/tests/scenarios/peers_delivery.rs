@@ -4,6 +4,7 @@ use crate::support::{
     ServerEvent,
     cluster::{ScriptedServer, TestCluster, connect_pair},
     disk::MemoryDisk,
+    numbered,
     relay::UdpRelay,
 };
 use bytes::Bytes;
@@ -15,13 +16,6 @@ use synced_protocol::{
 
 const ONE: ServerId = ServerId(1);
 const TWO: ServerId = ServerId(2);
-
-fn numbered(number: u32) -> Bytes {
-    let length = 4 + (number as usize * 7919) % 300;
-    let mut frame = vec![0; length];
-    frame[..4].copy_from_slice(&number.to_le_bytes());
-    frame.into()
-}
 
 #[test]
 fn servers_exchange_frames_bulk_and_datagrams() {

@@ -325,3 +325,11 @@ impl ConnectedPair {
         }
     }
 }
+
+/// A frame that starts with `number`, and whose length depends on it.
+pub(crate) fn numbered(number: u32) -> Bytes {
+    let length = 4 + (number as usize * 7919) % 300;
+    let mut frame = vec![0; length];
+    frame[..4].copy_from_slice(&number.to_le_bytes());
+    frame.into()
+}
