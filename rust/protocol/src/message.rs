@@ -210,7 +210,7 @@ pub struct Welcome {
 }
 
 /// A part of a world snapshot. Parents come before their children.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
 pub struct SnapshotPart {
     /// The log index of the snapshot, which is the same in all parts.
     pub log_index: LogIndex,

@@ -4,6 +4,7 @@
 //! and clients in an [`EventLoop`]. The simulator models connections and disks in more detail, and
 //! builds directly on [`EventQueue`], [`NetworkPath`] and [`SimulatedDisk`].
 
+pub mod builders;
 mod clock;
 mod disk;
 mod event_loop;

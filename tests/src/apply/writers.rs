@@ -18,9 +18,10 @@ use synced_client::{
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
     limits::MAX_TRANSACTION_STEPS,
-    mutation::{Lane, Mutation, Transaction},
+    mutation::{Lane, Mutation},
     value::Value,
 };
+use synced_testbed::builders::steps;
 use synced_transport::clock;
 
 use super::load::{ApplyLoad, written_property};
@@ -151,8 +152,7 @@ impl LoadWriter {
         for things in self.things.chunks(MAX_TRANSACTION_STEPS) {
             let transfer =
                 |(node, _): &(NodeId, _)| Mutation::TransferOwnership { node: *node, to };
-            self.player
-                .propose(transaction(things.iter().map(transfer)));
+            self.player.propose(steps(things.iter().map(transfer)));
         }
         self.player.flush();
     }
@@ -171,7 +171,7 @@ impl LoadWriter {
                 node: *node,
                 properties: vec![(*property, color(number))],
             };
-            self.player.propose(transaction(things.iter().map(set)));
+            self.player.propose(steps(things.iter().map(set)));
         }
     }
 
@@ -214,13 +214,6 @@ fn written(spawned: &SpawnedNode, lane: Lane) -> Option<(NodeId, PropertyId)> {
     let mut numbered = (0..).map(PropertyId).zip(&spawned.spawn.properties);
     let found = numbered.find(|(_, spec)| spec.path == wanted);
     found.map(|(property, _)| (spawned.spawn.node, property))
-}
-
-fn transaction(mutations: impl Iterator<Item = Mutation>) -> Transaction {
-    Transaction {
-        guards: Vec::new(),
-        steps: mutations.collect(),
-    }
 }
 
 fn config(number: u32) -> SessionConfig {

@@ -6,8 +6,9 @@ use synced_client::event::SessionEvent;
 use synced_protocol::{
     id::NodeId,
     limits::MAX_TRANSACTION_STEPS,
-    mutation::{Access, Mutation, OnOwnerLeft, ParentRef, Policy, Spawn, Transaction, Transfer},
+    mutation::{Access, Mutation, Policy, Spawn, Transaction, Transfer},
 };
+use synced_testbed::builders::{below, steps};
 use synced_tests::{
     Outcome,
     counter_workload::{self, CounterWorkload},
@@ -75,11 +76,11 @@ fn grow(player: &mut HeadlessPlayer) -> Outcome<NodeId> {
     let mut last = None;
     for first in (2..=TREE).step_by(MAX_TRANSACTION_STEPS) {
         let counters = first..TREE.min(first + MAX_TRANSACTION_STEPS as u32);
-        let steps = counters.map(|counter| {
+        let spawns = counters.map(|counter| {
             let node = NodeId::spawned(player.player(), counter);
             Mutation::Spawn(spawn(node, root, player))
         });
-        last = Some(player.propose(transaction(steps)));
+        last = Some(player.propose(steps(spawns)));
     }
     player.wait_for(
         "the tree is confirmed",
@@ -97,10 +98,8 @@ fn spawn(node: NodeId, parent: NodeId, owner: &HeadlessPlayer) -> Spawn {
         parent: below(parent, ""),
         policy: Policy {
             write: Access::Anyone,
-            call: Access::Anyone,
             transfer: Transfer::Always,
-            on_owner_left: OnOwnerLeft::Release,
-            players_can_despawn: false,
+            ..Policy::default()
         },
         properties: Vec::new(),
         ..counter_workload::spawn(node, owner)
@@ -114,21 +113,7 @@ fn moves(tree: NodeId) -> Transaction {
     };
     let missing = NodeId::derived(NodeId::ROOT, "Nothing");
     let fails = Mutation::Despawn { node: missing };
-    transaction((1..MAX_TRANSACTION_STEPS).map(to).chain([fails]))
-}
-
-fn transaction(steps: impl Iterator<Item = Mutation>) -> Transaction {
-    Transaction {
-        guards: Vec::new(),
-        steps: steps.collect(),
-    }
-}
-
-fn below(anchor: NodeId, path: &str) -> ParentRef {
-    ParentRef {
-        anchor,
-        path: path.to_owned(),
-    }
+    steps((1..MAX_TRANSACTION_STEPS).map(to).chain([fails]))
 }
 
 /// Returns the server's CPU time in clock ticks.

@@ -12,15 +12,13 @@ use synced_client::{
     session_channel,
 };
 use synced_protocol::{
-    id::{ClientSeq, NodeId, PlayerId, PropertyId, SpawnerId},
+    id::{ClientSeq, NodeId, PlayerId, PropertyId},
     input::InputFrame,
     message::Game,
-    mutation::{
-        Access, Lane, Mutation, OnOwnerLeft, Origin, ParentRef, Policy, PropertySpec, Rejection,
-        Spawn, Transfer,
-    },
+    mutation::{Access, Lane, Mutation, Policy, PropertySpec, Rejection, Spawn},
     value::Value,
 };
+use synced_testbed::builders::scene_instance;
 use synced_tests::{
     Failure, Outcome,
     server::{ServerOptions, SyncedServer},
@@ -107,25 +105,13 @@ impl ScriptedPlayer {
             value,
         };
         self.propose(Mutation::Spawn(Spawn {
-            node,
-            origin: Origin::Scene {
-                spawner: SpawnerId::opened("Spawner"),
-                scene: 0,
-            },
-            parent: ParentRef {
-                anchor: NodeId::ROOT,
-                path: String::new(),
-            },
             name: format!("Node{}", node.0),
             policy: Policy {
                 write: Access::Anyone,
-                call: Access::Anyone,
-                transfer: Transfer::WhenFree,
-                on_owner_left: OnOwnerLeft::Release,
-                players_can_despawn: false,
+                ..Policy::default()
             },
-            owner,
             properties: properties.into_iter().enumerate().map(spec).collect(),
+            ..scene_instance(node, owner)
         }));
         node
     }

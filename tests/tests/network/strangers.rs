@@ -4,14 +4,12 @@ use std::{net::Ipv4Addr, thread, time::Duration};
 
 use synced_protocol::{
     control,
-    id::{ClientSeq, NodeId, SpawnerId},
+    id::{ClientSeq, NodeId},
     message::{ClientMessage, Refusal, ServerMessage},
-    mutation::{
-        Access, Lane, Mutation, OnOwnerLeft, Origin, ParentRef, Policy, PropertySpec, Spawn,
-        Transfer,
-    },
+    mutation::{Access, Lane, Mutation, Policy, Spawn, Transfer},
     value::Value,
 };
+use synced_testbed::builders::{property, scene_instance};
 use synced_tests::{Outcome, folder, server::SyncedServer};
 use synced_transport::limits::SITE_HANDSHAKES;
 
@@ -90,30 +88,21 @@ async fn an_address_that_connects_too_often_is_refused_and_others_are_not() -> O
 }
 
 fn large(owner: synced_protocol::id::PlayerId, counter: u32) -> Spawn {
-    let bytes = |path: &str| PropertySpec {
-        path: path.to_owned(),
-        lane: Lane::Confirmed,
-        value: Value::PackedByteArray(vec![7; NODE_BYTES / 2]),
+    let bytes = |path: &str| {
+        property(
+            path,
+            Lane::Confirmed,
+            Value::PackedByteArray(vec![7; NODE_BYTES / 2]),
+        )
     };
     Spawn {
-        node: NodeId::spawned(owner, counter),
-        origin: Origin::Scene {
-            spawner: SpawnerId::opened("Spawner"),
-            scene: 0,
-        },
-        parent: ParentRef {
-            anchor: NodeId::ROOT,
-            path: String::new(),
-        },
         name: "Large".to_owned(),
         policy: Policy {
-            write: Access::Owner,
             call: Access::Owner,
             transfer: Transfer::ByOwner,
-            on_owner_left: OnOwnerLeft::Release,
-            players_can_despawn: false,
+            ..Policy::default()
         },
-        owner,
         properties: vec![bytes("one"), bytes("two")],
+        ..scene_instance(NodeId::spawned(owner, counter), owner)
     }
 }

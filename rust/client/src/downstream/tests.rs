@@ -1,16 +1,14 @@
 //! Tests the events that a player's datagrams produce while the world changes.
 
 use synced_protocol::{
-    id::{ClientSeq, LogIndex, SpawnerId},
+    id::{ClientSeq, LogIndex},
     input::{InputFrame, Precision},
     live::{Datagram, LiveWriter, relay_header},
     message::{Change, JoinKeyHash, LogEntry, NetworkHash, PlayerEntry},
-    mutation::{
-        Access, Lane, Mutation, OnOwnerLeft, Origin, ParentRef, Policy, PropertySpec, Spawn,
-        Transfer,
-    },
+    mutation::{Access, Lane, Mutation, Policy, Spawn, Transfer},
     value::Value,
 };
+use synced_testbed::builders::{property, scene_instance};
 
 use super::*;
 use crate::playout::MARGIN;
@@ -147,34 +145,17 @@ impl DownstreamTest {
 }
 
 fn cup() -> Spawn {
-    let property = |path: &str, lane| PropertySpec {
-        path: path.into(),
-        lane,
-        value: Value::Nil,
-    };
     Spawn {
-        node: CUP,
-        origin: Origin::Scene {
-            spawner: SpawnerId::opened("Spawner"),
-            scene: 0,
-        },
-        parent: ParentRef {
-            anchor: NodeId::ROOT,
-            path: String::new(),
-        },
-        name: "Cup".into(),
         policy: Policy {
-            write: Access::Owner,
             call: Access::Owner,
             transfer: Transfer::ByOwner,
-            on_owner_left: OnOwnerLeft::Release,
-            players_can_despawn: false,
+            ..Policy::default()
         },
-        owner: ANN,
         properties: vec![
-            property(":colour", Lane::Confirmed),
-            property(":position", Lane::Live),
+            property(":colour", Lane::Confirmed, Value::Nil),
+            property(":position", Lane::Live, Value::Nil),
         ],
+        ..scene_instance(CUP, ANN)
     }
 }
 

@@ -1,8 +1,9 @@
 //! Tests which events commits and datagrams cause.
 
 use crate::common::{
-    COLOUR, POSE, authored_cup, below, cup, give, ms, paint,
+    COLOUR, POSE, authored_cup, cup, give, ms, paint,
     scripted::{ME, OTHER, ScriptedServer, commit, events, spawn_cup, transaction},
+    under,
 };
 use bytes::Bytes;
 use synced_client::{event::SessionEvent, limits::QUEUED_EVENTS_LIVE_MAX};
@@ -29,7 +30,7 @@ fn every_step_of_a_transaction_emits_events_even_if_a_later_step_undoes_it() {
             Mutation::Spawn(cup(tray, OTHER)),
             Mutation::Reparent {
                 node: mug,
-                parent: below(tray),
+                parent: under(tray),
             },
             paint(mug, 1),
             paint(mug, 2),
@@ -136,9 +137,9 @@ fn when_a_player_leaves_each_nodes_policy_is_applied() {
     let [tray, mug] = [1, 2].map(|counter| NodeId::spawned(OTHER, counter));
     let mut gone = cup(tray, OTHER);
     gone.policy.on_owner_left = OnOwnerLeft::Despawn;
-    let mut under = cup(mug, OTHER);
-    under.parent = below(tray);
-    let spawns = [gone, under, cup(NodeId::spawned(OTHER, 3), OTHER)];
+    let mut child = cup(mug, OTHER);
+    child.parent = under(tray);
+    let spawns = [gone, child, cup(NodeId::spawned(OTHER, 3), OTHER)];
     for (index, spawn) in (0..).zip(spawns) {
         let change = transaction(OTHER, 1 + index, Mutation::Spawn(spawn));
         script.send(&commit(11 + index, change));

@@ -1,11 +1,11 @@
 //! Tests sessions of several players with one server, in virtual time.
 
 use crate::common::{
-    authored_cup, below, cup, game, give,
+    authored_cup, cup, game, give,
     mirror::Decision,
     ms,
     network::{BAD, GOOD, Network, server_config},
-    paint, root,
+    paint, root, under,
 };
 use synced_client::{
     RetryPolicy, SessionConfig,
@@ -31,7 +31,7 @@ fn all_players_including_a_late_joiner_see_each_others_actions() {
     channel.propose(paint(mug, 3));
     channel.propose(Mutation::Reparent {
         node: mug,
-        parent: below(table),
+        parent: under(table),
     });
     channel.propose(Mutation::Call {
         node: mug,
@@ -104,7 +104,7 @@ fn play_through_losses(seed: u64, config: ServerConfig) -> Network {
             7 => give(node, players[(choice >> 16) as usize % 3]),
             8 => Mutation::Reparent {
                 node,
-                parent: below(NodeId::spawned(players[(choice >> 16) as usize % 3], 1)),
+                parent: under(NodeId::spawned(players[(choice >> 16) as usize % 3], 1)),
             },
             _ => Mutation::Despawn { node },
         };
@@ -397,7 +397,7 @@ fn a_world_of_a_thousand_nodes_arrives_complete() {
         spawn.parent = if counter % 10 == 1 {
             root()
         } else {
-            below(NodeId::spawned(ann, counter - 1))
+            under(NodeId::spawned(ann, counter - 1))
         };
         net.client_mut(0).channel.propose(Mutation::Spawn(spawn));
     }

@@ -1,8 +1,9 @@
 //! Tests the difference between two worlds, as events.
 
 use crate::common::{
-    authored_cup, below, cup, give, ms, paint, root,
+    authored_cup, cup, give, ms, paint, root,
     scripted::{ME, OTHER, ScriptedServer, transaction, welcome},
+    under,
 };
 use proptest::prelude::*;
 use synced_client::{SessionConfig, limits::SNAPSHOT_LIVE_MEMORY_MAX};
@@ -66,7 +67,7 @@ impl RandomWorld {
                 self.spawned += 1;
                 let mut spawn = cup(NodeId::spawned(OTHER, self.spawned), OTHER);
                 if self.world.node(node(parent)).is_some() {
-                    spawn.parent = below(node(parent));
+                    spawn.parent = under(node(parent));
                 }
                 Mutation::Spawn(spawn)
             }
@@ -75,7 +76,7 @@ impl RandomWorld {
                 parent,
             } => Mutation::Reparent {
                 node: node(moved),
-                parent: parent.map_or_else(root, |parent| below(node(parent))),
+                parent: parent.map_or_else(root, |parent| under(node(parent))),
             },
             WorldChange::Paint { node: painted } => paint(node(painted), 1),
             WorldChange::Give { node: given } => give(node(given), ME),
@@ -254,13 +255,8 @@ fn an_endless_snapshot_is_refused() {
     };
     let part = SnapshotPart {
         log_index: LogIndex(10),
-        hlc: HlcTimestamp::ZERO,
-        players: Vec::new(),
-        nodes: Vec::new(),
-        despawned: Vec::new(),
-        live: Vec::new(),
         poses: vec![pose; 120],
-        last: false,
+        ..SnapshotPart::default()
     };
     let frame = synced_protocol::control::encode(&ServerMessage::Snapshot(part)).unwrap();
     let parts_max = SNAPSHOT_LIVE_MEMORY_MAX / (120 * (PROPERTY_BYTES + 500));

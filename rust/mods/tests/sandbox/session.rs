@@ -5,13 +5,11 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
     message::{Change, JoinKeyHash, LogEntry, NetworkHash, PlayerEntry},
-    mutation::{
-        Access, Lane, Mutation, OnOwnerLeft, Origin, ParentRef, Policy, PropertySpec, Spawn,
-        Transaction, Transfer,
-    },
+    mutation::{Access, Lane, Mutation, Policy, Spawn, Transaction},
     short_text::Role,
     value::Value,
 };
+use synced_testbed::builders::{authored_node, below, property, set};
 use synced_world::{ApplyOutcome, World};
 
 pub(crate) const ANN: PlayerId = PlayerId(1);
@@ -30,26 +28,14 @@ pub(crate) fn world() -> World {
     };
     let key_hash = JoinKeyHash([1; 16]);
     let spawn = Spawn {
-        node: board(),
-        origin: Origin::Authored,
-        parent: ParentRef {
-            anchor: NodeId::ROOT,
-            path: "Main".to_owned(),
-        },
+        parent: below(NodeId::ROOT, "Main"),
         name: "Board".to_owned(),
         policy: Policy {
             write: Access::Anyone,
-            call: Access::Anyone,
-            transfer: Transfer::WhenFree,
-            on_owner_left: OnOwnerLeft::Release,
-            players_can_despawn: false,
+            ..Policy::default()
         },
-        owner: PlayerId::SERVER,
-        properties: vec![PropertySpec {
-            path: "score".to_owned(),
-            lane: Lane::Confirmed,
-            value: Value::Int(5),
-        }],
+        properties: vec![property("score", Lane::Confirmed, Value::Int(5))],
+        ..authored_node(board())
     };
     let changes = [
         Change::PlayerJoined {
@@ -74,11 +60,7 @@ pub(crate) fn world() -> World {
 }
 
 pub(crate) fn set_score(score: i64) -> Transaction {
-    Mutation::SetProperties {
-        node: board(),
-        properties: vec![(PropertyId(0), Value::Int(score))],
-    }
-    .into()
+    set(board(), PropertyId(0), Value::Int(score)).into()
 }
 
 /// The mod's decision on a score that Ann proposes.

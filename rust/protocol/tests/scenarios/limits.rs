@@ -29,13 +29,9 @@ const PREFACE_BYTES: usize = 6;
 fn small_numbers(ids: usize) -> ServerMessage {
     ServerMessage::Snapshot(SnapshotPart {
         log_index: LogIndex(1),
-        hlc: HlcTimestamp::ZERO,
-        players: Vec::new(),
-        nodes: Vec::new(),
         despawned: vec![NODE; ids],
-        live: Vec::new(),
-        poses: Vec::new(),
         last: true,
+        ..SnapshotPart::default()
     })
 }
 

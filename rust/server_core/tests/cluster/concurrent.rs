@@ -55,7 +55,7 @@ fn play(net: &mut Net, players: &[usize], time: Micros) -> Vec<Micros> {
         for (player, longest) in players.iter().zip(&mut longest) {
             let cup = |step| net.own((player + round + step) % net.clients().len(), 1);
             let writes = (0..3).map(|step| set(cup(step), CONFIRMED, Value::Int(round as i64)));
-            let transaction = steps(writes.collect());
+            let transaction = steps(writes);
             net.propose(*player, transaction);
             net.run(Micros(INTERVAL / players.len() as u64));
             *longest = Micros(net.client(*player).pending() as u64 * INTERVAL).max(*longest);
@@ -108,7 +108,7 @@ fn exactly_one_of_two_transactions_with_the_same_guard_is_applied_in_full() {
         };
         let rivals = [0, 1].map(|cup| {
             let writes = [cups[cup], cups[2]].map(|cup| set(cup, CONFIRMED, Value::Int(1)));
-            let (player, mut transaction) = ((round + cup) % 5, steps(writes.into()));
+            let (player, mut transaction) = ((round + cup) % 5, steps(writes));
             transaction.guards.push(guard);
             (player, net.propose(player, transaction))
         });

@@ -146,7 +146,7 @@ fn the_touched_node_limit_is_not_reset_by_a_reconnect() {
         },
     });
     let moves = moves.iter().cycle().take(MAX_TRANSACTION_STEPS);
-    session.propose(mal, steps(moves.cloned().collect()));
+    session.propose(mal, steps(moves.cloned()));
     session.disconnect(mal);
     let back = session.reconnect(mal);
     session.propose(back, despawn(top));

@@ -6,29 +6,25 @@ use synced_protocol::{
     limits::MAX_PROPOSALS_IN_FLIGHT,
     link::{CloseCode, ConnectionId},
     message::ClientMessage,
-    mutation::{Limit, Mutation, Receivers, Rejection},
+    mutation::{Limit, Mutation, Rejection},
     time::Micros,
     value::Value,
 };
 use synced_server_core::config::{NETWORK_CHANGES, WAITING_PROPOSALS_MAX};
+use synced_testbed::builders::call;
 
 use crate::common::{TestSession, config, messages::*, raft_config, setups::*};
 
 const STRANGER: [u8; 4] = [192, 0, 2, 1];
 const MISSING: NodeId = NodeId(1);
 
-fn call(node: NodeId, arguments: Vec<Value>) -> Mutation {
-    Mutation::Call {
-        node,
-        method: "say".to_owned(),
-        arguments,
-        receivers: Receivers::Everyone,
-    }
-}
-
 /// Returns a 32 KB proposal that is rejected when it is applied, so that no client stores it.
 fn large() -> Mutation {
-    call(MISSING, vec![Value::PackedByteArray(vec![7; 16_000]); 2])
+    call(
+        MISSING,
+        "say",
+        vec![Value::PackedByteArray(vec![7; 16_000]); 2],
+    )
 }
 
 fn nulls(count: usize) -> Value {
@@ -128,15 +124,15 @@ fn proposals_with_short_encodings_are_limited_and_paced_by_memory_use() {
     let (ann, mal) = (session.join("Ann"), session.join_from(STRANGER, "Mal"));
     let cup = session.spawn(ann, 1);
     let received = session.client(ann).commits.len();
-    session.propose(mal, call(cup, vec![nulls(6_000); 3]));
+    session.propose(mal, call(cup, "say", vec![nulls(6_000); 3]));
     let reason = Rejection::TooLarge(Limit::MutationBytes);
     assert_eq!(session.client(mal).rejected[0].2, reason);
     session.advance(Micros::from_secs(1));
     for _ in 0..20 {
-        session.propose(mal, call(cup, vec![nulls(6_000)]));
+        session.propose(mal, call(cup, "say", vec![nulls(6_000)]));
     }
     assert_eq!(session.client(ann).commits.len(), received + 4);
-    session.propose(mal, call(cup, vec![nulls(16_000)]));
+    session.propose(mal, call(cup, "say", vec![nulls(16_000)]));
     assert_disconnected(session, ann, mal, CloseCode::Malformed);
 }
 

@@ -3,22 +3,14 @@
 use crate::common::{TestSession, config, messages::*, raft_config, setups::*};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
-    mutation::{Mutation, Receivers, Rejection, Transaction},
+    mutation::{Mutation, Rejection, Transaction},
     short_text::Reason,
     time::Micros,
     value::Value,
 };
 use synced_server_core::Rules;
+use synced_testbed::builders::call;
 use synced_world::World;
-
-fn call(node: NodeId, method: &str) -> Mutation {
-    Mutation::Call {
-        node,
-        method: method.to_owned(),
-        arguments: Vec::new(),
-        receivers: Receivers::Everyone,
-    }
-}
 
 /// Rules that cap a number at 10 and reject negative numbers. The server calls a method on the node
 /// after each write, and once per second.
@@ -54,7 +46,7 @@ impl Rules for AtMostTen {
 
     fn react(&mut self, _: Micros, _: &World, _: PlayerId, change: &Transaction) -> Transaction {
         match change.steps[..] {
-            [Mutation::SetProperties { node, .. }] => call(node, "ring").into(),
+            [Mutation::SetProperties { node, .. }] => call(node, "ring", vec![]).into(),
             _ => Transaction::default(),
         }
     }
@@ -64,7 +56,7 @@ impl Rules for AtMostTen {
     }
 
     fn tick(&mut self, _: &World, _: Micros) -> Transaction {
-        call(self.0, "tick").into()
+        call(self.0, "tick", vec![]).into()
     }
 }
 

@@ -15,6 +15,7 @@ use synced_protocol::{
     value::Value,
 };
 use synced_server_core::scene_rules::{SceneRules, SceneRulesFile, SpawnAccess};
+use synced_testbed::builders::{below, property};
 
 const OPEN_TO_ALL: Policy = Policy {
     write: Access::Anyone,
@@ -81,16 +82,7 @@ pub(crate) fn node(path: &str) -> NodeId {
 }
 
 fn state(value: bool) -> PropertySpec {
-    PropertySpec {
-        path: "state".to_owned(),
-        lane: Lane::Confirmed,
-        value: Value::Bool(value),
-    }
-}
-
-fn below(anchor: NodeId, path: &str) -> ParentRef {
-    let path = path.to_owned();
-    ParentRef { anchor, path }
+    property("state", Lane::Confirmed, Value::Bool(value))
 }
 
 /// Returns a node of the scene as a modified client would declare it.
@@ -200,7 +192,7 @@ fn a_spawned_scene_gets_the_rules_listed_by_its_spawner() {
         ..declared("", below(NodeId::ROOT, ""))
     };
     let spawns = [&coin, &face].map(|spawn| Mutation::Spawn(spawn.clone()));
-    session.propose(ann, steps(spawns.into()));
+    session.propose(ann, steps(spawns));
     let write = |id| session.server.world().node(id).unwrap().policy().write;
     assert_eq!(write(coin.node), Access::Owner);
     assert_eq!(write(face.node), Access::Server);
@@ -289,7 +281,7 @@ fn one_forbidden_spawn_rejects_the_whole_transaction() {
         ..instance(me, 2)
     };
     let both = [instance(me, 1), forbidden].map(Mutation::Spawn);
-    session.propose(ann, steps(both.into()));
+    session.propose(ann, steps(both));
     assert_eq!(session.server.world().nodes().len(), 0);
     let (_, reason) = spawn_with(&mut session, ann, 1, (SpawnerId::opened("Main/Spawner"), 0));
     assert_eq!(reason, None);

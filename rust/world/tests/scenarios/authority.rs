@@ -9,14 +9,6 @@ use synced_protocol::{
 };
 use synced_world::{ApplyOutcome::Applied, Effect};
 
-/// A session with one authored node.
-fn with_cup(policy: Policy) -> (Session, NodeId) {
-    let mut session = Session::with_players();
-    let cup = authored("Cup");
-    session.must(A, Mutation::Spawn(spawn(cup, policy)));
-    (session, cup)
-}
-
 const fn not_owner(node: NodeId, owner: PlayerId) -> Result<synced_world::ApplyOutcome, Rejection> {
     Err(Rejection::NotOwner { node, owner })
 }

@@ -15,13 +15,6 @@ use synced_protocol::{
 };
 use synced_world::ApplyOutcome::{self, Applied};
 
-fn with_cup() -> (Session, NodeId) {
-    let mut session = Session::with_players();
-    let cup = authored("Cup");
-    session.must(A, Mutation::Spawn(spawn(cup, OPEN)));
-    (session, cup)
-}
-
 const fn too_large(limit: Limit) -> Result<ApplyOutcome, Rejection> {
     Err(Rejection::TooLarge(limit))
 }
@@ -33,7 +26,7 @@ fn value_of(bytes: usize) -> Value {
 
 #[test]
 fn the_numbers_of_steps_and_guards_are_limited() {
-    let (mut session, node) = with_cup();
+    let (mut session, node) = with_cup(OPEN);
     let transaction = |guards, steps| Transaction {
         guards: vec![Guard::Exists { node }; guards],
         steps: vec![set(node, 0, Value::Nil); steps],
@@ -48,7 +41,7 @@ fn the_numbers_of_steps_and_guards_are_limited() {
 
 #[test]
 fn every_value_is_limited_in_size_depth_and_numeric_range() {
-    let (mut session, cup) = with_cup();
+    let (mut session, cup) = with_cup(OPEN);
     let deep = |depth| (0..depth).fold(Value::Nil, |inner, _| Value::Array(vec![inner]));
     let fits = [value_of(MAX_VALUE_BYTES), deep(MAX_VALUE_DEPTH)];
     let exceeds = [
@@ -83,7 +76,7 @@ fn every_value_is_limited_in_size_depth_and_numeric_range() {
 
 #[test]
 fn every_name_and_path_is_limited() {
-    let (mut session, cup) = with_cup();
+    let (mut session, cup) = with_cup(OPEN);
     let uses = |length: usize, counter| {
         let long = "x".repeat(length);
         let parent = ParentRef {
@@ -122,7 +115,7 @@ fn every_name_and_path_is_limited() {
 
 #[test]
 fn a_node_has_at_most_64_properties_and_a_call_at_most_16_arguments() {
-    let (mut session, cup) = with_cup();
+    let (mut session, cup) = with_cup(OPEN);
     let with = |count, counter| {
         Mutation::Spawn(Spawn {
             properties: vec![property(Value::Nil); count],
@@ -177,7 +170,7 @@ fn a_node_cannot_exceed_its_maximum_size() {
 
 #[test]
 fn neither_spawning_nor_reparenting_exceeds_the_maximum_depth() {
-    let (mut session, cup) = with_cup();
+    let (mut session, cup) = with_cup(OPEN);
     let depth = u32::try_from(MAX_TREE_DEPTH).unwrap();
     let mut anchor = NodeId::ROOT;
     for counter in 1..depth {

@@ -29,13 +29,8 @@ fn parts(world: &World, max_bytes: usize) -> Vec<SnapshotPart> {
 fn part() -> SnapshotPart {
     SnapshotPart {
         log_index: LogIndex(9),
-        hlc: HlcTimestamp::ZERO,
-        players: vec![],
-        nodes: vec![],
-        despawned: vec![],
-        live: vec![],
-        poses: vec![],
         last: true,
+        ..SnapshotPart::default()
     }
 }
 

@@ -9,16 +9,9 @@ use synced_protocol::{
 };
 use synced_world::ApplyOutcome::{Applied, Duplicate};
 
-fn with_cup() -> (Session, NodeId) {
-    let mut session = Session::with_players();
-    let cup = authored("Cup");
-    session.must(A, Mutation::Spawn(spawn(cup, OPEN)));
-    (session, cup)
-}
-
 #[test]
 fn a_rejection_has_the_index_of_the_failed_guard() {
-    let (mut session, node) = with_cup();
+    let (mut session, node) = with_cup(OPEN);
     let version = session.world.log_index();
     let property = PropertyId(0);
     let missing = authored("nowhere");
@@ -92,7 +85,7 @@ fn a_version_is_the_log_index_of_the_propertys_last_write() {
 
 #[test]
 fn a_step_sees_the_effects_of_earlier_steps() {
-    let (mut session, cup) = with_cup();
+    let (mut session, cup) = with_cup(OPEN);
     let result = session.propose(
         A,
         steps([
@@ -107,7 +100,7 @@ fn a_step_sees_the_effects_of_earlier_steps() {
 
 #[test]
 fn a_retried_proposal_is_applied_once() {
-    let (mut session, cup) = with_cup();
+    let (mut session, cup) = with_cup(OPEN);
     let add = |value| set(cup, 0, Value::Int(value));
     let (first, second) = (ClientSeq(10), ClientSeq(11));
     assert_eq!(session.propose_as(B, first, add(1)), Ok(Applied));
@@ -122,7 +115,7 @@ fn a_retried_proposal_is_applied_once() {
 
 #[test]
 fn a_rejected_proposal_is_not_decided_again() {
-    let (mut session, cup) = with_cup();
+    let (mut session, cup) = with_cup(OPEN);
     let missing = authored("nowhere");
     let seq = ClientSeq(1);
     assert_eq!(
@@ -135,7 +128,7 @@ fn a_rejected_proposal_is_not_decided_again() {
 
 #[test]
 fn an_entry_that_was_applied_is_not_applied_again() {
-    let (mut session, _) = with_cup();
+    let (mut session, _) = with_cup(OPEN);
     let before = (session.world.digest(), session.world.log_index());
     for (index, entry) in session.log.clone() {
         let outcome = session.world.apply(index, &entry, &mut session.effects);
@@ -146,7 +139,7 @@ fn an_entry_that_was_applied_is_not_applied_again() {
 
 #[test]
 fn a_rejection_identifies_the_missing_item() {
-    let (mut session, cup) = with_cup();
+    let (mut session, cup) = with_cup(OPEN);
     let property = PropertyId(1);
     assert_eq!(
         session.propose(A, set(cup, 1, Value::Nil)),
@@ -171,7 +164,7 @@ fn a_rejection_identifies_the_missing_item() {
 
 #[test]
 fn log_indexes_may_be_skipped() {
-    let (mut session, cup) = with_cup();
+    let (mut session, cup) = with_cup(OPEN);
     let hlc = synced_protocol::hlc::HlcTimestamp::ZERO;
     let change = Change::Transaction {
         player: B,

@@ -11,9 +11,10 @@ use std::{fs, path::PathBuf};
 
 use synced_protocol::{
     id::{NodeId, PlayerId, SpawnerId},
-    mutation::{Lane, Mutation, OnOwnerLeft, Origin, ParentRef, Policy, PropertySpec, Spawn},
+    mutation::{Lane, OnOwnerLeft, Origin, ParentRef, Policy, PropertySpec, Spawn},
     value::Value,
 };
+use synced_testbed::builders::{self, call};
 use synced_tests::{
     Failure, Outcome, folder, game_session::open_players, godot::Godot, player::Player,
 };
@@ -158,11 +159,7 @@ fn scene_node(path: &str) -> NodeId {
 }
 
 fn property(path: &str, value: Value) -> PropertySpec {
-    PropertySpec {
-        path: path.to_owned(),
-        lane: Lane::Confirmed,
-        value,
-    }
+    builders::property(path, Lane::Confirmed, value)
 }
 
 /// Returns the spawn of a listed scene below the world. The node is despawned when the player who
@@ -185,14 +182,5 @@ fn spawn(node: NodeId, scene: u16, properties: Vec<PropertySpec>) -> Spawn {
         },
         owner: node.spawner().unwrap_or(PlayerId::SERVER),
         properties,
-    }
-}
-
-fn call(node: NodeId, method: &str, arguments: Vec<Value>) -> Mutation {
-    Mutation::Call {
-        node,
-        method: method.to_owned(),
-        arguments,
-        receivers: Default::default(),
     }
 }

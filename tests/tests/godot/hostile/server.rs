@@ -104,12 +104,7 @@ impl HostileServer {
         SnapshotPart {
             log_index: self.log_index,
             hlc: HlcTimestamp::from_physical(now()),
-            players: Vec::new(),
-            nodes: Vec::new(),
-            despawned: Vec::new(),
-            live: Vec::new(),
-            poses: Vec::new(),
-            last: false,
+            ..SnapshotPart::default()
         }
     }
 

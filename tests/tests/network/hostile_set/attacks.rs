@@ -12,10 +12,11 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
+use synced_testbed::builders::{below, property};
 use synced_tests::{Failure, Outcome};
 use tokio::time::{Instant, sleep};
 
-use super::stranger::{ADDRESS, FORGED_LINE, Stranger, Talker, below, run_attack, spawn};
+use super::stranger::{ADDRESS, FORGED_LINE, Stranger, Talker, run_attack, spawn};
 use crate::{raw::hello, scripted::failure};
 
 /// More connections than the server accepts.
@@ -261,19 +262,15 @@ fn declared(path: &str, properties: Vec<PropertySpec>) -> Spawn {
 }
 
 fn large(path: &str) -> PropertySpec {
-    PropertySpec {
-        path: path.to_owned(),
-        lane: Lane::Confirmed,
-        value: Value::PackedByteArray(vec![7; LARGE_BYTES]),
-    }
+    property(
+        path,
+        Lane::Confirmed,
+        Value::PackedByteArray(vec![7; LARGE_BYTES]),
+    )
 }
 
 fn live(path: &str) -> PropertySpec {
-    PropertySpec {
-        path: path.to_owned(),
-        lane: Lane::Live,
-        value: Value::Nil,
-    }
+    property(path, Lane::Live, Value::Nil)
 }
 
 impl Talker {

@@ -9,13 +9,11 @@ use std::{
 
 use synced_protocol::{
     control,
-    id::{ClientSeq, NodeId, PlayerId, SpawnerId},
+    id::{ClientSeq, NodeId, PlayerId},
     message::{ClientMessage, ServerMessage, Welcome},
-    mutation::{
-        Access, Mutation, OnOwnerLeft, Origin, ParentRef, Policy, PropertySpec, Spawn, Transaction,
-        Transfer,
-    },
+    mutation::{Access, Mutation, Policy, PropertySpec, Spawn, Transaction, Transfer},
 };
+use synced_testbed::builders::scene_instance;
 use synced_tests::{Failure, Outcome};
 use tokio::time::timeout;
 
@@ -102,26 +100,13 @@ impl Talker {
 
 pub(super) fn spawn(node: NodeId, owner: PlayerId, properties: Vec<PropertySpec>) -> Spawn {
     Spawn {
-        node,
-        origin: Origin::Scene {
-            spawner: SpawnerId::opened("Spawner"),
-            scene: 0,
-        },
-        parent: below(NodeId::ROOT, ""),
         name: "Mine".to_owned(),
         policy: Policy {
             write: Access::Anyone,
-            call: Access::Anyone,
             transfer: Transfer::Always,
-            on_owner_left: OnOwnerLeft::Release,
-            players_can_despawn: false,
+            ..Policy::default()
         },
-        owner,
         properties,
+        ..scene_instance(node, owner)
     }
-}
-
-pub(super) fn below(anchor: NodeId, path: &str) -> ParentRef {
-    let path = path.to_owned();
-    ParentRef { anchor, path }
 }

@@ -18,13 +18,13 @@ use synced_protocol::{
     link::{ConnectionId, Event},
     live::Datagram,
     message::Game,
-    mutation::{
-        Access, Lane, Mutation, OnOwnerLeft, Origin, ParentRef, Policy, PropertySpec, Spawn,
-        Transfer,
-    },
+    mutation::{Lane, Mutation, Origin, ParentRef, Policy, Spawn},
     time::Micros,
     value::Value,
 };
+use synced_testbed::builders::property;
+#[allow(unused_imports, reason = "each test binary uses only some helpers")]
+pub use synced_testbed::builders::{give, under};
 
 pub const COLOUR: PropertyId = PropertyId(0);
 pub const POSE: PropertyId = PropertyId(1);
@@ -50,23 +50,11 @@ pub fn ms(millis: u64) -> Micros {
 }
 
 pub fn root() -> ParentRef {
-    below(NodeId::ROOT)
-}
-
-pub fn below(anchor: NodeId) -> ParentRef {
-    ParentRef {
-        anchor,
-        path: String::new(),
-    }
+    under(NodeId::ROOT)
 }
 
 /// A cup that its owner may write: a confirmed color and a live pose.
 pub fn cup(node: NodeId, owner: PlayerId) -> Spawn {
-    let property = |path: &str, lane, value| PropertySpec {
-        path: path.into(),
-        lane,
-        value,
-    };
     Spawn {
         node,
         origin: if node.is_derived() {
@@ -80,11 +68,8 @@ pub fn cup(node: NodeId, owner: PlayerId) -> Spawn {
         parent: root(),
         name: "Cup".into(),
         policy: Policy {
-            write: Access::Owner,
-            call: Access::Anyone,
-            transfer: Transfer::WhenFree,
-            on_owner_left: OnOwnerLeft::Release,
             players_can_despawn: true,
+            ..Policy::default()
         },
         owner,
         properties: vec![
@@ -103,10 +88,6 @@ pub fn paint(node: NodeId, colour: i64) -> Mutation {
         node,
         properties: vec![(COLOUR, Value::Int(colour))],
     }
-}
-
-pub const fn give(node: NodeId, to: PlayerId) -> Mutation {
-    Mutation::TransferOwnership { node, to }
 }
 
 /// A sample of a moving hand, `at` microseconds after its start.

@@ -217,13 +217,9 @@ pub fn snapshot(log_index: u64) -> SnapshotPart {
     };
     SnapshotPart {
         log_index: LogIndex(log_index),
-        hlc: HlcTimestamp::ZERO,
         players: vec![player(ME, "ann"), player(OTHER, "bob")],
-        nodes: Vec::new(),
-        despawned: Vec::new(),
-        live: Vec::new(),
-        poses: Vec::new(),
         last: true,
+        ..SnapshotPart::default()
     }
 }
 

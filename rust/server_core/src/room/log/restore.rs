@@ -147,10 +147,11 @@ mod tests {
     use synced_protocol::{
         id::{ClientSeq, NodeId, PlayerId},
         message::{Change, JoinKeyHash, LogEntry, NetworkHash, PlayerEntry},
-        mutation::{Access, Mutation, OnOwnerLeft, Origin, ParentRef, Policy, Spawn, Transfer},
+        mutation::{Access, Mutation, Policy, Spawn, Transfer},
         replica::PlayerRecord,
         time::Micros,
     };
+    use synced_testbed::builders::authored_node;
     use synced_world::ApplyOutcome;
 
     use super::*;
@@ -189,22 +190,12 @@ mod tests {
         };
         world.restore_player(known).unwrap();
         let spawn = Spawn {
-            node: NodeId::derived(NodeId::ROOT, "Cup"),
-            origin: Origin::Authored,
-            parent: ParentRef {
-                anchor: NodeId::ROOT,
-                path: String::new(),
-            },
-            name: "Cup".to_owned(),
             policy: Policy {
                 write: Access::Anyone,
-                call: Access::Anyone,
                 transfer: Transfer::Always,
-                on_owner_left: OnOwnerLeft::Release,
-                players_can_despawn: false,
+                ..Policy::default()
             },
-            owner: PlayerId::SERVER,
-            properties: Vec::new(),
+            ..authored_node(NodeId::derived(NodeId::ROOT, "Cup"))
         };
         let entry = LogEntry {
             hlc: HlcTimestamp::default(),

@@ -1,16 +1,16 @@
 //! Builders for messages of clients.
 
 use synced_protocol::{
-    id::{NodeId, PlayerId, PropertyId, SpawnerId},
+    id::{NodeId, PlayerId, PropertyId},
     live::{Fit, LiveWriter},
     message::{Hello, JoinKey, SignedToken},
-    mutation::{
-        Access, Lane, Mutation, OnOwnerLeft, Origin, ParentRef, Policy, PropertySpec, Spawn,
-        Transaction, Transfer,
-    },
+    mutation::{Lane, Spawn},
     time::Micros,
     value::Value,
 };
+#[allow(unused_imports, reason = "each test binary uses only some helpers")]
+pub use synced_testbed::builders::{despawn, give, set, steps};
+use synced_testbed::builders::{property, scene_instance};
 
 /// A property of [`instance`] on the confirmed lane.
 pub const CONFIRMED: PropertyId = PropertyId(0);
@@ -38,54 +38,12 @@ pub fn key(name: &str) -> JoinKey {
 /// Returns the spawn of a scene instance that the player owns. Once it is released, any player can
 /// take it.
 pub fn instance(player: PlayerId, counter: u32) -> Spawn {
-    let property = |path: &str, lane| PropertySpec {
-        path: path.to_owned(),
-        lane,
-        value: Value::Int(0),
-    };
     Spawn {
-        node: NodeId::spawned(player, counter),
-        origin: Origin::Scene {
-            spawner: SpawnerId::opened("Spawner"),
-            scene: 0,
-        },
-        parent: ParentRef {
-            anchor: NodeId::ROOT,
-            path: String::new(),
-        },
-        name: "Cup".to_owned(),
-        policy: Policy {
-            write: Access::Owner,
-            call: Access::Anyone,
-            transfer: Transfer::WhenFree,
-            on_owner_left: OnOwnerLeft::Release,
-            players_can_despawn: false,
-        },
-        owner: player,
         properties: vec![
-            property("color", Lane::Confirmed),
-            property("position", Lane::Live),
+            property("color", Lane::Confirmed, Value::Int(0)),
+            property("position", Lane::Live, Value::Int(0)),
         ],
-    }
-}
-
-pub fn set(node: NodeId, property: PropertyId, value: Value) -> Mutation {
-    let properties = vec![(property, value)];
-    Mutation::SetProperties { node, properties }
-}
-
-pub fn give(node: NodeId, to: PlayerId) -> Mutation {
-    Mutation::TransferOwnership { node, to }
-}
-
-pub fn despawn(node: NodeId) -> Mutation {
-    Mutation::Despawn { node }
-}
-
-pub const fn steps(steps: Vec<Mutation>) -> Transaction {
-    Transaction {
-        guards: Vec::new(),
-        steps,
+        ..scene_instance(NodeId::spawned(player, counter), player)
     }
 }
 

@@ -2,14 +2,17 @@
 //! that some are rejected.
 
 use synced_protocol::{
-    id::{NodeId, PlayerId, PropertyId, SpawnerId},
+    id::{NodeId, PlayerId, PropertyId},
     mutation::{
-        Access, Guard, Lane, Mutation, OnOwnerLeft, Origin, ParentRef, Policy, PropertySpec,
-        Receivers, Spawn, Transaction, Transfer,
+        Access, Guard, Lane, Mutation, OnOwnerLeft, ParentRef, Policy, Receivers, Spawn,
+        Transaction, Transfer,
     },
     value::Value,
 };
-use synced_testbed::Random;
+use synced_testbed::{
+    Random,
+    builders::{property, scene_instance, under},
+};
 use synced_world::World;
 
 use crate::system::Op;
@@ -93,25 +96,15 @@ fn spawn(
     random: &mut Random,
 ) -> Transaction {
     let anchor = below.map(|(node, _)| node).filter(|_| random.chance(0.3));
-    let property = |path: &str, lane, value| PropertySpec {
-        path: path.to_owned(),
-        lane,
-        value,
-    };
     let spawn = Spawn {
-        node,
-        origin: Origin::Scene {
-            spawner: SpawnerId::opened("Spawner"),
-            scene: 0,
-        },
         parent: parent_ref(anchor),
         name: format!("Node{}", node.0 & 0xffff_ffff),
         policy: policy(random),
-        owner: player,
         properties: vec![
             property("confirmed", Lane::Confirmed, Value::Int(0)),
             property("live", Lane::Live, Value::Float(0.0)),
         ],
+        ..scene_instance(node, player)
     };
     Mutation::Spawn(spawn).into()
 }
@@ -188,8 +181,5 @@ fn reparent(node: NodeId, world: &World, random: &mut Random) -> Mutation {
 }
 
 fn parent_ref(anchor: Option<NodeId>) -> ParentRef {
-    ParentRef {
-        anchor: anchor.unwrap_or(NodeId::ROOT),
-        path: String::new(),
-    }
+    under(anchor.unwrap_or(NodeId::ROOT))
 }

@@ -12,13 +12,15 @@ use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, SpawnerId},
     message::{Change, JoinKeyHash, LogEntry, NetworkHash, PlayerEntry},
     mutation::{
-        Access, Lane, Mutation, OnOwnerLeft, Origin, ParentRef, Policy, PropertySpec, Receivers,
-        Rejection, Spawn, Transaction, Transfer,
+        Access, Lane, Mutation, OnOwnerLeft, Origin, Policy, PropertySpec, Rejection, Spawn,
+        Transaction, Transfer,
     },
     short_text::Role,
     time::Micros,
     value::Value,
 };
+use synced_testbed::builders;
+pub use synced_testbed::builders::{despawn, give, steps, under};
 use synced_world::{ApplyOutcome, Effect, World};
 
 pub const A: PlayerId = PlayerId(1);
@@ -170,31 +172,16 @@ pub fn authored(path: &str) -> NodeId {
     NodeId::derived(NodeId::ROOT, path)
 }
 
-pub fn under(anchor: NodeId) -> ParentRef {
-    ParentRef {
-        anchor,
-        path: String::new(),
-    }
-}
-
 pub fn property(value: Value) -> PropertySpec {
-    PropertySpec {
-        path: "position".to_owned(),
-        lane: Lane::Confirmed,
-        value,
-    }
+    builders::property("position", Lane::Confirmed, value)
 }
 
 /// An authored node below the root with one property, owned by the server.
 pub fn spawn(node: NodeId, policy: Policy) -> Spawn {
     Spawn {
-        node,
-        origin: Origin::Authored,
-        parent: under(NodeId::ROOT),
-        name: "Cup".to_owned(),
         policy,
-        owner: SERVER,
         properties: vec![property(Value::Int(0))],
+        ..builders::authored_node(node)
     }
 }
 
@@ -208,10 +195,6 @@ pub fn instance(player: PlayerId, counter: u32, policy: Policy) -> Spawn {
     }
 }
 
-pub fn despawn(node: NodeId) -> Mutation {
-    Mutation::Despawn { node }
-}
-
 pub fn reparent(node: NodeId, anchor: NodeId) -> Mutation {
     let parent = under(anchor);
     Mutation::Reparent { node, parent }
@@ -222,22 +205,14 @@ pub fn set(node: NodeId, property: u8, value: Value) -> Mutation {
     Mutation::SetProperties { node, properties }
 }
 
-pub fn give(node: NodeId, to: PlayerId) -> Mutation {
-    Mutation::TransferOwnership { node, to }
-}
-
 pub fn call(node: NodeId, method: &str) -> Mutation {
-    Mutation::Call {
-        node,
-        method: method.to_owned(),
-        arguments: vec![Value::Bool(true)],
-        receivers: Receivers::Everyone,
-    }
+    builders::call(node, method, vec![Value::Bool(true)])
 }
 
-pub fn steps(steps: impl IntoIterator<Item = Mutation>) -> Transaction {
-    Transaction {
-        guards: Vec::new(),
-        steps: steps.into_iter().collect(),
-    }
+/// A session with one authored node.
+pub fn with_cup(policy: Policy) -> (Session, NodeId) {
+    let mut session = Session::with_players();
+    let cup = authored("Cup");
+    session.must(A, Mutation::Spawn(spawn(cup, policy)));
+    (session, cup)
 }

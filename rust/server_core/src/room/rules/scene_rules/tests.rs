@@ -5,6 +5,7 @@ use synced_protocol::{
     id::{ClientSeq, LogIndex},
     message::{Change, LogEntry, PlayerEntry},
 };
+use synced_testbed::builders::authored_node;
 
 use super::*;
 
@@ -39,16 +40,9 @@ fn nodes_spawned_under_different_rules_are_detected() {
         admission: None,
     };
     let spawn = Spawn {
-        node: *id,
-        origin: Origin::Authored,
-        parent: ParentRef {
-            anchor: NodeId::ROOT,
-            path: String::new(),
-        },
         name: "Main".to_owned(),
         policy: declared.rules.policy,
-        owner: PlayerId::SERVER,
-        properties: Vec::new(),
+        ..authored_node(*id)
     };
     let spawned = Change::Transaction {
         player: PlayerId(1),

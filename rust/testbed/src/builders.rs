@@ -1,0 +1,94 @@
+//! Builders for the nodes and mutations that tests propose.
+
+use synced_protocol::{
+    id::{NodeId, PlayerId, PropertyId, SpawnerId},
+    mutation::{
+        Lane, Mutation, Origin, ParentRef, Policy, PropertySpec, Receivers, Spawn, Transaction,
+    },
+    value::Value,
+};
+
+/// An authored node named `Cup` below the root, owned by the server, with the default policy and
+/// no properties.
+#[must_use]
+pub fn authored_node(node: NodeId) -> Spawn {
+    Spawn {
+        node,
+        origin: Origin::Authored,
+        parent: under(NodeId::ROOT),
+        name: "Cup".to_owned(),
+        policy: Policy::default(),
+        owner: PlayerId::SERVER,
+        properties: Vec::new(),
+    }
+}
+
+/// Like [`authored_node`], but an instance of the first scene of the spawner at `Spawner`.
+#[must_use]
+pub fn scene_instance(node: NodeId, owner: PlayerId) -> Spawn {
+    let spawner = SpawnerId::opened("Spawner");
+    Spawn {
+        origin: Origin::Scene { spawner, scene: 0 },
+        owner,
+        ..authored_node(node)
+    }
+}
+
+/// The parent `anchor` itself.
+#[must_use]
+pub fn under(anchor: NodeId) -> ParentRef {
+    below(anchor, "")
+}
+
+/// The parent at `path`, relative to `anchor`.
+#[must_use]
+pub fn below(anchor: NodeId, path: &str) -> ParentRef {
+    let path = path.to_owned();
+    ParentRef { anchor, path }
+}
+
+/// A property with its initial value.
+#[must_use]
+pub fn property(path: &str, lane: Lane, value: Value) -> PropertySpec {
+    let path = path.to_owned();
+    PropertySpec { path, lane, value }
+}
+
+/// Sets one property.
+#[must_use]
+pub fn set(node: NodeId, property: PropertyId, value: Value) -> Mutation {
+    let properties = vec![(property, value)];
+    Mutation::SetProperties { node, properties }
+}
+
+/// Transfers the ownership of a node.
+#[must_use]
+pub const fn give(node: NodeId, to: PlayerId) -> Mutation {
+    Mutation::TransferOwnership { node, to }
+}
+
+/// Despawns a node.
+#[must_use]
+pub const fn despawn(node: NodeId) -> Mutation {
+    Mutation::Despawn { node }
+}
+
+/// Calls a method on all players.
+#[must_use]
+pub fn call(node: NodeId, method: &str, arguments: Vec<Value>) -> Mutation {
+    Mutation::Call {
+        node,
+        method: method.to_owned(),
+        arguments,
+        receivers: Receivers::Everyone,
+    }
+}
+
+/// A transaction without guards.
+#[must_use]
+pub fn steps(steps: impl IntoIterator<Item = Mutation>) -> Transaction {
+    Transaction {
+        guards: Vec::new(),
+        steps: steps.into_iter().collect(),
+    }
+}
