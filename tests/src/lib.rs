@@ -12,7 +12,7 @@
 //! | [`lan`] | a network of several hosts on this machine, with partitions |
 //! | [`headless`] | a player without an engine |
 //! | [`counter_workload`], [`linearizability`] | workloads that verify a cluster's confirmations |
-//! | [`godot`], [`player`], [`control`] | a Godot process, and a player in it that a test controls |
+//! | [`godot`], [`player`], [`control`] | a Godot process, and the player that a test controls |
 //! | [`game_session`] | a server and its Godot players |
 //! | [`conditions`] | the network, frame rate, physics settings and hosting of a scenario |
 //! | [`godot_log`] | finds errors and leaks in Godot's log |

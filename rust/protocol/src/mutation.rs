@@ -313,6 +313,22 @@ impl Transaction {
         let steps: usize = self.steps.iter().map(Mutation::memory_bytes).sum();
         self.guards.len() * memory::ITEM_BYTES + steps
     }
+
+    /// Returns the node that the first step changes.
+    #[must_use]
+    pub fn first_node(&self) -> Option<NodeId> {
+        match self.steps.first()? {
+            Mutation::Spawn(Spawn { node, .. })
+            | Mutation::Despawn { node }
+            | Mutation::Reparent { node, .. }
+            | Mutation::SetProperties { node, .. }
+            | Mutation::TransferOwnership { node, .. }
+            | Mutation::Call { node, .. } => Some(*node),
+            Mutation::Simulate { nodes, .. } | Mutation::EndScene { nodes } => {
+                nodes.first().copied()
+            }
+        }
+    }
 }
 
 const _: () = assert!(size_of::<Mutation>() <= memory::STEP_BYTES);

@@ -438,7 +438,7 @@ impl Cluster {
         if self.log_throttle.allows(now) {
             tracing::warn!(
                 server = from.0,
-                "cannot decode a message of another server: {error}"
+                "cannot decode a message from another server: {error}"
             );
         }
     }
@@ -489,7 +489,7 @@ impl Cluster {
         if self.log_throttle.allows(now) {
             tracing::warn!(
                 server = from.0,
-                "ignoring messages of another server: {ahead}"
+                "ignoring messages from another server: {ahead}"
             );
         }
         false

@@ -199,7 +199,7 @@ impl SyncedNode {
         let paths = properties.iter().map(|(path, _)| path);
         let requests = paths.filter(|it| it.contains("parameters/") && it.ends_with("request"));
         warnings.extend(requests.map(|path| {
-            format!("An AnimationTree resets \"{path}\" before it can be synced. Set it in a method that call_synced() calls.")
+            format!("An AnimationTree resets \"{path}\" before it can be synced. Set it in a method, and call that method with call_synced().")
         }));
         warnings.extend(self.role_fault());
         let is_idle = properties.is_empty() && self.tracker.is_empty();
