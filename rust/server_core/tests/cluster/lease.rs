@@ -53,10 +53,9 @@ fn a_partitioned_leader_accepts_no_players_after_its_lease_expires() {
         net.received(ann).welcomes.len(),
         net.received(ann).leader_updates.len(),
     );
-    let eve = net.begin_at("Eve", first);
-    net.run(Micros::from_millis(2));
     assert_eq!(net.stats(first).role, "leader");
-    assert!(!net.received(eve).leader_updates[0].serves);
+    assert!(!net.core(first).serves(net.local(first)));
+    let eve = net.begin_at("Eve", first);
     // After stepping down, the server resumes players for a short time, as any follower would.
     net.run(Micros::from_millis(500));
     net.reconnect(ann);

@@ -56,7 +56,7 @@ fn a_follower_redirects_change_requests_to_the_leader() {
     for request in [r#"{"do":"transfer"}"#, r#"{"do":"remove","servers":[1,2]}"#] {
         let answer = net.request(follower, request);
         assert!(
-            answer["error"].as_str().unwrap().contains("leads"),
+            answer["error"].as_str().unwrap().contains("is the leader"),
             "{answer}"
         );
         assert_eq!(answer["leader"], leader.0);
