@@ -3,7 +3,7 @@
 use glam::{DQuat, DVec3};
 use synced_protocol::id::mix;
 
-use super::HandState;
+use super::hand_state::HandState;
 
 /// The RMS position noise, in meters.
 pub const NOISE_POSITION_M: f64 = 0.3e-3;

@@ -165,7 +165,12 @@ fn assert_every_grab_was_decided(players: &mut [Player]) -> Outcome {
             .flatten()
             .filter(|pass| **pass == (0, me))
             .count();
-        assert_eq!(won, granted, "a confirmed request did not grant ownership");
+        // The addon itself briefly takes an unowned node whose carrier was despawned, to confirm
+        // the node's new transform. A player can therefore have more grants than requests.
+        assert!(
+            won <= granted,
+            "{won} requests were confirmed, but only {granted} granted"
+        );
     }
     Ok(())
 }

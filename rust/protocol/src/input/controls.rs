@@ -1,6 +1,6 @@
 //! Quantized buttons and axes.
 
-use super::Controls;
+use super::frame::Controls;
 use crate::{
     bits::{BitReader, BitWriter},
     error::DecodeError,

@@ -1,12 +1,13 @@
 //! Decodes a batch.
 
 use super::{
-    InputFrame, Precision,
     age::take_age,
     batch_codes::BatchCodes,
     flags::SampleFlags,
+    frame::InputFrame,
     keyframe::{Keyframe, KeyframeWidths},
     motion::{max_age_ticks, tick_before},
+    precision::Precision,
     predictor::{MotionVector, Predictor, ResidualSource},
     step_sizes::StepSizes,
 };

@@ -1,13 +1,14 @@
 //! Encodes a batch.
 
 use super::{
-    InputFrame, Precision,
     age::put_age,
     controls::QuantizedControls,
     flags::SampleFlags,
+    frame::InputFrame,
     keyframe::{Keyframe, KeyframeWidths},
     motion::Motion,
     plan::{BatchPlan, SampleBuffer, SamplePlan},
+    precision::Precision,
     step_sizes::StepSizes,
 };
 use crate::{bits::BitWriter, time::Micros};

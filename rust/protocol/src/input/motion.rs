@@ -3,8 +3,8 @@
 use glam::DQuat;
 
 use super::{
-    InputFrame, MAX_FRAME_AGE,
     controls::QuantizedControls,
+    frame::{InputFrame, MAX_FRAME_AGE},
     rotation::valid_or_identity,
     step_sizes::{StepSizes, from_steps, to_steps},
 };

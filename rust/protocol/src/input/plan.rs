@@ -2,8 +2,8 @@
 //! them.
 
 use super::{
-    InputFrame, MAX_BATCH_FRAMES,
     batch_codes::BatchCodes,
+    frame::{InputFrame, MAX_BATCH_FRAMES},
     interval::{Interval, IntervalCode},
     keyframe::{Keyframe, KeyframeWidths},
     model::PredictionModel,

@@ -2,7 +2,7 @@
 
 use glam::Vec3;
 
-use super::{Precision, quaternion::QuaternionGrid};
+use super::{precision::Precision, quaternion::QuaternionGrid};
 
 /// The quantization step sizes. The error of a decoded number is at most half a step. For a vector,
 /// this applies to each component.

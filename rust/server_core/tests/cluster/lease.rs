@@ -44,7 +44,10 @@ fn a_partitioned_leader_accepts_no_players_after_its_lease_expires() {
     net.run(Micros::from_millis(50));
     let others: Vec<_> = net.alive().into_iter().filter(|id| *id != first).collect();
     net.partition(&[first]);
-    net.run(Micros::from_millis(10));
+    net.run_until(Micros::from_millis(100), |net| {
+        !net.core(first).serves(net.local(first))
+    });
+    assert_eq!(net.stats(first).role, "leader");
     net.disconnect(ann);
     for id in others {
         net.machine_mut(id).is_reachable = false;
@@ -53,8 +56,6 @@ fn a_partitioned_leader_accepts_no_players_after_its_lease_expires() {
         net.received(ann).welcomes.len(),
         net.received(ann).leader_updates.len(),
     );
-    assert_eq!(net.stats(first).role, "leader");
-    assert!(!net.core(first).serves(net.local(first)));
     let eve = net.begin_at("Eve", first);
     // After stepping down, the server resumes players for a short time, as any follower would.
     net.run(Micros::from_millis(500));

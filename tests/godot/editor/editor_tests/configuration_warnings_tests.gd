@@ -32,7 +32,7 @@ func test_warns_about_a_duplicate_property() -> void:
 
 func test_warns_if_both_transform_and_position_are_listed() -> void:
 	node.live_properties = ["Sign:transform", "Sign:position"]
-	await check_warns(node, "\"Sign:transform\" has \"Sign:position\" in it")
+	await check_warns(node, "\"Sign:transform\" already includes \"Sign:position\"")
 
 
 func test_warns_about_properties_that_the_engine_writes() -> void:
