@@ -47,8 +47,8 @@ impl Background {
     /// Runs until the store is closed or dropped.
     ///
     /// # Errors
-    /// Returns [`StorageError::System`] if a file operation fails. No data is lost, but the store
-    /// accepts no more writes.
+    /// Returns [`System`](crate::StorageError::System) if a file operation fails. No data is lost,
+    /// but the store accepts no more writes.
     pub fn run(mut self) -> StorageResult<()> {
         let ended = self.work();
         if let Err(error) = &ended {
