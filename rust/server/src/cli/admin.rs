@@ -58,7 +58,7 @@ pub(crate) struct Kick {
 
 #[derive(Debug, Args)]
 pub(crate) struct Unban {
-    /// The banned account or address, as shown by `synced status`
+    /// The name or account that `synced status` lists, or the banned address
     #[arg(value_name = "WHO")]
     pub(crate) who: String,
     #[command(flatten)]

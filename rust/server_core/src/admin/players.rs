@@ -79,7 +79,11 @@ pub(super) fn kick(
 }
 
 pub(super) fn unban(who: &str, gateway: &mut Gateway) -> Result<Value, String> {
-    if gateway.bans_mut().remove(who) {
+    let network = who
+        .parse()
+        .ok()
+        .map(|address| gateway.network_hash(address));
+    if gateway.bans_mut().remove(who, network) {
         Ok(json!({}))
     } else {
         Err(format!("{who:?} is not banned"))

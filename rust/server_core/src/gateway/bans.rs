@@ -83,15 +83,38 @@ impl BanList {
         self.0 = bans;
     }
 
-    /// Adds bans, replacing any with the same names, and drops expired bans.
+    /// Adds bans in place of those on the same accounts or networks, and drops the expired ones.
+    /// Names are not compared, because any player can choose any name.
     pub(crate) fn add(&mut self, now: Micros, bans: Vec<Ban>) {
-        self.0
-            .retain(|old| old.until > now && bans.iter().all(|new| new.who != old.who));
+        let is_replaced = |old: &Ban| {
+            bans.iter()
+                .any(|new| (new.account, new.network) == (old.account, old.network))
+        };
+        self.0.retain(|old| old.until > now && !is_replaced(old));
         self.0.extend(bans);
     }
 
-    /// Removes the ban with this name. Returns whether it existed.
-    pub(crate) fn remove(&mut self, who: &str) -> bool {
-        self.0.extract_if(.., |ban| ban.who == who).count() > 0
+    /// Lifts the bans with this name or on this network. Returns whether there was one.
+    pub(crate) fn remove(&mut self, who: &str, network: Option<NetworkHash>) -> bool {
+        let matches = |ban: &mut Ban| ban.who == who || network.is_some() && ban.network == network;
+        self.0.extract_if(.., matches).count() > 0
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn players_with_the_same_name_are_banned_separately() {
+        let (now, [first, second]) = (Micros::ZERO, [1, 2].map(NetworkHash));
+        let mut bans = BanList::default();
+        for network in [first, second, second] {
+            let ban = Ban::new("Player", None, network, MINUTE, Reason::new(""));
+            bans.add(now, vec![ban.unwrap()]);
+        }
+        assert_eq!(bans.all().len(), 2);
+        assert!(bans.remove("192.0.2.10", Some(second)));
+        assert!(bans.find(now, None, first).is_some() && bans.find(now, None, second).is_none());
     }
 }
