@@ -567,8 +567,12 @@ impl Gateway {
 
     /// Sends a frame to one client, behind its backlog.
     pub(crate) fn send(&mut self, id: ConnectionId, frame: Bytes) {
-        let client = self.connections.get_mut(&id);
-        if client.is_some_and(|client| !client.send(id, frame, &mut self.outbox)) {
+        let Some(client) = self.connections.get_mut(&id) else {
+            return;
+        };
+        if client.backlog.is_empty() {
+            self.outbox.frame(id, frame);
+        } else if client.backlog.push(frame).is_err() {
             self.close(id, CloseCode::TooSlow);
         }
     }
@@ -577,7 +581,12 @@ impl Gateway {
     pub(crate) fn broadcast(&mut self, frame: &Bytes) {
         let mut overflowed = Vec::new();
         for (&id, client) in &mut self.connections {
-            if client.state.is_joined() && !client.send(id, frame.clone(), &mut self.outbox) {
+            if !client.state.is_joined() {
+                continue;
+            }
+            if client.backlog.is_empty() {
+                self.outbox.frame(id, frame.clone());
+            } else if client.backlog.push(frame.clone()).is_err() {
                 overflowed.push(id);
             }
         }
@@ -808,15 +817,6 @@ impl Connection {
             backlog: Backlog::new(limits, now),
             batched: Vec::new(),
         }
-    }
-
-    /// Returns `false` if the backlog is full.
-    fn send(&mut self, id: ConnectionId, frame: Bytes, outbox: &mut Outbox) -> bool {
-        if !self.backlog.is_empty() {
-            return self.backlog.push(frame).is_ok();
-        }
-        outbox.frame(id, frame);
-        true
     }
 
     /// Returns the client's recent loss report. The report is ignored if the client has

@@ -14,6 +14,9 @@ use super::{
 };
 use crate::config::{InputLimits, POSES_BYTES_MAX};
 
+/// Buffers grow in steps of this size, so that a slightly larger batch needs no allocation.
+const CAPACITY_STEP_BYTES: usize = 64;
+
 #[derive(Debug, Default)]
 pub(crate) struct Trackers {
     trackers: BTreeMap<NodeId, Tracker>,
@@ -163,8 +166,9 @@ impl Tracker {
     fn store(&mut self, sent_at: Micros, batch: &[u8], bytes_max: usize) {
         self.sent_at = sent_at;
         self.batch.clear();
-        if batch.len() <= bytes_max {
-            self.batch.reserve_exact(batch.len());
+        let capacity = batch.len().next_multiple_of(CAPACITY_STEP_BYTES);
+        if capacity <= bytes_max {
+            self.batch.reserve_exact(capacity);
             self.batch.extend_from_slice(batch);
         }
     }
@@ -222,12 +226,12 @@ mod tests {
         let (first, later) = (NOW, NOW + Micros::from_millis(100));
         let (old, new) = (batch(first), batch(later));
         let mut trackers = Trackers::default();
-        let room = (POSES_BYTES_MAX / old.len()) as u64;
+        let capacity = old.len().next_multiple_of(CAPACITY_STEP_BYTES);
+        let room = (POSES_BYTES_MAX / capacity) as u64;
         (0..room).for_each(|node| accept_batch(&mut trackers, node, first, &old));
         accept_batch(&mut trackers, room, first, &old);
         assert_eq!(poses(&trackers).count() as u64, room);
-        let stored: usize = poses(&trackers).map(|pose| pose.batch.len()).sum();
-        assert_eq!(stored, trackers.bytes);
+        assert_eq!(trackers.bytes, room as usize * capacity);
 
         trackers.remove(NodeId(0));
         accept_batch(&mut trackers, room, later, &new);
