@@ -30,9 +30,31 @@ pub async fn ask(
     request: &[u8],
     timeout: Duration,
 ) -> Result<Vec<u8>, OperatorError> {
+    ask_with_idle_timeout(
+        address,
+        credentials,
+        request,
+        timeout,
+        limits::PEER_IDLE_TIMEOUT,
+    )
+    .await
+}
+
+/// Like [`ask`], but waits up to `idle_timeout` for a silent server. After the handshake, the
+/// server's idle timeout applies if it is shorter.
+///
+/// # Errors
+/// Returns the same errors as [`ask`].
+pub async fn ask_with_idle_timeout(
+    address: &str,
+    credentials: &Credentials,
+    request: &[u8],
+    timeout: Duration,
+    idle_timeout: Duration,
+) -> Result<Vec<u8>, OperatorError> {
     let server = server_at(address, credentials)?;
     let exchange = async {
-        let connection = OperatorConnection::open(&server, credentials).await?;
+        let connection = OperatorConnection::open(&server, credentials, idle_timeout).await?;
         let response = connection.exchange(request).await;
         connection.close().await;
         response
@@ -58,7 +80,7 @@ impl OperatorConnection {
     /// Returns the same errors as [`ask`].
     pub async fn connect(address: &str, credentials: &Credentials) -> Result<Self, OperatorError> {
         let server = server_at(address, credentials)?;
-        let connection = Self::open(&server, credentials).await;
+        let connection = Self::open(&server, credentials, limits::PEER_IDLE_TIMEOUT).await;
         connection.map_err(|why| OperatorError::NoAnswer { server, why })
     }
 
@@ -80,7 +102,11 @@ impl OperatorConnection {
         let _ = time::timeout(limits::DRAIN_TIMEOUT, self.endpoint.wait_idle()).await;
     }
 
-    async fn open(server: &HostPort, credentials: &Credentials) -> Result<Self, String> {
+    async fn open(
+        server: &HostPort,
+        credentials: &Credentials,
+        idle_timeout: Duration,
+    ) -> Result<Self, String> {
         let mut failure = String::new();
         for address in server
             .resolve()
@@ -90,8 +116,14 @@ impl OperatorConnection {
         {
             let verifier = cluster_verifier(credentials, None);
             let protocols = vec![quic_config::OPERATOR_PROTOCOL.to_vec()];
-            let config = quic_config::client_config(credentials, verifier.clone(), protocols, true)
-                .map_err(describe)?;
+            let config = quic_config::client_config(
+                credentials,
+                verifier.clone(),
+                protocols,
+                idle_timeout,
+                true,
+            )
+            .map_err(describe)?;
             let endpoint = endpoint_for(address.ip()).map_err(describe)?;
             let name = credentials.cluster().as_str();
             let connecting = endpoint

@@ -11,7 +11,10 @@ use synced_transport::{cluster::Credentials, limits::OPERATOR_REQUEST_BYTES_MAX,
 use tokio::{runtime, runtime::Runtime};
 
 use super::server_status::ServerStatus;
-use crate::exit::{Exit, Failure};
+use crate::{
+    exit::{Exit, Failure},
+    runtime::admin_file,
+};
 
 /// The timeout for one server's response.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(3);
@@ -142,14 +145,16 @@ impl AdminClient {
     }
 
     fn raw_all(&self, addresses: &[String], request: &Value) -> Vec<Result<Value, String>> {
-        let request = request.to_string();
+        let (request, is_standalone) = (request.to_string(), self.is_standalone);
         self.runtime.block_on(async {
             let asked: Vec<_> = addresses
                 .iter()
                 .map(|address| {
                     let (credentials, address, request) =
                         (self.credentials.clone(), address.clone(), request.clone());
-                    tokio::spawn(async move { send(&credentials, &address, request).await })
+                    tokio::spawn(async move {
+                        send(&credentials, &address, request, is_standalone).await
+                    })
                 })
                 .collect();
             let mut answers = Vec::new();
@@ -192,8 +197,20 @@ impl CommandReply {
     }
 }
 
-async fn send(credentials: &Credentials, address: &str, request: String) -> Result<Value, String> {
-    let answer = operator::ask(address, credentials, request.as_bytes(), ANSWER_TIME_MAX).await;
+async fn send(
+    credentials: &Credentials,
+    address: &str,
+    request: String,
+    is_standalone: bool,
+) -> Result<Value, String> {
+    // In a cluster, a silent server is skipped quickly, because another one may answer.
+    let answer = if is_standalone {
+        let timeout = admin_file::TIMEOUT;
+        operator::ask_with_idle_timeout(address, credentials, request.as_bytes(), timeout, timeout)
+            .await
+    } else {
+        operator::ask(address, credentials, request.as_bytes(), ANSWER_TIME_MAX).await
+    };
     let bytes = answer.map_err(|error| error.to_string())?;
     serde_json::from_slice(&bytes).map_err(|error| {
         format!(

@@ -16,7 +16,7 @@ use synced_protocol::{
 use super::{cluster::restore::restore_cluster, target::Target};
 use crate::{
     cli::{Backup, Restore},
-    exit::Failure,
+    exit::{Exit, Failure},
     files::replace_file,
     output,
     runtime::world_dir,
@@ -30,6 +30,20 @@ struct BackupFile {
     log_index: u64,
     /// The parts of the snapshot, hex-encoded.
     parts: Vec<String>,
+}
+
+impl BackupFile {
+    /// Returns `None` if a part is not hexadecimal, or if there is no part, which would restore an
+    /// empty world.
+    fn decode_parts(&self) -> Option<Vec<Bytes>> {
+        let parts = self
+            .parts
+            .iter()
+            .map(|part| hexadecimal::decode(part).map(Bytes::from));
+        parts
+            .collect::<Option<Vec<_>>>()
+            .filter(|parts| !parts.is_empty())
+    }
 }
 
 /// One response from the server: the next parts of the backup, and whether they are the last.
@@ -57,6 +71,17 @@ pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
             break BackupFile { parts, ..file };
         }
     };
+    // The server keeps one backup at a time, so a concurrent backup can mix its parts into this
+    // one. Such a result must not replace a good file.
+    if file
+        .decode_parts()
+        .is_none_or(|parts| synced_server_core::read_snapshot(&parts).is_err())
+    {
+        return Err(Failure::new(
+            Exit::Declined,
+            "another backup was started meanwhile: start the backup again",
+        ));
+    }
     let text = serde_json::to_string(&file).map_err(Failure::internal)?;
     let path = &options.file;
     replace_file(path, &text)?;
@@ -74,14 +99,9 @@ pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
 pub(crate) fn restore(options: &Restore) -> Result<(), Failure> {
     let path = &options.file;
     let text = fs::read(path).map_err(|error| storage(path, &error))?;
-    let file: BackupFile = serde_json::from_slice(&text).map_err(|error| storage(path, &error))?;
-    let parts = file
-        .parts
-        .iter()
-        .map(|part| hexadecimal::decode(part).map(Bytes::from));
-    // A backup without parts would restore an empty world.
-    let parts = parts.collect::<Option<Vec<_>>>();
-    let parts = parts.filter(|parts| !parts.is_empty());
+    let file: BackupFile = serde_json::from_slice(&text)
+        .map_err(|error| storage(path, &format_args!("not a complete backup: {error}")))?;
+    let parts = file.decode_parts();
     let parts = parts.ok_or_else(|| storage(path, &"not a complete backup"))?;
     // The gap makes clients that remember a later state load this snapshot.
     let index = LogIndex(file.log_index + INDEX_GAP);
@@ -101,7 +121,8 @@ pub(crate) fn restore(options: &Restore) -> Result<(), Failure> {
     if let Some(folder) = &options.world_dir {
         world_dir::create(folder, &file.game, group).map_err(|error| storage(folder, &error))?;
         return output::print(&format!(
-            "restored; run it with `synced serve --world-dir {}`\n",
+            "restored; run it with `synced serve --game {} --world-dir {}`\n",
+            file.game,
             folder.display()
         ));
     }

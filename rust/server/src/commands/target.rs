@@ -40,6 +40,9 @@ impl Target {
                 );
                 return standalone;
             }
+            eprintln!(
+                "the server in {DATA_DIR} is not available; using the cluster in {CLUSTER_DIR}"
+            );
         }
         if given.is_none() && !ClusterFolder::is_at(cluster_dir) {
             return Err(Failure::configuration(format_args!(

@@ -8,6 +8,7 @@ use std::{
     net::{SocketAddr, UdpSocket},
     path::Path,
     process,
+    time::Duration,
 };
 
 use synced_transport::cluster::{CertificateFiles, Credentials, IssuedCertificate};
@@ -18,6 +19,9 @@ use crate::{
 };
 
 const FILE: &str = "operator";
+
+/// How long a standalone server and an admin command wait for each other.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Replaces the file in `data_dir` atomically.
 pub(super) fn write(
@@ -38,7 +42,8 @@ pub(super) fn write(
 
 /// Returns whether a standalone server has used `folder` as its `data_dir`.
 pub(crate) fn exists_in(folder: &Path) -> bool {
-    folder.join(FILE).exists()
+    // If the folder cannot be searched, reading the file reports the reason.
+    folder.join(FILE).try_exists().unwrap_or(folder.is_dir())
 }
 
 /// Returns the address of the admin endpoint and the operator's credentials.
@@ -48,17 +53,25 @@ pub(crate) fn exists_in(folder: &Path) -> bool {
 pub(crate) fn read(data_dir: &Path) -> Result<(SocketAddr, Credentials), Failure> {
     let path = data_dir.join(FILE);
     let text = fs::read_to_string(&path).map_err(|error| {
-        Failure::configuration(format_args!("cannot read {}: {error}", path.display()))
+        Failure::configuration(format_args!(
+            "cannot read {}: {error}; run the command as the user who runs the server",
+            path.display()
+        ))
     })?;
     let address = text.lines().next().and_then(|line| line.parse().ok());
+    let address: SocketAddr = address.ok_or_else(|| {
+        Failure::configuration(format_args!(
+            "{} is damaged; restart the server to replace it",
+            path.display()
+        ))
+    })?;
     // QUIC would detect a closed port only by a timeout, whereas binding it answers at once.
-    let address = address.filter(|address: &SocketAddr| UdpSocket::bind(address).is_err());
-    let address = address.ok_or_else(|| {
-        Failure::new(
+    if UdpSocket::bind(address).is_ok() {
+        return Err(Failure::new(
             Exit::Unanswered,
             format_args!("the server that uses {} is not running", data_dir.display()),
-        )
-    })?;
+        ));
+    }
     let files = CertificateFiles {
         certificate: FILE,
         key: FILE,

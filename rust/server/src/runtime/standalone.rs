@@ -49,7 +49,10 @@ impl Standalone {
 
 impl Deployment for Standalone {
     fn peer_endpoint(&self) -> PeerEndpointConfig {
-        PeerEndpointConfig::new((Ipv4Addr::LOCALHOST, 0).into(), self.credentials.clone())
+        PeerEndpointConfig {
+            idle_timeout: admin_file::TIMEOUT,
+            ..PeerEndpointConfig::new((Ipv4Addr::LOCALHOST, 0).into(), self.credentials.clone())
+        }
     }
 
     fn default_identity(&self) -> Result<ServerIdentity, Failure> {

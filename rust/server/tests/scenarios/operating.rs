@@ -69,6 +69,25 @@ fn a_ban_reports_its_reason_and_survives_a_restart_until_lifted() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn an_admin_command_waits_for_a_stalled_server() {
+    use rustix::process::{Signal, kill_process};
+
+    let folder = folder("a_stalled_server");
+    let server = Server::start(&folder, &[]);
+    let pid = server.pid();
+    kill_process(pid, Signal::STOP).unwrap();
+    let resume = std::thread::spawn(move || {
+        std::thread::sleep(3 * synced_transport::limits::PEER_IDLE_TIMEOUT);
+        kill_process(pid, Signal::CONT).unwrap();
+    });
+    let (text, code) = ask(&folder, &["status"]);
+    resume.join().unwrap();
+    assert_eq!(code, Some(0), "{text}");
+    server.stop();
+}
+
+#[test]
 fn failed_admin_commands_explain_the_reason() {
     let folder = folder("who_cannot_be_removed");
     let (text, code) = ask(&folder, &["kick", "anna"]);

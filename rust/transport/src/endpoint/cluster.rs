@@ -46,7 +46,12 @@ impl ClusterEndpoint {
         let credentials = &peers.credentials;
         let configs = (
             endpoint_config(credentials.identity(), "peers"),
-            quic_config::server_config(credentials, &peers.versions, peers.segmentation_offload)?,
+            quic_config::server_config(
+                credentials,
+                &peers.versions,
+                peers.idle_timeout,
+                peers.segmentation_offload,
+            )?,
         );
         let network = players.network.clone();
         Ok(Self {

@@ -1,6 +1,6 @@
 //! The configuration of the port for peers and operators.
 
-use std::{net::SocketAddr, ops::RangeInclusive};
+use std::{net::SocketAddr, ops::RangeInclusive, time::Duration};
 
 use crate::{cluster::Credentials, limits};
 
@@ -14,6 +14,10 @@ pub struct PeerEndpointConfig {
     pub credentials: Credentials,
     /// The supported versions of the peer protocol.
     pub versions: RangeInclusive<u16>,
+    /// The idle timeout of incoming connections. A server without peers can use a longer one than
+    /// [`PEER_IDLE_TIMEOUT`](limits::PEER_IDLE_TIMEOUT), so that an operator's request survives a
+    /// stall.
+    pub idle_timeout: Duration,
     /// Whether to use generic segmentation offload (GSO). Disable it to see individual packets in a
     /// capture on the loopback interface.
     pub segmentation_offload: bool,
@@ -27,6 +31,7 @@ impl PeerEndpointConfig {
             listen,
             credentials,
             versions: limits::PEER_VERSIONS,
+            idle_timeout: limits::PEER_IDLE_TIMEOUT,
             segmentation_offload: true,
         }
     }

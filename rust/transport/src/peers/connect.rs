@@ -16,7 +16,7 @@ use crate::{
     cluster::{ClusterVerifier, cluster_verifier},
     limits::{
         PEER_CONNECT_TIMEOUT, PEER_FAST_RECONNECT_INTERVAL, PEER_FAST_RECONNECT_PERIOD,
-        PEER_FAST_RECONNECT_TIMEOUT, PEER_RECONNECT_INTERVAL,
+        PEER_FAST_RECONNECT_TIMEOUT, PEER_IDLE_TIMEOUT, PEER_RECONNECT_INTERVAL,
     },
 };
 
@@ -69,6 +69,7 @@ impl<'a> PeerConnector<'a> {
             &context.config.credentials,
             verifier.clone(),
             quic_config::peer_protocols(&context.config.versions),
+            PEER_IDLE_TIMEOUT,
             context.config.segmentation_offload,
         );
         Ok(Self {

@@ -1,13 +1,13 @@
 //! The TLS settings of peers and operators. Both sides present a certificate of the cluster.
 
-use std::{ops::RangeInclusive, sync::Arc};
+use std::{ops::RangeInclusive, sync::Arc, time::Duration};
 
 use rustls::{RootCertStore, server::WebPkiClientVerifier, sign::SingleCertAndKey};
 
 use crate::{
     cluster::{ClusterVerifier, Credentials},
     connection::{
-        policy::PEER_POLICY,
+        policy::{ConnectionPolicy, PEER_POLICY},
         quic_config::{self, tls_error},
     },
     error::TransportError,
@@ -27,6 +27,7 @@ pub(crate) fn peer_protocols(versions: &RangeInclusive<u16>) -> Vec<Vec<u8>> {
 pub(crate) fn server_config(
     credentials: &Credentials,
     versions: &RangeInclusive<u16>,
+    idle_timeout: Duration,
     segmentation_offload: bool,
 ) -> Result<quinn::ServerConfig, TransportError> {
     let mut roots = RootCertStore::empty();
@@ -40,7 +41,10 @@ pub(crate) fn server_config(
     let mut protocols = peer_protocols(versions);
     protocols.push(OPERATOR_PROTOCOL.to_vec());
     quic_config::server_config(
-        &PEER_POLICY,
+        &ConnectionPolicy {
+            idle_timeout,
+            ..PEER_POLICY
+        },
         verifier,
         Arc::new(certificate),
         protocols,
@@ -53,11 +57,15 @@ pub(crate) fn client_config(
     credentials: &Credentials,
     verifier: Arc<ClusterVerifier>,
     protocols: Vec<Vec<u8>>,
+    idle_timeout: Duration,
     segmentation_offload: bool,
 ) -> Result<quinn::ClientConfig, TransportError> {
     let identity = Some(credentials.identity());
     quic_config::client_config(
-        &PEER_POLICY,
+        &ConnectionPolicy {
+            idle_timeout,
+            ..PEER_POLICY
+        },
         verifier,
         identity,
         protocols,
