@@ -37,7 +37,7 @@ pub(crate) struct SettingFlags {
     /// The UDP address to listen on; port 0 picks a free port
     #[arg(long, value_name = "ADDRESS")]
     listen: Option<ListenAddress>,
-    /// The host name or address to put in the invitation URL
+    /// The host name or address to put in the invite URL
     #[arg(long, value_name = "HOST")]
     public_host: Option<Text<255>>,
     /// The folder for the server's certificate and key

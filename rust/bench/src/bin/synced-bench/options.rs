@@ -23,7 +23,7 @@ const RATE_HZ_MAX: f64 = 1_000.0;
 #[derive(Debug, Parser)]
 #[command(name = "synced-bench", version, args_override_self = true)]
 pub(crate) struct Options {
-    /// Measure the running servers at this invitation URL instead of a local cluster
+    /// Measure the running servers at this invite URL instead of a local cluster
     #[arg(long, value_name = "URL")]
     pub(crate) url: Option<ServerAddress>,
     /// The game name that the servers expect

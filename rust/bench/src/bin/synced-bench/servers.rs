@@ -179,7 +179,7 @@ fn server_program(options: &Options) -> BenchResult<PathBuf> {
     Ok(own.with_file_name(format!("synced{}", env::consts::EXE_SUFFIX)))
 }
 
-/// Runs `synced cluster init`, and returns the invitation URL.
+/// Runs `synced cluster init`, and returns the invite URL.
 fn init_cluster(program: &Path, folder: &Path, options: &Options) -> BenchResult<ServerAddress> {
     let output = Command::new(program)
         .args(["cluster", "init", "--base-port=0"])
