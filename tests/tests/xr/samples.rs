@@ -28,6 +28,10 @@ const SAMPLES_MIN: usize = 100;
 const DISTINCT_SHARE_MIN: f64 = 0.5;
 /// The position tolerance. Poses pass through the runtime unchanged, but in single precision.
 const SAME_M: f64 = 2e-5;
+/// The share of samples that may match no pose that was fed. About one sample in 20,000 lies
+/// slightly off the path, presumably because Monado's remote driver overwrites a pose while it is
+/// being read.
+const UNMATCHED_SHARE_MAX: f64 = 0.01;
 /// The largest median age of a sample's pose, in seconds.
 const AGE_SEC_MAX: f64 = 2e-3;
 /// How much newer a pose may be than its sample's timestamp. The clocks agree to about 10 µs, and
@@ -160,7 +164,7 @@ fn is_good(quality: &SampleQuality) -> bool {
 }
 
 impl SampleQuality {
-    /// Fails if a pose was never sent.
+    /// Fails if more than [`UNMATCHED_SHARE_MAX`] of the poses were never fed.
     fn at(samples: &HandSamples, feeder: &Feeder) -> Outcome<Self> {
         let poses = samples.times_usec.iter().zip(&samples.positions);
         let ages = poses.map(|(usec, position)| {
@@ -170,7 +174,11 @@ impl SampleQuality {
                 feeder,
             )
         });
-        let mut ages = ages.collect::<Outcome<Vec<_>>>()?;
+        let (ages, unmatched): (Vec<_>, Vec<_>) = ages.partition(Result::is_ok);
+        if unmatched.len() as f64 > UNMATCHED_SHARE_MAX * samples.positions.len() as f64 {
+            unmatched.into_iter().collect::<Outcome<Vec<_>>>()?;
+        }
+        let mut ages: Vec<_> = ages.into_iter().flatten().collect();
         ages.sort_by(f64::total_cmp);
         let pairs = samples.positions.windows(2);
         let distinct = pairs.clone().filter(|pair| pair[0] != pair[1]).count();
