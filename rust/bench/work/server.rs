@@ -7,6 +7,7 @@ use synced_protocol::{
     link::{ConnectionId, Event, Logic, Output},
     message::{ClientMessage, Hello, JoinKey, SignedToken},
     mutation::{Mutation, Transaction},
+    room::RoomRequest,
     time::Micros,
     value::Value,
 };
@@ -77,6 +78,8 @@ impl ServerFixture {
             key: JoinKey(u128::from(connection.0).to_le_bytes()),
             resume: None,
             token: SignedToken::default(),
+            device: None,
+            room: RoomRequest::Default,
         };
         let bytes = control::encode_first(&ClientMessage::Hello(hello)).unwrap();
         self.handle((self.now, Event::Frame { connection, bytes }));

@@ -164,6 +164,7 @@ fn welcome() -> Welcome {
         last_spawn_counter: 0,
         global_data_update_interval: Micros::from_secs(1),
         leader: Leader::standalone(),
+        room: None,
     }
 }
 

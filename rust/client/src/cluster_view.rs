@@ -124,6 +124,7 @@ mod tests {
             serves: leader == Some(from),
             go_to: None,
             servers: Vec::new(),
+            room: None,
         }
     }
 

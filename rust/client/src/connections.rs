@@ -161,7 +161,7 @@ mod tests {
     #[test]
     fn only_the_first_frame_of_each_connection_has_the_preface() {
         let mut connections = Connections::default();
-        let message = ClientMessage::Watch;
+        let message = ClientMessage::Watch { room: None };
         for _ in 0..2 {
             let connection = connections.open(None, None);
             let frames = [(); 3].map(|()| connections.encode(connection, &message).unwrap());

@@ -62,6 +62,7 @@ impl RecreatedLog {
             },
             snapshot: Arc::new(snapshot),
             entries: former.entries.iter().map(entry).collect(),
+            is_unloaded: false,
         }
     }
 }

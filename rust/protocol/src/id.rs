@@ -91,6 +91,15 @@ impl ReplicaId {
     }
 }
 
+impl GroupId {
+    /// The group of the default room.
+    pub const DEFAULT_ROOM: Self = Self(0);
+    /// The group that lists a cluster's servers and rooms.
+    pub const DIRECTORY: Self = Self(1);
+    /// The group of the first room that is created. Later rooms count up, and no id is reused.
+    pub const FIRST_ROOM: Self = Self(2);
+}
+
 impl PlayerId {
     /// The server, which owns every node that no player owns.
     pub const SERVER: Self = Self(0);

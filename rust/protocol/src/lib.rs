@@ -52,6 +52,7 @@ pub mod peer;
 pub mod rate_limit;
 pub mod refusal;
 pub mod replica;
+pub mod room;
 pub mod short_text;
 pub mod simulation;
 pub mod store;

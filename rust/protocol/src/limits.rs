@@ -10,7 +10,19 @@ pub const MAX_FRAME_BYTES: usize = 64 * 1024;
 /// The maximum size of a frame between two servers, in bytes. It is large enough for any log entry.
 pub const MAX_PEER_FRAME_BYTES: usize = 256 * 1024;
 /// The maximum number of servers in a cluster, including servers that are being added or removed.
-pub const MAX_SERVERS: usize = 15;
+pub const MAX_SERVERS: usize = 64;
+/// The maximum number of voters in one Raft group.
+pub const MAX_VOTERS: usize = 15;
+/// The maximum length of a room's name or password, in UTF-8 bytes.
+pub const MAX_ROOM_NAME_BYTES: usize = 64;
+/// The maximum length of a region's name, in UTF-8 bytes.
+pub const MAX_REGION_BYTES: usize = 16;
+/// The maximum number of custom properties per room.
+pub const MAX_ROOM_PROPERTIES: usize = 16;
+/// The maximum size of a room's custom properties with their names, in bytes.
+pub const MAX_ROOM_PROPERTY_BYTES: usize = 512;
+/// The maximum number of rooms in a list. A list fits in one frame.
+pub const MAX_LISTED_ROOMS: usize = 80;
 /// The maximum encoded size of a mutation, in bytes. A transaction counts as one mutation.
 pub const MAX_MUTATION_BYTES: usize = 32 * 1024;
 /// The maximum encoded size of a value, in bytes.

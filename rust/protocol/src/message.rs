@@ -10,6 +10,7 @@ use crate::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
     memory,
     mutation::{Rejection, Spawn, Transaction},
+    room::{RoomCode, RoomFilter, RoomInfo, RoomRequest},
     short_text::Role,
     simulation::Simulator,
     time::Micros,
@@ -18,8 +19,8 @@ use crate::{
 
 pub use crate::refusal::{Game, Refusal, TokenFault};
 
-/// A message from a client. The first message is [`ClientMessage::Hello`] or
-/// [`ClientMessage::Watch`].
+/// A message from a client. The first message is [`ClientMessage::Hello`],
+/// [`ClientMessage::Watch`] or [`ClientMessage::ListRooms`].
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum ClientMessage {
     /// Joins or resumes a session.
@@ -42,11 +43,28 @@ pub enum ClientMessage {
         wanted: bool,
     },
     /// Subscribes to leader changes. Sent before a hello, or instead of a hello.
-    Watch,
+    Watch {
+        /// The room, or `None` for the default room.
+        room: Option<RoomCode>,
+    },
+    /// Asks for the public rooms of a game. The server responds with [`ServerMessage::Rooms`] or
+    /// [`ServerMessage::Refused`], and closes the connection.
+    ListRooms(RoomQuery),
+}
+
+/// A request for the list of public rooms.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct RoomQuery {
+    /// The game and its version.
+    pub game: Game,
+    /// The player's token, if the server requires authentication.
+    pub token: SignedToken,
+    /// The rooms to list.
+    pub filter: RoomFilter,
 }
 
 /// The client's handshake.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Hello {
     /// The game and its version, which must match the server's.
     pub game: Game,
@@ -60,6 +78,20 @@ pub struct Hello {
     pub resume: Option<Resume>,
     /// The token that authenticates the player, if the server requires authentication.
     pub token: SignedToken,
+    /// The room to join. Once a server has named the room's code, the client sends that code.
+    pub room: RoomRequest,
+    /// The secret that identifies a player without an account, if the client has one.
+    pub device: Option<DeviceKey>,
+}
+
+/// A secret that a client keeps on its device. The player's identity is derived from it.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeviceKey(pub [u8; 16]);
+
+impl fmt::Debug for DeviceKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("DeviceKey(secret)")
+    }
 }
 
 /// A signed JSON Web Token (RFC 7519) of at most
@@ -133,9 +165,13 @@ pub enum ServerMessage {
     /// server cannot serve. A server also sends it to its players when it can no longer serve them.
     /// The client may send another hello on the same connection.
     Leader(Leader),
+    /// The response to [`ClientMessage::ListRooms`]: at most
+    /// [`MAX_LISTED_ROOMS`](crate::limits::MAX_LISTED_ROOMS) rooms, the fullest first.
+    Rooms(#[serde(deserialize_with = "bounded::list")] Vec<RoomInfo>),
 }
 
-/// The leader and the voters of a cluster.
+/// The leader and the voters of a room. A server that holds no replica of the room sends the
+/// room's last reported state, and names a voter in `go_to`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leader {
     /// The server that sent this message.
@@ -152,6 +188,8 @@ pub struct Leader {
     /// The voters, ordered by how likely they are to become the next leader, most likely first.
     #[serde(deserialize_with = "bounded::list")]
     pub servers: Vec<ServerEntry>,
+    /// The room, or `None` for the default room.
+    pub room: Option<RoomCode>,
 }
 
 impl Leader {
@@ -165,6 +203,7 @@ impl Leader {
             serves: true,
             go_to: None,
             servers: Vec::new(),
+            room: None,
         }
     }
 }
@@ -182,7 +221,7 @@ pub struct ServerEntry {
 }
 
 /// The server's response to a successful handshake.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Welcome {
     /// The id of this player.
     pub player: PlayerId,
@@ -207,6 +246,8 @@ pub struct Welcome {
     pub global_data_update_interval: Micros,
     /// The cluster status. The sender serves the player from now on, even if it is not the leader.
     pub leader: Leader,
+    /// The room, or `None` for the default room.
+    pub room: Option<Box<RoomInfo>>,
 }
 
 /// A part of a world snapshot. Parents come before their children.

@@ -8,9 +8,9 @@
 use bytes::Bytes;
 
 use crate::{
-    id::ServerId,
+    id::{GroupId, ServerId},
     link::Logic,
-    store::{StoreWrite, WriteId},
+    store::{StoreWrite, StoredGroup, WriteId},
     time::Micros,
 };
 
@@ -66,6 +66,13 @@ pub enum PeerEvent {
     Stored {
         /// The last completed write.
         write: WriteId,
+    },
+    /// A [load](crate::store::Lifecycle::Load) has finished.
+    Loaded {
+        /// The group.
+        group: GroupId,
+        /// The group's state, or the reason why it cannot be read. Other groups are unaffected.
+        stored: Result<StoredGroup, String>,
     },
     /// A write failed. No later write will be attempted.
     StoreFailed {

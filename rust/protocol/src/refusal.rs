@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{bounded, short_text::Reason};
+use crate::{bounded, room::RoomRefusal, short_text::Reason};
 
 /// Why a handshake failed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,6 +41,8 @@ pub enum Refusal {
         /// The number of minutes until the player may join again.
         minutes: u32,
     },
+    /// The client cannot enter, create or list rooms.
+    Room(RoomRefusal),
 }
 
 /// The reason why a player's signed token was not accepted.
@@ -98,6 +100,7 @@ impl fmt::Display for Refusal {
             Self::NetworkFull => f.write_str("too many players are connected from this IP address"),
             Self::NameTooLong => f.write_str("the player name or the game name is too long"),
             Self::Token(fault) => fault.fmt(f),
+            Self::Room(refusal) => refusal.fmt(f),
             Self::Removed { reason, minutes } => {
                 f.write_str("the server's operator has kicked this player")?;
                 if *minutes > 0 {

@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// The version of these messages.
-pub const REPLICA_VERSION: u8 = 1;
+pub const REPLICA_VERSION: u8 = 2;
 
 /// A part of a replica's snapshot. The world comes first, then the player records, and `End` comes
 /// last.

@@ -38,6 +38,20 @@ pub struct StoreWrite {
     pub entries: Vec<RaftEntry>,
     /// Replaces the hard state.
     pub hard_state: Option<HardState>,
+    /// Unloads, loads or removes the group.
+    pub lifecycle: Option<Lifecycle>,
+}
+
+/// A change to whether a group is kept in memory, or stored at all.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Lifecycle {
+    /// The group's latest snapshot covers its whole log, and is not read again until it is loaded.
+    Unload,
+    /// Reads an unloaded group. The result is reported by
+    /// [`PeerEvent::Loaded`](crate::peer::PeerEvent::Loaded), before or after the write completes.
+    Load,
+    /// Deletes the group, if it exists. A later write with a snapshot may create it again.
+    Remove,
 }
 
 /// Raft's persistent state other than the log.
@@ -157,6 +171,9 @@ pub struct StoredGroup {
     pub snapshot: Arc<LogSnapshot>,
     /// The log entries after the snapshot, without gaps.
     pub entries: Vec<RaftEntry>,
+    /// Whether the group was unloaded, or could not be read. The snapshot and the entries are then
+    /// missing, and the group must be [loaded](Lifecycle::Load) before it is used.
+    pub is_unloaded: bool,
 }
 
 impl StoredGroup {
@@ -168,6 +185,7 @@ impl StoredGroup {
             hard_state: HardState::default(),
             snapshot: Arc::new(LogSnapshot::initial(members)),
             entries: Vec::new(),
+            is_unloaded: false,
         }
     }
 }

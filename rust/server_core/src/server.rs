@@ -346,6 +346,7 @@ impl PeerLogic for Server {
                 let response = admin.respond(&bytes, room, &mut io);
                 io.cluster.respond(request, response);
             }
+            PeerEvent::Loaded { .. } => {}
             PeerEvent::Stored { write } => io.cluster.on_stored(now, write),
             PeerEvent::StoreFailed { reason } => io.cluster.on_store_failed(now, reason),
         }

@@ -149,6 +149,7 @@ impl LogContents {
                 hard_state: state.hard_state(),
                 snapshot: Arc::new(read_snapshot(folder, state.snapshot())?),
                 entries,
+                is_unloaded: false,
             });
             states.insert(group, state);
         }

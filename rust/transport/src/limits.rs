@@ -104,7 +104,7 @@ pub const CONDITIONER_READS_MAX: usize = 64;
 pub const PEER_VERSIONS: RangeInclusive<u16> = 2..=2;
 /// The maximum number of incoming connections from peers and operators, including handshakes in
 /// progress.
-pub const PEER_CONNECTIONS_MAX: usize = 64;
+pub const PEER_CONNECTIONS_MAX: usize = 160;
 /// The number of concurrent handshakes at which new peers and operators must pass address
 /// validation.
 pub const PEER_HANDSHAKES_UNVALIDATED_MAX: usize = 16;
@@ -161,7 +161,7 @@ pub const PEER_FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 /// wait in their connection's receive buffer.
 pub const PEER_BULK_FRAMES_MAX: usize = 8;
 /// The maximum size of an operator's request, in bytes.
-pub const OPERATOR_REQUEST_BYTES_MAX: usize = 64 * 1024;
+pub const OPERATOR_REQUEST_BYTES_MAX: usize = 256 * 1024;
 /// The maximum size of the response to an operator, in bytes.
 pub const OPERATOR_RESPONSE_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// The timeout of an operator's request and its response.

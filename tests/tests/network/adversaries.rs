@@ -198,7 +198,7 @@ impl Adversary {
             cursor: welcome.log_index,
         };
         let mut raw = self.connect().await?;
-        let first = control::encode_first(&ClientMessage::Watch).map_err(failure)?;
+        let first = control::encode_first(&ClientMessage::Watch { room: None }).map_err(failure)?;
         raw.frame(&first).await?;
         let again = control::encode(&hello("Returning", Some(resume))).map_err(failure)?;
         for _ in 0..HELLOS {

@@ -20,6 +20,7 @@ use synced_protocol::{
     control::{self, FirstFrame},
     link::CloseCode,
     message::{ClientMessage, Hello, Resume, ServerMessage, SignedToken, Welcome},
+    room::RoomRequest,
 };
 use synced_tests::{Failure, Outcome};
 use synced_transport::CERTIFICATE_FILE;
@@ -187,6 +188,8 @@ pub(crate) fn hello(name: &str, resume: Option<Resume>) -> ClientMessage {
         key: crate::key_of(name),
         resume,
         token: SignedToken::default(),
+        device: None,
+        room: RoomRequest::Default,
     })
 }
 

@@ -6,6 +6,7 @@ use synced_protocol::{
     id::LogIndex,
     link::{CloseCode, CloseReason, ConnectionId, Output},
     message::{ClientMessage, Hello, Refusal, Resume},
+    room::RoomRequest,
 };
 use synced_world::World;
 
@@ -169,6 +170,8 @@ impl Session {
                 .or(self.config.host_token)
                 .map(|token| Resume { token, cursor }),
             token: self.config.token.clone(),
+            device: None,
+            room: RoomRequest::Default,
         }
     }
 

@@ -54,7 +54,10 @@ impl Session {
 
     /// Subscribes to cluster status changes on a standby connection.
     pub(super) fn send_watch(&mut self, connection: ConnectionId) {
-        if let Ok(frame) = self.connections.encode(connection, &ClientMessage::Watch) {
+        if let Ok(frame) = self
+            .connections
+            .encode(connection, &ClientMessage::Watch { room: None })
+        {
             self.send_frame(connection, frame);
         }
     }

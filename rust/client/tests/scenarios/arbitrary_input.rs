@@ -121,6 +121,7 @@ fn leaders() -> impl Strategy<Value = Leader> {
                 is_up: server.0 % 4 != 0,
             })
             .collect(),
+        room: None,
     })
 }
 

@@ -19,7 +19,7 @@ use synced_protocol::{
     message::{ClientMessage, Leader, Refusal, ServerEntry, ServerMessage, SnapshotPart, Welcome},
 };
 
-const WATCH: ClientMessage = ClientMessage::Watch;
+const WATCH: ClientMessage = ClientMessage::Watch { room: None };
 
 /// A `Leader` message of a cluster with five servers.
 fn leader_message(from: u16, term: u64, leader: Option<u16>) -> Leader {
@@ -37,6 +37,7 @@ fn leader_message(from: u16, term: u64, leader: Option<u16>) -> Leader {
         serves: leader == Some(from),
         go_to: None,
         servers,
+        room: None,
     }
 }
 

@@ -10,6 +10,7 @@ use synced_protocol::{
     link::{CloseCode, ConnectionId, Event, Logic, Output, Target as LinkTarget},
     message::{Change, ClientMessage, Game, Hello, JoinKey, ServerMessage, SignedToken},
     mutation::{Lane, Mutation, PropertySpec, Transaction},
+    room::RoomRequest,
     time::Micros,
     value::Value,
 };
@@ -141,6 +142,8 @@ impl Writer {
             key: JoinKey(u128::from(clock::unix_now().0).to_le_bytes()),
             resume: None,
             token: SignedToken::default(),
+            device: None,
+            room: RoomRequest::Default,
         };
         self.send(control::encode_first(&ClientMessage::Hello(hello)));
     }

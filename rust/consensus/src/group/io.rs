@@ -39,6 +39,7 @@ pub(super) fn queue_write(
         snapshot: None,
         entries: Vec::new(),
         hard_state: None,
+        lifecycle: None,
     };
     fill(&mut write);
     io.peers.write(write);

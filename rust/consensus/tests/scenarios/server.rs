@@ -251,7 +251,7 @@ impl PeerLogic for TestServer {
             }
             PeerEvent::Stored { write } => self.consensus.stored(now, write),
             PeerEvent::StoreFailed { reason } => self.consensus.store_failed(now, reason),
-            PeerEvent::Request { .. } => {}
+            PeerEvent::Request { .. } | PeerEvent::Loaded { .. } => {}
         }
     }
 

@@ -132,6 +132,7 @@ const fn end_code(reason: &EndReason) -> &'static str {
         EndReason::Refused(Refusal::Token(fault)) => token_code(*fault),
         EndReason::Refused(Refusal::Removed { minutes: 0, .. }) => "kicked",
         EndReason::Refused(Refusal::Removed { .. }) => "banned",
+        EndReason::Refused(Refusal::Room(_)) => "room",
         EndReason::Closed(reason) => close_code(reason),
         EndReason::Expired => "expired",
     }

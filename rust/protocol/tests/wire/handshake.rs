@@ -8,6 +8,7 @@ use synced_protocol::{
         ClientMessage, Game, Hello, JoinKey, Leader, Refusal, Resume, ResumeToken, ServerEntry,
         ServerMessage, SignedToken, TokenFault, Welcome,
     },
+    room::RoomRequest,
     short_text::Reason,
     time::Micros,
 };
@@ -39,6 +40,8 @@ fn hello(resume: Option<Resume>) -> ClientMessage {
         key: JoinKey([0x4b; 16]),
         resume,
         token: SignedToken("a.".to_owned()),
+        device: None,
+        room: RoomRequest::Default,
     })
 }
 
@@ -104,6 +107,7 @@ fn a_welcome_matches_golden_bytes() {
         last_spawn_counter: 250,
         global_data_update_interval: Micros::from_secs(1),
         leader: Leader::standalone(),
+        room: None,
     };
     assert_frame(
         &ServerMessage::Welcome(welcome),
@@ -135,6 +139,7 @@ fn a_cluster_status_matches_golden_bytes() {
         serves: true,
         go_to: Some(ServerId(4)),
         servers: vec![entry(1, "a:1"), entry(300, "b")],
+        room: None,
     };
     assert_frame(
         &ServerMessage::Leader(leader.clone()),
@@ -163,7 +168,7 @@ fn a_cluster_status_matches_golden_bytes() {
 #[test]
 fn a_watch_may_be_the_first_message() {
     let frame = hex(&[PREFACE, "04 # Watch"].concat());
-    let first = control::encode_first(&ClientMessage::Watch).unwrap();
+    let first = control::encode_first(&ClientMessage::Watch { room: None }).unwrap();
     assert_eq!(dump(&first), dump(&frame));
 }
 

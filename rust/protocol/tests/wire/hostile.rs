@@ -14,6 +14,7 @@ use synced_protocol::{
         SignedToken, SnapshotPart,
     },
     mutation::{Guard, Mutation, ParentRef, Receivers, Transaction},
+    room::RoomRequest,
     value::Value,
 };
 
@@ -68,6 +69,8 @@ fn frames() -> Vec<Vec<u8>> {
         key: JoinKey([0x4b; 16]),
         resume: None,
         token: SignedToken::default(),
+        device: None,
+        room: RoomRequest::Default,
     });
     let refused = ServerMessage::Refused(Refusal::Game {
         server: game(),
@@ -162,6 +165,7 @@ fn leader_status() -> ServerMessage {
         serves: true,
         go_to: None,
         servers: vec![server],
+        room: None,
     })
 }
 

@@ -73,7 +73,7 @@ fn an_interest_message_matches_golden_bytes() {
 
 #[test]
 fn watch_is_the_last_client_message_type() {
-    assert_frame(&ClientMessage::Watch, "04");
+    assert_frame(&ClientMessage::Watch { room: None }, "04 00");
     assert_no_tag::<ClientMessage>("05");
 }
 

@@ -66,6 +66,7 @@ fn log(terms: &[u64], committed: u64) -> StoredGroup {
         },
         snapshot: Arc::new(snapshot),
         entries: (2..).zip(terms).map(entry).collect(),
+        is_unloaded: false,
     }
 }
 

@@ -125,6 +125,7 @@ impl Membership {
             serves: false,
             go_to: None,
             servers: voters.into_iter().filter_map(entry).collect(),
+            room: None,
         }
     }
 }

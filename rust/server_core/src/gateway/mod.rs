@@ -356,7 +356,7 @@ impl Gateway {
                 client.unsubscribed.set(node, !wanted);
                 Ok(None)
             }
-            (Watching, ClientMessage::Watch) => {
+            (Watching, ClientMessage::Watch { .. }) => {
                 charge(&mut client.leader_queries, now, 1)?;
                 Ok(Some(ClientEvent::LeaderQuery(id)))
             }
@@ -389,7 +389,7 @@ impl Gateway {
             FirstFrame::SameVersion(ClientMessage::Hello(hello)) => {
                 Ok(Some(ClientEvent::Hello(id, Box::new(hello))))
             }
-            FirstFrame::SameVersion(ClientMessage::Watch) => {
+            FirstFrame::SameVersion(ClientMessage::Watch { .. }) => {
                 self.set_state(id, ConnectionState::Watching);
                 Ok(Some(ClientEvent::LeaderQuery(id)))
             }

@@ -148,6 +148,7 @@ impl Player {
             _ => control::decode(bytes).unwrap(),
         };
         match message {
+            ServerMessage::Rooms(_) => panic!("no list was requested"),
             ServerMessage::Leader(update) => {
                 self.forget(connection);
                 self.received.leader_updates.push(update);

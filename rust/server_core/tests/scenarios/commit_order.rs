@@ -151,7 +151,7 @@ fn a_player_lost_before_the_join_commits_is_removed_after_the_grace_period() {
 fn a_client_that_sends_before_its_welcome_is_disconnected() {
     let mut session = session();
     let ann = session.join("Ann");
-    session.send(ann, &ClientMessage::Watch);
+    session.send(ann, &ClientMessage::Watch { room: None });
     assert_eq!(session.closed(ann), Some(CloseCode::Malformed));
     session.commit(1);
     session.advance(Micros::from_secs(60));

@@ -138,7 +138,7 @@ fn resume_hello(session: &mut TestSession, id: ConnectionId, old_client: &Client
 fn a_repeated_hello_replaces_the_backlog_and_too_many_hellos_disconnect() {
     let (mut session, ann, bob, _) = while_bob_is_away(Value::Int);
     let id = session.connect();
-    session.send_first(id, &ClientMessage::Watch);
+    session.send_first(id, &ClientMessage::Watch { room: None });
     let mut old_client = session.client(bob).clone();
     old_client.set_received_first_frame();
     let hellos = RESUMES.burst as usize;

@@ -170,7 +170,10 @@ fn rejections_for_skipped_sequence_numbers_are_limited() {
 
 #[test]
 fn too_many_leader_queries_disconnect_a_client() {
-    for message in [ClientMessage::Watch, ClientMessage::Hello(hello("Mal"))] {
+    for message in [
+        ClientMessage::Watch { room: None },
+        ClientMessage::Hello(hello("Mal")),
+    ] {
         let mut session = restarted(initial_group(2));
         let mal = session.join("Mal");
         assert_eq!(session.client(mal).leader_updates.len(), 1);
@@ -195,7 +198,7 @@ fn repeat_hello(session: &mut TestSession, id: ConnectionId) {
 fn a_repeated_hello_is_welcomed_as_the_same_player() {
     let mut session = TestSession::new();
     let ann = session.connect();
-    session.send_first(ann, &ClientMessage::Watch);
+    session.send_first(ann, &ClientMessage::Watch { room: None });
     let hello = session.client(ann).hello("Ann");
     session.send(ann, &ClientMessage::Hello(hello));
     let player = session.player(ann);

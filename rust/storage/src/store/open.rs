@@ -137,6 +137,7 @@ fn create_replica(
             snapshot: None,
             entries,
             hard_state: Some(stored.hard_state),
+            lifecycle: None,
         };
         store.write(&StoreWrite {
             snapshot: Some(Arc::clone(&stored.snapshot)),

@@ -95,6 +95,7 @@ impl GroupImage {
             hard_state: self.hard_state,
             snapshot: self.snapshot.clone(),
             entries: self.entries.iter().cloned().collect(),
+            is_unloaded: false,
         }
     }
 

@@ -18,6 +18,7 @@ fn new_disk() -> SimulatedDisk {
         hard_state: HardState::default(),
         snapshot: snapshot(0),
         entries: Vec::new(),
+        is_unloaded: false,
     }])
 }
 
@@ -52,6 +53,7 @@ fn write(id: u64, entries: Vec<RaftEntry>, snapshot_at: Option<u64>) -> StoreWri
             term: Term(id),
             ..HardState::default()
         }),
+        lifecycle: None,
     }
 }
 

@@ -23,6 +23,7 @@ fn write(id: u64) -> StoreWrite {
         snapshot: None,
         entries: Vec::new(),
         hard_state: None,
+        lifecycle: None,
     }
 }
 

@@ -95,6 +95,7 @@ impl HostileServer {
             last_spawn_counter: 0,
             global_data_update_interval: Micros::from_secs(1),
             leader: Leader::standalone(),
+            room: None,
         });
         self.send_frame(control::encode_first(&welcome).map_err(failure)?)
     }

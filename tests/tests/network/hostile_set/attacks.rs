@@ -121,7 +121,7 @@ async fn repeat_hello(stranger: &Stranger) -> Outcome {
     };
     drop(talker);
     let mut raw = stranger.connect().await?;
-    let first = control::encode_first(&ClientMessage::Watch).map_err(failure)?;
+    let first = control::encode_first(&ClientMessage::Watch { room: None }).map_err(failure)?;
     raw.frame(&first).await?;
     let again = control::encode(&hello("returns", Some(resume))).map_err(failure)?;
     loop {
@@ -241,7 +241,7 @@ async fn never_read(stranger: &Stranger) -> Outcome {
 
 async fn watch(stranger: &Stranger) -> Outcome {
     let mut open = Vec::new();
-    let first = control::encode_first(&ClientMessage::Watch).map_err(failure)?;
+    let first = control::encode_first(&ClientMessage::Watch { room: None }).map_err(failure)?;
     for _ in 0..CONNECTIONS {
         let mut raw = stranger.connect().await?;
         raw.frame(&first).await?;

@@ -340,7 +340,7 @@ impl Frontend {
                 core.server.handle(now, connected(at_core));
                 encode_first(&message).unwrap()
             }
-            ClientMessage::Hello(_) | ClientMessage::Watch => {
+            ClientMessage::Hello(_) | ClientMessage::Watch { .. } => {
                 return self.send(connection, &ServerMessage::Leader(self.leader_message()));
             }
             _ => encode(&message).unwrap(),
@@ -398,6 +398,7 @@ impl Frontend {
             serves: self.leads(),
             go_to: None,
             servers,
+            room: None,
         }
     }
 

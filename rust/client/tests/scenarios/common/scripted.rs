@@ -197,6 +197,7 @@ pub fn welcome(player: PlayerId, log_index: u64) -> Welcome {
         last_spawn_counter: 0,
         global_data_update_interval: Micros::from_secs(1),
         leader: Leader::standalone(),
+        room: None,
     }
 }
 

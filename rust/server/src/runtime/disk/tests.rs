@@ -72,6 +72,7 @@ fn append(index: u64, bytes: usize) -> StoreWrite {
             data: vec![1; bytes].into(),
         }],
         hard_state: None,
+        lifecycle: None,
     }
 }
 

@@ -6,6 +6,7 @@ use synced_protocol::{
     control::{self, FirstFrame},
     link::{CloseReason, ConnectionId, Event, Logic, Output, Target},
     message::{ClientMessage, Game, Hello, JoinKey, Refusal, ServerMessage, SignedToken},
+    room::RoomRequest,
     time::Micros,
 };
 use synced_transport::{ClientEndpoint, ClientEndpointConfig, DriverHandle, Waker};
@@ -33,6 +34,8 @@ impl Player {
             key: JoinKey([1; 16]),
             resume: None,
             token: self.token.clone(),
+            device: None,
+            room: RoomRequest::Default,
         })
     }
 }

@@ -432,6 +432,7 @@ impl Players {
                 serves: true,
                 ..io.cluster.leader_update()
             },
+            room: None,
         };
         self.resumed += u64::from(resumed);
         io.gateway.set_state(id, ConnectionState::Joined(player));

@@ -32,6 +32,7 @@ pub struct Client {
     pub snapshot_frames: usize,
     /// Leader updates received.
     pub leader_updates: Vec<Leader>,
+    pub rooms: Vec<synced_protocol::room::RoomInfo>,
     parts: Vec<synced_protocol::message::SnapshotPart>,
     world: Option<World>,
     received_first_frame: bool,
@@ -151,6 +152,7 @@ impl Client {
                 log_index,
                 reason,
             } => self.rejected.push((seq, log_index, reason)),
+            ServerMessage::Rooms(rooms) => self.rooms = rooms,
             ServerMessage::Leader(leader) => self.leader_updates.push(leader),
         }
     }

@@ -5,6 +5,7 @@ use synced_protocol::{
     live::{Fit, LiveWriter},
     message::{Hello, JoinKey, SignedToken},
     mutation::{Lane, Spawn},
+    room::RoomRequest,
     time::Micros,
     value::Value,
 };
@@ -24,6 +25,8 @@ pub fn hello(name: &str) -> Hello {
         key: key(name),
         resume: None,
         token: SignedToken::default(),
+        device: None,
+        room: RoomRequest::Default,
     }
 }
 

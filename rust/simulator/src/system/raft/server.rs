@@ -245,6 +245,7 @@ impl PeerLogic for RaftServer {
                 let _ = self.consensus.receive(now, server, bytes);
             }
             PeerEvent::Request { request, bytes } => self.handle_admin_request(request, &bytes),
+            PeerEvent::Loaded { .. } => {}
             PeerEvent::Stored { write } => self.consensus.stored(now, write),
             PeerEvent::StoreFailed { reason } => self.consensus.store_failed(now, reason),
         }

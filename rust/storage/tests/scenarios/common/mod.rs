@@ -168,6 +168,7 @@ pub(crate) fn nothing(group: GroupId) -> StoreWrite {
         snapshot: None,
         entries: Vec::new(),
         hard_state: None,
+        lifecycle: None,
     }
 }
 
