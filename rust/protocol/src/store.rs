@@ -177,6 +177,22 @@ pub struct StoredGroup {
 }
 
 impl StoredGroup {
+    /// Creates the state of an unloaded group. Only the index and term of its snapshot are known.
+    #[must_use]
+    pub fn unloaded(group: GroupId, hard_state: HardState, index: LogIndex, term: Term) -> Self {
+        Self {
+            group,
+            hard_state,
+            snapshot: Arc::new(LogSnapshot {
+                index,
+                term,
+                ..LogSnapshot::initial(Members::default())
+            }),
+            entries: Vec::new(),
+            is_unloaded: true,
+        }
+    }
+
     /// Creates the state of a new group with these members.
     #[must_use]
     pub fn new(group: GroupId, members: Members) -> Self {

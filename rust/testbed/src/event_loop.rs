@@ -12,7 +12,7 @@ use synced_protocol::{
     id::ServerId,
     link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Output, Target},
     peer::{PeerEvent, PeerLogic, PeerOutput, RequestId},
-    store::{StoreWrite, StoredGroup},
+    store::{Lifecycle, StoreWrite, StoredGroup},
     time::Micros,
 };
 
@@ -538,9 +538,16 @@ impl<S: PeerLogic, C: Logic> EventLoop<S, C> {
 
     fn store(&mut self, id: ServerId, write: StoreWrite) {
         let (write_id, local) = (write.id, self.local(id));
+        let loaded = (write.lifecycle == Some(Lifecycle::Load)).then_some(write.group);
         let machine = self.machine_mut(id);
         let (stored, delay) = (PeerEvent::Stored { write: write_id }, machine.disk_delay);
-        let event = match machine.disk.write(write) {
+        let written = machine.disk.write(write);
+        if let (Some(group), Ok(())) = (loaded, &written) {
+            let stored = machine.disk.load(group);
+            self.schedule(self.now + delay, id, PeerEvent::Loaded { group, stored });
+        }
+        let machine = self.machine_mut(id);
+        let event = match written {
             Ok(()) if delay > Micros::ZERO => return self.schedule(self.now + delay, id, stored),
             Ok(()) => {
                 machine.disk.sync(write_id);

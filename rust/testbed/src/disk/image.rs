@@ -4,7 +4,7 @@ use std::{collections::VecDeque, sync::Arc};
 
 use synced_protocol::{
     id::{GroupId, LogIndex},
-    store::{HardState, LogSnapshot, RaftEntry, StoreWrite, StoredGroup},
+    store::{HardState, Lifecycle, LogSnapshot, RaftEntry, StoreWrite, StoredGroup},
 };
 
 /// The contents of one group.
@@ -17,6 +17,9 @@ pub struct GroupImage {
     /// Entries that the snapshot replaced, kept for the checker.
     compacted: VecDeque<RaftEntry>,
     entries: VecDeque<RaftEntry>,
+    is_unloaded: bool,
+    /// Whether the snapshot cannot be read.
+    is_damaged: bool,
 }
 
 /// The maximum number of compacted entries that are kept.
@@ -31,6 +34,8 @@ impl GroupImage {
             snapshot: group.snapshot,
             compacted: VecDeque::new(),
             entries: group.entries.into(),
+            is_unloaded: group.is_unloaded,
+            is_damaged: false,
         }
     }
 
@@ -44,6 +49,10 @@ impl GroupImage {
     #[must_use]
     pub const fn snapshot(&self) -> &Arc<LogSnapshot> {
         &self.snapshot
+    }
+
+    pub(super) const fn damage(&mut self) {
+        self.is_damaged = true;
     }
 
     pub(super) const fn forget_vote(&mut self) {
@@ -90,13 +99,37 @@ impl GroupImage {
     /// Returns the group as a starting process would read it.
     #[must_use]
     pub fn to_stored(&self, group: GroupId) -> StoredGroup {
-        StoredGroup {
+        let is_unloaded = self.is_unloaded && self.entries.is_empty();
+        let loaded = if is_unloaded {
+            None
+        } else {
+            self.load(group).ok()
+        };
+        loaded.unwrap_or_else(|| {
+            StoredGroup::unloaded(
+                group,
+                self.hard_state,
+                self.snapshot.index,
+                self.snapshot.term,
+            )
+        })
+    }
+
+    /// Returns the group as a [load](Lifecycle::Load) would read it.
+    ///
+    /// # Errors
+    /// Returns the reason if the snapshot is damaged.
+    pub fn load(&self, group: GroupId) -> Result<StoredGroup, String> {
+        if self.is_damaged {
+            return Err(format!("the snapshot of {group} is damaged"));
+        }
+        Ok(StoredGroup {
             group,
             hard_state: self.hard_state,
             snapshot: self.snapshot.clone(),
             entries: self.entries.iter().cloned().collect(),
             is_unloaded: false,
-        }
+        })
     }
 
     /// Applies a write.
@@ -113,6 +146,16 @@ impl GroupImage {
                 return Err(format!("the write lowers the term to {}", hard_state.term));
             }
             self.hard_state = hard_state;
+        }
+        match write.lifecycle {
+            Some(Lifecycle::Unload) if !self.entries.is_empty() => {
+                return Err(
+                    "cannot unload a group whose snapshot does not cover its log".to_owned(),
+                );
+            }
+            Some(Lifecycle::Unload) => self.is_unloaded = true,
+            Some(Lifecycle::Load) => self.is_unloaded = false,
+            Some(Lifecycle::Remove) | None => {}
         }
         Ok(())
     }
@@ -134,6 +177,7 @@ impl GroupImage {
         let too_many = self.compacted.len().saturating_sub(COMPACTED_MAX);
         self.compacted.drain(..too_many);
         self.snapshot = snapshot.clone();
+        self.is_damaged = false;
     }
 
     fn append(&mut self, entries: &[RaftEntry]) -> Result<(), String> {

@@ -13,7 +13,7 @@ use std::{
 
 use synced_protocol::{
     id::GroupId,
-    store::{Members, StoreWrite, StoredGroup, WriteId},
+    store::{Lifecycle, Members, StoreWrite, StoredGroup, WriteId},
 };
 
 pub use self::image::GroupImage;
@@ -166,6 +166,27 @@ impl SimulatedDisk {
         Some(image.to_stored(group))
     }
 
+    /// Returns the result of a [load](Lifecycle::Load).
+    ///
+    /// # Errors
+    /// Returns the reason if the group is damaged or does not exist.
+    pub fn load(&self, group: GroupId) -> Result<StoredGroup, String> {
+        let image = self.latest.get(&group);
+        image
+            .ok_or_else(|| format!("{group} does not exist"))?
+            .load(group)
+    }
+
+    /// Damages a group's snapshot until it is replaced. The group then opens as unloaded, and
+    /// loading it fails.
+    pub fn damage(&mut self, group: GroupId) {
+        for image in [&mut self.latest, &mut self.durable] {
+            if let Some(image) = image.get_mut(&group) {
+                image.damage();
+            }
+        }
+    }
+
     /// Erases the votes. A real disk must never do this; it is a bug to inject.
     pub fn forget_votes(&mut self) {
         for image in self.latest.values_mut().chain(self.durable.values_mut()) {
@@ -176,6 +197,10 @@ impl SimulatedDisk {
 
 fn apply(image: &mut DiskImage, write: &StoreWrite) -> Result<(), String> {
     let group = write.group;
+    if write.lifecycle == Some(Lifecycle::Remove) {
+        image.remove(&group);
+        return Ok(());
+    }
     if let (None, Some(snapshot)) = (image.get(&group), &write.snapshot) {
         let created = StoredGroup {
             snapshot: Arc::clone(snapshot),
