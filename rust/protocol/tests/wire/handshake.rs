@@ -15,7 +15,7 @@ use synced_protocol::{
 
 use crate::golden::{assert_frame, assert_no_tag, dump, hex};
 
-const PREFACE: &str = "53 59 4e 44  05 00 # SYND, version 5\n";
+const PREFACE: &str = "53 59 4e 44  06 00 # SYND, version 6\n";
 const HELLO: &str = "
     00              # Hello
     03 637570       # game name
@@ -24,6 +24,8 @@ const HELLO: &str = "
     4b4b4b4b4b4b4b4b4b4b4b4b4b4b4b4b  # key
     00              # resume: none
     02 612e         # signed token
+    00              # room: default
+    00              # device key: none
 ";
 
 fn game(version: &str) -> Game {
@@ -90,7 +92,8 @@ fn new_and_resuming_hellos_match_golden_bytes() {
          01                                      # resume: some
          303132333435363738396162636465666768696a6b6c6d6e # token
          fb 2c01                                 # cursor
-         02 612e                                 # signed token",
+         02 612e                                 # signed token
+         00 00                                   # default room, no device key",
     );
 }
 
@@ -121,7 +124,8 @@ fn a_welcome_matches_golden_bytes() {
          fc 00000100                             # last seq
          fa                                      # last spawn counter
          fc 40420f00                             # global data update interval
-         00 00  01 00  01  00  00                # leader: standalone",
+         00 00  01 00  01  00  00  00            # leader: standalone
+         00                                      # room: default",
     );
 }
 
@@ -151,7 +155,8 @@ fn a_cluster_status_matches_golden_bytes() {
          01 04           # go to: some
          02              # servers: server, address, is up
          01      03 613a31 01
-         fb 2c01 01 62 00",
+         fb 2c01 01 62 00
+         00              # room: default",
     );
     let nobody = Leader {
         leader: None,
@@ -161,13 +166,13 @@ fn a_cluster_status_matches_golden_bytes() {
     };
     assert_frame(
         &ServerMessage::Leader(nobody),
-        "05  02  fb 2c01  00  01  00  00",
+        "05  02  fb 2c01  00  01  00  00  00",
     );
 }
 
 #[test]
 fn a_watch_may_be_the_first_message() {
-    let frame = hex(&[PREFACE, "04 # Watch"].concat());
+    let frame = hex(&[PREFACE, "04 00 # Watch: the default room"].concat());
     let first = control::encode_first(&ClientMessage::Watch { room: None }).unwrap();
     assert_eq!(dump(&first), dump(&frame));
 }
@@ -210,5 +215,5 @@ fn each_refusal_matches_golden_bytes() {
         minutes: 30,
     };
     assert_frame(&refused(removed), "01 06  03 62 79 65  1e");
-    assert_no_tag::<ServerMessage>("01 07");
+    assert_no_tag::<ServerMessage>("01 08");
 }

@@ -18,6 +18,7 @@ use synced_protocol::{
     value::Value,
 };
 
+use crate::rooms;
 use crate::{
     golden::{dump, hex},
     mutations::cup,
@@ -83,6 +84,8 @@ fn frames() -> Vec<Vec<u8>> {
         control::encode(&every_list_of_a_snapshot()),
         control::encode(&final_values()),
         control::encode(&leader_status()),
+        control::encode(&rooms::quick_match()),
+        control::encode(&rooms::list()),
     ]
     .map(|frame| frame.unwrap().to_vec())
     .to_vec()

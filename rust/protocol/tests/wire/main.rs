@@ -18,5 +18,6 @@ mod messages;
 mod mutations;
 mod rejections;
 mod replicas;
+mod rooms;
 mod values;
 mod version;

@@ -72,12 +72,6 @@ fn an_interest_message_matches_golden_bytes() {
 }
 
 #[test]
-fn watch_is_the_last_client_message_type() {
-    assert_frame(&ClientMessage::Watch { room: None }, "04 00");
-    assert_no_tag::<ClientMessage>("05");
-}
-
-#[test]
 fn a_snapshot_with_every_field_matches_golden_bytes() {
     let mut spawn = cup();
     spawn.properties = vec![PropertySpec {
@@ -204,9 +198,4 @@ fn each_change_in_a_commit_matches_golden_bytes() {
     };
     assert_frame(&commit(used), "03 05 06  04  07 03");
     assert_no_tag::<ServerMessage>("03 05 06 05");
-}
-
-#[test]
-fn leader_is_the_last_server_message_type() {
-    assert_no_tag::<ServerMessage>("06");
 }

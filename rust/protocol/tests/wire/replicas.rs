@@ -32,10 +32,10 @@ fn assert_replica<M: Message + PartialEq + Debug>(message: &M, golden: &str) {
     let longer = [&golden, [0].as_slice()].concat();
     let trailing = ReplicaError::Broken(DecodeError::Trailing);
     assert_eq!(replica::decode::<M>(&longer), Err(trailing));
-    let later = [&[2], &golden[1..]].concat();
+    let later = [&[3], &golden[1..]].concat();
     assert_eq!(
         replica::decode::<M>(&later),
-        Err(ReplicaError::OtherVersion(2))
+        Err(ReplicaError::OtherVersion(3))
     );
 }
 
@@ -47,7 +47,7 @@ fn a_log_entry_matches_golden_bytes() {
             player: PlayerId(7),
         },
     };
-    assert_replica(&entry, "01 06 02 07 # version, hlc, left: player");
+    assert_replica(&entry, "02 06 02 07 # version, hlc, left: player");
 }
 
 #[test]
@@ -64,7 +64,7 @@ fn each_replica_part_matches_golden_bytes() {
     };
     assert_replica(
         &ReplicaPart::World(part),
-        "01  00  0c 03 00 00 01 05 00 00 01",
+        "02  00  0c 03 00 00 01 05 00 00 01",
     );
     let players = vec![PlayerRecord {
         player: PlayerId(1),
@@ -81,7 +81,7 @@ fn each_replica_part_matches_golden_bytes() {
     }];
     assert_replica(
         &ReplicaPart::PlayerRecords { players },
-        "01  01  01  01 4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  08
+        "02  01  01  01 4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  08
          01 41414141 41414141 41414141 41414141 04  03  fb2c01 02 05",
     );
     let end = ReplicaPart::End {
@@ -89,9 +89,9 @@ fn each_replica_part_matches_golden_bytes() {
         touched_until: Micros(6),
         digest: 0x0123_4567_89ab_cdef,
     };
-    assert_replica(&end, "01  02  09 06 fd efcdab8967452301");
+    assert_replica(&end, "02  02  09 06 fd efcdab8967452301");
     let creators = vec![(NodeId(5), NetworkHash(8))];
-    assert_replica(&ReplicaPart::Creators { creators }, "01  03  01  05 08");
+    assert_replica(&ReplicaPart::Creators { creators }, "02  03  01  05 08");
 }
 
 #[test]
@@ -111,7 +111,7 @@ fn a_live_snapshot_matches_golden_bytes() {
     };
     assert_replica(
         &standby,
-        "01
+        "02
          01  02  00  fb e803  02 0101 # live: node, property, stamp, a value of two bytes
          01  03  fb e803  02 abcd     # poses: node, sent at, a batch of two bytes",
     );
