@@ -28,6 +28,11 @@ pub(crate) enum LeaderUpdate {
     Changed,
 }
 
+/// Whether a message comes from a server that holds no replica of the room.
+pub(crate) const fn is_referral(message: &Leader) -> bool {
+    !message.serves && message.leader.is_none() && message.go_to.is_some()
+}
+
 impl ClusterView {
     /// Handles a `Leader` message.
     pub(crate) fn learn(&mut self, message: &Leader) -> LeaderUpdate {
@@ -43,6 +48,13 @@ impl ClusterView {
         } else {
             LeaderUpdate::Unchanged
         }
+    }
+
+    /// Handles the servers that a server without a replica of the room names. Its term may be old,
+    /// but the room may have left every server that this client knows.
+    pub(crate) fn learn_referral(&mut self, servers: &[ServerEntry]) {
+        self.learn_servers(servers);
+        self.leader = self.leader.filter(|leader| self.has(*leader));
     }
 
     /// Whether there are several servers.

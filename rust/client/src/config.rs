@@ -3,6 +3,7 @@
 use synced_protocol::{
     input::Precision,
     message::{Game, ResumeToken, SignedToken},
+    room::RoomRequest,
     time::Micros,
 };
 
@@ -19,6 +20,8 @@ pub struct SessionConfig {
     pub player_name: String,
     /// The token that authenticates the player, if the server requires authentication.
     pub token: SignedToken,
+    /// The room to join or create.
+    pub room: RoomRequest,
     /// The secret that identifies the player who hosts the server.
     pub host_token: Option<ResumeToken>,
     /// Settings for sending live data.
@@ -43,6 +46,7 @@ impl SessionConfig {
             game,
             player_name: player_name.into(),
             token: SignedToken::default(),
+            room: RoomRequest::Default,
             host_token: None,
             live: LiveConfig::default(),
             playout: PlayoutConfig::default(),

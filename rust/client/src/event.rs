@@ -7,6 +7,7 @@ use synced_protocol::{
     link::CloseReason,
     message::{PlayerEntry, Refusal, ServerEntry},
     mutation::{ParentRef, Rejection, Spawn},
+    room::RoomInfo,
     simulation::Simulator,
     time::Micros,
     value::Value,
@@ -21,6 +22,9 @@ pub enum SessionEvent {
     /// The server has accepted this player. Events for the current world follow, then
     /// [`SessionEvent::Joined`].
     Welcomed(PlayerId),
+    /// The room that has accepted this player. Sent before [`SessionEvent::Welcomed`], and again if
+    /// a later welcome describes the room differently. Not sent for the default room.
+    Room(Box<RoomInfo>),
     /// The session is up. The preceding events contained the whole world.
     Joined(Joined),
     /// The client is now connected to a different server. Also sent when the session comes up. The

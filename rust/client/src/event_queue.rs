@@ -77,6 +77,13 @@ pub(crate) fn memory_bytes(event: &SessionEvent) -> usize {
             let each = servers.iter().map(|it| PROPERTY_BYTES + it.address.len());
             each.sum()
         }
+        SessionEvent::Room(room) => {
+            let each = room
+                .properties
+                .iter()
+                .map(|it| size_of_val(it) + it.bytes());
+            size_of_val(&**room) + room.name.len() + room.region.len() + each.sum::<usize>()
+        }
         SessionEvent::Joints { joints, .. } => size_of_val(&**joints),
         SessionEvent::Stats(stats) => size_of_val(&**stats),
         _ => 0,

@@ -8,6 +8,7 @@
 //! | [`session`] | handshake, snapshot, commits, failover and reconnection |
 //! | [`command`], [`event`] | commands from the game, and events for the game |
 //! | [`mod@session_channel`] | passes commands and events between threads without blocking |
+//! | [`RoomBrowser`] | lists the public rooms of a game |
 //! | [`feed`] | samples of a tracked controller |
 //! | [`reconcile`] | client-side prediction of the player's own writes |
 //! | [`playout`] | jitter buffer, interpolation and extrapolation of other players' live data |
@@ -31,6 +32,8 @@ pub mod playout;
 mod proposals;
 pub mod reconcile;
 mod replica;
+mod room_browser;
+mod room_choice;
 mod server_discovery;
 pub mod session;
 pub mod session_channel;
@@ -42,5 +45,6 @@ mod world_diff;
 
 pub use config::{LiveConfig, PlayoutConfig, RetryPolicy, SessionConfig};
 pub use feed::TrackerFeed;
+pub use room_browser::RoomBrowser;
 pub use session::Session;
 pub use session_channel::{NetworkSession, SessionChannel, session_channel};

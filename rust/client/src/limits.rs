@@ -145,6 +145,10 @@ pub const DISCOVERY_BACKOFF_MIN: Micros = Micros::from_millis(4);
 pub const DISCOVERY_BACKOFF_MAX: Micros = Micros::from_millis(250);
 /// A session that was up for this long resets the backoff of server discovery.
 pub const DISCOVERY_STABLE_AFTER: Micros = Micros::from_millis(500);
+/// How often a session asks for another room if the room that a server chose is full or closed.
+pub const ROOM_RESTARTS_MAX: u8 = 3;
+/// The delay before a session asks for another room, so that the directory learns of the change.
+pub const ROOM_RESTART_DELAY: Micros = Micros::from_millis(250);
 
 const _: () = assert!(HOSTILE_SERVER_MEMORY_MAX == 768 * MIB);
 const _: () = assert!(STANDBY_CONNECTIONS_MAX + DISCOVERY_CONNECTIONS_MAX < MAX_SERVERS);

@@ -6,7 +6,7 @@ use synced_protocol::{
     id::LogIndex,
     link::{CloseCode, CloseReason, ConnectionId, Output},
     message::{ClientMessage, Hello, Refusal, Resume},
-    room::RoomRequest,
+    room::RoomRefusal,
 };
 use synced_world::World;
 
@@ -90,7 +90,18 @@ impl Session {
     }
 
     pub(super) fn refused(&mut self, refusal: Refusal) {
+        let refusal = self.room.explain(refusal);
+        if !self.has_joined() && self.room.start_over(&refusal) {
+            self.ask_for_another_room();
+            return;
+        }
         let reason = match refusal {
+            // Another server, or a later attempt, can still find the player's room.
+            Refusal::Room(RoomRefusal::Unavailable | RoomRefusal::TooManyAttempts)
+                if self.has_joined() =>
+            {
+                return self.drop_connection(CloseCode::Done);
+            }
             // A player who is still in the session needs no token, so this player must have been
             // removed.
             Refusal::Token(_) if self.has_joined() => EndReason::Expired,
@@ -119,7 +130,7 @@ impl Session {
             return;
         }
         self.phase = Phase::Ended;
-        self.close_all();
+        self.close_all_but(None);
         self.emit_stats();
         self.emit(SessionEvent::Ended(reason));
     }
@@ -136,11 +147,12 @@ impl Session {
         }
     }
 
-    fn close_all(&mut self) {
+    pub(super) fn close_all_but(&mut self, kept: Option<ConnectionId>) {
         let open: Vec<_> = self
             .connections
             .iter()
             .map(|(connection, _)| connection)
+            .filter(|connection| Some(*connection) != kept)
             .collect();
         for connection in open {
             self.close(connection, CloseCode::Done);
@@ -171,7 +183,7 @@ impl Session {
                 .map(|token| Resume { token, cursor }),
             token: self.config.token.clone(),
             device: None,
-            room: RoomRequest::Default,
+            room: self.room.request(),
         }
     }
 

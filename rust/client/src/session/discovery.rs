@@ -9,7 +9,7 @@ use synced_protocol::{
 
 use super::{Phase, Session};
 use crate::{
-    cluster_view::LeaderUpdate,
+    cluster_view::{LeaderUpdate, is_referral},
     event::EndReason,
     limits::{FAILOVER_GRACE, NAMED_SERVER_TIMEOUT, SUSPICION_MIN},
 };
@@ -97,7 +97,16 @@ impl Session {
         connection: ConnectionId,
         message: &Leader,
     ) -> LeaderUpdate {
-        let update = self.cluster.learn(message);
+        let is_own_room = self.room.is(message.room);
+        let update = if is_own_room && !is_referral(message) {
+            self.cluster.learn(message)
+        } else {
+            // Terms of different rooms are unrelated, but any server is better than none.
+            if is_own_room || !self.cluster.has_several_servers() {
+                self.cluster.learn_referral(&message.servers);
+            }
+            LeaderUpdate::Unchanged
+        };
         if let Some(entry) = self.connections.get_mut(connection) {
             entry.serves = message.serves;
         }
@@ -108,6 +117,7 @@ impl Session {
 
     /// Handles a redirect from the current server or from the server being tried.
     pub(super) fn redirected(&mut self, connection: ConnectionId, message: &Leader) {
+        self.pin_room(connection, message.room);
         let update = self.learn_leader(connection, message);
         let sends_away = message.go_to.is_some();
         if message.serves && !sends_away && matches!(self.phase, Phase::HelloSent { .. }) {
@@ -230,8 +240,8 @@ impl Session {
     }
 
     /// Returns the routes in order of preference: connected servers that accept players, the
-    /// leader, other connected servers, the remaining servers of the cluster, and finally the
-    /// configured addresses.
+    /// leader, the room's other connected servers, its remaining servers, connected servers that
+    /// do not hold the room, and finally the configured addresses.
     fn routes(&self) -> Vec<Route> {
         let leader = self.cluster.leader();
         let connected = self.connections.iter();
@@ -255,13 +265,16 @@ impl Session {
             .filter(|leader| !is_serving(*leader))
             .and_then(|leader| self.route_to(leader));
         let others = others.iter().filter(|(_, entry)| entry.server != leader);
+        let (others, outsiders): (Vec<_>, Vec<_>) =
+            others.partition(|(_, entry)| entry.server.is_some_and(|it| self.cluster.has(it)));
         let existing = |(id, _): &(ConnectionId, _)| Route::Existing(*id);
         let mut routes: Vec<_> = serving.iter().map(existing).collect();
         routes.extend(to_leader);
-        routes.extend(others.map(existing));
+        routes.extend(others.into_iter().map(existing));
         let unconnected = self.reachable_servers();
         let unconnected = unconnected.filter(|server| Some(*server) != leader);
         routes.extend(unconnected.filter_map(|server| self.route_to(server)));
+        routes.extend(outsiders.into_iter().map(existing));
         routes.push(Route::New(None, Target::Configured));
         routes
     }

@@ -78,6 +78,10 @@ impl Session {
     }
 
     pub(super) fn welcomed(&mut self, connection: ConnectionId, welcome: Welcome) {
+        if !self.enter_room(connection, &welcome) {
+            self.protocol_error();
+            return;
+        }
         if self.learn_leader(connection, &welcome.leader) == LeaderUpdate::Stale {
             self.decline(connection);
             return;

@@ -23,6 +23,7 @@ mod handshake;
 mod live_lane;
 mod predicted_rules;
 mod prediction;
+mod room;
 mod standby;
 mod standby_backoff;
 
@@ -51,6 +52,7 @@ use crate::{
     event_queue::EventQueue,
     interests::Interests,
     proposals::Proposals,
+    room_choice::RoomChoice,
     server_discovery::ServerDiscovery,
     stats::{Counters, SessionMeter, WorldStats},
     upstream::Upstream,
@@ -65,6 +67,7 @@ pub const STATS_INTERVAL: Micros = Micros::from_secs(1);
 pub struct Session {
     config: SessionConfig,
     key: JoinKey,
+    room: RoomChoice,
     phase: Phase,
     now: Micros,
     identity: Option<Identity>,
@@ -163,6 +166,7 @@ impl Session {
             backoff: Backoff::new(config.retry, seed),
             upstream: Upstream::new(config.live),
             downstream: Downstream::new(config.playout),
+            room: RoomChoice::new(config.room.clone()),
             config,
             key,
             phase: Phase::Waiting {

@@ -12,7 +12,7 @@ use synced_protocol::{
 
 use super::{Phase, Session};
 use crate::{
-    cluster_view::LeaderUpdate,
+    cluster_view::{LeaderUpdate, is_referral},
     event::SessionEvent,
     limits::{DISCOVERY_CONNECTIONS_MAX, STANDBY_CONNECTIONS_MAX},
     stats::KnownServersStats,
@@ -54,10 +54,10 @@ impl Session {
 
     /// Subscribes to cluster status changes on a standby connection.
     pub(super) fn send_watch(&mut self, connection: ConnectionId) {
-        if let Ok(frame) = self
-            .connections
-            .encode(connection, &ClientMessage::Watch { room: None })
-        {
+        let watch = ClientMessage::Watch {
+            room: self.room.code(),
+        };
+        if let Ok(frame) = self.connections.encode(connection, &watch) {
             self.send_frame(connection, frame);
         }
     }
@@ -95,6 +95,9 @@ impl Session {
                 let update = self.learn_leader(connection, &message);
                 if self.is_served() {
                     self.check_server(led_before, &message);
+                } else if is_referral(&message) && matches!(self.phase, Phase::Waiting { .. }) {
+                    self.discovery.prefer(message.go_to);
+                    self.follow();
                 } else if message.serves
                     || (update == LeaderUpdate::Changed && self.cluster.leader().is_some())
                 {
@@ -257,6 +260,10 @@ impl Session {
     }
 
     fn standby_max(&self) -> usize {
+        // Until the first welcome, a room may not exist on its other servers, or may be replaced.
+        if !self.room.is_default() && self.identity.is_none() {
+            return 0;
+        }
         let wanted = self.config.standby_connections;
         wanted.min(STANDBY_CONNECTIONS_MAX)
     }

@@ -21,6 +21,7 @@ mod handshake;
 mod live_values;
 mod memory;
 mod prediction;
+mod rooms;
 mod session_channel;
 mod session_end;
 mod sessions;

@@ -214,6 +214,7 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::Despawned { .. }
         | SessionEvent::Reparented { .. }
         | SessionEvent::Clock(_)
+        | SessionEvent::Room(_)
         | SessionEvent::Servers(_)
         | SessionEvent::Stats(_)
         | SessionEvent::Input { .. }

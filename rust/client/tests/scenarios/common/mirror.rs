@@ -11,6 +11,7 @@ use synced_protocol::{
     input::{HandJoints, InputFrame, Pose},
     message::ServerEntry,
     mutation::{ParentRef, Rejection},
+    room::RoomInfo,
     time::Micros,
     value::Value,
 };
@@ -39,6 +40,7 @@ pub struct Mirror {
     pub attempts: Vec<u32>,
     pub leaders: Vec<(ServerId, Term)>,
     pub servers: Vec<ServerEntry>,
+    pub room: Option<RoomInfo>,
     pub clock: ClockEstimate,
     pub stats: ClientStats,
     pub ended: Option<EndReason>,
@@ -90,6 +92,7 @@ impl Mirror {
                 self.leaders.push((server, term));
             }
             SessionEvent::Servers(servers) => self.servers = servers,
+            SessionEvent::Room(room) => self.room = Some(*room),
             SessionEvent::Ended(reason) => self.ended = Some(reason),
             SessionEvent::Clock(clock) => self.clock = clock,
             SessionEvent::CommitEnd(end) => self.end_commit(end),
