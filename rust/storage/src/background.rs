@@ -1,23 +1,26 @@
 //! Slow file operations, on a dedicated thread.
 
 use std::{
-    collections::{BTreeMap, btree_map::Entry},
+    collections::{BTreeMap, VecDeque, btree_map::Entry},
     path::PathBuf,
     sync::{
         Arc,
         mpsc::{self, Receiver, RecvTimeoutError, Sender, TryRecvError},
     },
-    time::Duration,
+    time::{Duration, Instant},
 };
 
-use synced_protocol::{id::GroupId, store::LogSnapshot};
+use synced_protocol::{
+    id::GroupId,
+    store::{LogSnapshot, StoredGroup},
+};
 
 use crate::{
-    disk::{FolderLock, delete},
-    error::StorageResult,
-    group_state::SnapshotRef,
+    disk::{FolderLock, delete, sync_folder},
+    error::{StorageError, StorageResult},
+    group_state::{GroupState, SnapshotRef},
     log_file::LogFile,
-    snapshot_file,
+    snapshot_file::{self, read_snapshot},
 };
 
 /// The interval at which the log is synced if writes do not wait for the disk. It bounds the data
@@ -25,32 +28,57 @@ use crate::{
 const SYNC_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Performs the slow work of a [`Store`](crate::Store), so that writes do not wait for it: writes
-/// most snapshots, syncs the log and deletes obsolete files. The folder stays locked while this
-/// value exists.
+/// most snapshots, loads groups, syncs the log and deletes obsolete files. The folder stays locked
+/// while this value exists.
 #[derive(Debug)]
 pub struct Background {
     folder: PathBuf,
     log: Arc<LogFile>,
     tasks: Receiver<Task>,
-    written: Sender<Result<SnapshotRef, String>>,
+    /// The snapshots to write. All other tasks overtake them.
+    queue: VecDeque<Compaction>,
+    /// The snapshots that are written, and are reported after one sync of the folder.
+    unreported: Vec<Compaction>,
+    /// The files to delete after the next sync of the log.
+    obsolete: Vec<PathBuf>,
+    next_sync: Instant,
+    written: Sender<Result<Compaction, String>>,
     _lock: FolderLock,
+}
+
+/// A snapshot that only compacts a group's log, and the number of its file.
+#[derive(Debug, Clone)]
+pub(crate) struct Compaction {
+    pub(crate) group: GroupId,
+    pub(crate) file: u64,
+    pub(crate) snapshot: Arc<LogSnapshot>,
 }
 
 #[derive(Debug)]
 enum Task {
-    Write(SnapshotRef, Arc<LogSnapshot>),
-    /// The log continues in this file. Once it is synced, the listed files can be deleted.
-    Switch(Arc<LogFile>, Vec<PathBuf>),
+    Write(Compaction),
+    /// Reports a group, with this snapshot if it is still in memory.
+    Load(GroupId, Box<GroupState>, Option<Arc<LogSnapshot>>),
+    /// The log continues in this file.
+    Switch(Arc<LogFile>),
+    /// These files can be deleted once the log is synced.
+    Delete(Vec<PathBuf>),
 }
 
+type OnLoaded<'a> = &'a dyn Fn(GroupId, Result<StoredGroup, String>);
+
 impl Background {
-    /// Runs until the store is closed or dropped.
+    /// Runs until the store is closed or dropped. Calls `loaded` with the result of each
+    /// [load](synced_protocol::store::Lifecycle::Load).
     ///
     /// # Errors
-    /// Returns [`System`](crate::StorageError::System) if a file operation fails. No data is lost,
-    /// but the store accepts no more writes.
-    pub fn run(mut self) -> StorageResult<()> {
-        let ended = self.work();
+    /// Returns [`System`](crate::StorageError::System) if a file cannot be written. No data is
+    /// lost, but the store accepts no more writes.
+    pub fn run(
+        mut self,
+        loaded: impl Fn(GroupId, Result<StoredGroup, String>),
+    ) -> StorageResult<()> {
+        let ended = self.work(&loaded);
         if let Err(error) = &ended {
             // Fails only if the store has been dropped.
             let _ = self.written.send(Err(error.to_string()));
@@ -58,38 +86,97 @@ impl Background {
         ended
     }
 
-    fn work(&mut self) -> StorageResult<()> {
+    fn work(&mut self, loaded: OnLoaded<'_>) -> StorageResult<()> {
         loop {
-            match self.tasks.recv_timeout(SYNC_INTERVAL) {
-                Ok(Task::Write(new, snapshot)) => {
-                    let sync_log = || self.log.sync();
-                    snapshot_file::write(&self.folder, new.file, &snapshot, sync_log)?;
-                    let _ = self.written.send(Ok(new));
-                }
-                Ok(Task::Switch(log, obsolete)) => {
-                    self.log.sync()?;
-                    log.sync()?;
-                    self.log = log;
-                    delete(obsolete);
-                }
-                Err(RecvTimeoutError::Timeout) => self.log.sync()?,
-                Err(RecvTimeoutError::Disconnected) => return Ok(()),
+            self.attend(loaded)?;
+            if let Some(next) = self.queue.pop_front() {
+                let folder = self.folder.clone();
+                snapshot_file::write(&folder, next.file, &next.snapshot, || self.attend(loaded))?;
+                self.unreported.push(next);
+                continue;
+            }
+            self.report_written()?;
+            match self
+                .tasks
+                .recv_timeout(self.next_sync.saturating_duration_since(Instant::now()))
+            {
+                Ok(task) => self.accept(task, loaded)?,
+                Err(RecvTimeoutError::Timeout) => {}
+                Err(RecvTimeoutError::Disconnected) => return self.sync(),
             }
         }
     }
-}
 
-/// A snapshot that is queued until the previous one is on disk.
-type WaitingSnapshot = Option<(SnapshotRef, Arc<LogSnapshot>)>;
+    /// Does the work that must not wait for snapshots.
+    fn attend(&mut self, loaded: OnLoaded<'_>) -> StorageResult<()> {
+        loop {
+            if Instant::now() >= self.next_sync {
+                self.sync()?;
+            }
+            let Ok(task) = self.tasks.try_recv() else {
+                return Ok(());
+            };
+            self.accept(task, loaded)?;
+        }
+    }
+
+    fn accept(&mut self, task: Task, loaded: OnLoaded<'_>) -> StorageResult<()> {
+        match task {
+            Task::Write(compaction) => self.queue.push_back(compaction),
+            Task::Load(group, state, snapshot) => {
+                let snapshot = snapshot.map_or_else(|| self.read(state.snapshot()), Ok);
+                loaded(
+                    group,
+                    snapshot.map(|snapshot| state.stored(group, snapshot)),
+                );
+            }
+            Task::Switch(log) => {
+                self.log.sync()?;
+                self.log = log;
+            }
+            Task::Delete(obsolete) => self.obsolete.extend(obsolete),
+        }
+        Ok(())
+    }
+
+    fn read(&self, snapshot: &SnapshotRef) -> Result<Arc<LogSnapshot>, String> {
+        read_snapshot(&self.folder, snapshot)
+            .map(Arc::new)
+            .map_err(|error| match error {
+                // The usual advice, to delete the whole folder, does not apply to one room.
+                StorageError::Corrupt { file, what } => {
+                    format!("{} is damaged: {what}", file.display())
+                }
+                other => other.to_string(),
+            })
+    }
+
+    fn sync(&mut self) -> StorageResult<()> {
+        self.log.sync()?;
+        self.report_written()?;
+        delete(self.obsolete.drain(..));
+        self.next_sync = Instant::now() + SYNC_INTERVAL;
+        Ok(())
+    }
+
+    fn report_written(&mut self) -> StorageResult<()> {
+        if !self.unreported.is_empty() {
+            sync_folder(&self.folder)?;
+        }
+        for compaction in self.unreported.drain(..) {
+            let _ = self.written.send(Ok(compaction));
+        }
+        Ok(())
+    }
+}
 
 /// The store's handle to the background thread.
 #[derive(Debug)]
 pub(crate) struct BackgroundTasks {
     tasks: Sender<Task>,
-    written: Receiver<Result<SnapshotRef, String>>,
-    /// For each group, the file number of the snapshot being written, and the snapshot queued after
-    /// it.
-    pending: BTreeMap<GroupId, (u64, WaitingSnapshot)>,
+    written: Receiver<Result<Compaction, String>>,
+    /// For each group, the snapshot being written, and the one queued after it.
+    pending: BTreeMap<GroupId, (Compaction, Option<Compaction>)>,
 }
 
 impl BackgroundTasks {
@@ -100,6 +187,10 @@ impl BackgroundTasks {
             folder,
             log,
             tasks: received,
+            queue: VecDeque::new(),
+            unreported: Vec::new(),
+            obsolete: Vec::new(),
+            next_sync: Instant::now(),
             written: sender,
             _lock: lock,
         };
@@ -113,26 +204,37 @@ impl BackgroundTasks {
         )
     }
 
-    /// Queues a snapshot that only compacts the log. While one of the group's snapshots is being
-    /// written, only the latest is kept in the queue.
-    pub(crate) fn write(&mut self, new: SnapshotRef, snapshot: Arc<LogSnapshot>) {
+    /// Queues a snapshot. While one of the group's snapshots is being written, only the latest is
+    /// kept in the queue.
+    pub(crate) fn write(&mut self, new: Compaction) {
         match self.pending.entry(new.group) {
-            Entry::Occupied(mut pending) => pending.get_mut().1 = Some((new, snapshot)),
+            Entry::Occupied(mut pending) => pending.get_mut().1 = Some(new),
             Entry::Vacant(pending) => {
-                pending.insert((new.file, None));
-                self.send(Task::Write(new, snapshot));
+                pending.insert((new.clone(), None));
+                self.send(Task::Write(new));
             }
         }
     }
 
-    /// The file numbers of the snapshots being written.
-    pub(crate) fn pending(&self) -> impl Iterator<Item = u64> {
-        self.pending.values().map(|(file, _)| *file)
+    /// Forgets a group's pending snapshots, because its history was replaced or removed.
+    pub(crate) fn cancel(&mut self, group: GroupId) {
+        self.pending.remove(&group);
     }
 
-    /// Asks the thread to switch to a new log file, sync it, and then delete the obsolete files.
-    pub(crate) fn switch(&self, log: Arc<LogFile>, obsolete: Vec<PathBuf>) {
-        self.send(Task::Switch(log, obsolete));
+    /// Asks the thread to report a group with its latest snapshot.
+    pub(crate) fn load(&self, group: GroupId, state: &GroupState) {
+        let pending = self.pending.get(&group);
+        let latest =
+            pending.map(|(current, next)| Arc::clone(&next.as_ref().unwrap_or(current).snapshot));
+        self.send(Task::Load(group, Box::new(state.clone()), latest));
+    }
+
+    pub(crate) fn switch(&self, log: Arc<LogFile>) {
+        self.send(Task::Switch(log));
+    }
+
+    pub(crate) fn delete(&self, obsolete: Vec<PathBuf>) {
+        self.send(Task::Delete(obsolete));
     }
 
     fn send(&self, task: Task) {
@@ -140,9 +242,9 @@ impl BackgroundTasks {
         let _ = self.tasks.send(task);
     }
 
-    /// The next snapshot that has been written to disk, if any. The error is the reason why the
-    /// thread exited.
-    pub(crate) fn next_written(&mut self) -> Result<Option<SnapshotRef>, String> {
+    /// The next snapshot that has been written to disk, if any, and whether it is still wanted. The
+    /// error is the reason why the thread exited.
+    pub(crate) fn next_written(&mut self) -> Result<Option<(Compaction, bool)>, String> {
         let written = match self.written.try_recv() {
             Ok(written) => written?,
             Err(TryRecvError::Empty) => return Ok(None),
@@ -150,15 +252,33 @@ impl BackgroundTasks {
                 return Err("the background thread has exited".into());
             }
         };
-        if let Some((_, Some((next, snapshot)))) = self.pending.remove(&written.group) {
-            self.write(next, snapshot);
+        let is_wanted = is_pending(&self.pending, &written);
+        if is_wanted && let Some((_, Some(next))) = self.pending.remove(&written.group) {
+            self.write(next);
         }
-        Ok(Some(written))
+        Ok(Some((written, is_wanted)))
     }
 
-    /// Waits for all tasks to finish, and returns the snapshots that were written.
-    pub(crate) fn end(self) -> Result<Vec<SnapshotRef>, String> {
+    /// Waits for all tasks to finish, and returns the snapshots that were written, like
+    /// [`Self::next_written`].
+    pub(crate) fn end(self) -> Result<Vec<(Compaction, bool)>, String> {
         drop(self.tasks);
-        self.written.into_iter().collect()
+        let judge = |written| {
+            let is_wanted = is_pending(&self.pending, &written);
+            (written, is_wanted)
+        };
+        self.written
+            .into_iter()
+            .map(|written| written.map(judge))
+            .collect()
     }
+}
+
+fn is_pending(
+    pending: &BTreeMap<GroupId, (Compaction, Option<Compaction>)>,
+    written: &Compaction,
+) -> bool {
+    pending
+        .get(&written.group)
+        .is_some_and(|(current, _)| current.file == written.file)
 }

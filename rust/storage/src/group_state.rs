@@ -1,63 +1,82 @@
-//! The in-memory state of each group: everything except the contents of its entries and snapshot.
+//! The in-memory state of each group: everything except the contents of its snapshot file.
 
-use serde::{Deserialize, Serialize};
+use std::{collections::VecDeque, sync::Arc};
+
 use synced_protocol::{
     id::{GroupId, LogIndex, Term},
-    store::{HardState, LogSnapshot, RaftEntry},
+    store::{HardState, LogSnapshot, Members, RaftEntry, StoredGroup},
 };
 
-/// A group's snapshot metadata, and the number of the file that holds its contents.
-#[derive(Debug, Default, Clone, Copy, Serialize, Deserialize)]
+/// A group's snapshot metadata, and the place of its contents.
+#[derive(Debug, Default, Clone)]
 pub(crate) struct SnapshotRef {
-    pub(crate) group: GroupId,
-    pub(crate) file: u64,
     pub(crate) index: LogIndex,
     pub(crate) term: Term,
+    pub(crate) place: Place,
 }
 
-/// A group's hard state and log metadata.
-#[derive(Debug, Default, Clone, Serialize, Deserialize)]
+/// Where the contents of a snapshot are stored.
+#[derive(Debug, Clone)]
+pub(crate) enum Place {
+    /// In the snapshot file with this number.
+    File(u64),
+    /// In the log. The snapshot has no parts, and its members have no addresses.
+    Inline(Box<Members>),
+}
+
+impl Default for Place {
+    fn default() -> Self {
+        Self::File(0)
+    }
+}
+
+impl SnapshotRef {
+    pub(crate) const fn new(snapshot: &LogSnapshot, place: Place) -> Self {
+        Self {
+            index: snapshot.index,
+            term: snapshot.term,
+            place,
+        }
+    }
+
+    /// The number of the snapshot's file, if it has one.
+    pub(crate) const fn file(&self) -> Option<u64> {
+        match self.place {
+            Place::File(file) => Some(file),
+            Place::Inline(_) => None,
+        }
+    }
+}
+
+/// A group's hard state, snapshot metadata and log.
+#[derive(Debug, Default, Clone)]
 pub(crate) struct GroupState {
     hard_state: HardState,
     snapshot: SnapshotRef,
     /// The index of the last entry, or the snapshot's index if there are no entries.
     last: LogIndex,
-    /// The entries after the snapshot, in order.
-    #[serde(skip)]
-    runs: Vec<Run>,
-}
-
-/// Consecutive entries of one term in one segment.
-#[derive(Debug, Clone, Copy)]
-struct Run {
-    first: LogIndex,
-    term: Term,
-    segment: u64,
-}
-
-impl SnapshotRef {
-    pub(crate) const fn new(group: GroupId, file: u64, snapshot: &LogSnapshot) -> Self {
-        Self {
-            group,
-            file,
-            index: snapshot.index,
-            term: snapshot.term,
-        }
-    }
+    is_unloaded: bool,
+    /// The entries up to `last`, each with the number of its segment. They share their data with
+    /// Raft's log. While a log is read, the first entries may be missing.
+    entries: VecDeque<(RaftEntry, u64)>,
+    /// The size of the entries' data.
+    bytes: usize,
 }
 
 impl GroupState {
     /// The first segment that holds an entry of the log.
     pub(crate) fn first_segment(&self) -> Option<u64> {
-        self.runs.first().map(|run| run.segment)
+        self.entries.front().map(|(_, segment)| *segment)
     }
 
-    /// Whether the log contains the snapshot's last entry, so that the snapshot only compacts the
+    /// Whether the log contains a snapshot's last entry, so that the snapshot only compacts the
     /// log.
-    pub(crate) fn has_last_of(&self, snapshot: SnapshotRef) -> bool {
-        let is_same = (snapshot.index, snapshot.term) == (self.snapshot.index, self.snapshot.term);
-        let run = self.run_of(snapshot.index);
-        is_same || run.is_some_and(|run| run.term == snapshot.term)
+    pub(crate) fn has_last_of(&self, index: LogIndex, term: Term) -> bool {
+        let found = self
+            .entries
+            .binary_search_by_key(&index, |(entry, _)| entry.index);
+        (index, term) == (self.snapshot.index, self.snapshot.term)
+            || found.is_ok_and(|found| self.entries[found].0.term == term)
     }
 
     /// Replaces the snapshot. Later entries are kept only if the log contains the snapshot's last
@@ -69,20 +88,40 @@ impl GroupState {
                 "a snapshot at {index} is older than the one at {before}"
             ));
         }
-        let is_kept = self.has_last_of(snapshot);
+        let is_kept = self.has_last_of(index, snapshot.term);
         self.keep(snapshot, if is_kept { self.last } else { index });
         Ok(())
     }
 
     /// Keeps the entries between a snapshot and `last`.
     pub(crate) fn keep(&mut self, snapshot: SnapshotRef, last: LogIndex) {
-        let first = snapshot.index.next();
-        let cut = self.run_of(first).map(|run| Run { first, ..run });
-        self.runs.retain(|run| run.first > first);
-        self.runs.splice(..0, cut);
-        self.runs.retain(|run| run.first <= last);
+        let covered = self
+            .entries
+            .partition_point(|(entry, _)| entry.index <= snapshot.index);
+        self.bytes -= data_bytes(self.entries.drain(..covered));
         self.snapshot = snapshot;
+        self.truncate(last);
+        self.release_memory();
+    }
+
+    fn truncate(&mut self, last: LogIndex) {
+        if self
+            .entries
+            .back()
+            .is_some_and(|(entry, _)| entry.index > last)
+        {
+            let kept = self
+                .entries
+                .partition_point(|(entry, _)| entry.index <= last);
+            self.bytes -= data_bytes(self.entries.drain(kept..));
+        }
         self.last = last;
+    }
+
+    fn release_memory(&mut self) {
+        if self.is_unloaded() {
+            self.entries = VecDeque::new();
+        }
     }
 
     /// Records entries that are written to `segment`, replacing any existing entries from the first
@@ -99,40 +138,83 @@ impl GroupState {
                 self.last
             ));
         }
-        self.runs.retain(|run| run.first < first.index);
-        self.last = LogIndex(first.index.0 - 1);
+        self.truncate(LogIndex(first.index.0 - 1));
         entries
             .iter()
             .try_for_each(|entry| self.push(entry, segment))
     }
 
     fn push(&mut self, entry: &RaftEntry, segment: u64) -> Result<(), String> {
-        let run = self.runs.last();
-        let term_before = run.map_or(self.snapshot.term, |run| run.term);
+        let term_before = self
+            .entries
+            .back()
+            .map_or(self.snapshot.term, |(before, _)| before.term);
         if entry.index != self.last.next() || entry.term < term_before {
             return Err(format!(
                 "an entry at {} of {} cannot follow one at {} of {term_before}",
                 entry.index, entry.term, self.last
             ));
         }
-        if run.is_none_or(|run| (run.term, run.segment) != (entry.term, segment)) {
-            self.runs.push(Run {
-                first: entry.index,
-                term: entry.term,
-                segment,
-            });
-        }
+        self.entries.push_back((entry.clone(), segment));
+        self.bytes += entry.data.len();
         self.last = entry.index;
         Ok(())
     }
 
-    fn run_of(&self, index: LogIndex) -> Option<Run> {
-        let mut runs = self.runs.iter().rev().filter(|_| index <= self.last);
-        runs.find(|run| run.first <= index).copied()
+    /// Records that all entries are written again, to `segment`.
+    pub(crate) fn move_to(&mut self, segment: u64) {
+        for (_, written) in &mut self.entries {
+            *written = segment;
+        }
     }
 
-    pub(crate) const fn snapshot(&self) -> SnapshotRef {
-        self.snapshot
+    pub(crate) fn entries(&self) -> impl ExactSizeIterator<Item = &RaftEntry> {
+        self.entries.iter().map(|(entry, _)| entry)
+    }
+
+    /// The size of the entries' data, in bytes.
+    pub(crate) const fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Whether no entry is missing.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.entries.len() as u64 == self.last.0.saturating_sub(self.snapshot.index.0)
+    }
+
+    /// The group with the given snapshot, and the entries that follow it.
+    pub(crate) fn stored(&self, group: GroupId, snapshot: Arc<LogSnapshot>) -> StoredGroup {
+        let entries = self
+            .entries()
+            .filter(|entry| entry.index > snapshot.index)
+            .cloned()
+            .collect();
+        StoredGroup {
+            group,
+            hard_state: self.hard_state,
+            snapshot,
+            entries,
+            is_unloaded: false,
+        }
+    }
+
+    /// Whether the group is flagged as unloaded, and its snapshot covers its log. The flag is set
+    /// while that snapshot is still being written.
+    pub(crate) fn is_unloaded(&self) -> bool {
+        self.is_unloaded && self.last == self.snapshot.index
+    }
+
+    pub(crate) const fn unloaded_flag(&self) -> bool {
+        self.is_unloaded
+    }
+
+    pub(crate) fn set_unloaded_flag(&mut self, is_unloaded: bool) {
+        self.is_unloaded = is_unloaded;
+        self.release_memory();
+    }
+
+    pub(crate) const fn snapshot(&self) -> &SnapshotRef {
+        &self.snapshot
     }
 
     pub(crate) const fn last(&self) -> LogIndex {
@@ -148,6 +230,10 @@ impl GroupState {
     }
 }
 
+fn data_bytes(entries: impl Iterator<Item = (RaftEntry, u64)>) -> usize {
+    entries.map(|(entry, _)| entry.data.len()).sum()
+}
+
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
@@ -157,8 +243,7 @@ mod tests {
 
     fn snapshot(index: u64, term: u64) -> SnapshotRef {
         SnapshotRef {
-            group: GroupId(0),
-            file: 0,
+            place: Place::File(0),
             index: LogIndex(index),
             term: Term(term),
         }
@@ -185,8 +270,8 @@ mod tests {
 
     /// The entries' terms, and the first segment that they need.
     fn summary(log: &GroupState) -> (Vec<u64>, Option<u64>) {
-        let indices = log.snapshot.index.0 + 1..=log.last.0;
-        let terms = indices.map(|index| log.run_of(LogIndex(index)).unwrap().term.0);
+        assert!(log.is_complete());
+        let terms = log.entries().map(|entry| entry.term.0);
         (terms.collect(), log.first_segment())
     }
 
@@ -216,7 +301,7 @@ mod tests {
     fn a_conflicting_snapshot_discards_all_entries() {
         for other in [snapshot(3, 3), snapshot(20, 5)] {
             let mut log = log();
-            log.take_snapshot(other).unwrap();
+            log.take_snapshot(other.clone()).unwrap();
             assert_eq!(summary(&log), (vec![], None));
             log.append(&entries(other.index.0 + 1, &[5]), 9).unwrap();
         }

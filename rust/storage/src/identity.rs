@@ -16,7 +16,7 @@ use crate::{
 
 const IDENTITY_FILE: &str = "identity";
 /// The format version of all files in the folder. It is stored as the identity's record number.
-const LAYOUT: u64 = 2;
+const LAYOUT: u64 = 3;
 
 /// The replica whose data a folder holds, and its durability.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -34,6 +34,7 @@
 //!     snapshot: None,
 //!     entries: Vec::new(),
 //!     hard_state: Some(HardState::default()),
+//!     lifecycle: None,
 //! })?;
 //! opened.store.close()?;
 //! # std::fs::remove_dir_all(&folder).unwrap();
@@ -52,18 +53,19 @@
 //! | `snapshot-<number>` | a group's snapshot |
 //!
 //! A write is appended to the last segment. It survives a process crash, and after an `fsync` also
-//! a power loss. A snapshot is written to its own file. Once that is on disk, a new segment starts
-//! with the state of every group, and obsolete files are deleted. [`Background`] does the slow part
-//! of this on its own thread, and syncs the log if writes do not wait for the disk. After a power
-//! loss, the log contains everything up to the last sync, and later writes up to the first one that
-//! did not reach the disk.
+//! a power loss. A snapshot is written to its own file, unless it is a new room's. Once the file is
+//! on disk, a record refers to it, and obsolete files are deleted. [`Background`] does the slow
+//! part of this on its own thread, and syncs the log if writes do not wait for the disk. After a
+//! power loss, the log contains everything up to the last sync, and later writes up to the first
+//! one that did not reach the disk.
 //!
 //! Each record has a checksum over its content and its number. Record numbers are consecutive, so
 //! corrupt, missing, swapped and stale records are detected. The mark distinguishes a lost
 //! acknowledged write from a torn write.
 //!
-//! A segment is kept while any group has entries in it that its snapshot does not cover. Groups
-//! that rarely write therefore also need an occasional snapshot.
+//! A segment starts with the state of every group, and is kept while any group has entries in it
+//! that its snapshot does not cover. The entries of a group that rarely writes are copied to the
+//! newest segment from time to time, so that the old segments can be deleted.
 
 mod background;
 mod codec;

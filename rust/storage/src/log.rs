@@ -1,23 +1,27 @@
 //! The log: the writes of all groups in order, in segments.
 //!
-//! A segment starts with the state of every group. A group's snapshot therefore takes effect with
-//! the next segment, and a segment can be deleted once no group has an entry in it.
+//! A segment starts with a header, which is the state of every group. A segment can therefore be
+//! deleted once no group has an entry in it or in an earlier one.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    fs, mem,
     path::{Path, PathBuf},
     sync::Arc,
 };
 
-use synced_protocol::{id::GroupId, store::StoreWrite};
+use synced_protocol::{
+    id::GroupId,
+    store::{Lifecycle, StoreWrite},
+};
 
 use crate::{
-    codec::{put_groups, put_write},
-    disk::{numbered, numbered_files},
+    codec::{put_remove, put_state, put_write},
+    disk::{during, numbered, numbered_files},
     error::{StorageError, StorageResult},
     group_state::{GroupState, SnapshotRef},
     log_file::LogFile,
-    record::put_record,
+    record::{WRITE_BYTES_MAX, put_record},
     snapshot_file::SNAPSHOT,
 };
 
@@ -25,16 +29,31 @@ use crate::{
 pub(crate) const LOG: &str = "log-";
 /// The maximum capacity that the record buffer keeps between writes, in bytes.
 const RECORD_BYTES_KEPT_MAX: usize = 1024 * 1024;
+/// The size of the segments that are kept, in addition to twice the size of all entries. Older
+/// entries are written again, so that a quiet group does not keep the busy groups' segments.
+const SPARE_BYTES: u64 = 64 * 1024 * 1024;
+/// The minimum size that a segment counts for, which limits the number of files.
+const SEGMENT_COST_MIN: u64 = 256 * 1024;
 
 #[derive(Debug)]
 pub(crate) struct Log {
     folder: PathBuf,
     groups: BTreeMap<GroupId, GroupState>,
+    /// The groups whose new snapshot takes effect with the next record.
+    changed: Vec<GroupId>,
+    /// The groups whose entries are to be written again, one with each record.
+    outdated: Vec<GroupId>,
     /// The number of the newest segment.
     segment: u64,
+    /// The size of the newest segment's header, in bytes.
+    header_bytes: u64,
     file: Arc<LogFile>,
+    /// The number and size of each earlier segment, oldest first.
+    earlier: VecDeque<(u64, u64)>,
     /// Earlier segments that may not be synced yet.
     unsynced: Vec<Arc<LogFile>>,
+    /// Files that can be deleted once the log is synced.
+    obsolete: Vec<PathBuf>,
     /// The number of the last record.
     last: u64,
     /// A reusable buffer for encoding records.
@@ -48,16 +67,34 @@ impl Log {
         groups: BTreeMap<GroupId, GroupState>,
         last: u64,
     ) -> StorageResult<Self> {
+        let mut earlier = VecDeque::new();
+        for (segment, path) in numbered_files(folder, LOG)? {
+            if segment <= last {
+                earlier.push_back((segment, during(fs::metadata(&path), "read", &path)?.len()));
+            }
+        }
+        let used: BTreeSet<u64> = groups
+            .values()
+            .filter_map(|group| group.snapshot().file())
+            .collect();
+        let mut unused = numbered_files(folder, SNAPSHOT)?;
+        unused.retain(|(file, _)| !used.contains(file));
         let mut log = Self {
             folder: folder.to_owned(),
             groups,
+            changed: Vec::new(),
+            outdated: Vec::new(),
             segment: last + 1,
+            header_bytes: 0,
             file: Arc::new(LogFile::create(numbered(folder, LOG, last + 1))?),
+            earlier,
             unsynced: Vec::new(),
+            obsolete: unused.into_iter().map(|(_, path)| path).collect(),
             last,
             record: Vec::new(),
         };
         log.put(true, &[])?;
+        log.review_segments();
         Ok(log)
     }
 
@@ -71,22 +108,40 @@ impl Log {
         Arc::clone(&self.file)
     }
 
-    /// Whether a snapshot only compacts its group's log.
-    pub(crate) fn has_last_of(&self, snapshot: SnapshotRef) -> bool {
-        let group = self.groups.get(&snapshot.group);
-        group.is_some_and(|group| group.has_last_of(snapshot))
+    pub(crate) fn group(&self, group: GroupId) -> Option<&GroupState> {
+        self.groups.get(&group)
     }
 
-    /// Replaces a group's snapshot, or creates the group. Takes effect with the next segment.
-    pub(crate) fn take_snapshot(&mut self, snapshot: SnapshotRef) -> StorageResult<()> {
-        let group = self.groups.entry(snapshot.group).or_default();
-        let taken = group.take_snapshot(snapshot);
-        taken.map_err(|what| StorageError::Refused { what })
+    /// Replaces a group's snapshot, or creates the group. Takes effect with the next record.
+    pub(crate) fn take_snapshot(
+        &mut self,
+        group: GroupId,
+        snapshot: SnapshotRef,
+    ) -> StorageResult<()> {
+        let replaced = self.group(group).and_then(|state| state.snapshot().file());
+        let taken = self
+            .groups
+            .entry(group)
+            .or_default()
+            .take_snapshot(snapshot);
+        taken.map_err(|what| StorageError::Refused { what })?;
+        self.changed.push(group);
+        self.discard_snapshot(replaced);
+        Ok(())
     }
 
-    /// Removes a group. Takes effect with the next segment.
-    pub(crate) fn remove(&mut self, group: GroupId) {
-        self.groups.remove(&group);
+    /// Marks a snapshot file as obsolete.
+    pub(crate) fn discard_snapshot(&mut self, file: Option<u64>) {
+        self.obsolete
+            .extend(file.map(|file| numbered(&self.folder, SNAPSHOT, file)));
+    }
+
+    /// Whether the next record should start a segment: it may make entries obsolete, and headers
+    /// would still be at most half of the log.
+    pub(crate) fn wants_segment(&self, writes: &[StoreWrite]) -> bool {
+        let removes = |write: &StoreWrite| write.lifecycle == Some(Lifecycle::Remove);
+        (!self.changed.is_empty() || writes.iter().any(removes))
+            && self.file.len() >= 2 * self.header_bytes
     }
 
     /// Appends writes as one record, without syncing. On error, none of them takes effect.
@@ -96,30 +151,20 @@ impl Log {
 
     /// Starts a new segment, and appends writes to it as one record.
     pub(crate) fn begin_segment(&mut self, writes: &[StoreWrite]) -> StorageResult<()> {
+        self.earlier.push_back((self.segment, self.file.len()));
         self.segment = self.last + 1;
         let file = LogFile::create(numbered(&self.folder, LOG, self.segment))?;
-        let before = std::mem::replace(&mut self.file, Arc::new(file));
+        let before = mem::replace(&mut self.file, Arc::new(file));
         self.unsynced.retain(|file| !file.is_synced());
         self.unsynced.push(before);
-        self.put(true, writes)
+        self.put(true, writes)?;
+        self.review_segments();
+        Ok(())
     }
 
-    /// The files that become obsolete once the newest segment is synced. `pending` are snapshots
-    /// that are still being written, which are kept.
-    pub(crate) fn obsolete_files(
-        &self,
-        pending: impl Iterator<Item = u64>,
-    ) -> StorageResult<Vec<PathBuf>> {
-        let groups = self.groups.values();
-        let first = groups.clone().filter_map(GroupState::first_segment).min();
-        let first = first.unwrap_or(self.segment);
-        let snapshots = groups.map(|group| group.snapshot().file).chain(pending);
-        let snapshots: BTreeSet<u64> = snapshots.collect();
-        let mut obsolete = numbered_files(&self.folder, SNAPSHOT)?;
-        obsolete.retain(|(file, _)| !snapshots.contains(file));
-        let segments = numbered_files(&self.folder, LOG)?.into_iter();
-        obsolete.extend(segments.take_while(|(segment, _)| *segment < first));
-        Ok(obsolete.into_iter().map(|(_, path)| path).collect())
+    /// Takes the files that can be deleted once the records up to now are synced.
+    pub(crate) fn take_obsolete(&mut self) -> Vec<PathBuf> {
+        mem::take(&mut self.obsolete)
     }
 
     /// Syncs all segments.
@@ -129,26 +174,98 @@ impl Log {
         self.file.sync()
     }
 
+    /// Finds the segments that are obsolete, and the groups that keep too many others.
+    fn review_segments(&mut self) {
+        let needed = self
+            .groups
+            .values()
+            .filter_map(GroupState::first_segment)
+            .min();
+        let needed = needed.unwrap_or(self.segment);
+        let unneeded = self
+            .earlier
+            .partition_point(|(segment, _)| *segment < needed);
+        let unneeded = self.earlier.drain(..unneeded);
+        self.obsolete
+            .extend(unneeded.map(|(segment, _)| numbered(&self.folder, LOG, segment)));
+
+        let entry_bytes: usize = self.groups.values().map(GroupState::bytes).sum();
+        let mut kept = 0;
+        let too_old = self.earlier.iter().rev().find(|(_, bytes)| {
+            kept += SEGMENT_COST_MIN.max(*bytes);
+            kept > SPARE_BYTES + 2 * entry_bytes as u64
+        });
+        self.outdated.clear();
+        if let Some((too_old, _)) = too_old {
+            let outdated = self
+                .groups
+                .iter()
+                .filter(|(_, state)| state.first_segment().is_some_and(|first| first <= *too_old));
+            self.outdated.extend(outdated.map(|(group, _)| *group));
+        }
+    }
+
     fn put(&mut self, begins_segment: bool, writes: &[StoreWrite]) -> StorageResult<()> {
-        let (groups, segment) = (&mut self.groups, self.segment);
-        self.record.clear();
-        put_record(&mut self.record, self.last + 1, |out| {
-            if begins_segment {
-                put_groups(out, groups);
-            }
-            for write in writes {
-                let group = groups.get_mut(&write.group);
-                let group = group.ok_or_else(|| format!("{} does not exist", write.group))?;
-                group.append(&write.entries, segment)?;
-                let hard_state = write.hard_state.unwrap_or(group.hard_state());
-                group.set_hard_state(hard_state);
-                put_write(out, write.group, &hard_state, &write.entries);
-            }
-            Ok(())
+        let mut record = mem::take(&mut self.record);
+        record.clear();
+        put_record(&mut record, self.last + 1, |out| {
+            self.put_states(out, begins_segment);
+            self.put_outdated(out);
+            writes
+                .iter()
+                .try_for_each(|write| self.put_write(out, write))
         })?;
-        self.file.append(&self.record)?;
+        self.file.append(&record)?;
         self.last += 1;
-        self.record.shrink_to(RECORD_BYTES_KEPT_MAX);
+        record.clear();
+        record.shrink_to(RECORD_BYTES_KEPT_MAX);
+        self.record = record;
+        Ok(())
+    }
+
+    fn put_states(&mut self, out: &mut Vec<u8>, begins_segment: bool) {
+        if begins_segment {
+            self.changed.clear();
+            for (group, state) in &self.groups {
+                put_state(out, *group, state);
+            }
+            self.header_bytes = out.len() as u64;
+        }
+        for group in self.changed.drain(..) {
+            if let Some(state) = self.groups.get(&group) {
+                put_state(out, group, state);
+            }
+        }
+    }
+
+    fn put_outdated(&mut self, out: &mut Vec<u8>) {
+        if let Some(group) = self.outdated.pop()
+            && let Some(state) = self.groups.get_mut(&group)
+            && state.bytes() < WRITE_BYTES_MAX / 4
+        {
+            state.move_to(self.segment);
+            put_write(out, group, &state.hard_state(), state.entries());
+        }
+    }
+
+    fn put_write(&mut self, out: &mut Vec<u8>, write: &StoreWrite) -> Result<(), String> {
+        let group = write.group;
+        if write.lifecycle == Some(Lifecycle::Remove) {
+            let removed = self.groups.remove(&group);
+            self.discard_snapshot(removed.and_then(|state| state.snapshot().file()));
+            put_remove(out, group);
+            return Ok(());
+        }
+        let state = self.groups.get_mut(&group);
+        let state = state.ok_or_else(|| format!("{group} does not exist"))?;
+        state.append(&write.entries, self.segment)?;
+        let hard_state = write.hard_state.unwrap_or(state.hard_state());
+        state.set_hard_state(hard_state);
+        put_write(out, group, &hard_state, write.entries.iter());
+        if let Some(lifecycle) = write.lifecycle {
+            state.set_unloaded_flag(lifecycle == Lifecycle::Unload);
+            put_state(out, group, state);
+        }
         Ok(())
     }
 }

@@ -6,14 +6,10 @@ use std::{
     sync::Arc,
 };
 
-use synced_protocol::{
-    bytes_io::Reader,
-    id::GroupId,
-    store::{RaftEntry, StoredGroup},
-};
+use synced_protocol::{bytes_io::Reader, id::GroupId, store::StoredGroup};
 
 use crate::{
-    codec::{read_groups, read_write},
+    codec::{Operation, read_operation},
     disk::{numbered_files, read},
     error::{StorageError, StorageResult},
     group_state::GroupState,
@@ -25,19 +21,12 @@ use crate::{
 /// A run of consecutive records, and the state of the groups after the last one.
 #[derive(Debug)]
 pub(crate) struct LogContents {
-    groups: BTreeMap<GroupId, ReadGroup>,
+    groups: BTreeMap<GroupId, GroupState>,
     /// The numbers of the first and last record.
     first: u64,
     last: u64,
     /// The file and offset at which the records end.
     end: (PathBuf, usize),
-}
-
-/// A group's state, and the suffix of its entries that was read.
-#[derive(Debug, Default)]
-struct ReadGroup {
-    state: GroupState,
-    entries: Vec<RaftEntry>,
 }
 
 impl LogContents {
@@ -100,32 +89,36 @@ impl LogContents {
 
     fn apply(&mut self, segment: u64, record: &[u8]) -> Result<(), String> {
         let mut reader = Reader::new(record);
-        if self.last + 1 == segment {
-            let states = read_groups(&mut reader).map_err(|error| error.to_string())?;
-            self.begin_segment(states);
-        }
         while !reader.rest().is_empty() {
-            let write = read_write(&mut reader).map_err(|error| error.to_string())?;
-            let (group, hard_state, entries) = write;
-            let group = self.groups.entry(group).or_default();
-            group.state.set_hard_state(hard_state);
-            group.append(entries, segment)?;
+            let (group, operation) =
+                read_operation(&mut reader).map_err(|error| error.to_string())?;
+            match operation {
+                Operation::Write(hard_state, entries) => {
+                    let state = self.groups.get_mut(&group);
+                    let state = state.ok_or_else(|| format!("{group} does not exist"))?;
+                    state.set_hard_state(hard_state);
+                    state.append(&entries, segment)?;
+                }
+                Operation::State {
+                    hard_state,
+                    snapshot,
+                    last,
+                    is_unloaded,
+                } => {
+                    let state = self.groups.entry(group).or_default();
+                    state.set_hard_state(hard_state);
+                    state.keep(snapshot, last);
+                    state.set_unloaded_flag(is_unloaded);
+                }
+                Operation::Remove => drop(self.groups.remove(&group)),
+            }
         }
         Ok(())
     }
 
-    fn begin_segment(&mut self, states: BTreeMap<GroupId, GroupState>) {
-        let mut before = std::mem::take(&mut self.groups);
-        for (id, state) in states {
-            let mut group = before.remove(&id).unwrap_or_default();
-            group.continue_as(state);
-            self.groups.insert(id, group);
-        }
-    }
-
     /// Whether every group has all of its entries. False if a required earlier segment is missing.
     fn is_complete(&self) -> bool {
-        self.first <= self.last && self.groups.values().all(ReadGroup::is_complete)
+        self.first <= self.last && self.groups.values().all(GroupState::is_complete)
     }
 
     /// The error for records that are missing after this part.
@@ -137,23 +130,34 @@ impl LogContents {
         StorageError::corrupt(file, what)
     }
 
-    /// The state and the content of each group.
-    pub(crate) fn into_groups(
-        self,
-        folder: &Path,
-    ) -> StorageResult<(BTreeMap<GroupId, GroupState>, Vec<StoredGroup>)> {
-        let (mut states, mut stored) = (BTreeMap::new(), Vec::new());
-        for (group, ReadGroup { state, entries }) in self.groups {
-            stored.push(StoredGroup {
-                group,
-                hard_state: state.hard_state(),
-                snapshot: Arc::new(read_snapshot(folder, state.snapshot())?),
-                entries,
-                is_unloaded: false,
-            });
-            states.insert(group, state);
-        }
-        Ok((states, stored))
+    /// The content of each group. Unloaded groups are not read, and rooms that cannot be read are
+    /// returned as unloaded: loading them reports the error.
+    pub(crate) fn read_groups(&self, folder: &Path) -> StorageResult<Vec<StoredGroup>> {
+        let read = |(&group, state): (&GroupId, &GroupState)| {
+            let stored = if state.is_unloaded() {
+                None
+            } else {
+                read_group(folder, group, state)?
+            };
+            let at = state.snapshot();
+            Ok(stored.unwrap_or_else(|| {
+                StoredGroup::unloaded(group, state.hard_state(), at.index, at.term)
+            }))
+        };
+        self.groups.iter().map(read).collect()
+    }
+
+    /// The content of each group, even if it is unloaded, without the rooms that cannot be read.
+    pub(crate) fn read_all_groups(&self, folder: &Path) -> StorageResult<Vec<StoredGroup>> {
+        let groups = self
+            .groups
+            .iter()
+            .map(|(group, state)| read_group(folder, *group, state));
+        groups.filter_map(Result::transpose).collect()
+    }
+
+    pub(crate) fn into_states(self) -> BTreeMap<GroupId, GroupState> {
+        self.groups
     }
 
     pub(crate) const fn last(&self) -> u64 {
@@ -161,35 +165,23 @@ impl LogContents {
     }
 }
 
-impl ReadGroup {
-    /// Applies the group's state from the start of a segment.
-    fn continue_as(&mut self, state: GroupState) {
-        let (covered, last) = (state.snapshot().index, state.last());
-        self.state.keep(state.snapshot(), last);
-        self.state.set_hard_state(state.hard_state());
-        self.entries
-            .retain(|entry| covered < entry.index && entry.index <= last);
-    }
-
-    fn append(&mut self, entries: Vec<RaftEntry>, segment: u64) -> Result<(), String> {
-        self.state.append(&entries, segment)?;
-        if let Some(first) = entries.first() {
-            let kept = self
-                .entries
-                .partition_point(|entry| entry.index < first.index);
-            self.entries.truncate(kept);
-        }
-        self.entries.extend(entries);
-        Ok(())
-    }
-
-    fn is_complete(&self) -> bool {
-        let covered = self.state.snapshot().index.0;
-        self.entries.len() as u64 == self.state.last().0.saturating_sub(covered)
-    }
-}
-
 fn missing(folder: &Path) -> StorageError {
     let what = format!("the log ({LOG}<number>) is missing or truncated");
     StorageError::corrupt(folder, what)
+}
+
+/// Returns `None` for a room that cannot be read.
+fn read_group(
+    folder: &Path,
+    group: GroupId,
+    state: &GroupState,
+) -> StorageResult<Option<StoredGroup>> {
+    match read_snapshot(folder, state.snapshot()) {
+        Ok(snapshot) => Ok(Some(StoredGroup {
+            is_unloaded: state.is_unloaded(),
+            ..state.stored(group, Arc::new(snapshot))
+        })),
+        Err(_) if group >= GroupId::FIRST_ROOM => Ok(None),
+        Err(error) => Err(error),
+    }
 }

@@ -54,6 +54,11 @@ impl LogFile {
         Ok(())
     }
 
+    /// The length in bytes.
+    pub(crate) fn len(&self) -> u64 {
+        self.len.load(Ordering::Acquire)
+    }
+
     /// Whether the whole file is synced.
     pub(crate) fn is_synced(&self) -> bool {
         self.synced.load(Ordering::Acquire) == self.len.load(Ordering::Acquire)

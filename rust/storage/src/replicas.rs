@@ -50,10 +50,10 @@ pub(crate) fn read_trusted(
     Ok((identity, mark, last_stop, log))
 }
 
-/// Reads the data that survived a power loss.
+/// Reads the data that survived a power loss, without damaged rooms.
 pub(crate) fn read_left(replica: &Path) -> StorageResult<(StoreIdentity, Vec<StoredGroup>)> {
     let identity = StoreIdentity::read(replica)?;
-    let (_, groups) = LogContents::salvage(replica)?.into_groups(replica)?;
+    let groups = LogContents::salvage(replica)?.read_all_groups(replica)?;
     Ok((identity, groups))
 }
 

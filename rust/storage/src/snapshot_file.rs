@@ -10,9 +10,9 @@ use bytes::Bytes;
 use synced_protocol::store::{LogSnapshot, Members};
 
 use crate::{
-    disk::{create, during, numbered, read, sync_folder},
+    disk::{create, during, numbered, read},
     error::{StorageError, StorageResult},
-    group_state::SnapshotRef,
+    group_state::{Place, SnapshotRef},
     record::{Records, damage, put_record},
 };
 
@@ -27,7 +27,8 @@ const fn first_record(file: u64) -> u64 {
     file << 32
 }
 
-/// Writes and syncs a snapshot file. Calls `meanwhile` after every [`SYNC_BYTES`].
+/// Writes and syncs a snapshot file, but not its folder. Calls `meanwhile` after every
+/// [`SYNC_BYTES`].
 pub(crate) fn write(
     folder: &Path,
     file: u64,
@@ -40,7 +41,7 @@ pub(crate) fn write(
         // Free the space, in case the disk is full.
         let _ = fs::remove_file(&path);
     }
-    written.and_then(|()| sync_folder(folder))
+    written
 }
 
 fn write_records(
@@ -70,11 +71,24 @@ fn write_records(
 }
 
 /// Reads a snapshot. Its parts share one buffer.
-pub(crate) fn read_snapshot(folder: &Path, at: SnapshotRef) -> StorageResult<LogSnapshot> {
-    let path = numbered(folder, SNAPSHOT, at.file);
+pub(crate) fn read_snapshot(folder: &Path, at: &SnapshotRef) -> StorageResult<LogSnapshot> {
+    let (members, parts) = match &at.place {
+        Place::Inline(members) => (Members::clone(members), Vec::new()),
+        Place::File(file) => read_file(folder, *file)?,
+    };
+    Ok(LogSnapshot {
+        index: at.index,
+        term: at.term,
+        members,
+        parts,
+    })
+}
+
+fn read_file(folder: &Path, file: u64) -> StorageResult<(Members, Vec<Bytes>)> {
+    let path = numbered(folder, SNAPSHOT, file);
     let bytes = Bytes::from(read(&path)?);
     let mut records = Records::of(&bytes);
-    let mut numbers = first_record(at.file)..;
+    let mut numbers = first_record(file)..;
     let mut next = || {
         let offset = records.offset();
         let record = records.next().filter(|(n, _)| numbers.next() == Some(*n));
@@ -86,10 +100,5 @@ pub(crate) fn read_snapshot(folder: &Path, at: SnapshotRef) -> StorageResult<Log
     for _ in 0..count {
         parts.push(bytes.slice_ref(next()?));
     }
-    Ok(LogSnapshot {
-        index: at.index,
-        term: at.term,
-        members,
-        parts,
-    })
+    Ok((members, parts))
 }

@@ -1,8 +1,9 @@
 //! The interface between the driver and a server's storage.
 
 use synced_protocol::{
+    id::GroupId,
     peer::{PeerEvent, PeerLogic},
-    store::{StoreWrite, WriteId},
+    store::{StoreWrite, StoredGroup, WriteId},
 };
 use tokio::sync::mpsc;
 
@@ -45,6 +46,7 @@ pub struct DiskReports(mpsc::UnboundedSender<DiskReport>);
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum DiskReport {
     Stored(WriteId),
+    Loaded(GroupId, Result<StoredGroup, String>),
     Failed(String),
 }
 
@@ -53,6 +55,11 @@ impl DiskReports {
     pub fn stored(&self, write: WriteId) {
         // Fails only when the driver has ended.
         let _ = self.0.send(DiskReport::Stored(write));
+    }
+
+    /// Reports the result of a [load](synced_protocol::store::Lifecycle::Load).
+    pub fn loaded(&self, group: GroupId, stored: Result<StoredGroup, String>) {
+        let _ = self.0.send(DiskReport::Loaded(group, stored));
     }
 
     /// Reports that a write failed and that no later write was attempted. `reason` names the file
@@ -115,6 +122,7 @@ impl<D: Disk> DiskWriter<D> {
     pub(crate) fn notify(&mut self, logic: &mut impl PeerLogic, report: DiskReport) {
         let event = match report {
             DiskReport::Stored(write) => PeerEvent::Stored { write },
+            DiskReport::Loaded(group, stored) => PeerEvent::Loaded { group, stored },
             DiskReport::Failed(_) if self.failed => return,
             DiskReport::Failed(reason) => {
                 self.failed = true;

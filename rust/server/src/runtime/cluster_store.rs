@@ -41,14 +41,6 @@ pub(crate) fn open(config: &ClusterConfig, unix_now: Micros) -> Result<OpenedSto
     match Store::open(folder) {
         Ok(opened) => {
             check_owner(config, &opened.identity)?;
-            // Ignoring another log would silently drop its confirmed changes.
-            if opened.groups.len() > 1 {
-                return Err(Failure::storage(format_args!(
-                    "{} contains several logs, which this version cannot read; make a backup \
-                     with the version that wrote them, and restore it with this one",
-                    folder.display()
-                )));
-            }
             log_last_stop(&opened);
             Ok(opened)
         }

@@ -7,14 +7,14 @@ use std::{path::PathBuf, sync::Arc};
 
 use synced_protocol::{
     id::GroupId,
-    store::{Durability, StoreWrite, StoredGroup},
+    store::{Durability, Lifecycle, LogSnapshot, StoreWrite, StoredGroup},
 };
 
 use crate::{
-    background::{Background, BackgroundTasks},
-    disk::{FolderLock, delete},
+    background::{Background, BackgroundTasks, Compaction},
+    disk::{FolderLock, delete, sync_folder},
     error::{StorageError, StorageResult},
-    group_state::SnapshotRef,
+    group_state::{Place, SnapshotRef},
     identity::StoreIdentity,
     log::Log,
     mark::Mark,
@@ -101,7 +101,8 @@ impl Store {
     /// contain a snapshot.
     ///
     /// A snapshot that only compacts the log is handed to [`Background`], if there is one. Until it
-    /// is written, the store keeps the longer log.
+    /// is written, the store keeps the longer log. A [load](Lifecycle::Load) needs a
+    /// [`Background`], which reports its result.
     ///
     /// # Errors
     /// Returns [`StorageError::System`] on an I/O error, and [`StorageError::Refused`] if the write
@@ -118,29 +119,26 @@ impl Store {
     /// Same as [`Store::write`].
     pub fn write_all(&mut self, writes: &[StoreWrite]) -> StorageResult<()> {
         self.attempt(|store| {
-            store.use_written_snapshot()?;
-            for writes in writes.chunk_by(|_, next| next.snapshot.is_none()) {
-                if store.take_snapshot(&writes[0])? {
-                    store.begin_segment(writes)?;
-                } else {
-                    store.log.append(writes)?;
-                }
+            store.use_written_snapshots()?;
+            // A record has at most one snapshot, at its start, and one change of lifecycle, at its
+            // end.
+            for writes in
+                writes.chunk_by(|write, next| write.lifecycle.is_none() && next.snapshot.is_none())
+            {
+                store.take_snapshot(&writes[0])?;
+                store.append(writes)?;
+                store.finish_lifecycle(&writes[writes.len() - 1])?;
             }
             let asks_for_disk = |write: &StoreWrite| write.durability == Durability::Disk;
             store.acknowledge(writes.iter().any(asks_for_disk))
         })
     }
 
-    /// Removes a group and all of its data.
-    ///
-    /// # Errors
-    /// Same as [`Store::write`].
-    pub fn remove(&mut self, group: GroupId) -> StorageResult<()> {
-        self.attempt(|store| {
-            store.log.remove(group);
-            store.begin_segment(&[])?;
-            store.acknowledge(false)
-        })
+    /// Whether a snapshot needs its own file. The snapshot of a new room does not, so that creating
+    /// a room does not wait for the disk.
+    #[must_use]
+    pub const fn needs_file(snapshot: &LogSnapshot) -> bool {
+        !snapshot.parts.is_empty() || !snapshot.members.addresses.is_empty()
     }
 
     /// Closes the store cleanly. All data is synced, and the next start accepts it even after a
@@ -152,7 +150,10 @@ impl Store {
         self.attempt(|store| {
             if let Some(background) = store.background.take() {
                 let written = background.end().map_err(|reason| store.failed(reason))?;
-                store.shorten_logs(&written)?;
+                for (compaction, is_wanted) in written {
+                    store.shorten_log(&compaction, is_wanted)?;
+                }
+                store.append(&[])?;
             }
             store.acknowledge(true)?;
             store.mark.end_run()
@@ -184,62 +185,104 @@ impl Store {
         self.mark.acknowledge(self.log.last())
     }
 
-    /// Writes or queues a write's snapshot. Returns whether a snapshot takes effect immediately.
-    fn take_snapshot(&mut self, write: &StoreWrite) -> StorageResult<bool> {
+    /// Writes or queues a write's snapshot.
+    fn take_snapshot(&mut self, write: &StoreWrite) -> StorageResult<()> {
         let Some(snapshot) = &write.snapshot else {
-            return Ok(false);
+            return Ok(());
         };
         // The next record's number is a unique file number: no other snapshot is written before
         // that record.
-        let new = SnapshotRef::new(write.group, self.log.last() + 1, snapshot);
-        if let Some(background) = &mut self.background
-            && self.log.has_last_of(new)
-        {
-            background.write(new, Arc::clone(snapshot));
-            return Ok(false);
-        }
-        snapshot_file::write(&self.folder, new.file, snapshot, || Ok(()))?;
-        self.log.take_snapshot(new)?;
-        Ok(true)
-    }
-
-    fn use_written_snapshot(&mut self) -> StorageResult<()> {
-        let background = self.background.as_mut();
-        let written = background.map_or(Ok(None), BackgroundTasks::next_written);
-        let written = written.map_err(|reason| self.failed(reason))?;
-        self.shorten_logs(written.as_slice())
-    }
-
-    /// Applies written snapshots, except for groups that have since been removed or whose history
-    /// has changed.
-    fn shorten_logs(&mut self, written: &[SnapshotRef]) -> StorageResult<()> {
-        let mut is_shorter = false;
-        for new in written {
-            if self.log.has_last_of(*new) {
-                self.log.take_snapshot(*new)?;
-                is_shorter = true;
+        let (group, file) = (write.group, self.log.last() + 1);
+        let (needs_file, compacts) = (Self::needs_file(snapshot), self.compacts(group, snapshot));
+        if let Some(background) = &mut self.background {
+            if needs_file && compacts {
+                background.write(Compaction {
+                    group,
+                    file,
+                    snapshot: Arc::clone(snapshot),
+                });
+                return Ok(());
             }
+            background.cancel(group);
         }
-        if is_shorter {
-            self.begin_segment(&[])?;
+        let place = if needs_file {
+            snapshot_file::write(&self.folder, file, snapshot, || Ok(()))?;
+            sync_folder(&self.folder)?;
+            Place::File(file)
+        } else {
+            Place::Inline(Box::new(snapshot.members.clone()))
+        };
+        self.log
+            .take_snapshot(group, SnapshotRef::new(snapshot, place))
+    }
+
+    /// Whether a snapshot only compacts its group's log.
+    fn compacts(&self, group: GroupId, snapshot: &LogSnapshot) -> bool {
+        self.log
+            .group(group)
+            .is_some_and(|state| state.has_last_of(snapshot.index, snapshot.term))
+    }
+
+    fn use_written_snapshots(&mut self) -> StorageResult<()> {
+        while let Some(background) = &mut self.background {
+            let written = background.next_written();
+            let Some((compaction, is_wanted)) = written.map_err(|reason| self.failed(reason))?
+            else {
+                break;
+            };
+            self.shorten_log(&compaction, is_wanted)?;
         }
         Ok(())
     }
 
-    /// Starts a new segment with these writes, and then deletes obsolete files.
-    fn begin_segment(&mut self, writes: &[StoreWrite]) -> StorageResult<()> {
-        if self.durability == Durability::Disk {
-            // After a power loss, a segment must not exist without the end of the previous one.
-            self.log.sync()?;
+    /// Applies a written snapshot, unless its group has since been removed or has another history.
+    fn shorten_log(&mut self, written: &Compaction, is_wanted: bool) -> StorageResult<()> {
+        if is_wanted && self.compacts(written.group, &written.snapshot) {
+            let snapshot = SnapshotRef::new(&written.snapshot, Place::File(written.file));
+            return self.log.take_snapshot(written.group, snapshot);
         }
-        self.log.begin_segment(writes)?;
-        let Some(background) = &self.background else {
-            self.log.sync()?;
-            delete(self.log.obsolete_files(std::iter::empty())?);
-            return Ok(());
-        };
-        let obsolete = self.log.obsolete_files(background.pending())?;
-        background.switch(self.log.file(), obsolete);
+        self.log.discard_snapshot(Some(written.file));
+        Ok(())
+    }
+
+    /// Appends one record, and then deletes the files that it makes obsolete.
+    fn append(&mut self, writes: &[StoreWrite]) -> StorageResult<()> {
+        if self.log.wants_segment(writes) {
+            if self.durability == Durability::Disk {
+                // After a power loss, a segment must not exist without the end of the previous one.
+                self.log.sync()?;
+            }
+            self.log.begin_segment(writes)?;
+            if let Some(background) = &self.background {
+                background.switch(self.log.file());
+            }
+        } else {
+            self.log.append(writes)?;
+        }
+        let obsolete = self.log.take_obsolete();
+        match &self.background {
+            _ if obsolete.is_empty() => {}
+            Some(background) => background.delete(obsolete),
+            None => {
+                self.log.sync()?;
+                delete(obsolete);
+            }
+        }
+        Ok(())
+    }
+
+    /// Does the part of a change of lifecycle that concerns the background thread.
+    fn finish_lifecycle(&mut self, write: &StoreWrite) -> StorageResult<()> {
+        let group = write.group;
+        match (write.lifecycle, &mut self.background, self.log.group(group)) {
+            (Some(Lifecycle::Remove), Some(background), _) => background.cancel(group),
+            (Some(Lifecycle::Load), Some(background), Some(state)) => background.load(group, state),
+            (Some(Lifecycle::Load), ..) => {
+                let what = format!("{group} cannot be loaded without a background thread");
+                return Err(StorageError::Refused { what });
+            }
+            _ => {}
+        }
         Ok(())
     }
 }

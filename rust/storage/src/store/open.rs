@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, fs, path::Path, sync::Arc};
 
 use synced_protocol::{
     limits::MAX_FRAME_BYTES,
-    store::{Durability, StoreWrite, StoredGroup, WriteId},
+    store::{Durability, Lifecycle, StoreWrite, StoredGroup, WriteId},
 };
 
 use crate::{
@@ -30,7 +30,8 @@ const _: () = assert!(ENTRIES_WRITTEN_MAX * MAX_FRAME_BYTES < WRITE_BYTES_MAX / 
 
 impl Store {
     /// Creates a server's folder and any missing parents. A server of a new cluster starts with
-    /// [`StoredGroup::new`], and a recovered server with the result of [`Store::salvage`].
+    /// [`StoredGroup::new`], and a recovered server with the result of [`Store::salvage`]. A group
+    /// with `is_unloaded` must include its snapshot, and is stored as unloaded.
     ///
     /// # Errors
     /// Returns [`StorageError::AlreadyCreated`] if the folder contains a store,
@@ -79,7 +80,8 @@ impl Store {
         open_locked(folder, lock)
     }
 
-    /// Opens a store. Loads the whole log and all snapshots into memory.
+    /// Opens a store. Loads the whole log into memory, and the snapshots of all groups that are not
+    /// unloaded. A room whose snapshot cannot be read is returned as unloaded.
     ///
     /// # Errors
     /// Returns a [`StorageError`] if the store is missing, locked, incompatible, corrupt or may
@@ -97,14 +99,14 @@ fn open_locked(folder: &Path, lock: FolderLock) -> StorageResult<OpenedStore> {
     let replica = replica.ok_or_else(|| StorageError::NotCreated(folder.to_owned()))?;
     let (identity, mut mark, last_stop, log) = read_trusted(&replica)?;
     let last = log.last();
-    let (states, groups) = log.into_groups(&replica)?;
+    let groups = log.read_groups(&replica)?;
     for (_, path) in numbered_files(&replica, LOG)? {
         during(disk::open(&path)?.sync_all(), "write", &path)?;
     }
-    let mut log = Log::begin(&replica, states, last)?;
+    let mut log = Log::begin(&replica, log.into_states(), last)?;
     log.sync()?;
     mark.begin_run(log.last())?;
-    delete(log.obsolete_files(std::iter::empty())?);
+    delete(log.take_obsolete());
     if has_data(&groups) {
         // The new replica has caught up with the other servers.
         delete(replicas);
@@ -141,6 +143,7 @@ fn create_replica(
         };
         store.write(&StoreWrite {
             snapshot: Some(Arc::clone(&stored.snapshot)),
+            lifecycle: stored.is_unloaded.then_some(Lifecycle::Unload),
             ..write(Vec::new())
         })?;
         for entries in stored.entries.chunks(ENTRIES_WRITTEN_MAX) {

@@ -24,14 +24,15 @@ pub struct Salvage {
     /// why it would not.
     pub standing: StorageResult<LastStop>,
     /// Every group, ordered by id, with all writes up to the first gap. This includes everything
-    /// that was synced.
+    /// that was synced. Unloaded groups keep their flag, but include their snapshot. Rooms with
+    /// a damaged snapshot are left out.
     pub groups: Vec<StoredGroup>,
     _lock: FolderLock,
 }
 
 impl Store {
     /// Reads a folder even if acknowledged writes may be missing, as after a power loss. Use it
-    /// when no server of the cluster has complete data. Needs as much memory as [`Store::open`].
+    /// when no server of the cluster has complete data. Loads every group into memory.
     ///
     /// # Errors
     /// Returns [`StorageError::NotCreated`] if there is no store, [`StorageError::InUse`] if the

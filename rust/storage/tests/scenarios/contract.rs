@@ -52,7 +52,7 @@ fn any_write_sequence_is_recovered_with_background_snapshots() {
         let folder = Folder::in_memory("side-by-side");
         let mut store = created(&folder, Durability::Memory).store;
         let background = store.background();
-        let background = thread::spawn(move || background.run());
+        let background = thread::spawn(move || background.run(|_, _| {}));
         let mut history = History::new(seed);
         for _ in 0..300 {
             store.write(&history.next()).unwrap();
@@ -98,10 +98,13 @@ fn a_write_allocates_nothing() {
     let folder = Folder::in_memory("steady");
     let mut store = created(&folder, Durability::Memory).store;
     let _background = store.background();
-    let writes: Vec<_> = (1..=200)
+    let writes: Vec<_> = (1..=250)
         .map(|index| append(GROUPS[0], vec![entry(index, 1, vec![1; 500])]))
         .collect();
-    let (first, steady) = writes.split_at(100);
+    // Raft keeps each entry too, so its data is already shared.
+    let _raft_log = writes.clone();
+    // The list of entries grows by doubling, and keeps its capacity when the log is compacted.
+    let (first, steady) = writes.split_at(150);
     first.iter().for_each(|write| store.write(write).unwrap());
     let used = allocation_counter::measure(|| {
         steady.iter().for_each(|write| store.write(write).unwrap());

@@ -48,7 +48,7 @@ fn child() {
     let mut history = History::new(SEED);
     (0..done).for_each(|_| drop(history.next()));
     let background = store.background();
-    thread::spawn(move || background.run().unwrap());
+    thread::spawn(move || background.run(|_, _| {}).unwrap());
     let mut out = std::io::stdout();
     for number in done + 1.. {
         store.write(&numbered(&mut history, number)).unwrap();

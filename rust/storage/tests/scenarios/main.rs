@@ -9,5 +9,6 @@ mod corruption;
 mod full_disk;
 mod killed;
 mod power_loss;
+mod rooms;
 mod salvage;
 mod snapshots;

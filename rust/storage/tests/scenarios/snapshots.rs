@@ -3,11 +3,11 @@
 use std::{collections::BTreeSet, fs, thread};
 
 use crate::common::{
-    Folder, GROUPS, append, compaction, created, entry, found_in, nothing, segments,
+    Folder, GROUPS, append, compaction, created, entry, found_in, lifecycle, nothing, segments,
 };
 use synced_protocol::{
     id::GroupId,
-    store::{Durability, StoreWrite, StoredGroup},
+    store::{Durability, Lifecycle, StoreWrite, StoredGroup},
 };
 use synced_storage::{StorageError, Store};
 
@@ -42,7 +42,7 @@ fn writes_continue_while_snapshots_are_written() {
             .map(indices)
             .eq([(0, (1..=6).collect()), (0, (1..=6).collect())])
     );
-    let background = thread::spawn(move || background.run());
+    let background = thread::spawn(move || background.run(|_, _| {}));
     store.close().unwrap();
     background.join().unwrap().unwrap();
     let shortened = found_in(&folder);
@@ -71,7 +71,7 @@ fn only_the_latest_queued_snapshot_is_written() {
     };
     // Each applied snapshot starts a new segment. Here those are the first and the last snapshot.
     let mut begun = BTreeSet::from([newest_segment()]);
-    let background = thread::spawn(move || background.run());
+    let background = thread::spawn(move || background.run(|_, _| {}));
     while begun.len() < 3 {
         store.write(&nothing(GROUPS[1])).unwrap();
         begun.insert(newest_segment());
@@ -92,7 +92,9 @@ fn a_snapshot_that_fails_in_the_background_fails_every_later_write() {
         let _ = fs::create_dir(folder.replica().join(format!("snapshot-{number}")));
     }
     store.write(&compaction(GROUPS[0], 4)).unwrap();
-    let failed = thread::spawn(move || background.run()).join().unwrap();
+    let failed = thread::spawn(move || background.run(|_, _| {}))
+        .join()
+        .unwrap();
     let failed = failed.unwrap_err();
     assert!(matches!(failed, StorageError::System { .. }), "{failed}");
     for _ in 0..2 {
@@ -138,10 +140,26 @@ fn a_segment_is_kept_while_any_group_needs_it() {
         }
     }
     assert!(segments(&folder.image()).len() > 20);
-    store.write(&compaction(quiet, 1)).unwrap();
+    store.write(&one_entry(quiet, 2)).unwrap();
+    store.write(&compaction(quiet, 2)).unwrap();
     assert_eq!(segments(&folder.image()).len(), 1);
     drop(store);
-    assert_eq!(indices(&found_in(&folder)[1]), (1, vec![]));
+    assert_eq!(indices(&found_in(&folder)[1]), (2, vec![]));
+}
+
+#[test]
+fn a_quiet_group_does_not_keep_segments_forever() {
+    let folder = Folder::in_memory("quiet");
+    let mut store = created(&folder, Durability::Memory).store;
+    let [busy, quiet] = GROUPS;
+    store.write(&one_entry(quiet, 1)).unwrap();
+    for index in 1..=600 {
+        store.write(&one_entry(busy, index)).unwrap();
+        store.write(&compaction(busy, index)).unwrap();
+    }
+    assert!(segments(&folder.image()).len() < 260);
+    drop(store);
+    assert_eq!(found_in(&folder)[1].entries, one_entry(quiet, 1).entries);
 }
 
 #[test]
@@ -157,8 +175,14 @@ fn groups_are_added_and_removed_while_the_store_is_open() {
         store.write(&compaction(GroupId(id), 3)).unwrap();
         store.write(&one_entry(GroupId(id), 4)).unwrap();
     }
-    (10..39).for_each(|id| store.remove(GroupId(id)).unwrap());
-    store.remove(GROUPS[0]).unwrap();
+    (10..39).for_each(|id| {
+        store
+            .write(&lifecycle(GroupId(id), Lifecycle::Remove))
+            .unwrap()
+    });
+    store
+        .write(&lifecycle(GROUPS[0], Lifecycle::Remove))
+        .unwrap();
     drop(store);
     let opened = Store::open(folder.path()).unwrap();
     assert_eq!(ids(&opened.groups), [GROUPS[1].0, 39]);
@@ -179,8 +203,10 @@ fn a_group_that_is_removed_while_its_snapshot_is_written_stays_removed() {
     let background = store.background();
     store.write(&one_entry(GROUPS[0], 1)).unwrap();
     store.write(&compaction(GROUPS[0], 1)).unwrap();
-    store.remove(GROUPS[0]).unwrap();
-    let background = thread::spawn(move || background.run());
+    store
+        .write(&lifecycle(GROUPS[0], Lifecycle::Remove))
+        .unwrap();
+    let background = thread::spawn(move || background.run(|_, _| {}));
     store.close().unwrap();
     background.join().unwrap().unwrap();
     let groups = found_in(&folder);

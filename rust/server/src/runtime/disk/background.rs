@@ -5,9 +5,10 @@ use std::{
     thread::{self, JoinHandle},
 };
 
+use synced_protocol::id::GroupId;
 use synced_storage::Background;
 
-use super::report::WriteReport;
+use super::report::{LoadResult, WriteReport};
 
 /// The thread's nice value. Under contention the thread gets a tenth of another thread's CPU time,
 /// so that players are served first.
@@ -15,10 +16,14 @@ use super::report::WriteReport;
 const NICENESS: i32 = 10;
 
 /// Starts the thread, which runs until the store is closed or an error is reported.
-pub(super) fn start(background: Background, report: WriteReport) -> io::Result<JoinHandle<()>> {
+pub(super) fn start(
+    background: Background,
+    report: WriteReport,
+    loaded: impl Fn(GroupId, LoadResult) + Send + 'static,
+) -> io::Result<JoinHandle<()>> {
     let run = move || {
         lower_priority();
-        if let Err(error) = background.run() {
+        if let Err(error) = background.run(loaded) {
             report.send(Err(error.to_string()));
         }
     };

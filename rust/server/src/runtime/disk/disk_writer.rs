@@ -64,8 +64,9 @@ impl DiskWriter {
 }
 
 /// A snapshot with a hard state came from the leader, and the write must wait for it. A local
-/// snapshot compacts the log in the background.
+/// snapshot compacts the log in the background, and a new room's snapshot needs no file.
 fn takes_long(write: &StoreWrite) -> bool {
-    let is_restored = write.snapshot.is_some() && write.hard_state.is_some();
+    let is_restored =
+        write.snapshot.as_deref().is_some_and(Store::needs_file) && write.hard_state.is_some();
     is_restored || entry_bytes(write) >= INLINE_BYTES_MAX || write.durability == Durability::Disk
 }

@@ -9,18 +9,20 @@
 
 mod background;
 mod disk_writer;
+mod memory;
 mod report;
 mod write_queue;
 
 use std::{io, thread::JoinHandle};
 
-use synced_protocol::store::StoreWrite;
+use synced_protocol::{id::GroupId, store::StoreWrite};
 use synced_storage::Store;
 use synced_transport::{Disk, DiskReports, WriteOutcome};
 
 use self::{
     disk_writer::DiskWriter,
-    report::{WriteReport, WriteResult},
+    memory::MemoryDisk,
+    report::{LoadResult, WriteReport, WriteResult},
 };
 
 /// A server's store.
@@ -32,7 +34,7 @@ pub(crate) struct StoreDisk {
 #[derive(Debug)]
 enum DiskState {
     /// The world is not persisted, so every write is complete at once.
-    InMemory,
+    InMemory(MemoryDisk, Option<DiskReports>),
     Idle(Store),
     Begun(DiskWriter, JoinHandle<()>),
     Over,
@@ -45,20 +47,24 @@ impl StoreDisk {
         }
     }
 
-    /// Creates a disk that stores nothing.
+    /// Creates a disk that keeps nothing after the process ends.
     pub(crate) const fn in_memory() -> Self {
         Self {
-            state: DiskState::InMemory,
+            state: DiskState::InMemory(MemoryDisk::new(), None),
         }
     }
 
-    fn start(&mut self, report: impl Fn(WriteResult) + Send + Sync + 'static) {
+    fn start(
+        &mut self,
+        report: impl Fn(WriteResult) + Send + Sync + 'static,
+        loaded: impl Fn(GroupId, LoadResult) + Send + 'static,
+    ) {
         let report = WriteReport::new(report);
         let store = match std::mem::replace(&mut self.state, DiskState::Over) {
             DiskState::Idle(store) => store,
             other => return self.state = other,
         };
-        match begin(store, &report) {
+        match begin(store, &report, loaded) {
             Ok(state) => self.state = state,
             Err(error) => {
                 report.send(Err(format!("cannot start a thread for the disk: {error}")));
@@ -67,8 +73,12 @@ impl StoreDisk {
     }
 }
 
-fn begin(mut store: Store, report: &WriteReport) -> io::Result<DiskState> {
-    let background = background::start(store.background(), report.clone())?;
+fn begin(
+    mut store: Store,
+    report: &WriteReport,
+    loaded: impl Fn(GroupId, LoadResult) + Send + 'static,
+) -> io::Result<DiskState> {
+    let background = background::start(store.background(), report.clone(), loaded)?;
     let writer = DiskWriter::start(store, report.clone())?;
     Ok(DiskState::Begun(writer, background))
 }
@@ -82,15 +92,27 @@ fn close(store: Store) {
 
 impl Disk for StoreDisk {
     fn begin(&mut self, reports: DiskReports) {
-        self.start(move |ended| match ended {
-            Ok(write) => reports.stored(write),
-            Err(reason) => reports.failed(reason),
-        });
+        if let DiskState::InMemory(_, kept) = &mut self.state {
+            return *kept = Some(reports);
+        }
+        let loads = reports.clone();
+        self.start(
+            move |ended| match ended {
+                Ok(write) => reports.stored(write),
+                Err(reason) => reports.failed(reason),
+            },
+            move |group, stored| loads.loaded(group, stored),
+        );
     }
 
     fn write(&mut self, write: StoreWrite) -> Result<WriteOutcome, String> {
         match &mut self.state {
-            DiskState::InMemory => Ok(WriteOutcome::Already),
+            DiskState::InMemory(memory, reports) => {
+                if let (Some(stored), Some(reports)) = (memory.write(&write), reports) {
+                    reports.loaded(write.group, stored);
+                }
+                Ok(WriteOutcome::Already)
+            }
             DiskState::Begun(writer, _) => writer.write(write),
             DiskState::Idle(_) | DiskState::Over => {
                 Err("the store is not open for writing".to_owned())
@@ -108,7 +130,7 @@ impl Disk for StoreDisk {
                 // The thread does not panic.
                 let _ = background.join();
             }
-            DiskState::InMemory | DiskState::Over => {}
+            DiskState::InMemory(..) | DiskState::Over => {}
         }
     }
 }

@@ -2,10 +2,13 @@
 
 use std::{fmt, sync::Arc};
 
-use synced_protocol::store::WriteId;
+use synced_protocol::store::{StoredGroup, WriteId};
 
 /// The last write that reached its requested durability, or the error that stopped all writes.
 pub(super) type WriteResult = Result<WriteId, String>;
+
+/// A loaded group, or the reason why it cannot be read.
+pub(super) type LoadResult = Result<StoredGroup, String>;
 
 /// A callback that receives write results.
 #[derive(Clone)]

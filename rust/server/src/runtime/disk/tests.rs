@@ -13,11 +13,7 @@ use synced_protocol::{
 };
 use synced_storage::{LastStop, StoreIdentity};
 
-use super::{
-    disk_writer::INLINE_BYTES_MAX,
-    write_queue::{WAITING_BYTES_MAX, WAITING_WRITES_MAX},
-    *,
-};
+use super::{disk_writer::INLINE_BYTES_MAX, write_queue::WAITING_BYTES_MAX, *};
 
 struct Folder(PathBuf);
 
@@ -48,7 +44,7 @@ impl Folder {
     fn begun(&self) -> (StoreDisk, Receiver<WriteResult>) {
         let (reports, reported) = mpsc::channel();
         let mut disk = self.disk();
-        disk.start(move |ended| drop(reports.send(ended)));
+        disk.start(move |ended| drop(reports.send(ended)), |_, _| {});
         (disk, reported)
     }
 }
@@ -231,32 +227,17 @@ fn a_background_failure_is_reported_without_another_write() {
 }
 
 #[test]
-fn a_slow_disk_is_treated_as_failed_before_memory_runs_out() {
-    let folder = Folder::created("slow", Durability::Disk);
-    let (sender, never) = mpsc::channel::<()>();
-    let mut disk = folder.disk();
-    let never = Arc::new(Mutex::new(never));
-    // The first report never returns, as if the disk took forever.
-    disk.start(move |_| {
-        let _ = never.lock().unwrap().recv();
-    });
-    let many = (1..).map(|index| disk.write(append(index, 10)));
-    let accepted = many.take_while(Result::is_ok).count();
-    assert!(accepted >= WAITING_WRITES_MAX);
-    assert!(accepted <= 2 * WAITING_WRITES_MAX + 1, "{accepted}");
-    drop(sender);
-    disk.end();
-}
-
-#[test]
 fn queued_bytes_are_bounded() {
     let folder = Folder::created("heavy", Durability::Disk);
     let (sender, never) = mpsc::channel::<()>();
     let never = Arc::new(Mutex::new(never));
     let mut disk = folder.disk();
-    disk.start(move |_| {
-        let _ = never.lock().unwrap().recv();
-    });
+    disk.start(
+        move |_| {
+            let _ = never.lock().unwrap().recv();
+        },
+        |_, _| {},
+    );
     let mib = 1024 * 1024;
     let many = (1..).map(|index| disk.write(append(index, mib)));
     let accepted = many.take_while(Result::is_ok).count();

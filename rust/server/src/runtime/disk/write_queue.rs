@@ -5,7 +5,7 @@ use std::{
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicUsize, Ordering},
-        mpsc::{self, Receiver, SyncSender, TrySendError},
+        mpsc::{self, Receiver, Sender},
     },
     thread::{self, JoinHandle},
 };
@@ -15,16 +15,16 @@ use synced_storage::Store;
 
 use super::report::WriteReport;
 
-/// The maximum number of queued writes. A disk that falls further behind counts as failed.
-pub(super) const WAITING_WRITES_MAX: usize = 4096;
-/// A new write fails if more than this many bytes are queued.
+/// The maximum number of writes in one batch.
+const BATCH_WRITES_MAX: usize = 4096;
+/// A disk that falls more than this many bytes behind counts as failed.
 pub(super) const WAITING_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// The bytes charged for each write in addition to its content.
-const WRITE_OVERHEAD_BYTES: usize = 64;
+const WRITE_OVERHEAD_BYTES: usize = 256;
 
 #[derive(Debug)]
 pub(super) struct WriteQueue {
-    queue: SyncSender<StoreWrite>,
+    queue: Sender<StoreWrite>,
     shared: Arc<SharedStore>,
     thread: JoinHandle<()>,
 }
@@ -40,7 +40,7 @@ impl WriteQueue {
     /// Starts the thread without a store. The thread reports the last write of each batch. After an
     /// error it drops the store.
     pub(super) fn start(report: WriteReport) -> io::Result<Self> {
-        let (queue, waiting) = mpsc::sync_channel(WAITING_WRITES_MAX);
+        let (queue, waiting) = mpsc::channel();
         let shared = Arc::new(SharedStore::default());
         let run = {
             let shared = Arc::clone(&shared);
@@ -78,10 +78,9 @@ impl WriteQueue {
         {
             return Err(too_slow());
         }
-        self.queue.try_send(write).map_err(|error| match error {
-            TrySendError::Full(_) => too_slow(),
-            TrySendError::Disconnected(_) => "an earlier write failed".to_owned(),
-        })
+        self.queue
+            .send(write)
+            .map_err(|_| "an earlier write failed".to_owned())
     }
 
     /// Waits for all pending writes. Returns the store, unless a write failed or the store was
@@ -102,7 +101,7 @@ impl SharedStore {
     fn write(&self, waiting: &Receiver<StoreWrite>, report: &WriteReport) {
         while let Ok(first) = waiting.recv() {
             let mut writes = vec![first];
-            writes.extend(waiting.try_iter().take(WAITING_WRITES_MAX));
+            writes.extend(waiting.try_iter().take(BATCH_WRITES_MAX));
             let Some(mut store) = self.store().take() else {
                 return;
             };
@@ -119,8 +118,8 @@ impl SharedStore {
 
 fn too_slow() -> String {
     format!(
-        "the disk queue exceeded {WAITING_WRITES_MAX} writes or {WAITING_BYTES_MAX} bytes; this \
-         server needs a faster disk or more CPU time"
+        "the disk queue exceeded {WAITING_BYTES_MAX} bytes; this server needs a faster disk or \
+         more CPU time"
     )
 }
 

@@ -20,14 +20,14 @@ use synced_protocol::{
     id::{GroupId, LogIndex, ReplicaId, ServerId, Term},
     peer::PeerAddress,
     store::{
-        Durability, EntryKind, HardState, LogSnapshot, MemberAddress, Members, RaftEntry,
-        StoreWrite, StoredGroup, WriteId,
+        Durability, EntryKind, HardState, Lifecycle, LogSnapshot, MemberAddress, Members,
+        RaftEntry, StoreWrite, StoredGroup, WriteId,
     },
 };
 use synced_storage::{OpenedStore, Store, StoreIdentity};
 use synced_testbed::{GroupImage, Purpose, Random};
 
-pub(crate) const GROUPS: [GroupId; 2] = [GroupId(0), GroupId(7)];
+pub(crate) const GROUPS: [GroupId; 2] = [GroupId::DEFAULT_ROOM, GroupId::DIRECTORY];
 
 /// A temporary folder in memory or on disk.
 pub(crate) struct Folder(PathBuf);
@@ -169,6 +169,14 @@ pub(crate) fn nothing(group: GroupId) -> StoreWrite {
         entries: Vec::new(),
         hard_state: None,
         lifecycle: None,
+    }
+}
+
+/// A write with only a change of lifecycle.
+pub(crate) fn lifecycle(group: GroupId, lifecycle: Lifecycle) -> StoreWrite {
+    StoreWrite {
+        lifecycle: Some(lifecycle),
+        ..nothing(group)
     }
 }
 
