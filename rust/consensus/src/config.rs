@@ -1,7 +1,7 @@
 //! Raft configuration: timeouts, durability and limits.
 
 use synced_protocol::{
-    id::{ReplicaId, ServerId},
+    id::{GroupId, ReplicaId, ServerId},
     limits::MAX_FRAME_BYTES,
     store::Durability,
     time::Micros,
@@ -51,12 +51,16 @@ pub struct RaftConfig {
     pub durability: Durability,
     /// The log size since the last snapshot, in bytes, above which a new snapshot is requested.
     /// Each server scales it by a factor of up to two, so that servers do not all take snapshots at
-    /// once. The same amount of compacted entries is retained for lagging followers.
+    /// once. The same amount of compacted entries is retained for lagging followers. More than 16
+    /// groups share 16 times this size.
     pub log_bytes_kept_max: usize,
     /// The size of uncommitted entries, in bytes, above which proposals are rejected.
     pub entries_in_flight_bytes_max: usize,
     /// The versions of the peer protocol that this server supports.
     pub versions: PeerVersions,
+    /// The group that lists all servers. Its addresses determine the connections, and its learners
+    /// stay learners. If `None`, the addresses of group 0 determine the connections.
+    pub directory: Option<GroupId>,
 }
 
 impl RaftConfig {
@@ -74,7 +78,13 @@ impl RaftConfig {
             log_bytes_kept_max: LOG_BYTES_KEPT_MAX,
             entries_in_flight_bytes_max: ENTRIES_IN_FLIGHT_BYTES_MAX,
             versions: PeerVersions::OURS,
+            directory: None,
         }
+    }
+
+    /// The group whose addresses determine the connections.
+    pub(crate) fn roster_group(&self) -> GroupId {
+        self.directory.unwrap_or(GroupId::DEFAULT_ROOM)
     }
 
     /// Checks that every setting is in range. The error names the setting and its range.

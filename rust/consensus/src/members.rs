@@ -4,15 +4,32 @@ use std::collections::BTreeSet;
 
 use synced_protocol::{
     id::{ReplicaId, ServerId},
-    limits::MAX_SERVERS,
+    limits::{MAX_SERVERS, MAX_VOTERS},
     store::{MemberAddress, Members},
 };
 
-/// The voters that an operator requests for a group. Their number must be odd.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// The members that are requested for a group.
+#[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub struct TargetMembers {
-    /// Each server with its addresses.
-    pub servers: Vec<MemberAddress>,
+    /// From 1 to [`MAX_VOTERS`] servers.
+    pub voters: Vec<ServerId>,
+    /// Servers that replicate the log without voting. Only the
+    /// [directory](crate::RaftConfig::directory) may have them.
+    pub learners: Vec<ServerId>,
+    /// The addresses to store with the members. May be empty.
+    pub addresses: Vec<MemberAddress>,
+}
+
+impl TargetMembers {
+    /// Requests these servers as voters, with their addresses.
+    #[must_use]
+    pub fn of_voters(addresses: Vec<MemberAddress>) -> Self {
+        Self {
+            voters: addresses.iter().map(|it| it.peer.server).collect(),
+            learners: Vec::new(),
+            addresses,
+        }
+    }
 }
 
 /// Checks that a group's members are valid.
@@ -60,6 +77,10 @@ pub(crate) fn check(members: &Members) -> Result<(), String> {
         (
             servers(members).len() <= MAX_SERVERS,
             "there are too many servers",
+        ),
+        (
+            voters.len().max(outgoing.len()) <= MAX_VOTERS,
+            "there are too many voters",
         ),
     ];
     match rules.iter().find(|(valid, _)| !valid) {
@@ -124,7 +145,7 @@ pub(crate) fn quorum_reached<T: Ord + Copy>(
     value_of: impl Fn(ReplicaId) -> Option<T>,
 ) -> Option<T> {
     let of = |voters: &[ReplicaId]| {
-        let mut room = [None; MAX_SERVERS];
+        let mut room = [None; MAX_VOTERS];
         let values = room.get_mut(..voters.len())?;
         for (value, voter) in values.iter_mut().zip(voters) {
             *value = value_of(*voter);

@@ -26,6 +26,8 @@ pub(crate) struct PeerTable {
     /// These messages are sent before the writes, because they do not depend on them.
     sends: VecDeque<RaftOutput>,
     writes: VecDeque<StoreWrite>,
+    /// Whether the store has failed, so that writes are dropped.
+    has_store_failed: bool,
     /// Whether any messages are waiting to be packed into frames or datagrams.
     has_unpacked: bool,
 }
@@ -67,6 +69,7 @@ impl PeerTable {
             datagrams: VecDeque::new(),
             sends: VecDeque::new(),
             writes: VecDeque::new(),
+            has_store_failed: false,
             has_unpacked: false,
         }
     }
@@ -226,11 +229,14 @@ impl PeerTable {
     }
 
     pub(crate) fn write(&mut self, write: StoreWrite) {
-        self.writes.push_back(write);
+        if !self.has_store_failed {
+            self.writes.push_back(write);
+        }
     }
 
     pub(crate) fn forget_writes(&mut self) {
         self.writes.clear();
+        self.has_store_failed = true;
     }
 
     /// The next output: heartbeats, then other messages, then writes. Messages that depend on a

@@ -21,6 +21,19 @@ pub enum RaftRole {
     Failed,
 }
 
+/// Whether a server has a group, and whether the group is in memory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum GroupPresence {
+    /// The group is in memory and takes part in consensus.
+    Running,
+    /// The group is being read from the store, or could not be read.
+    Loading,
+    /// The group is only in the store.
+    Unloaded,
+    /// This server has no replica of the group.
+    Absent,
+}
+
 /// Status of one group on this server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GroupStatus {

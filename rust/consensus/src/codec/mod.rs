@@ -63,13 +63,6 @@ pub(crate) enum GroupMessage {
         term: u64,
         index: u64,
     },
-    /// The leader of this term became quiescent at `sent_at` on its own clock. Its log ends at
-    /// `index` and is fully committed.
-    Quiesce {
-        term: u64,
-        index: u64,
-        sent_at: Micros,
-    },
 }
 
 pub(crate) mod tag {
@@ -85,7 +78,6 @@ pub(crate) mod tag {
     pub(crate) const SNAPSHOT_CHUNK: u8 = 9;
     pub(crate) const SNAPSHOT_RESPONSE: u8 = 10;
     pub(crate) const COMMITTED: u8 = 11;
-    pub(crate) const QUIESCE: u8 = 12;
 }
 
 impl Message {
@@ -143,11 +135,6 @@ impl GroupMessage {
                 term: varint::term(reader)?,
                 index: varint::bounded_u64(reader, "index")?,
             },
-            tag::QUIESCE => Self::Quiesce {
-                term: varint::term(reader)?,
-                index: varint::bounded_u64(reader, "index")?,
-                sent_at: Micros(reader.u64()?),
-            },
             tag => {
                 return Err(DecodeError::BadTag {
                     what: "peer message",
@@ -174,15 +161,6 @@ impl GroupMessage {
                 put_u64(out, *term);
                 put_u64(out, *index);
             }
-            Self::Quiesce {
-                term,
-                index,
-                sent_at,
-            } => {
-                put_u64(out, *term);
-                put_u64(out, *index);
-                out.extend_from_slice(&sent_at.0.to_le_bytes());
-            }
         }
     }
 
@@ -197,7 +175,6 @@ impl GroupMessage {
             Self::SnapshotChunk(_) => tag::SNAPSHOT_CHUNK,
             Self::SnapshotResponse(_) => tag::SNAPSHOT_RESPONSE,
             Self::Committed { .. } => tag::COMMITTED,
-            Self::Quiesce { .. } => tag::QUIESCE,
         }
     }
 }

@@ -112,14 +112,6 @@ fn election_and_replication_messages_match_golden_bytes() {
         }),
         b"\x0b\xac\x02\x06\xac\x02",
     );
-    assert_golden(
-        &group_message(GroupMessage::Quiesce {
-            term: 6,
-            index: 300,
-            sent_at: Micros(0x0102_0304_0506_0708),
-        }),
-        b"\x0c\xac\x02\x06\xac\x02\x08\x07\x06\x05\x04\x03\x02\x01",
-    );
     let heartbeats = HeartbeatBatch {
         sent_at: Micros(0x0102_0304_0506_0708),
         heartbeats: vec![Heartbeat {
@@ -394,9 +386,6 @@ fn any_group_message() -> impl Strategy<Value = GroupMessage> {
         }),
         1 => term().prop_map(|term| GroupMessage::TimeoutNow { term }),
         1 => (term(), number()).prop_map(|(term, index)| GroupMessage::Committed { term, index }),
-        1 => (term(), number(), number()).prop_map(|(term, index, sent_at)| {
-            GroupMessage::Quiesce { term, index, sent_at: Micros(sent_at) }
-        }),
         1 => offer().prop_map(GroupMessage::SnapshotOffer),
         1 => (position(), 0..4_u32, small).prop_map(|(position, number, bytes)| {
             GroupMessage::SnapshotChunk(SnapshotChunk { position, number, bytes: bytes.into() })

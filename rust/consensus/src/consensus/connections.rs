@@ -23,19 +23,26 @@ use crate::{
 const KNOWN_SERVERS_MAX: usize = MAX_REPLICAS;
 
 impl Consensus {
-    /// Requests new connections if any group's members have changed.
+    /// Requests new connections if the members of the roster group have changed.
     pub(super) fn update_connections(&mut self) {
-        let changed = self.groups.values_mut().map(Group::take_peers_changed);
-        if changed.fold(false, |any, changed| any | changed) {
+        let group = self.config.roster_group();
+        if self.groups.update(group, Group::take_peers_changed) == Some(true) {
             self.request_connections();
         }
+    }
+
+    /// Whether this server has not joined the cluster yet, or was removed from it.
+    pub(super) fn is_nonmember(&self) -> bool {
+        self.groups
+            .get(self.config.roster_group())
+            .is_none_or(Group::is_nonmember)
     }
 
     /// Encodes the addresses of a group's members for [`Consensus::receive_roster`] on another
     /// server. Returns `None` if this server does not know the members.
     #[must_use]
     pub fn roster(&self, group: GroupId) -> Option<Bytes> {
-        let members = self.groups.get(&group)?.members();
+        let members = self.groups.get(group)?.members();
         if members.voters.is_empty() {
             return None;
         }
@@ -74,13 +81,11 @@ impl Consensus {
     /// Returns all other current and future members. A non-member also connects to the initial
     /// members and to the servers in received rosters.
     fn wanted_connections(&self) -> BTreeMap<ServerId, &PeerAddress> {
-        let outside = self.groups.values().any(Group::is_nonmember);
+        let outside = self.is_nonmember();
         let known_servers = self.known_servers.iter().filter(|_| outside);
-        let members = self
-            .groups
-            .values()
-            .flat_map(|group| &group.members().addresses);
-        let targets = self.groups.values().flat_map(Group::target_members);
+        let group = self.groups.get(self.config.roster_group());
+        let members = group.into_iter().flat_map(|it| &it.members().addresses);
+        let targets = group.into_iter().flat_map(Group::target_addresses);
         let addresses = known_servers
             .chain(members)
             .chain(targets)

@@ -8,10 +8,7 @@ use synced_protocol::{
 };
 
 use super::Consensus;
-use crate::{
-    codec::{Header, Heartbeat, HeartbeatBatch, Message, Preamble},
-    group::{Group, GroupIo},
-};
+use crate::codec::{GroupMessage, Header, Message, Preamble};
 
 impl Consensus {
     pub(super) fn read(&mut self, from: ServerId, bytes: &Bytes) -> Result<(), DecodeError> {
@@ -46,17 +43,27 @@ impl Consensus {
     fn dispatch(&mut self, from: ReplicaId, message: Message) {
         match message {
             Message::Group(id, message) => {
-                let (groups, mut io) = self.split();
-                match groups.get_mut(&id) {
-                    Some(group) => group.receive(&mut io, from, message),
-                    None => self.rejected_messages += 1,
+                let is_request = matches!(
+                    message,
+                    GroupMessage::VoteRequest(_)
+                        | GroupMessage::AppendEntries(_)
+                        | GroupMessage::SnapshotOffer(_)
+                );
+                let received = self.with_group(id, |group, io| group.receive(io, from, message));
+                if received.is_none() && is_request {
+                    self.want(id);
                 }
             }
             Message::Heartbeats(tick, heartbeats) => {
                 let sent_at = heartbeats.sent_at;
-                self.dispatch_heartbeats(heartbeats, |group, io, heartbeat| {
-                    group.receive_heartbeat(io, from, (sent_at, tick), heartbeat)
-                })
+                for heartbeat in heartbeats.heartbeats {
+                    let received = self.with_group(heartbeat.group, |group, io| {
+                        group.receive_heartbeat(io, from, (sent_at, tick), heartbeat)
+                    });
+                    if received.is_none() {
+                        self.want(heartbeat.group);
+                    }
+                }
             }
             // Reject responses that echo a send time in the future.
             Message::HeartbeatResponses(_, heartbeats) if heartbeats.sent_at > self.now => {
@@ -64,22 +71,11 @@ impl Consensus {
             }
             Message::HeartbeatResponses(stickiness, heartbeats) => {
                 let sent_at = heartbeats.sent_at;
-                self.dispatch_heartbeats(heartbeats, |group, io, heartbeat| {
-                    group.receive_heartbeat_response(io, from, (sent_at, stickiness), heartbeat)
-                })
-            }
-        }
-    }
-
-    fn dispatch_heartbeats(
-        &mut self,
-        heartbeats: HeartbeatBatch,
-        receive: impl Fn(&mut Group, &mut GroupIo<'_>, Heartbeat),
-    ) {
-        let (groups, mut io) = self.split();
-        for heartbeat in heartbeats.heartbeats {
-            if let Some(group) = groups.get_mut(&heartbeat.group) {
-                receive(group, &mut io, heartbeat);
+                for heartbeat in heartbeats.heartbeats {
+                    self.with_group(heartbeat.group, |group, io| {
+                        group.receive_heartbeat_response(io, from, (sent_at, stickiness), heartbeat)
+                    });
+                }
             }
         }
     }

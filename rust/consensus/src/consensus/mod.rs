@@ -2,31 +2,35 @@
 
 mod connections;
 mod dispatch;
+mod groups;
+mod lifecycle;
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     fmt,
 };
 
 use bytes::Bytes;
 use synced_protocol::{
     error::DecodeError,
-    id::{GroupId, LogIndex, ReplicaId, ServerId},
+    id::{GroupId, LogIndex, ServerId},
     peer::PeerAddress,
     store::{MemberAddress, Members, StoredGroup, WriteId},
     time::Micros,
 };
 
+use self::groups::RunningGroups;
 use crate::{
     codec::PeerVersions,
     config::RaftConfig,
     error::{ChangeError, ConsensusError, ProposeError},
     event::RaftEvent,
-    group::{Group, GroupIo},
+    group::{CLOCK_JUMP_MIN, Group, GroupIo, LogBudget, stickiness_max},
     members::TargetMembers,
     output::RaftOutput,
+    pace::Pace,
     peers::PeerTable,
-    status::{GroupStatus, LogPosition},
+    status::{GroupPresence, GroupStatus, LogPosition},
 };
 
 /// The interval at which hellos are resent to peers that may have missed them.
@@ -40,17 +44,33 @@ const HELLO_INTERVAL: Micros = Micros::from_millis(100);
 pub struct Consensus {
     config: RaftConfig,
     now: Micros,
-    groups: BTreeMap<GroupId, Group>,
+    groups: RunningGroups,
+    /// The groups that are unloaded or loading.
+    unloaded: BTreeMap<GroupId, GroupPresence>,
+    /// The groups for [`Consensus::poll_wanted`].
+    wanted: BTreeSet<GroupId>,
+    /// A group that is loaded grants no votes before this time, because it may have promised so
+    /// before it was unloaded, or before the server started.
+    no_votes_until: Micros,
     peers: PeerTable,
     events: VecDeque<(GroupId, RaftEvent)>,
     last_write: WriteId,
+    /// The writes that groups wait for, oldest first.
+    awaited_writes: VecDeque<(WriteId, GroupId)>,
+    /// The reason why the store has failed, if it has.
+    store_failure: Option<String>,
     written_bytes: u64,
+    log_budget: LogBudget,
+    /// The next group of the snapshot sweep, while a sweep is under way.
+    sweep_from: Option<GroupId>,
+    /// The value of `written_bytes` when the last sweep began.
+    swept_at_bytes: u64,
     /// The addresses of the initial members and of the servers in received rosters. Used while this
     /// server is not a member.
     known_servers: Vec<MemberAddress>,
     requested_connections: Option<Vec<PeerAddress>>,
     next_hello: Micros,
-    /// The number of messages that were malformed or for unknown groups.
+    /// The number of messages that were malformed.
     rejected_messages: u64,
     stale_messages: u64,
 }
@@ -59,8 +79,8 @@ impl fmt::Debug for Consensus {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let groups: Vec<GroupStatus> = self
             .groups
-            .keys()
-            .filter_map(|group| self.status(*group))
+            .ids()
+            .filter_map(|group| self.status(group))
             .collect();
         f.debug_struct("Consensus")
             .field("groups", &groups)
@@ -73,7 +93,8 @@ impl Consensus {
     ///
     /// # Errors
     /// Returns [`ConsensusError::Config`] if a setting is out of range, or
-    /// [`ConsensusError::Stored`] if the stored log is invalid.
+    /// [`ConsensusError::Stored`] if the stored log of the default room or the directory is
+    /// invalid. Any other invalid group counts as [unloaded](GroupPresence::Unloaded).
     pub fn new(
         config: RaftConfig,
         now: Micros,
@@ -82,9 +103,17 @@ impl Consensus {
         config.check().map_err(ConsensusError::Config)?;
         let mut consensus = Self {
             peers: PeerTable::new(config.replica, config.versions),
+            no_votes_until: now + stickiness_max(&config),
+            log_budget: LogBudget::new(&config, groups.len()),
             config,
             now,
-            groups: BTreeMap::new(),
+            groups: RunningGroups::default(),
+            unloaded: BTreeMap::new(),
+            wanted: BTreeSet::new(),
+            awaited_writes: VecDeque::new(),
+            store_failure: None,
+            sweep_from: None,
+            swept_at_bytes: 0,
             events: VecDeque::new(),
             last_write: WriteId(0),
             written_bytes: 0,
@@ -95,63 +124,18 @@ impl Consensus {
             stale_messages: 0,
         };
         for stored in groups {
-            consensus
-                .known_servers
-                .extend(stored.snapshot.members.addresses.iter().cloned());
-            consensus.start_group(stored)?;
+            if stored.group == consensus.config.roster_group() {
+                consensus
+                    .known_servers
+                    .clone_from(&stored.snapshot.members.addresses);
+            }
+            consensus.restart_group(stored)?;
         }
         consensus.update_connections();
         Ok(consensus)
     }
 
-    /// Creates a group with these voters, which must be the same on every server. Other servers
-    /// start with an empty log, and receive the log once they become members. Does nothing if the
-    /// group already exists.
-    ///
-    /// # Errors
-    /// Returns [`ConsensusError::Stored`] if the voters are invalid.
-    pub fn create_group(
-        &mut self,
-        group: GroupId,
-        voters: Vec<ReplicaId>,
-    ) -> Result<(), ConsensusError> {
-        if self.groups.contains_key(&group) {
-            return Ok(());
-        }
-        if !voters.contains(&self.config.replica) {
-            // The group must exist in the store before its first vote or entry.
-            let (_, mut io) = self.split();
-            Group::store_empty(&mut io, group);
-        }
-        // Store the voters' addresses, so that they stay connected for this group even after they
-        // leave the other groups.
-        let address = |voter: &ReplicaId| {
-            let mut known = self.groups.values().flat_map(|it| &it.members().addresses);
-            known.find(|it| it.peer.server == voter.server()).cloned()
-        };
-        let members = Members {
-            addresses: voters.iter().filter_map(address).collect(),
-            voters,
-            ..Members::default()
-        };
-        self.start_group(StoredGroup::new(group, members))?;
-        self.update_connections();
-        Ok(())
-    }
-
-    fn start_group(&mut self, stored: StoredGroup) -> Result<(), ConsensusError> {
-        let id = stored.group;
-        let group = Group::start(stored, &mut self.split().1)?;
-        match self.groups.insert(id, group) {
-            None => Ok(()),
-            Some(_) => Err(ConsensusError::Stored(
-                id,
-                "the group is stored twice".to_owned(),
-            )),
-        }
-    }
-
-    fn split(&mut self) -> (&mut BTreeMap<GroupId, Group>, GroupIo<'_>) {
+    fn split(&mut self) -> (&mut RunningGroups, GroupIo<'_>) {
         let io = GroupIo {
             now: self.now,
             config: &self.config,
@@ -159,24 +143,39 @@ impl Consensus {
             events: &mut self.events,
             last_write: &mut self.last_write,
             written_bytes: &mut self.written_bytes,
-            snapshot_span_bytes: (2 * self.config.log_bytes_kept_max * self.groups.len().max(1))
-                as u64,
+            awaited_writes: &mut self.awaited_writes,
+            log_budget: self.log_budget,
         };
         (&mut self.groups, io)
     }
 
+    /// Calls `act` with a group. Returns `None` if the group is not running.
+    fn with_group<T>(
+        &mut self,
+        id: GroupId,
+        act: impl FnOnce(&mut Group, &mut GroupIo<'_>) -> T,
+    ) -> Option<T> {
+        let (groups, mut io) = self.split();
+        groups.update(id, |group| act(group, &mut io))
+    }
+
     fn for_each_group(&mut self, mut act: impl FnMut(&mut Group, &mut GroupIo<'_>)) {
         let (groups, mut io) = self.split();
-        for group in groups.values_mut() {
-            act(group, &mut io);
-        }
+        groups.update_all(|group| act(group, &mut io));
     }
 
     fn set_now(&mut self, now: Micros) {
-        for group in self.groups.values_mut() {
-            group.notice_time(self.now, now);
+        let before = std::mem::replace(&mut self.now, now);
+        if now.since(before) < CLOCK_JUMP_MIN {
+            return;
         }
-        self.now = now;
+        self.groups
+            .update_all(|group| group.notice_time(before, now));
+        // A server without timers is not late, however long it has slept.
+        let due = self.poll_deadline().map_or(now, |due| due.max(before));
+        if self.no_votes_until > before && now.since(due) >= CLOCK_JUMP_MIN {
+            self.no_votes_until = self.no_votes_until + now.since(due);
+        }
     }
 
     /// Handles a newly established connection to a peer.
@@ -218,57 +217,69 @@ impl Consensus {
     /// durability.
     pub fn stored(&mut self, now: Micros, write: WriteId) {
         self.set_now(now);
-        self.for_each_group(|group, io| group.stored(io, write));
+        while let Some((_, id)) = self.awaited_writes.pop_front_if(|(it, _)| *it <= write) {
+            self.with_group(id, |group, io| group.stored(io, write));
+        }
     }
 
     /// Reports that a write failed and no later write will be attempted. All groups stop
     /// participating. In groups that this server leads, the most up-to-date voter is asked to take
     /// over.
-    #[expect(clippy::needless_pass_by_value, reason = "the caller owns the string")]
     pub fn store_failed(&mut self, now: Micros, reason: String) {
         self.set_now(now);
         self.for_each_group(|group, io| group.fail(io, reason.clone()));
         self.peers.forget_writes();
+        self.awaited_writes.clear();
+        self.store_failure = Some(reason);
+    }
+
+    /// Stops participating in one group, for example because its state cannot be restored. If this
+    /// server leads the group, the most up-to-date voter is asked to take over.
+    pub fn fail_group(&mut self, group: GroupId, reason: String) {
+        self.with_group(group, |group, io| group.fail(io, reason));
+    }
+
+    /// Stores a group's commit index, so that a restart reports the same entries without a leader.
+    pub fn persist_commit(&mut self, group: GroupId) {
+        self.with_group(group, |group, io| group.persist_commit(io));
     }
 
     /// Runs the timers. Call it on each wake-up, after all inputs were passed in.
     pub fn advance(&mut self, now: Micros) {
         self.set_now(now);
-        self.for_each_group(Group::advance);
+        while let Some((deadline, id)) = self.groups.next_deadline()
+            && deadline <= now
+        {
+            self.with_group(id, Group::advance);
+        }
+        self.sweep_snapshots();
         if now >= self.next_hello {
             self.next_hello = now + HELLO_INTERVAL;
-            let outside = self.groups.values().any(Group::is_nonmember);
-            self.peers.repeat_hellos(outside);
+            self.peers.repeat_hellos(self.is_nonmember());
         }
         self.update_connections();
     }
 
-    /// Marks a group as idle or active. The leader of an idle group sends fewer heartbeats.
-    pub fn set_idle(&mut self, group: GroupId, now: Micros, is_idle: bool) {
+    /// Sets how quickly a running group must notice that its leader has failed. Call it on leaders
+    /// and followers. A group starts at [`Pace::Fast`].
+    pub fn set_pace(&mut self, group: GroupId, now: Micros, pace: Pace) {
         self.set_now(now);
-        let (groups, mut io) = self.split();
-        if let Some(group) = groups.get_mut(&group) {
-            group.set_idle(&mut io, is_idle);
-        }
+        self.with_group(group, |group, io| group.set_pace(io, pace));
     }
 
-    /// Quiesces a group that this server leads. The group stops ticking until it is
-    /// [woken](Self::wake) or receives a proposal. Does nothing if a follower is still missing
-    /// entries.
-    pub fn quiesce(&mut self, group: GroupId, now: Micros) {
-        self.set_now(now);
-        let (groups, mut io) = self.split();
-        if let Some(group) = groups.get_mut(&group) {
-            group.quiesce(&mut io);
-        }
+    /// Whether a group is running and needs no ticks.
+    #[must_use]
+    pub fn is_quiescent(&self, group: GroupId) -> bool {
+        self.groups
+            .get(group)
+            .is_some_and(|it| it.next_tick().is_none())
     }
 
-    /// Wakes a quiescent group on this server. If its leader has failed, an election follows.
-    pub fn wake(&mut self, group: GroupId, now: Micros) {
+    /// Starts an election without waiting for the election timeout. Does nothing if this replica
+    /// has a live leader, cannot vote, or has promised not to vote yet.
+    pub fn campaign(&mut self, group: GroupId, now: Micros) {
         self.set_now(now);
-        if let Some(group) = self.groups.get_mut(&group) {
-            group.wake(now);
-        }
+        self.with_group(group, Group::campaign);
     }
 
     /// Proposes an entry of 1 to [`MAX_FRAME_BYTES`](synced_protocol::limits::MAX_FRAME_BYTES)
@@ -280,16 +291,18 @@ impl Consensus {
     /// [`ProposeError::InFlight`] if too many bytes are uncommitted, or [`ProposeError::Size`] if
     /// the size is invalid.
     pub fn propose(&mut self, group: GroupId, data: Bytes) -> Result<LogIndex, ProposeError> {
-        match self.groups.get_mut(&group) {
-            Some(group) => group.propose(&self.config, data),
-            None => Err(ProposeError::NotLeader { leader: None }),
-        }
+        let proposed = self
+            .groups
+            .update(group, |it| it.propose(&self.config, data));
+        proposed.unwrap_or(Err(ProposeError::NotLeader { leader: None }))
     }
 
     /// The next action for the driver, if any.
     pub fn poll_output(&mut self) -> Option<RaftOutput> {
         self.peers.poll().or_else(|| {
-            self.for_each_group(Group::propose_due);
+            while let Some(id) = self.groups.take_proposing() {
+                self.with_group(id, Group::propose_queued);
+            }
             self.peers.poll()
         })
     }
@@ -304,7 +317,7 @@ impl Consensus {
     pub fn poll_deadline(&self) -> Option<Micros> {
         let has_peers = self.requested_connections.as_ref();
         let has_peers = has_peers.is_some_and(|peers| !peers.is_empty());
-        let ticks = self.groups.values().filter_map(Group::next_tick);
+        let ticks = self.groups.next_deadline().map(|(at, _)| at).into_iter();
         ticks.chain(has_peers.then_some(self.next_hello)).min()
     }
 
@@ -315,10 +328,7 @@ impl Consensus {
     /// [`MAX_FRAME_BYTES`](synced_protocol::limits::MAX_FRAME_BYTES) each, and 64 MiB in total.
     /// Larger snapshots are discarded and counted.
     pub fn snapshot(&mut self, group: GroupId, index: LogIndex, parts: Vec<Bytes>) {
-        let (groups, mut io) = self.split();
-        if let Some(group) = groups.get_mut(&group) {
-            group.take_snapshot(&mut io, index, parts);
-        }
+        self.with_group(group, |group, io| group.take_snapshot(io, index, parts));
     }
 
     /// Transfers leadership to `to`, or to the most up-to-date voter if `to` is `None`, and returns
@@ -333,14 +343,11 @@ impl Consensus {
         group: GroupId,
         to: Option<ServerId>,
     ) -> Result<ServerId, ChangeError> {
-        let (groups, mut io) = self.split();
-        let group = groups
-            .get_mut(&group)
-            .ok_or(ChangeError::NoSuchGroup(group))?;
-        group.transfer(&mut io, to)
+        self.with_group(group, |group, io| group.transfer(io, to))
+            .ok_or(ChangeError::NoSuchGroup(group))?
     }
 
-    /// Changes the voters. New servers join as learners and become voters once they have caught up,
+    /// Changes the members. New voters join as learners and are promoted once they have caught up,
     /// in the background. Each step is reported by [`RaftEvent::MembersChanged`].
     ///
     /// # Errors
@@ -352,13 +359,19 @@ impl Consensus {
         group: GroupId,
         target: TargetMembers,
     ) -> Result<(), ChangeError> {
-        let (groups, mut io) = self.split();
-        let group = groups
-            .get_mut(&group)
-            .ok_or(ChangeError::NoSuchGroup(group))?;
-        group.change_members(&mut io, target)?;
+        self.with_group(group, |group, io| group.change_members(io, target))
+            .ok_or(ChangeError::NoSuchGroup(group))??;
         self.update_connections();
         Ok(())
+    }
+
+    /// Whether a change that was requested from this server is incomplete, or the group's members
+    /// are between two steps of a change.
+    #[must_use]
+    pub fn is_changing_members(&self, group: GroupId) -> bool {
+        self.groups
+            .get(group)
+            .is_some_and(Group::is_changing_members)
     }
 
     /// Whether this server holds the leader lease at local time `now`, which guarantees that no
@@ -366,14 +379,14 @@ impl Consensus {
     #[must_use]
     pub fn holds_lease(&self, group: GroupId, now: Micros) -> bool {
         self.groups
-            .get(&group)
+            .get(group)
             .is_some_and(|group| group.holds_lease(now))
     }
 
     /// Returns the status of a group, or `None` if the group is unknown.
     #[must_use]
     pub fn status(&self, group: GroupId) -> Option<GroupStatus> {
-        let mut status = self.groups.get(&group)?.status(self.now);
+        let mut status = self.groups.get(group)?.status(self.now);
         status.counters.messages_refused += self.rejected_messages;
         status.counters.messages_stale += self.stale_messages;
         Some(status)
@@ -382,13 +395,13 @@ impl Consensus {
     /// Returns the log position of a group, or `None` if the group is unknown.
     #[must_use]
     pub fn position(&self, group: GroupId) -> Option<LogPosition> {
-        self.groups.get(&group).map(Group::position)
+        self.groups.get(group).map(Group::position)
     }
 
     /// Returns the members of a group, or `None` if the group is unknown.
     #[must_use]
     pub fn members(&self, group: GroupId) -> Option<&Members> {
-        self.groups.get(&group).map(Group::members)
+        self.groups.get(group).map(Group::members)
     }
 
     /// The protocol versions that a peer supports, once its hello has arrived.

@@ -65,8 +65,7 @@ pub(crate) fn message_into(from: ReplicaId, message: GroupMessage) -> Option<Mes
         GroupMessage::SnapshotOffer(_)
         | GroupMessage::SnapshotChunk(_)
         | GroupMessage::SnapshotResponse(_)
-        | GroupMessage::Committed { .. }
-        | GroupMessage::Quiesce { .. } => {
+        | GroupMessage::Committed { .. } => {
             return None;
         }
     };

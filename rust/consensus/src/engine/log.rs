@@ -161,6 +161,14 @@ impl RaftLog {
         }
     }
 
+    /// Drops all entries that the snapshot covers, and frees their memory.
+    pub(crate) fn drop_covered(&mut self) {
+        while self.start.0 < self.snapshot.index.0 && !self.entries.is_empty() {
+            self.drop_first();
+        }
+        self.entries.shrink_to_fit();
+    }
+
     fn drop_first(&mut self) {
         if let Some(entry) = self.entries.pop_front() {
             self.bytes = self.bytes.saturating_sub(size(&entry));

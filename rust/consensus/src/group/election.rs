@@ -11,7 +11,7 @@ use raft::StateRole;
 use synced_protocol::{id::ReplicaId, time::Micros};
 
 use super::{Group, GroupIo};
-use crate::members;
+use crate::{codec::VoteRequest, members, pace::Pace};
 
 impl Group {
     /// Accounts for a possible jump of the local clock from `before` to `now`.
@@ -20,9 +20,6 @@ impl Group {
     }
 
     pub(crate) fn advance(&mut self, io: &mut GroupIo<'_>) {
-        if self.is_quiescent() {
-            return;
-        }
         for _ in 0..self.election.due_ticks(io.now) {
             if self.failure.is_none() {
                 self.tick(io);
@@ -30,18 +27,46 @@ impl Group {
         }
     }
 
-    /// Returns the time of the next tick. A leader without followers and a quiescent group need no
-    /// ticks.
+    /// Returns the time of the next tick. A leader without followers and a replica that cannot
+    /// campaign need no ticks.
     pub(crate) fn next_tick(&self) -> Option<Micros> {
-        let is_idle = self.is_serving() && self.is_only_member() && self.target_members.is_none();
-        (!is_idle && !self.is_quiescent()).then(|| self.election.next_tick())
+        let needs_ticks = if self.is_leader() {
+            !self.is_serving() || !self.is_only_member() || self.target_members.is_some()
+        } else {
+            self.engine.raft.promotable()
+        };
+        (needs_ticks && self.failure.is_none()).then(|| self.election.next_tick())
     }
 
-    /// Marks the group as idle or active. An idle leader sends fewer heartbeats.
-    pub(crate) fn set_idle(&mut self, io: &mut GroupIo<'_>, is_idle: bool) {
-        if self.is_leader() {
-            self.election.set_idle(io, is_idle);
+    pub(crate) fn set_pace(&mut self, io: &mut GroupIo<'_>, pace: Pace) {
+        self.election.set_pace(io, pace, self.is_leader());
+    }
+
+    /// The time until which this replica has promised not to vote.
+    pub(crate) const fn no_votes_until(&self) -> Micros {
+        self.election.no_votes_until()
+    }
+
+    /// Starts a pre-vote without waiting for the election timeout, unless there is a leader or an
+    /// election is under way.
+    pub(crate) fn campaign(&mut self, io: &mut GroupIo<'_>) {
+        let raft = &self.engine.raft;
+        let is_free = matches!(raft.state, StateRole::Follower | StateRole::PreCandidate);
+        if self.failure.is_some()
+            || !is_free
+            || !raft.promotable()
+            || self.has_unstored_vote()
+            || self.election.has_recent_contact(io)
+            || !self.may_campaign(io)
+        {
+            return;
         }
+        // raft-rs refuses while a membership change is not applied. The timeout then takes over.
+        let _ = self.engine.campaign();
+        self.engine.raft.election_elapsed = 0;
+        self.election.record_campaign(io.config);
+        self.counters.elections_started += 1;
+        self.process_ready(io);
     }
 
     fn tick(&mut self, io: &mut GroupIo<'_>) {
@@ -98,9 +123,19 @@ impl Group {
     /// Whether to ignore a vote request. Requests are ignored while there is a current leader, or
     /// while a promise made before a restart may still hold. Pre-votes are also ignored while
     /// leader contact is too recent for this replica to campaign.
-    pub(super) fn ignores_vote_request(&self, io: &GroupIo<'_>, pre_vote: bool) -> bool {
+    ///
+    /// An empty replica never votes, because it may have had this group before, and deleted its log
+    /// and its vote.
+    pub(super) fn ignores_vote_request(&self, io: &GroupIo<'_>, request: VoteRequest) -> bool {
+        if self.members.voters.is_empty() {
+            return true;
+        }
+        if request.leader_transfer {
+            return false;
+        }
+
         self.election.sticks_to_leader(io)
-            || (pre_vote && self.election.has_recent_contact(io))
+            || (request.pre_vote && self.election.has_recent_contact(io))
             || (self.is_leader() && self.leader_transfer.is_none())
     }
 

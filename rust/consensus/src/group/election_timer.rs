@@ -1,37 +1,40 @@
 //! The election timer of a replica: tick length, election timeout and leader stickiness.
 
-use synced_protocol::{id::ReplicaId, store::Members, time::Micros};
+use synced_protocol::{
+    id::{GroupId, ReplicaId},
+    store::Members,
+    time::Micros,
+};
 
 use super::{
     adaptive_timeout::{AdaptiveTimeout, TICKS_MAX},
     io::GroupIo,
 };
-use crate::{config::RaftConfig, members};
+use crate::{config::RaftConfig, members, pace::Pace};
 
 /// The maximum number of missed ticks to run after a stall. This lets queued messages be handled
 /// before the leader is presumed dead.
 const CATCH_UP_TICKS_MAX: u64 = 2;
 
 /// A longer gap in local time may be a clock jump.
-const CLOCK_JUMP_MIN: Micros = Micros::from_millis(200);
+pub(crate) const CLOCK_JUMP_MIN: Micros = Micros::from_millis(200);
 
 /// The maximum number of times that the election timeout doubles.
 pub(super) const TIMEOUT_DOUBLINGS_MAX: u32 = 5;
-
-/// The factor by which ticks are longer while the cluster is idle.
-const IDLE_TICK_FACTOR: u64 = 20;
 
 /// Timers and counters for elections.
 #[derive(Debug)]
 pub(super) struct ElectionTimer {
     /// The current tick length. A follower uses its leader's tick length.
     tick: Micros,
-    /// Whether this replica is the leader of an idle group.
-    is_idle: bool,
+    pace: Pace,
+    /// Rotates the order in which voters campaign, so that the groups of a failed leader elect
+    /// different successors.
+    rotation: usize,
     /// The time of the next tick.
     next_tick: Micros,
-    /// The time of the last contact with a leader, or the start time.
-    last_contact: Micros,
+    /// The time of the last contact with a leader.
+    last_contact: Option<Micros>,
     /// The last known leader.
     last_leader: Option<ReplicaId>,
     /// The number of campaigns since the last contact with a leader.
@@ -46,30 +49,28 @@ pub(super) struct ElectionTimer {
 }
 
 impl ElectionTimer {
-    pub(super) fn new(now: Micros, config: &RaftConfig) -> Self {
+    pub(super) fn new(io: &GroupIo<'_>, group: GroupId, no_votes_until: Micros) -> Self {
         Self {
-            tick: config.tick,
-            is_idle: false,
-            next_tick: now,
-            last_contact: now,
+            tick: io.config.tick,
+            pace: Pace::default(),
+            rotation: group.0.saturating_sub(1) as usize,
+            next_tick: io.now,
+            last_contact: None,
             last_leader: None,
             campaigns: 0,
             failed_elections: 0,
-            adaptive_timeout: AdaptiveTimeout::new(now),
-            no_votes_until: now + stickiness_max(config),
+            adaptive_timeout: AdaptiveTimeout::new(io.now),
+            no_votes_until,
             heartbeat_sent_at: Micros::ZERO,
         }
     }
 
-    pub(super) const fn next_tick(&self) -> Micros {
-        self.next_tick
+    pub(super) const fn no_votes_until(&self) -> Micros {
+        self.no_votes_until
     }
 
-    /// Restarts the timer after quiescence as if the leader had just made contact, because the
-    /// leader may be alive and waking too.
-    pub(super) const fn restart(&mut self, now: Micros) {
-        self.next_tick = now;
-        self.last_contact = now;
+    pub(super) const fn next_tick(&self) -> Micros {
+        self.next_tick
     }
 
     pub(super) const fn tick(&self) -> Micros {
@@ -78,7 +79,7 @@ impl ElectionTimer {
 
     /// Adopts the leader's tick length, clamped to this replica's limits.
     pub(super) fn follow_tick(&mut self, config: &RaftConfig, tick: Micros) {
-        self.tick = tick.clamp(config.tick, idle_tick(config));
+        self.tick = tick.clamp(config.tick, Pace::Idle.tick(config));
     }
 
     pub(super) const fn set_heartbeat_sent_at(&mut self, sent_at: Micros) {
@@ -108,18 +109,16 @@ impl ElectionTimer {
         }
     }
 
-    /// Chooses the tick length for the leader and its followers. Ticks are longer while the group
-    /// is idle. They also grow when heartbeat responses are late, as on a busy machine, because the
-    /// lease must last until the responses arrive.
+    /// Chooses the tick length for the leader and its followers. Ticks are longer at a slow pace.
+    /// They also grow when heartbeat responses are late, as on a busy machine, because the lease
+    /// must last until the responses arrive.
     pub(super) fn pace_leader(&mut self, io: &GroupIo<'_>) {
         let config = io.config;
-        self.tick = if self.is_idle {
-            idle_tick(config)
-        } else {
-            let least = config.election_ticks as usize;
-            let ticks = self.adaptive_timeout.ticks(io.now, least);
-            Micros(config.tick.0 * ticks as u64 / u64::from(config.election_ticks))
-        };
+        let ticks = self
+            .adaptive_timeout
+            .ticks(io.now, config.election_ticks as usize);
+        let adapted = Micros(config.tick.0 * ticks as u64 / u64::from(config.election_ticks));
+        self.tick = adapted.max(self.pace.min(Pace::Idle).tick(config));
     }
 
     /// Records that a quorum has acknowledged a heartbeat sent after `before`. Delay that results
@@ -133,7 +132,7 @@ impl ElectionTimer {
 
     pub(super) fn sticks_to_leader(&self, io: &GroupIo<'_>) -> bool {
         let least = ticks_less_half(io.config.election_ticks.into(), io.config.tick);
-        io.now < self.no_votes_until.max(self.last_contact + least)
+        io.now < self.no_votes_until || self.last_contact.is_some_and(|at| io.now < at + least)
     }
 
     /// Promises not to vote until this replica's own election timeout is about to expire, and
@@ -183,13 +182,17 @@ impl ElectionTimer {
 
     fn election_rank(&self, members: &Members, own: ReplicaId) -> usize {
         let voters = members::all_voters(members);
-        let before = voters.iter().filter(|voter| **voter < own).count();
+        let count = voters.len().max(1);
+        let place = |replica: ReplicaId| {
+            (voters.range(..replica).count() + count - self.rotation % count) % count
+        };
+        let before = place(own);
         match self.last_leader.filter(|leader| voters.contains(leader)) {
             Some(leader) if self.campaigns == 0 => {
                 if leader == own {
                     voters.len() - 1
                 } else {
-                    before - usize::from(leader < own)
+                    before - usize::from(place(leader) < before)
                 }
             }
             _ => before,
@@ -200,13 +203,16 @@ impl ElectionTimer {
     pub(super) fn record_leader_contact(&mut self, io: &GroupIo<'_>, leader: ReplicaId) {
         // If this replica has campaigned since, the silence was a partition rather than a slow
         // leader.
-        if self.last_leader == Some(leader) && self.campaigns == 0 {
-            let silence = io.now.since(self.last_contact);
+        if let Some(last_contact) = self.last_contact
+            && self.last_leader == Some(leader)
+            && self.campaigns == 0
+        {
+            let silence = io.now.since(last_contact);
             let expected = self.tick.since(io.config.tick);
             let adaptive_timeout = &mut self.adaptive_timeout;
             adaptive_timeout.record_silence(io.now, silence.since(expected), io.config.tick);
         }
-        self.last_contact = io.now;
+        self.last_contact = Some(io.now);
         self.last_leader = Some(leader);
         self.campaigns = 0;
         self.failed_elections = 0;
@@ -215,16 +221,14 @@ impl ElectionTimer {
 
     /// Resets the campaign state after this replica has become the leader.
     pub(super) const fn reset_campaigns(&mut self, own: ReplicaId) {
-        self.is_idle = false;
         self.last_leader = Some(own);
         self.campaigns = 0;
         self.failed_elections = 0;
     }
 
-    /// Sets whether the leader is idle. A change takes effect with an immediate tick.
-    pub(super) fn set_idle(&mut self, io: &GroupIo<'_>, is_idle: bool) {
-        if self.is_idle != is_idle {
-            self.is_idle = is_idle;
+    /// Sets the pace. On a leader, a change takes effect with an immediate tick.
+    pub(super) fn set_pace(&mut self, io: &GroupIo<'_>, pace: Pace, is_leader: bool) {
+        if std::mem::replace(&mut self.pace, pace) != pace && is_leader {
             self.pace_leader(io);
             self.next_tick = io.now;
         }
@@ -232,7 +236,8 @@ impl ElectionTimer {
 
     /// Returns whether the last leader contact is too recent for this replica to campaign.
     pub(super) fn has_recent_contact(&self, io: &GroupIo<'_>) -> bool {
-        io.now < self.last_contact + self.stickiness(io)
+        self.last_contact
+            .is_some_and(|at| io.now < at + self.stickiness(io))
     }
 
     pub(super) const fn record_failed_election(&mut self) {
@@ -247,17 +252,13 @@ impl ElectionTimer {
 
 /// The maximum leader stickiness, on the replica's own clock. A replica also grants no votes for
 /// this long after a restart.
-pub(super) const fn stickiness_max(config: &RaftConfig) -> Micros {
+pub(crate) const fn stickiness_max(config: &RaftConfig) -> Micros {
     let ticks = if config.election_ticks as usize > TICKS_MAX {
         config.election_ticks as u64
     } else {
         TICKS_MAX as u64
     };
     ticks_less_half(ticks, config.tick)
-}
-
-const fn idle_tick(config: &RaftConfig) -> Micros {
-    Micros(config.tick.0 * IDLE_TICK_FACTOR)
 }
 
 const fn ticks_less_half(ticks: u64, tick: Micros) -> Micros {

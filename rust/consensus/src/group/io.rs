@@ -8,6 +8,7 @@ use synced_protocol::{
     time::Micros,
 };
 
+use super::log_budget::LogBudget;
 use crate::{config::RaftConfig, event::RaftEvent, peers::PeerTable};
 
 /// The server's resources that a group uses.
@@ -16,16 +17,16 @@ pub(crate) struct GroupIo<'a> {
     pub(crate) config: &'a RaftConfig,
     pub(crate) peers: &'a mut PeerTable,
     pub(crate) events: &'a mut VecDeque<(GroupId, RaftEvent)>,
+    /// The writes that groups wait for, oldest first.
+    pub(crate) awaited_writes: &'a mut VecDeque<(WriteId, GroupId)>,
     pub(crate) last_write: &'a mut WriteId,
     /// Bytes of the entries that all groups have written since the start.
     pub(crate) written_bytes: &'a mut u64,
-    /// A group with new entries takes a snapshot once `written_bytes` has grown by this much since
-    /// its last snapshot.
-    pub(crate) snapshot_span_bytes: u64,
+    pub(crate) log_budget: LogBudget,
 }
 
 /// Queues a write to the store for `group` and returns its id. `fill` sets the contents.
-pub(super) fn queue_write(
+pub(crate) fn queue_write(
     io: &mut GroupIo<'_>,
     group: GroupId,
     fill: impl FnOnce(&mut StoreWrite),

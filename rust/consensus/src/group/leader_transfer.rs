@@ -27,7 +27,7 @@ impl Group {
                 .transferee(io, server)
                 .ok_or(ChangeError::InvalidTransferee(server))?,
         };
-        self.wake(io.now);
+
         self.propose_queued(io);
         self.lease.revoke();
         // An earlier transferee may still campaign, even if the target has changed.

@@ -2,14 +2,14 @@
 //!
 //! A new server joins as a learner and becomes a voter once it has caught up. A new incarnation of
 //! a server automatically replaces the previous incarnation in the same way. All voters change at
-//! once, and a new leader completes any joint consensus in progress.
+//! once, and a new leader completes any joint consensus in progress. Learners that were not
+//! requested are removed, except in the directory.
 
 use std::collections::BTreeSet;
 
 use synced_protocol::{
     id::{ReplicaId, ServerId},
-    limits::MAX_SERVERS,
-    store::MemberAddress,
+    limits::{MAX_SERVERS, MAX_VOTERS},
 };
 
 use super::{Group, GroupIo};
@@ -30,6 +30,9 @@ struct MembershipPlan {
     learners_to_add: Vec<ReplicaId>,
     /// Learners that are no longer needed.
     learners_to_remove: Vec<ReplicaId>,
+    /// The replicas that are to end up as learners, or `None` for a server that has never made
+    /// contact.
+    learners: Vec<Option<ReplicaId>>,
     /// The next set of voters, if any is ready.
     voters: Option<BTreeSet<ReplicaId>>,
 }
@@ -45,9 +48,9 @@ impl Group {
                 leader: self.remote_leader(),
             });
         }
-        check(&target.servers).map_err(ChangeError::Members)?;
-        self.wake(io.now);
-        self.target_members = Some(target.servers);
+        check(&target, self.keeps_learners).map_err(ChangeError::Members)?;
+
+        self.target_members = Some(target);
         self.peers_changed = true;
         self.advance_membership(io);
         Ok(())
@@ -67,18 +70,23 @@ impl Group {
         }
     }
 
-    /// Whether all voters are the latest incarnations and no change is in progress. This is the
+    /// Whether all members are the latest incarnations and no change is in progress. This is the
     /// case on almost every tick.
-    fn is_settled(&self, io: &GroupIo<'_>) -> bool {
-        let members = &self.members;
-        let is_latest = |voter: &ReplicaId| {
-            io.peers
-                .replica(voter.server())
-                .is_none_or(|latest| latest <= *voter)
+    pub(super) fn is_settled(&self, io: &GroupIo<'_>) -> bool {
+        let is_latest = |member: ReplicaId| io.peers.replica(member.server()) <= Some(member);
+        !self.is_changing_members() && members::all(&self.members).all(is_latest)
+    }
+
+    /// Whether a requested change is incomplete, or the members are between two steps of a change.
+    pub(crate) fn is_changing_members(&self) -> bool {
+        let stays = |learner: &ReplicaId| {
+            let is_twin =
+                |other: ReplicaId| other != *learner && other.server() == learner.server();
+            self.keeps_learners && !members::all(&self.members).any(is_twin)
         };
-        self.target_members.is_none()
-            && members.are_settled()
-            && members.voters.iter().all(is_latest)
+        self.target_members.is_some()
+            || !self.members.outgoing.is_empty()
+            || !self.members.learners.iter().all(stays)
     }
 
     fn propose_change(&mut self, io: &mut GroupIo<'_>, change: MembershipChange) {
@@ -91,8 +99,12 @@ impl Group {
     }
 
     fn next_change(&mut self, io: &GroupIo<'_>) -> Option<MembershipChange> {
-        let plan = self.plan(io);
+        let mut plan = self.plan(io);
         let single = |step, replicas: &[ReplicaId]| Some(vec![(step, *replicas.first()?)]);
+        // A full cluster must lose a server before it gains another.
+        let servers = members::servers(&self.members);
+        let fits = |it: &ReplicaId| servers.len() < MAX_SERVERS || servers.contains(&it.server());
+        plan.learners_to_add.retain(fits);
         if let Some(steps) = single(MembershipStep::AddLearner, &plan.learners_to_add)
             .or_else(|| single(MembershipStep::Remove, &plan.learners_to_remove))
         {
@@ -101,7 +113,11 @@ impl Group {
         let voters = plan.voters?;
         let now: BTreeSet<ReplicaId> = self.members.voters.iter().copied().collect();
         if voters == now {
-            return self.finish();
+            return plan
+                .learners
+                .iter()
+                .all(Option::is_some)
+                .then(|| self.finish())?;
         }
         // Do not shrink the group while a voter that lost its store is being replaced. That voter
         // counts as failed, and a smaller group tolerates fewer failures.
@@ -115,16 +131,20 @@ impl Group {
         let added = voters
             .difference(&now)
             .map(|replica| (MembershipStep::AddVoter, *replica));
-        let removed = now
-            .difference(&voters)
-            .map(|replica| (MembershipStep::Remove, *replica));
+        let removed = now.difference(&voters).map(|replica| {
+            if plan.learners.contains(&Some(*replica)) {
+                (MembershipStep::AddLearner, *replica)
+            } else {
+                (MembershipStep::Remove, *replica)
+            }
+        });
         Some(self.change(true, added.chain(removed).collect()))
     }
 
     fn change(&self, joint: bool, steps: Vec<(MembershipStep, ReplicaId)>) -> MembershipChange {
         let servers: BTreeSet<ServerId> =
             steps.iter().map(|(_, replica)| replica.server()).collect();
-        let addresses = self.target_members.iter().flatten().cloned();
+        let addresses = self.target_addresses().iter().cloned();
         let addresses = addresses.filter(|address| servers.contains(&address.peer.server));
         MembershipChange {
             joint,
@@ -133,23 +153,29 @@ impl Group {
         }
     }
 
-    /// Finishes a change once all target servers are voters. If a server's address has changed,
-    /// returns the update for that address. Returns `None` when the change is complete.
+    /// Finishes a change once all target servers have their roles. If a server's address has
+    /// changed, returns the update for that address. Returns `None` when the change is complete.
     fn finish(&mut self) -> Option<MembershipChange> {
-        let target = self.target_members.as_ref()?;
-        let known = &self.members.addresses;
-        let changed = target
-            .iter()
-            .find(|address| !known.contains(address))
-            .map(|a| a.peer.server);
-        match changed.and_then(|server| self.voter(server)) {
-            Some(voter) => Some(self.change(false, vec![(MembershipStep::AddVoter, voter)])),
-            None => {
-                self.target_members = None;
-                self.peers_changed = true;
-                None
-            }
-        }
+        let addresses = self.target_members.as_ref()?.addresses.iter();
+        let mut changed = addresses.filter(|address| !self.members.addresses.contains(address));
+        let Some(member) = changed.find_map(|address| self.member(address.peer.server)) else {
+            self.target_members = None;
+            self.peers_changed = true;
+            return None;
+        };
+        let step = if self.members.voters.contains(&member) {
+            MembershipStep::AddVoter
+        } else {
+            MembershipStep::AddLearner
+        };
+        Some(self.change(false, vec![(step, member)]))
+    }
+
+    /// A server's latest incarnation among the members.
+    fn member(&self, server: ServerId) -> Option<ReplicaId> {
+        members::all(&self.members)
+            .filter(|member| member.server() == server)
+            .max()
     }
 
     fn voter(&self, server: ServerId) -> Option<ReplicaId> {
@@ -158,44 +184,33 @@ impl Group {
     }
 
     fn plan(&self, io: &GroupIo<'_>) -> MembershipPlan {
-        let mut plan = MembershipPlan::default();
-        let target_replicas = self.target_replicas(io);
+        let (voters, learners) = self.target_servers();
+        let latest = |server: ServerId| io.peers.replica(server).max(self.member(server));
+        let voters: Vec<_> = voters.into_iter().map(|it| (it, latest(it))).collect();
+        let learners: Vec<_> = learners.into_iter().map(latest).collect();
+        let target = voters.iter().map(|(_, replica)| replica).chain(&learners);
+        let target: BTreeSet<ReplicaId> = target.flatten().copied().collect();
         let known: BTreeSet<ReplicaId> = members::all(&self.members).collect();
-        let target: BTreeSet<ReplicaId> = target_replicas
-            .iter()
-            .filter_map(|(_, replica)| *replica)
-            .collect();
-        plan.learners_to_add = target.difference(&known).copied().collect();
-        plan.learners_to_remove = self
-            .members
-            .learners
-            .iter()
-            .copied()
-            .filter(|l| !target.contains(l))
-            .collect();
-        plan.voters = self.next_voters(&target_replicas);
-        plan
+        let current_learners = self.members.learners.iter().copied();
+        MembershipPlan {
+            learners_to_add: target.difference(&known).copied().collect(),
+            learners_to_remove: current_learners.filter(|it| !target.contains(it)).collect(),
+            learners,
+            voters: self.next_voters(&voters),
+        }
     }
 
-    /// Returns the latest replica of each server that should be a voter, or `None` for a server
-    /// that has never made contact.
-    fn target_replicas(&self, io: &GroupIo<'_>) -> Vec<(ServerId, Option<ReplicaId>)> {
-        let latest = |server: ServerId| {
-            let latest = io.peers.replica(server);
-            (server, latest.max(self.voter(server)))
-        };
-        match &self.target_members {
-            Some(target) => target
-                .iter()
-                .map(|address| latest(address.peer.server))
-                .collect(),
-            None => self
-                .members
-                .voters
-                .iter()
-                .map(|voter| latest(voter.server()))
-                .collect(),
+    /// Returns the servers that should be voters, and those that should be learners.
+    fn target_servers(&self) -> (Vec<ServerId>, Vec<ServerId>) {
+        if let Some(target) = &self.target_members {
+            return (target.voters.clone(), target.learners.clone());
         }
+        let voters: Vec<_> = self.members.voters.iter().map(|it| it.server()).collect();
+        let learners = self.members.learners.iter().map(|it| it.server());
+        let learners = learners
+            .filter(|it| self.keeps_learners && !voters.contains(it))
+            .collect();
+        (voters, learners)
     }
 
     /// Returns the next set of voters. New servers are added together once all have caught up. A
@@ -249,19 +264,19 @@ impl Group {
     }
 }
 
-/// Checks that these servers are a valid set of voters.
-fn check(servers: &[MemberAddress]) -> Result<(), String> {
-    let ids: BTreeSet<ServerId> = servers.iter().map(|address| address.peer.server).collect();
-    if ids.len() != servers.len() {
+/// Checks that the requested members are valid.
+fn check(target: &TargetMembers, keeps_learners: bool) -> Result<(), String> {
+    let ids: BTreeSet<&ServerId> = target.voters.iter().chain(&target.learners).collect();
+    let voters = target.voters.len();
+    if ids.len() != voters + target.learners.len() {
         return Err("a server is listed twice: remove the duplicate".to_owned());
     }
     if ids.contains(&ServerId(0)) {
         return Err("server ids must be at least 1".to_owned());
     }
-    if ids.len().is_multiple_of(2) {
+    if !(1..=MAX_VOTERS).contains(&voters) {
         return Err(format!(
-            "cannot use {} servers: choose an odd number, because an even number adds no fault tolerance",
-            ids.len()
+            "cannot use {voters} voters: a group has at least 1 and at most {MAX_VOTERS}"
         ));
     }
     if ids.len() > MAX_SERVERS {
@@ -269,6 +284,9 @@ fn check(servers: &[MemberAddress]) -> Result<(), String> {
             "cannot use {} servers: a cluster has at most {MAX_SERVERS}",
             ids.len()
         ));
+    }
+    if !keeps_learners && !target.learners.is_empty() {
+        return Err("only the directory has learners: list the servers as voters".to_owned());
     }
     Ok(())
 }

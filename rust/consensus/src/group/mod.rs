@@ -7,10 +7,11 @@ mod election_timer;
 mod io;
 mod leader_lease;
 mod leader_transfer;
+mod log_budget;
 mod membership;
 mod proposal_queue;
 mod proposals;
-mod quiescence;
+
 mod ready;
 mod receive;
 mod snapshots;
@@ -27,20 +28,27 @@ use raft::{RawNode, StateRole, eraftpb::Message as EngineMessage};
 use synced_protocol::{
     id::{GroupId, ReplicaId, ServerId},
     store::{LogSnapshot, MemberAddress, Members, StoreWrite, WriteId},
-    time::Micros,
 };
 
 use self::{
     election_timer::ElectionTimer,
-    io::queue_write,
     leader_lease::LeaderLease,
     proposal_queue::ProposalQueue,
     snapshots::{IncomingSnapshot, OutgoingSnapshot},
     stall_detector::StallDetector,
 };
-use crate::{engine::RaftLog, event::RaftEvent, members, status::RaftCounters};
+use crate::{
+    engine::RaftLog,
+    event::RaftEvent,
+    members::{self, TargetMembers},
+    status::RaftCounters,
+};
 
-pub(crate) use io::GroupIo;
+pub(crate) use self::{
+    election_timer::{CLOCK_JUMP_MIN, stickiness_max},
+    io::{GroupIo, queue_write},
+    log_budget::LogBudget,
+};
 
 /// One Raft group of this server.
 pub(crate) struct Group {
@@ -56,8 +64,6 @@ pub(crate) struct Group {
     announced: u64,
     unstored: VecDeque<UnstoredReady>,
     election: ElectionTimer,
-    /// The time at which the group became quiescent, on the leader's clock, if it is quiescent.
-    quiescent_since: Option<Micros>,
     lease: LeaderLease,
     stall_detector: StallDetector,
     /// Set while this replica is the leader.
@@ -66,8 +72,10 @@ pub(crate) struct Group {
     reported_leader: Option<(u64, Option<ServerId>)>,
     proposals: ProposalQueue,
     leader_transfer: Option<LeaderTransfer>,
-    /// The voters that an operator has requested, until the change is complete.
-    target_members: Option<Vec<MemberAddress>>,
+    /// The requested members, until the change is complete.
+    target_members: Option<TargetMembers>,
+    /// Whether learners stay without being requested, as in the directory.
+    keeps_learners: bool,
     /// Whether the servers to connect to may have changed since the last call of
     /// `take_peers_changed`.
     peers_changed: bool,
@@ -77,6 +85,8 @@ pub(crate) struct Group {
     restoring_snapshot: Option<Arc<LogSnapshot>>,
     /// The last applied index at the time of the pending snapshot request, if any.
     snapshot_requested_at: Option<u64>,
+    /// Whether the pending snapshot is to replace all entries in memory.
+    is_compacting: bool,
     /// The bytes written by all groups when this group last requested a snapshot.
     written_bytes_before: u64,
     counters: RaftCounters,
@@ -123,9 +133,11 @@ impl Group {
         std::mem::replace(&mut self.peers_changed, false)
     }
 
-    /// Returns the servers that an operator has requested as members.
-    pub(crate) fn target_members(&self) -> &[MemberAddress] {
-        self.target_members.as_deref().unwrap_or_default()
+    /// Returns the addresses of the requested members.
+    pub(crate) fn target_addresses(&self) -> &[MemberAddress] {
+        self.target_members
+            .as_ref()
+            .map_or(&[], |target| &target.addresses)
     }
 
     /// Whether this replica is outside the group, either because it was removed or because it has
@@ -167,11 +179,5 @@ impl Group {
 
     fn write(&self, io: &mut GroupIo<'_>, fill: impl FnOnce(&mut StoreWrite)) -> WriteId {
         queue_write(io, self.id, fill)
-    }
-
-    /// Creates a group in the store, with no members and no entries.
-    pub(crate) fn store_empty(io: &mut GroupIo<'_>, group: GroupId) {
-        let nothing = LogSnapshot::initial(Members::default());
-        queue_write(io, group, |write| write.snapshot = Some(Arc::new(nothing)));
     }
 }

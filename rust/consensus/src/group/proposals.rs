@@ -30,11 +30,9 @@ impl Group {
         Ok(LogIndex(self.engine.raft.raft_log.last_index() + queued))
     }
 
-    /// Proposes the queued batch if nothing is in flight or the batch is large.
-    pub(crate) fn propose_due(&mut self, io: &mut GroupIo<'_>) {
-        if self.has_batch_due() || self.proposals.is_batch_full() {
-            self.propose_queued(io);
-        }
+    /// Whether the queued batch is to be proposed, because nothing is in flight or it is large.
+    pub(crate) fn has_proposals_due(&self) -> bool {
+        self.has_batch_due() || self.proposals.is_batch_full()
     }
 
     /// Whether a batch is queued and no earlier entries are in flight.
@@ -48,7 +46,7 @@ impl Group {
         if self.proposals.queued() == 0 || !self.is_serving() {
             return;
         }
-        self.wake(io.now);
+
         let mut message = Message {
             from: self.own.0,
             ..Message::default()

@@ -93,14 +93,23 @@ impl Group {
         }
         let snapshot = snapshot.map(|_| Arc::clone(self.engine.store().snapshot()));
         let hard_state = self.hard_state();
-        Some(self.write(io, |write| {
+        let write = self.write(io, |write| {
             write.snapshot = snapshot;
             write.entries = entries.iter().map(entry_from).collect();
             write.hard_state = Some(hard_state);
-        }))
+        });
+        io.awaited_writes.push_back((write, self.id));
+        Some(write)
     }
 
-    pub(super) fn hard_state(&self) -> HardState {
+    /// Stores the commit index, which otherwise is only stored along with entries.
+    pub(crate) fn persist_commit(&self, io: &mut GroupIo<'_>) {
+        if self.failure.is_none() {
+            self.write(io, |write| write.hard_state = Some(self.hard_state()));
+        }
+    }
+
+    pub(crate) fn hard_state(&self) -> HardState {
         let raft = &self.engine.raft;
         HardState {
             term: Term(raft.term),

@@ -21,9 +21,6 @@ impl Group {
         if self.failure.is_some() {
             return;
         }
-        if !matches!(message, GroupMessage::Quiesce { .. }) {
-            self.wake(io.now);
-        }
         self.lease.record_contact(from);
         let (matched, announced) = (self.matched(from), self.announced);
         match message {
@@ -33,11 +30,6 @@ impl Group {
                 self.receive_snapshot_response(io, from, response)
             }
             GroupMessage::Committed { term, index } => self.learn_commit(io, from, term, index),
-            GroupMessage::Quiesce {
-                term,
-                index,
-                sent_at,
-            } => self.follow_into_quiescence(from, (term, index), sent_at),
             message => self.receive_raft_message(io, from, message),
         }
         self.process_ready(io);
@@ -50,11 +42,6 @@ impl Group {
     fn matched(&self, replica: ReplicaId) -> u64 {
         let progress = self.engine.raft.prs().get(replica.0);
         progress.map_or(0, |progress| progress.matched)
-    }
-
-    /// Whether this replica is the leader and knows that `replica` has stored the entry at `index`.
-    pub(crate) fn knows_stored(&self, replica: ReplicaId, index: LogIndex) -> bool {
-        self.is_leader() && self.matched(replica) >= index.0
     }
 
     /// Sends a follower the commit index, capped at its match index. If the message is lost, the
@@ -90,9 +77,7 @@ impl Group {
             GroupMessage::AppendEntries(append) if append.term >= self.term() => {
                 self.record_leader_contact(io, from)
             }
-            GroupMessage::VoteRequest(request)
-                if !request.leader_transfer && self.ignores_vote_request(io, request.pre_vote) =>
-            {
+            GroupMessage::VoteRequest(request) if self.ignores_vote_request(io, *request) => {
                 self.counters.vote_requests_ignored += 1;
                 return;
             }
@@ -159,7 +144,7 @@ impl Group {
             ));
             return;
         }
-        self.wake_by_heartbeat(io.now, (from, heartbeat.term), sent_at);
+
         if heartbeat.term >= self.term() {
             self.election.follow_tick(io.config, tick);
             self.record_leader_contact(io, from);

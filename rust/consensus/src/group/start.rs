@@ -5,8 +5,9 @@ use std::{collections::BTreeMap, sync::Arc};
 use raft::{Config as EngineConfig, RawNode, eraftpb};
 use synced_protocol::{
     id::{LogIndex, ReplicaId, Term},
-    limits::MAX_SERVERS,
+    limits::MAX_VOTERS,
     store::{EntryKind, HardState, LogSnapshot, Members, RaftEntry, StoredGroup},
+    time::Micros,
 };
 
 use super::{
@@ -40,7 +41,12 @@ const _: () = assert!(APPEND_BYTES_MAX as usize + 1024 <= crate::output::MAX_MES
 
 impl Group {
     /// Starts from stored state, and reports the snapshot, the members and all committed entries.
-    pub(crate) fn start(stored: StoredGroup, io: &mut GroupIo<'_>) -> Result<Self, ConsensusError> {
+    /// The replica grants no votes before `no_votes_until`.
+    pub(crate) fn start(
+        stored: StoredGroup,
+        no_votes_until: Micros,
+        io: &mut GroupIo<'_>,
+    ) -> Result<Self, ConsensusError> {
         let (id, own) = (stored.group, io.config.replica);
         check(&stored).map_err(|what| ConsensusError::Stored(id, what))?;
         let is_new = stored.snapshot.index == LogIndex::ZERO;
@@ -68,8 +74,7 @@ impl Group {
             applied: snapshot.index.0,
             announced: 0,
             unstored: std::collections::VecDeque::new(),
-            election: ElectionTimer::new(io.now, io.config),
-            quiescent_since: None,
+            election: ElectionTimer::new(io, id, no_votes_until),
             lease: LeaderLease::default(),
             stall_detector: StallDetector::default(),
             leadership: None,
@@ -77,6 +82,8 @@ impl Group {
             proposals: ProposalQueue::default(),
             leader_transfer: None,
             target_members: None,
+            keeps_learners: io.config.directory == Some(id),
+            is_compacting: false,
             peers_changed: true,
             outgoing_snapshots: BTreeMap::new(),
             incoming_snapshot: None,
@@ -191,7 +198,7 @@ fn engine_hard_state(stored: HardState, snapshot: &LogSnapshot) -> eraftpb::Hard
 /// `election`.
 fn engine_config(config: &RaftConfig, snapshot: &LogSnapshot) -> EngineConfig {
     let election = config.election_ticks as usize;
-    let line = config.stagger_ticks as usize * 2 * MAX_SERVERS;
+    let line = config.stagger_ticks as usize * 2 * MAX_VOTERS;
     EngineConfig {
         id: config.replica.0,
         election_tick: election,

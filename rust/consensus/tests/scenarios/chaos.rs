@@ -1,7 +1,7 @@
 //! Injects random faults from many seeds. Afterward, the cluster must recover with all committed
 //! entries.
 
-use synced_consensus::{RaftConfig, ReplicaStatus, TargetMembers};
+use synced_consensus::{Pace, RaftConfig, ReplicaStatus, TargetMembers};
 use synced_protocol::{
     id::{GroupId, ReplicaId, ServerId},
     store::Durability,
@@ -73,21 +73,31 @@ fn inject_fault(cluster: &mut TestCluster) {
         9 if alive => {
             let _ = cluster.act(one, |consensus, _| consensus.transfer(GROUP, None));
         }
-        10 => quiesce_all(cluster),
-        11 => wake_all(cluster),
+        10 | 11 => change_paces(cluster),
         _ => {}
     }
 }
 
-fn quiesce_all(cluster: &mut TestCluster) {
+/// Gives each replica a random pace, so that leaders and followers often disagree.
+fn change_paces(cluster: &mut TestCluster) {
+    let paces = [
+        Pace::Fast,
+        Pace::Fast,
+        Pace::Active,
+        Pace::Idle,
+        Pace::Dormant,
+    ];
     for (id, group) in replicas(cluster) {
-        cluster.act(id, |consensus, now| consensus.quiesce(group, now));
+        let pace = *cluster.random.choose(&paces).unwrap();
+        cluster.act(id, |consensus, now| consensus.set_pace(group, now, pace));
     }
 }
 
-fn wake_all(cluster: &mut TestCluster) {
+fn hurry_all(cluster: &mut TestCluster) {
     for (id, group) in replicas(cluster) {
-        cluster.act(id, |consensus, now| consensus.wake(group, now));
+        cluster.act(id, |consensus, now| {
+            consensus.set_pace(group, now, Pace::Fast)
+        });
     }
 }
 
@@ -107,7 +117,7 @@ fn repair(cluster: &mut TestCluster) {
             cluster.start(id);
         }
     }
-    wake_all(cluster);
+    hurry_all(cluster);
 }
 
 fn run_faults(seed: u64, groups: &[GroupId], durability: Durability) {
@@ -206,9 +216,7 @@ fn change(cluster: &mut TestCluster, incarnation: &mut u32) {
 
 fn change_members(cluster: &mut TestCluster, servers: &[ServerId]) {
     if let Some(leader) = cluster.leader() {
-        let target = TargetMembers {
-            servers: addresses(servers),
-        };
+        let target = TargetMembers::of_voters(addresses(servers));
         let _ = cluster.act(leader, |c, _| c.change_members(GROUP, target));
     }
 }

@@ -1,5 +1,6 @@
 //! Tests idle clusters, which send few heartbeats and become active again immediately.
 
+use synced_consensus::Pace;
 use synced_protocol::{id::ServerId, time::Micros};
 
 use crate::cluster::{GROUP, TestCluster};
@@ -16,7 +17,7 @@ fn idle(seed: u64) -> (TestCluster, ServerId) {
 
 fn set_idle(cluster: &mut TestCluster, leader: ServerId, is_idle: bool) {
     cluster.act(leader, |consensus, now| {
-        consensus.set_idle(GROUP, now, is_idle);
+        consensus.set_pace(GROUP, now, if is_idle { Pace::Idle } else { Pace::Fast });
     });
 }
 

@@ -13,7 +13,7 @@ mod invariants;
 mod leader_transfer;
 mod lease;
 mod membership;
-mod quiescence;
+
 mod recreated_log;
 mod replication;
 mod restart;

@@ -7,9 +7,7 @@ use crate::cluster::{GROUP, TestCluster, addresses, server};
 
 fn target(servers: impl IntoIterator<Item = u16>) -> TargetMembers {
     let servers: Vec<ServerId> = servers.into_iter().map(server).collect();
-    TargetMembers {
-        servers: addresses(&servers),
-    }
+    TargetMembers::of_voters(addresses(&servers))
 }
 
 /// Changes the voters under load and runs until the change is complete. Asserts that few proposals
@@ -30,7 +28,7 @@ fn change(cluster: &mut TestCluster, servers: &[u16]) {
         let members = cluster.status(leader).members;
         let now: Vec<ServerId> = members.voters.iter().map(|v| v.server()).collect();
         if now == voters && members.outgoing.is_empty() && members.learners.is_empty() {
-            assert_eq!(members.addresses, requested.servers);
+            assert_eq!(members.addresses, requested.addresses);
             assert!(rejected < 10, "{rejected} proposals were refused");
             return;
         }
@@ -245,7 +243,7 @@ fn invalid_target_members_are_rejected_with_advice() {
             other => panic!("{other:?}"),
         }
     };
-    assert!(request(vec![1, 2, 3, 4]).contains("odd number"));
+    assert!(request(Vec::new()).contains("at least 1"));
     assert!(request(vec![1, 2, 2]).contains("listed twice"));
     assert!(request(vec![0, 1, 2]).contains("at least 1"));
     assert!(request((1..=17).collect()).contains("at most 15"));

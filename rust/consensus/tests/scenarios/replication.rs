@@ -182,17 +182,18 @@ fn heartbeats_of_many_groups_to_one_server_share_a_datagram() {
         groups.iter().all(|group| c.leader_of(*group).is_some())
     });
     cluster.run_ms(50);
-    assert!(
-        groups
+    for id in (1..=3).map(server) {
+        let led = groups
             .iter()
-            .all(|group| cluster.leader_of(*group) == Some(server(1)))
-    );
+            .filter(|it| cluster.leader_of(**it) == Some(id));
+        assert!(led.count() >= 8, "the groups elect different leaders");
+    }
     cluster.shared().sent.clear();
     cluster.run_ms(100);
-    // Each tick has one heartbeat and one response for each of two followers.
+    // In each tick, each server sends one datagram to each of two followers, and they respond.
     let datagrams = cluster.shared().sent["datagrams"];
     assert!(
-        (380..=420).contains(&datagrams),
+        (1_140..=1_260).contains(&datagrams),
         "{datagrams} datagrams in 100 ticks"
     );
     assert_eq!(

@@ -26,7 +26,7 @@ use std::{collections::VecDeque, mem};
 
 use bytes::Bytes;
 use synced_consensus::{
-    ChangeError, Consensus, ConsensusError, GroupStatus, PeerLane, ProposeError, RaftConfig,
+    ChangeError, Consensus, ConsensusError, GroupStatus, Pace, PeerLane, ProposeError, RaftConfig,
     RaftEvent, RaftOutput, RaftRole, TargetMembers,
 };
 use synced_protocol::{
@@ -322,7 +322,8 @@ impl Cluster {
 
     /// Marks the group as idle or active. The leader of an idle group sends fewer heartbeats.
     pub(crate) fn set_idle(&mut self, now: Micros, is_idle: bool) {
-        self.consensus.set_idle(GROUP, now, is_idle);
+        let pace = if is_idle { Pace::Idle } else { Pace::Fast };
+        self.consensus.set_pace(GROUP, now, pace);
     }
 
     pub(crate) fn transfer_leadership(
@@ -337,7 +338,7 @@ impl Cluster {
         servers: Vec<MemberAddress>,
     ) -> Result<(), ChangeError> {
         self.consensus
-            .change_members(GROUP, TargetMembers { servers })
+            .change_members(GROUP, TargetMembers::of_voters(servers))
     }
 
     pub(crate) fn on_stored(&mut self, now: Micros, write: WriteId) {

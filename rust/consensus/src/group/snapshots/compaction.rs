@@ -31,19 +31,52 @@ impl Group {
     /// Requests a snapshot if the log is too long, if a follower needs a snapshot, or if other
     /// groups have written a lot since the last snapshot. All groups share one log on disk, which
     /// cannot be truncated past the oldest entry that no snapshot covers.
-    pub(in crate::group) fn request_snapshot(&mut self, io: &mut GroupIo<'_>) {
+    pub(crate) fn request_snapshot(&mut self, io: &mut GroupIo<'_>) {
         let log = self.engine.store();
         // Stagger snapshots across servers, because taking a snapshot briefly stalls a server.
         let later = usize::from(self.own.server().0) % LOG_LENGTHS;
-        let kept_max = io.config.log_bytes_kept_max;
-        let long = log.bytes_since_snapshot() > kept_max + kept_max / LOG_LENGTHS * later;
+        let exceeds = |kept: usize| log.bytes_since_snapshot() > kept + kept / LOG_LENGTHS * later;
+        let long = exceeds(io.log_budget.share_bytes) && exceeds(self.log_bytes_kept(io));
         let span = *io.written_bytes - self.written_bytes_before;
-        let old = span > io.snapshot_span_bytes && self.applied > log.snapshot().index.0;
-        if (log.take_snapshot_request() || long || old) && self.snapshot_requested_at.is_none() {
+        let old = span > io.log_budget.span_bytes && self.applied > log.snapshot().index.0;
+        if log.take_snapshot_request() || long || old {
+            self.want_snapshot(io);
+        }
+    }
+
+    fn want_snapshot(&mut self, io: &mut GroupIo<'_>) {
+        if self.snapshot_requested_at.is_none() && self.failure.is_none() {
             self.snapshot_requested_at = Some(self.applied);
             self.written_bytes_before = *io.written_bytes;
             self.emit(io, RaftEvent::SnapshotWanted);
         }
+    }
+
+    /// The size of the log that this group may keep. A large state gets more than its share,
+    /// because its snapshots would otherwise cost more than the entries that they replace.
+    fn log_bytes_kept(&self, io: &GroupIo<'_>) -> usize {
+        let state = size(&self.engine.store().snapshot().parts) as usize;
+        io.log_budget
+            .share_bytes
+            .max(state.min(io.config.log_bytes_kept_max))
+    }
+
+    /// Replaces all applied entries by a snapshot.
+    pub(crate) fn compact(&mut self, io: &mut GroupIo<'_>) {
+        if self.applied > self.engine.store().snapshot().index.0 {
+            self.is_compacting = true;
+            self.want_snapshot(io);
+        } else {
+            self.engine.mut_store().drop_covered();
+        }
+    }
+
+    /// Whether the snapshot and the hard state are all that this replica needs in order to restart.
+    pub(crate) fn is_compacted(&self) -> bool {
+        self.engine.store().snapshot().index.0 == self.engine.raft.raft_log.last_index()
+            && self.proposals.queued() == 0
+            && !self.has_unstored_vote()
+            && !self.has_unstored_snapshot()
     }
 
     /// Takes a snapshot of the state that contains all entries up to `index`.
@@ -56,7 +89,13 @@ impl Group {
         let Some(requested_at) = self.snapshot_requested_at.take() else {
             return;
         };
-        let index = self.engine.store().skip_without_data(index.0, requested_at);
+        let is_compacting = std::mem::take(&mut self.is_compacting);
+        let last = if is_compacting {
+            self.applied
+        } else {
+            requested_at
+        };
+        let index = self.engine.store().skip_without_data(index.0, last);
         let newer = index > self.engine.store().snapshot().index.0 && index <= self.applied;
         let Some(term) = self.engine.store().term_of(index).filter(|_| newer) else {
             return;
@@ -77,10 +116,13 @@ impl Group {
             parts,
         };
         let snapshot = Arc::new(snapshot);
-        let (kept_max, min_matched) = (io.config.log_bytes_kept_max, self.min_matched(io));
+        let (kept_max, min_matched) = (self.log_bytes_kept(io), self.min_matched(io));
         self.engine
             .mut_store()
             .compact(Arc::clone(&snapshot), kept_max, min_matched);
+        if is_compacting {
+            self.engine.mut_store().drop_covered();
+        }
         self.write(io, |write| write.snapshot = Some(snapshot));
     }
 

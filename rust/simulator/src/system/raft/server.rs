@@ -184,7 +184,7 @@ impl RaftServer {
         let mut servers = status.map_or_else(Vec::new, |status| status.members.addresses);
         change(&mut servers);
         self.consensus
-            .change_members(GROUP, TargetMembers { servers })
+            .change_members(GROUP, TargetMembers::of_voters(servers))
     }
 
     fn take_raft_outputs(&mut self) {
