@@ -113,6 +113,7 @@ public static class SyncedSession
     public static long StandbyConnections { get => Native.Get("standby_connections").As<long>(); set => Native.Set("standby_connections", value); }
     public static long ApplyBudgetUsec { get => Native.Get("apply_budget_usec").As<long>(); set => Native.Set("apply_budget_usec", value); }
     public static Error ConnectToServer(string url, Dictionary options = null) => Native.Call("connect_to_server", url, options ?? new()).As<Error>();
+    public static Signal CreateRoom(Dictionary options = null) => Native.Call("create_room", options ?? new()).As<Signal>();
     public static long GetClockOffsetUsec() => Native.Call("get_clock_offset_usec").As<long>();
     public static long GetDigest() => Native.Call("get_digest").As<long>();
     public static string GetFault() => Native.Call("get_fault").As<string>();
@@ -123,6 +124,8 @@ public static class SyncedSession
     public static string[] GetPlayerRoles(long playerId = 0) => Native.Call("get_player_roles", playerId).As<string[]>();
     public static Dictionary GetPlayers() => Native.Call("get_players").As<Dictionary>();
     public static long GetRemoteSenderId() => Native.Call("get_remote_sender_id").As<long>();
+    public static string GetRoomCode() => Native.Call("get_room_code").As<string>();
+    public static Dictionary GetRoomInfo() => Native.Call("get_room_info").As<Dictionary>();
     public static double GetRoundTripMsec() => Native.Call("get_round_trip_msec").As<double>();
     public static long GetServerId() => Native.Call("get_server_id").As<long>();
     public static Dictionary GetServers() => Native.Call("get_servers").As<Dictionary>();
@@ -132,7 +135,11 @@ public static class SyncedSession
     public static Error Host(Dictionary options = null) => Native.Call("host", options ?? new()).As<Error>();
     public static bool IsHosting() => Native.Call("is_hosting").As<bool>();
     public static bool IsJoined() => Native.Call("is_joined").As<bool>();
+    public static Signal JoinOrCreateRoom(string name, Dictionary options = null) => Native.Call("join_or_create_room", name, options ?? new()).As<Signal>();
+    public static Signal JoinRoom(string code, Dictionary options = null) => Native.Call("join_room", code, options ?? new()).As<Signal>();
     public static void Leave() => Native.Call("leave");
+    public static Signal ListRooms(Dictionary filter = null, Dictionary options = null) => Native.Call("list_rooms", filter ?? new(), options ?? new()).As<Signal>();
+    public static Signal QuickMatch(Dictionary filter = null, Dictionary options = null) => Native.Call("quick_match", filter ?? new(), options ?? new()).As<Signal>();
     public static Error QuickStart(Dictionary options = null) => Native.Call("quick_start", options ?? new()).As<Error>();
     public static long ResetWorld() => Native.Call("reset_world").As<long>();
     public static Error SetNetworkConditions(Dictionary conditions) => Native.Call("set_network_conditions", conditions).As<Error>();
@@ -144,6 +151,7 @@ public static class SyncedSession
     public static event System.Action ChangesSkipped { add => Native.Connect("changes_skipped", Callable.From(value)); remove => Native.Disconnect("changes_skipped", Callable.From(value)); }
     public static event System.Action<long> ServerChanged { add => Native.Connect("server_changed", Callable.From(value)); remove => Native.Disconnect("server_changed", Callable.From(value)); }
     public static event System.Action SessionLeft { add => Native.Connect("session_left", Callable.From(value)); remove => Native.Disconnect("session_left", Callable.From(value)); }
+    public static event System.Action<string, string> RoomListFailed { add => Native.Connect("room_list_failed", Callable.From(value)); remove => Native.Disconnect("room_list_failed", Callable.From(value)); }
     public static event System.Action<long, string> PlayerJoined { add => Native.Connect("player_joined", Callable.From(value)); remove => Native.Disconnect("player_joined", Callable.From(value)); }
     public static event System.Action<long> PlayerLeft { add => Native.Connect("player_left", Callable.From(value)); remove => Native.Disconnect("player_left", Callable.From(value)); }
     public static event System.Action<long> MutationConfirmed { add => Native.Connect("mutation_confirmed", Callable.From(value)); remove => Native.Disconnect("mutation_confirmed", Callable.From(value)); }

@@ -10,7 +10,7 @@ use godot::{
 
 use crate::{
     classes::{node::SyncedNode, session::SyncedSession},
-    session::network_conditions,
+    session::{network_conditions, room_options},
     tracker::openxr,
 };
 
@@ -33,6 +33,7 @@ unsafe impl ExtensionLibrary for SyncedNodeExtension {
         if stage == InitStage::Scene {
             openxr::add_setting();
             network_conditions::add_settings();
+            room_options::add_setting();
             SyncedNode::register_enums();
             SyncedSession::register_enums();
         }

@@ -13,6 +13,7 @@ mod property_meaning;
 pub(crate) mod property_path;
 pub(crate) mod raw;
 pub(crate) mod rigid_body;
+pub(crate) mod room;
 pub(crate) mod rpc;
 pub(crate) mod spawnable_scene;
 pub(crate) mod transplant;

@@ -4,12 +4,13 @@ use godot::prelude::*;
 use synced_client::event::{EndReason, Joined};
 use synced_protocol::{
     id::{PlayerId, ServerId},
-    link::{CloseCode, CloseReason},
-    message::{PlayerEntry, Refusal, TokenFault},
+    link::CloseReason,
+    message::PlayerEntry,
 };
 
+use super::fault::{close_code, describe, end_code};
 use crate::{
-    engine::hierarchy,
+    engine::{hierarchy, room},
     scene::binding::{self, BindingTime},
     state::SessionHandle,
 };
@@ -20,7 +21,16 @@ pub(super) fn joined(session: &SessionHandle, joined: &Joined) {
     if joined.resumed {
         session.emit("session_resumed", &[]);
     } else {
+        let (answer, code) = session.with(|state| {
+            (
+                state.room_requests_mut().take_entry(),
+                room::code(state.connection().room()),
+            )
+        });
         show_joined(session);
+        if let Some(answer) = answer {
+            answer.give(code.to_variant());
+        }
     }
 }
 
@@ -70,6 +80,8 @@ pub(super) fn reconnecting(session: &SessionHandle, attempt: u32, reason: &Close
 pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
     let (unanswered, roots) =
         session.with(|state| (state.proposals_mut().take_all(), state.end_session()));
+    // Taken before any signal, because a handler may already request another room.
+    let answer = session.with(|state| state.room_requests_mut().take_entry());
     for mut root in roots {
         if root.is_instance_valid() {
             root.queue_free();
@@ -99,6 +111,9 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
             session.emit("session_failed", &[reason.to_variant()]);
         }
     }
+    if let Some(answer) = answer {
+        answer.give("".to_variant());
+    }
 }
 
 pub(super) fn player_joined(session: &SessionHandle, player: PlayerEntry) {
@@ -118,60 +133,4 @@ pub(super) fn player_left(session: &SessionHandle, player: PlayerId) {
         state.simulators_mut().remove(player);
     });
     session.emit("player_left", &[i64::from(player.0).to_variant()]);
-}
-
-/// The code that `SyncedSession.get_fault()` returns after the session has ended.
-const fn end_code(reason: &EndReason) -> &'static str {
-    match reason {
-        EndReason::Left => "",
-        EndReason::Refused(Refusal::Full { .. } | Refusal::NetworkFull) => "full",
-        EndReason::Refused(Refusal::NameTooLong) => "name_too_long",
-        EndReason::Refused(Refusal::Game { .. } | Refusal::ProtocolVersion { .. }) => {
-            "other_version"
-        }
-        EndReason::Refused(Refusal::Token(fault)) => token_code(*fault),
-        EndReason::Refused(Refusal::Removed { minutes: 0, .. }) => "kicked",
-        EndReason::Refused(Refusal::Removed { .. }) => "banned",
-        EndReason::Refused(Refusal::Room(_)) => "room",
-        EndReason::Closed(reason) => close_code(reason),
-        EndReason::Expired => "expired",
-    }
-}
-
-const fn token_code(fault: TokenFault) -> &'static str {
-    match fault {
-        TokenFault::Missing => "token_missing",
-        TokenFault::Expired => "token_expired",
-        TokenFault::TooEarly => "token_too_early",
-        TokenFault::OtherSession => "token_other_session",
-        TokenFault::UnknownKey => "token_unknown_key",
-        TokenFault::Invalid => "token_invalid",
-    }
-}
-
-/// The code that `SyncedSession.get_fault()` returns after the connection was lost.
-const fn close_code(reason: &CloseReason) -> &'static str {
-    match reason {
-        CloseReason::ByPeer(CloseCode::HostLeft) => "host_left",
-        CloseReason::ByPeer(CloseCode::ServerStopping) => "server_stopping",
-        CloseReason::ByPeer(CloseCode::Superseded) => "superseded",
-        CloseReason::ByPeer(CloseCode::Flooding | CloseCode::TooSlow | CloseCode::Malformed) => {
-            "kicked"
-        }
-        CloseReason::TimedOut => "timed_out",
-        CloseReason::Unreachable(_) => "unreachable",
-        CloseReason::Untrusted(_) => "untrusted",
-        CloseReason::ByPeer(_) | CloseReason::ByUs(_) | CloseReason::Broken(_) => "failed",
-    }
-}
-
-fn describe(reason: &EndReason) -> String {
-    match reason {
-        EndReason::Left => "the player left".to_owned(),
-        EndReason::Refused(refusal) => format!("refused: {refusal}"),
-        EndReason::Closed(reason) => reason.to_string(),
-        EndReason::Expired => {
-            "the session could not be resumed: this player was disconnected for too long".to_owned()
-        }
-    }
 }

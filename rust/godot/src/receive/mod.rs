@@ -2,9 +2,11 @@
 
 mod answers;
 pub(crate) mod apply;
+pub(crate) mod fault;
 pub(crate) mod lifecycle;
 mod nodes;
 pub(crate) mod playout;
 pub(crate) mod reparent_limit;
+pub(crate) mod room_lists;
 pub(crate) mod rpc_call;
 mod script_free;

@@ -16,6 +16,7 @@ pub(super) fn apply(
 ) -> Option<SessionEvent> {
     match event {
         SessionEvent::Clock(estimate) => state.clock_mut().set_estimate(estimate),
+        SessionEvent::Room(room) => state.connection_mut().set_room(room),
         SessionEvent::Servers(servers) => state.roster_mut().set_servers(servers),
         SessionEvent::Stats(stats) => state.set_client_stats(stats),
         SessionEvent::Input { node, frame } => {

@@ -13,7 +13,7 @@ use crate::{
         tracking::TrackingPass,
         xr_tools::XrToolsPass,
     },
-    receive::{apply, playout::PlayoutPass, reparent_limit::ReparentLimit},
+    receive::{apply, playout::PlayoutPass, reparent_limit::ReparentLimit, room_lists},
     scene::{
         binding::{self, BindingTime},
         carried, departure, returning,
@@ -50,6 +50,7 @@ impl EarlyFrame {
     /// Applies received events and updates the scene.
     pub(crate) fn run(&mut self, session: &SessionHandle, budget: Micros) {
         server_log::print_new();
+        room_lists::run(session);
         if session.with(|state| state.connection().is_offline()) {
             session.with(SessionState::begin_frame);
             return;

@@ -9,6 +9,7 @@ pub(crate) mod network;
 pub(crate) mod network_conditions;
 pub(crate) mod options;
 mod retry;
+pub(crate) mod room_options;
 mod server_log;
 pub(crate) mod settings;
 pub(crate) mod statistics;

@@ -7,20 +7,21 @@ use std::{
 };
 
 use synced_client::{
+    RoomBrowser,
     config::SessionConfig,
     session::{PredictedRules, Session},
     session_channel::session_channel,
 };
 use synced_protocol::{
     link::CloseCode,
-    message::{Game, JoinKey, ResumeToken},
+    message::{Game, JoinKey, ResumeToken, RoomQuery},
     time::Micros,
 };
 use synced_server_core::{RuleSet, Server, ServerConfig, scene_rules::SpawnAccess};
 use synced_transport::{
-    AddressError, ClientEndpoint, ClientEndpointConfig, NetworkConditioner, ServerAddress,
-    ServerEndpoint, ServerEndpointConfig, ServerIdentity, TransportError, Trust, Waker, clock,
-    reachable_ip,
+    AddressError, ClientEndpoint, ClientEndpointConfig, DriverHandle, NetworkConditioner,
+    ServerAddress, ServerEndpoint, ServerEndpointConfig, ServerIdentity, TransportError, Trust,
+    Waker, clock, reachable_ip,
 };
 
 use super::server_log;
@@ -88,6 +89,21 @@ pub(crate) fn connect(
     let (channel, logic) = session_channel(session, move || wake.wake());
     let client = endpoint.spawn(logic, waker)?;
     Ok(NetworkThreads::new(channel, client, address))
+}
+
+/// Starts fetching a list of rooms from the server at `address`.
+pub(crate) fn list_rooms(
+    address: ServerAddress,
+    trust: Trust,
+    timeout: Duration,
+    query: RoomQuery,
+) -> Result<DriverHandle<RoomBrowser>, TransportError> {
+    let mut config = ClientEndpointConfig::new(address);
+    config.trust = trust;
+    config.connect_timeout = timeout;
+    // As in a session, connecting and answering each get the timeout.
+    let browser = RoomBrowser::new(query, Micros(2 * timeout.as_micros() as u64));
+    ClientEndpoint::new(config)?.spawn(browser, Waker::new())
 }
 
 /// Starts a server in this process, and a client that joins it.

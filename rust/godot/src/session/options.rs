@@ -56,6 +56,17 @@ impl<'a> Options<'a> {
         texts.ok_or_else(|| format!("option \"{key}\" must be an Array of Strings"))
     }
 
+    /// Reads a dictionary, which is empty by default.
+    pub(crate) fn entries(&self, key: &str) -> Result<Vec<(Variant, Variant)>, String> {
+        let Some(value) = self.value(key) else {
+            return Ok(Vec::new());
+        };
+        let entries = value
+            .try_to::<AnyDictionary>()
+            .map_err(|_| format!("option \"{key}\" must be a Dictionary"))?;
+        Ok(entries.iter_shared().collect())
+    }
+
     pub(crate) fn boolean(&self, key: &str, default: bool) -> Result<bool, String> {
         self.value(key).map_or(Ok(default), |value| {
             value

@@ -8,6 +8,7 @@ use synced_client::{
 use synced_protocol::{
     id::{NodeId, PlayerId},
     link::CloseReason,
+    room::RoomInfo,
     short_text::Role,
 };
 
@@ -35,6 +36,8 @@ pub(crate) struct SessionConnection {
     retired: Vec<NetworkThreads>,
     me: PlayerId,
     last_spawn_counter: u32,
+    /// `None` in the default room.
+    room: Option<Box<RoomInfo>>,
     /// The current scene when `session_joined` was last emitted.
     notified_scene: Option<Option<InstanceId>>,
     /// Why the connection was last lost or refused. Empty if there was no error.
@@ -125,6 +128,15 @@ impl SessionConnection {
         })
     }
 
+    /// The room of this session, once its server has accepted this player.
+    pub(crate) fn room(&self) -> Option<&RoomInfo> {
+        self.room.as_deref()
+    }
+
+    pub(crate) fn set_room(&mut self, room: Box<RoomInfo>) {
+        self.room = Some(room);
+    }
+
     pub(crate) const fn fault(&self) -> &'static str {
         self.fault
     }
@@ -177,6 +189,7 @@ impl SessionConnection {
         }
         self.is_closing = false;
         self.notified_scene = None;
+        self.room = None;
         self.state = ConnectionState::Offline;
         self.me = PlayerId::SERVER;
         self.last_spawn_counter = 0;

@@ -25,6 +25,7 @@ use super::{
     references::NodeReferences,
     replicated::ReplicatedNodes,
     reported::ReportedErrors,
+    room_requests::RoomRequests,
     roster::SessionRoster,
     scene::SceneNodes,
     scene_node::SceneNode,
@@ -39,6 +40,7 @@ use crate::engine::{directory::NodeDirectory, raw::tick_length};
 #[derive(Debug, Default)]
 pub(crate) struct SessionState {
     connection: SessionConnection,
+    room_requests: RoomRequests,
     roster: SessionRoster,
     clock: SessionClock,
     /// The session's nodes, whether or not they are in the local scene.
@@ -94,6 +96,10 @@ impl SessionState {
 
     pub(crate) const fn connection_mut(&mut self) -> &mut SessionConnection {
         &mut self.connection
+    }
+
+    pub(crate) const fn room_requests_mut(&mut self) -> &mut RoomRequests {
+        &mut self.room_requests
     }
 
     pub(crate) const fn roster(&self) -> &SessionRoster {

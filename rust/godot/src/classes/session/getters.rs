@@ -40,6 +40,11 @@ impl SyncedSession {
     /// (temporarily, by the operator) and `failed`. A server that requires signed tokens can also
     /// refuse a player with `token_missing`, `token_expired`, `token_too_early`,
     /// `token_other_session`, `token_unknown_key` or `token_invalid`.
+    ///
+    /// The codes for rooms are `malformed_code`, `room_not_found`, `room_closed` (also during play),
+    /// `wrong_password`, `too_many_attempts`, `too_many_rooms`, `room_not_allowed` (by the token),
+    /// `rooms_disabled`, `rooms_unavailable` and `invalid_option`. A full room gives `full`, and a
+    /// room of another version gives `other_version`.
     #[func]
     fn get_fault(&self) -> GString {
         let state = self.state.borrow();
@@ -174,7 +179,8 @@ impl SyncedSession {
     }
 
     /// Returns the URL that another game passes to [method connect_to_server] to join this session.
-    /// Empty without a session.
+    /// Empty without a session. The URL leads to the default room: to invite a player to another
+    /// room, use [method get_room_code].
     #[func]
     fn get_invite_url(&self) -> GString {
         let state = self.state.borrow();

@@ -1,14 +1,13 @@
 //! `SyncedSession`: joining, hosting and leaving.
 
-use std::{net::IpAddr, time::Duration};
+use std::net::IpAddr;
 
 use godot::{global::Error, prelude::*};
-use synced_protocol::{id::NodeId, message::SignedToken, time::Micros};
-use synced_transport::ServerAddress;
+use synced_protocol::{id::NodeId, room::RoomRequest, time::Micros};
 
 use super::{
     SyncedSession,
-    start::{identity_dir, trust},
+    start::{CONNECT_OPTIONS, identity_dir},
 };
 use crate::{
     classes::{context, optional::OptionalDictionary},
@@ -66,31 +65,9 @@ impl SyncedSession {
         url: GString,
         #[opt(default = &OptionalDictionary::default())] options: OptionalDictionary,
     ) -> Error {
-        let known = [
-            "player_name",
-            "token",
-            "fingerprint",
-            "ca_file",
-            "timeout_msec",
-            "retry",
-            "reconnect_msec",
-            "mods",
-        ];
         Self::begin(this, "connect_to_server", |session, streams| {
-            let options = Options::new(&options, &known)?;
-            let address: ServerAddress = url
-                .to_string()
-                .parse()
-                .map_err(|fault| format!("\"{url}\": {fault}"))?;
-            let timeout =
-                Duration::from_millis(options.integer("timeout_msec", 5_000, 1..=600_000)?);
-            let mut config = session.config(&options, streams)?;
-            config.retry.first_connect = options.boolean("retry", false)?;
-            config.token = SignedToken(options.text("token", "")?.trim().to_owned());
-            let predicted = GameMods::load(&options)?.into_prediction();
-            let conditioner = Some(session.emulated_network.begin_session()?);
-            let trust = trust(&options)?;
-            network::connect(address, trust, timeout, conditioner, config, predicted)
+            let options = Options::new(&options, &CONNECT_OPTIONS)?;
+            session.connect(&url.to_string(), &options, streams, RoomRequest::Default)
         })
     }
 
@@ -215,10 +192,12 @@ impl SyncedSession {
         features.xr_tools.with(std::mem::take);
         let mut state = context::session().with(std::mem::take);
         let connection = std::mem::take(state.connection_mut());
+        let room_requests = std::mem::take(state.room_requests_mut());
         // Stops the capture threads, which are joined next.
         drop(state);
         tracker::shut_down();
         connection.finish();
+        room_requests.finish();
     }
 }
 

@@ -5,6 +5,7 @@ mod export;
 mod getters;
 mod methods;
 mod network_conditions;
+mod rooms;
 mod start;
 
 use godot::{classes::Node, prelude::*};
@@ -19,6 +20,7 @@ use crate::{
 /// A singleton for hosting, joining and leaving a multiplayer session.
 ///
 /// Call [method connect_to_server] to join a server, or [method host] to run one inside this game.
+/// To play in one of a server's many rooms, call [method create_room] or [method join_room].
 /// After [signal session_joined], every [SyncedNode] in the scene is synchronized, including those
 /// in scenes spawned by a [SyncedSpawner]. A lost connection is resumed automatically: no confirmed
 /// change is lost, and pending changes are still delivered.
@@ -148,6 +150,11 @@ impl SyncedSession {
     /// Emitted when this player has left the session.
     #[signal]
     pub(crate) fn session_left();
+
+    /// Emitted when [method list_rooms] has failed, just before it returns an empty list. `code` is
+    /// one of the codes of [method get_fault], and `message` is for the user.
+    #[signal]
+    pub(crate) fn room_list_failed(code: GString, message: GString);
 
     /// Emitted when a player joins the session, including this player.
     #[signal]

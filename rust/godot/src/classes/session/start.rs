@@ -1,23 +1,40 @@
 //! `SyncedSession`: starting a session with the game's settings.
 
-use std::path::PathBuf;
+use std::{path::PathBuf, time::Duration};
 
 use godot::{classes::ProjectSettings, global::Error, prelude::*};
 use synced_client::config::SessionConfig;
-use synced_protocol::{message::Game, time::Micros};
-use synced_transport::{Fingerprint, Trust};
+use synced_protocol::{
+    message::{Game, SignedToken},
+    room::RoomRequest,
+    time::Micros,
+};
+use synced_transport::{Fingerprint, ServerAddress, Trust};
 
 use super::SyncedSession;
 use crate::{
     classes::{context, driver},
     session::{
+        mods::GameMods,
         monitors,
-        network::StartFault,
+        network::{self, StartFault},
         options::Options,
         settings::{StreamProperties, StreamSettings, standby_connections},
     },
     state::NetworkThreads,
 };
+
+/// The options of every method that connects to a server.
+pub(super) const CONNECT_OPTIONS: [&str; 8] = [
+    "player_name",
+    "token",
+    "fingerprint",
+    "ca_file",
+    "timeout_msec",
+    "retry",
+    "reconnect_msec",
+    "mods",
+];
 
 impl SyncedSession {
     /// Starts a session by calling `start` with the validated settings. `method` is the name used
@@ -86,11 +103,26 @@ impl SyncedSession {
         Ok((start(self, streams)?, streams))
     }
 
-    pub(super) fn config(
+    /// Starts a client for a room of the server at `url`.
+    pub(super) fn connect(
         &self,
+        url: &str,
         options: &Options,
         streams: StreamSettings,
-    ) -> Result<SessionConfig, String> {
+        room: RoomRequest,
+    ) -> Result<NetworkThreads, StartFault> {
+        let (address, timeout) = (address(url)?, timeout(options)?);
+        let mut config = self.config(options, streams)?;
+        config.retry.first_connect = options.boolean("retry", false)?;
+        config.token = token(options)?;
+        config.room = room;
+        let predicted = GameMods::load(options)?.into_prediction();
+        let conditioner = Some(self.emulated_network.begin_session()?);
+        let trust = trust(options)?;
+        network::connect(address, trust, timeout, conditioner, config, predicted)
+    }
+
+    pub(super) fn game(&self) -> Game {
         let setting = |value: &GString, name: &str| {
             if value.is_empty() {
                 ProjectSettings::singleton()
@@ -101,16 +133,23 @@ impl SyncedSession {
                 value.to_string()
             }
         };
-        let game = Game {
+        Game {
             name: setting(&self.game_name, "application/config/name"),
             version: setting(&self.game_version, "application/config/version"),
-        };
+        }
+    }
+
+    pub(super) fn config(
+        &self,
+        options: &Options,
+        streams: StreamSettings,
+    ) -> Result<SessionConfig, String> {
         let name = options.text("player_name", &self.player_name.to_string())?;
         let mut config = SessionConfig {
             live: streams.live,
             playout: streams.playout,
             standby_connections: standby_connections(self.standby_connections)?,
-            ..SessionConfig::new(game, name)
+            ..SessionConfig::new(self.game(), name)
         };
         let span = options.integer("reconnect_msec", 0, 0..=86_400_000)?;
         if options.has("reconnect_msec") {
@@ -119,6 +158,20 @@ impl SyncedSession {
         }
         Ok(config)
     }
+}
+
+pub(super) fn address(url: &str) -> Result<ServerAddress, String> {
+    url.parse().map_err(|fault| format!("\"{url}\": {fault}"))
+}
+
+pub(super) fn timeout(options: &Options) -> Result<Duration, String> {
+    options
+        .integer("timeout_msec", 5_000, 1..=600_000)
+        .map(Duration::from_millis)
+}
+
+pub(super) fn token(options: &Options) -> Result<SignedToken, String> {
+    Ok(SignedToken(options.text("token", "")?.trim().to_owned()))
 }
 
 /// Reads from the options which certificates to trust.

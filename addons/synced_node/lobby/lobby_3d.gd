@@ -1,0 +1,125 @@
+extends StaticBody3D
+## Shows the lobby on a panel in 3D. It reacts to the mouse, to the rays of [member controllers],
+## and to the pointer of Godot XR Tools. Hide the node to disable it.
+
+const Lobby := preload("lobby.gd")
+## The values of XRToolsPointerEvent.Type, which exists only in projects with XR Tools.
+enum PointerEvent { ENTERED, EXITED, PRESSED, RELEASED, MOVED }
+## A position outside the lobby, for a pointer that misses the panel.
+const NOWHERE := Vector2(-1, -1)
+
+## The controllers that point along their -Z axis. Leave this empty if you use XR Tools' pointer.
+@export var controllers: Array[XRController3D] = []
+## The action that clicks.
+@export var click_action := &"trigger_click"
+
+## The controller that points. A click with another controller makes that one point.
+var _controller: XRController3D
+var _pixel := NOWHERE
+var _is_pressed := false
+
+## The lobby on the panel, with its options and signals.
+@onready var lobby: Lobby = $Viewport/Lobby
+@onready var _viewport: SubViewport = $Viewport
+@onready var _screen: Sprite3D = $Screen
+@onready var _ray: Node3D = $Ray
+
+
+func _ready() -> void:
+	_screen.texture = _viewport.get_texture()
+	_viewport.notify_mouse_entered()
+	for controller in controllers:
+		controller.button_pressed.connect(_on_button.bind(controller, true))
+		controller.button_released.connect(_on_button.bind(controller, false))
+	_controller = controllers.back() if controllers else null
+	visibility_changed.connect(_on_visibility_changed)
+	_on_visibility_changed()
+
+
+func _process(_delta: float) -> void:
+	var hit: Variant = _controller_hit()
+	if hit != null or _ray.visible:
+		_move(hit)
+	_ray.visible = hit != null
+	if hit != null:
+		var from := _controller.global_transform.orthonormalized()
+		_ray.global_transform = from.scaled_local(Vector3(1, 1, maxf(from.origin.distance_to(hit), 0.001)))
+
+
+func _unhandled_input(event: InputEvent) -> void:
+	var camera := get_viewport().get_camera_3d()
+	if event is InputEventKey and _viewport.gui_get_focus_owner() is LineEdit:
+		_viewport.push_input(event)
+		if _viewport.is_input_handled():
+			get_viewport().set_input_as_handled()
+	elif event is InputEventMouse and camera:
+		_move(_hit(camera.project_ray_origin(event.position), camera.project_ray_normal(event.position)))
+		if event is InputEventMouseButton:
+			_click(event.pressed, event.button_index)
+			if _pixel != NOWHERE:
+				get_viewport().set_input_as_handled()
+
+
+## Called by the pointer of Godot XR Tools.
+func pointer_event(event: Object) -> void:
+	_move(null if event.event_type == PointerEvent.EXITED else event.position)
+	if event.event_type in [PointerEvent.PRESSED, PointerEvent.RELEASED]:
+		_click(event.event_type == PointerEvent.PRESSED)
+
+
+func _on_button(action: String, controller: XRController3D, is_pressed: bool) -> void:
+	if action == click_action and is_visible_in_tree() and (is_pressed or controller == _controller):
+		_controller = controller
+		_move(_controller_hit())
+		_click(is_pressed)
+
+
+func _on_visibility_changed() -> void:
+	var is_shown := is_visible_in_tree()
+	set_process(is_shown)
+	set_process_unhandled_input(is_shown)
+	$Shape.set_deferred("disabled", not is_shown)
+
+
+func _controller_hit() -> Variant:
+	if not is_instance_valid(_controller) or not _controller.get_is_active():
+		return null
+	return _hit(_controller.global_position, -_controller.global_basis.z)
+
+
+## Returns the global point at which a ray hits the front of the panel, or null.
+func _hit(from: Vector3, direction: Vector3) -> Variant:
+	var plane := Plane(_screen.global_basis.z.normalized(), _screen.global_position)
+	var point: Variant = plane.intersects_ray(from, direction) if plane.is_point_over(from) else null
+	return point if point != null and Rect2(Vector2.ZERO, _viewport.size).has_point(_to_pixel(point)) else null
+
+
+func _to_pixel(point: Vector3) -> Vector2:
+	var local := _screen.to_local(point) / _screen.pixel_size
+	return Vector2(local.x, -local.y) + _viewport.size / 2.0
+
+
+## Moves the lobby's mouse to a global point, or off the panel if [param point] is null.
+func _move(point: Variant) -> void:
+	var pixel := NOWHERE if point == null else _to_pixel(point)
+	if pixel == _pixel:
+		return
+	var motion := InputEventMouseMotion.new()
+	motion.position = pixel
+	motion.global_position = pixel
+	motion.relative = pixel - _pixel
+	motion.button_mask = MOUSE_BUTTON_MASK_LEFT if _is_pressed else 0
+	_pixel = pixel
+	_viewport.push_input(motion)
+
+
+func _click(is_pressed: bool, button := MOUSE_BUTTON_LEFT) -> void:
+	if button == MOUSE_BUTTON_LEFT:
+		_is_pressed = is_pressed
+	var click := InputEventMouseButton.new()
+	click.position = _pixel
+	click.global_position = _pixel
+	click.button_index = button
+	click.button_mask = MOUSE_BUTTON_MASK_LEFT if _is_pressed else 0
+	click.pressed = is_pressed
+	_viewport.push_input(click)

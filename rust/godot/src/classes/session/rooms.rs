@@ -1,0 +1,293 @@
+//! `SyncedSession`: creating, joining and listing rooms.
+
+use godot::{global::Error, prelude::*};
+use synced_client::{RoomBrowser, event::EndReason};
+use synced_protocol::{
+    message::{Refusal, RoomQuery},
+    room::{InvalidOption, InvalidRoomCode, RoomCode, RoomRefusal, RoomRequest},
+};
+use synced_transport::DriverHandle;
+
+use super::{
+    SyncedSession,
+    start::{self, CONNECT_OPTIONS},
+};
+use crate::{
+    classes::{context, driver, optional::OptionalDictionary},
+    engine::room,
+    receive::{fault, room_lists},
+    session::{network, options::Options, room_options},
+    state::{ConnectionState, RoomAnswer},
+};
+
+const ROOM_OPTIONS: [&str; 8] = [
+    "name",
+    "public",
+    "password",
+    "max_players",
+    "persistent",
+    "region",
+    "replicas",
+    "properties",
+];
+const LIST_OPTIONS: [&str; 5] = [
+    "server_url",
+    "token",
+    "fingerprint",
+    "ca_file",
+    "timeout_msec",
+];
+
+#[godot_api(secondary)]
+impl SyncedSession {
+    /// Creates a room and joins it. The server is named by the project setting
+    /// `synced_node/rooms/server_url`. Await the result, which is the room's code:
+    /// ```gdscript
+    /// var code: String = await SyncedSession.create_room({max_players = 4})
+    /// ```
+    /// Options: `name` (at most 64 bytes); `public` (`false`): whether [method list_rooms] and
+    /// [method quick_match] offer the room; `password` (at most 64 bytes); `max_players` (the
+    /// server's maximum); `persistent` (`false`): whether the room is saved when it is empty,
+    /// instead of being closed; `region` (that of the server that takes the request); `replicas`
+    /// (`1`, `3` or `5`): the number of servers that hold the room; `properties`: up to 16 bools,
+    /// ints, floats or strings by name, with 512 bytes in total; `server_url`: overrides the project
+    /// setting; and the options of [method connect_to_server].
+    ///
+    /// The result follows [signal session_joined]. If the room cannot be entered, the result is an
+    /// empty string that follows [signal session_failed], and [method get_fault] gives the cause.
+    /// An invalid option, or a session that is already running, prints an error instead of emitting
+    /// [signal session_failed].
+    #[func(gd_self)]
+    fn create_room(
+        this: Gd<Self>,
+        #[opt(default = &OptionalDictionary::default())] options: OptionalDictionary,
+    ) -> Signal {
+        Self::enter_room(this, "create_room", &options, &ROOM_OPTIONS, |options| {
+            room_options::room(options, "").map(RoomRequest::Create)
+        })
+    }
+
+    /// Joins the room with this code. Case, spaces and hyphens are ignored.
+    /// ```gdscript
+    /// if not await SyncedSession.join_room("KWDMXB"):
+    ///     print("Could not join: ", SyncedSession.get_fault())
+    /// ```
+    /// Options: `password`, `server_url`, and the options of [method connect_to_server]. The result
+    /// is the same as for [method create_room].
+    #[func(gd_self)]
+    fn join_room(
+        mut this: Gd<Self>,
+        code: GString,
+        #[opt(default = &OptionalDictionary::default())] options: OptionalDictionary,
+    ) -> Signal {
+        let code = code.to_string().parse::<RoomCode>();
+        if code.is_err() && context::session().with(|state| state.connection().is_offline()) {
+            // A player's typing error is no error in the script, so it is reported like a refusal.
+            context::session()
+                .with(|state| state.connection_mut().set_fault(fault::MALFORMED_CODE));
+            this.call_deferred(
+                "emit_signal",
+                vslice!["session_failed", InvalidRoomCode.to_string()],
+            );
+            return Self::answer_soon(this, &"".to_variant());
+        }
+        Self::enter_room(this, "join_room", &options, &["password"], |options| {
+            Ok(RoomRequest::Code {
+                code: code.map_err(|fault| fault.to_string())?,
+                password: room_options::room(options, "")?.password,
+            })
+        })
+    }
+
+    /// Joins the room with this name, and creates it if it does not exist. Players who call this at
+    /// the same time meet in one room. A private room of [method create_room] is never found by its
+    /// name.
+    ///
+    /// The options and the result are the same as for [method create_room], without `name`. Only
+    /// `password` also applies to a room that exists.
+    #[func(gd_self)]
+    fn join_or_create_room(
+        this: Gd<Self>,
+        name: GString,
+        #[opt(default = &OptionalDictionary::default())] options: OptionalDictionary,
+    ) -> Signal {
+        let known = room_options_without(&["name"]);
+        Self::enter_room(this, "join_or_create_room", &options, &known, |options| {
+            if name.is_empty() {
+                return Err(InvalidOption::Name.to_string());
+            }
+            room_options::room(options, &name.to_string()).map(RoomRequest::JoinOrCreate)
+        })
+    }
+
+    /// Joins the fullest public room that matches `filter`, has space and has no password. If there
+    /// is none, creates a public room with the filter's region and properties.
+    /// ```gdscript
+    /// await SyncedSession.quick_match({properties = {mode = "duel"}}, {max_players = 2})
+    /// ```
+    /// The filter is the same as for [method list_rooms]. The options and the result are the same
+    /// as for [method create_room], without `public` and `password`.
+    #[func(gd_self)]
+    fn quick_match(
+        this: Gd<Self>,
+        #[opt(default = &OptionalDictionary::default())] filter: OptionalDictionary,
+        #[opt(default = &OptionalDictionary::default())] options: OptionalDictionary,
+    ) -> Signal {
+        let known = room_options_without(&["public", "password"]);
+        Self::enter_room(this, "quick_match", &options, &known, |options| {
+            Ok(RoomRequest::QuickMatch {
+                filter: Box::new(room_options::filter(&filter)?),
+                options: room_options::room(options, "")?,
+            })
+        })
+    }
+
+    /// Fetches the public rooms of this game and version, with or without a session. Await the
+    /// result, which is an array of at most 80 dictionaries as in [method get_room_info], the
+    /// fullest room first.
+    /// ```gdscript
+    /// for room: Dictionary in await SyncedSession.list_rooms({has_space = true}):
+    ///     print(room.name, ": ", room.code)
+    /// ```
+    /// Filter: `name`: text that the name must contain; `region`; `properties`: values that the room
+    /// must have, with the same types; `has_space` (`false`): whether to leave out full rooms.
+    /// Options: `server_url`, and `token`, `fingerprint`, `ca_file` and `timeout_msec` as for
+    /// [method connect_to_server].
+    ///
+    /// On failure, [signal room_list_failed] is emitted and the result is empty. An invalid filter
+    /// or option also prints an error.
+    #[func(gd_self)]
+    fn list_rooms(
+        mut this: Gd<Self>,
+        #[opt(default = &OptionalDictionary::default())] filter: OptionalDictionary,
+        #[opt(default = &OptionalDictionary::default())] options: OptionalDictionary,
+    ) -> Signal {
+        let session = context::session();
+        let no_rooms = Array::<VarDictionary>::new().to_variant();
+        if !session.with(|state| state.room_requests_mut().may_begin_list()) {
+            room_lists::failed(
+                &session,
+                &EndReason::Refused(Refusal::Room(RoomRefusal::TooManyAttempts)),
+            );
+            return Self::answer_soon(this, &no_rooms);
+        }
+        let started = this.bind().start_list(&filter, &options);
+        match started {
+            Ok(browser) => {
+                let answer = RoomAnswer::new();
+                session.with(|state| {
+                    state
+                        .room_requests_mut()
+                        .begin_list(answer.clone(), browser)
+                });
+                driver::add_to_tree(&mut this);
+                answer.signal()
+            }
+            Err(message) => {
+                godot_error!("SyncedSession.list_rooms: {message}");
+                session.emit("room_list_failed", vslice![fault::INVALID_OPTION, message]);
+                Self::answer_soon(this, &no_rooms)
+            }
+        }
+    }
+
+    /// Returns the code that other players pass to [method join_room]. Empty without a session, and
+    /// in a server's default room.
+    #[func]
+    fn get_room_code(&self) -> GString {
+        room::code(self.state.borrow().connection().room())
+    }
+
+    /// Returns this player's room, with the keys `code`, `name`, `public`, `has_password`,
+    /// `players` (their number), `max_players`, `persistent`, `region` and `properties`. Empty
+    /// without a session, and in a server's default room.
+    #[func]
+    fn get_room_info(&self) -> VarDictionary {
+        let state = self.state.borrow();
+        let Some(mut info) = state.connection().room().cloned() else {
+            return VarDictionary::new();
+        };
+        info.players = state.roster().players().len() as u32;
+        room::dictionary(&info)
+    }
+
+    #[func(gd_self, rename = _give_answer)]
+    fn give_answer(_this: Gd<Self>, answer: RoomAnswer, result: Variant) {
+        answer.give(result);
+    }
+}
+
+impl SyncedSession {
+    /// Starts a session in a room. `known` are the options in addition to those of a connection.
+    fn enter_room(
+        this: Gd<Self>,
+        method: &str,
+        given: &VarDictionary,
+        known: &[&str],
+        request: impl FnOnce(&Options) -> Result<RoomRequest, String>,
+    ) -> Signal {
+        let known = [known, &["server_url"], &CONNECT_OPTIONS].concat();
+        let error = Self::begin(this.clone(), method, |session, streams| {
+            let options = Options::new(given, &known)?;
+            let request = request(&options)?;
+            session.connect(
+                &room_options::server_url(&options)?,
+                &options,
+                streams,
+                request,
+            )
+        });
+        let session = context::session();
+        let code = match (error, session.with(|state| state.connection().state())) {
+            (Error::OK, ConnectionState::Connecting) => {
+                let answer = RoomAnswer::new();
+                session.with(|state| state.room_requests_mut().begin_entry(answer.clone()));
+                return answer.signal();
+            }
+            // The session has reloaded the scene whose script entered the room.
+            (Error::OK, _) => this.bind().get_room_code(),
+            (_, ConnectionState::Offline) => {
+                session.with(|state| state.connection_mut().set_fault(fault::INVALID_OPTION));
+                GString::new()
+            }
+            _ => GString::new(),
+        };
+        Self::answer_soon(this, &code.to_variant())
+    }
+
+    fn start_list(
+        &self,
+        filter: &VarDictionary,
+        options: &VarDictionary,
+    ) -> Result<DriverHandle<RoomBrowser>, String> {
+        let options = Options::new(options, &LIST_OPTIONS)?;
+        let query = RoomQuery {
+            game: self.game(),
+            token: start::token(&options)?,
+            filter: room_options::filter(filter)?,
+        };
+        let address = start::address(&room_options::server_url(&options)?)?;
+        network::list_rooms(
+            address,
+            start::trust(&options)?,
+            start::timeout(&options)?,
+            query,
+        )
+        .map_err(|error| error.to_string())
+    }
+
+    /// Returns a signal for a result that is already known. It is deferred, because the script has
+    /// yet to await it.
+    fn answer_soon(mut this: Gd<Self>, result: &Variant) -> Signal {
+        let answer = RoomAnswer::new();
+        this.call_deferred("_give_answer", &[answer.to_variant(), result.clone()]);
+        answer.signal()
+    }
+}
+
+fn room_options_without(left_out: &[&str]) -> Vec<&'static str> {
+    ROOM_OPTIONS
+        .into_iter()
+        .filter(|key| !left_out.contains(key))
+        .collect()
+}

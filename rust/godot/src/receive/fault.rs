@@ -1,0 +1,83 @@
+//! The codes and messages that tell scripts why a session or a request has ended.
+
+use synced_client::event::EndReason;
+use synced_protocol::{
+    link::{CloseCode, CloseReason},
+    message::{Refusal, TokenFault},
+    room::RoomRefusal,
+};
+
+/// The code for an option that the addon or the server does not accept.
+pub(crate) const INVALID_OPTION: &str = "invalid_option";
+/// The code for text that cannot be a room's code.
+pub(crate) const MALFORMED_CODE: &str = "malformed_code";
+
+/// The code that `SyncedSession.get_fault()` returns after the session has ended.
+pub(super) const fn end_code(reason: &EndReason) -> &'static str {
+    match reason {
+        EndReason::Left => "",
+        EndReason::Refused(Refusal::Full { .. } | Refusal::NetworkFull) => "full",
+        EndReason::Refused(Refusal::NameTooLong) => "name_too_long",
+        EndReason::Refused(Refusal::Game { .. } | Refusal::ProtocolVersion { .. }) => {
+            "other_version"
+        }
+        EndReason::Refused(Refusal::Token(fault)) => token_code(*fault),
+        EndReason::Refused(Refusal::Removed { minutes: 0, .. }) => "kicked",
+        EndReason::Refused(Refusal::Removed { .. }) => "banned",
+        EndReason::Closed(reason) => close_code(reason),
+        EndReason::Expired => "expired",
+        EndReason::Refused(Refusal::Room(refusal)) => room_code(*refusal),
+    }
+}
+
+const fn token_code(fault: TokenFault) -> &'static str {
+    match fault {
+        TokenFault::Missing => "token_missing",
+        TokenFault::Expired => "token_expired",
+        TokenFault::TooEarly => "token_too_early",
+        TokenFault::OtherSession => "token_other_session",
+        TokenFault::UnknownKey => "token_unknown_key",
+        TokenFault::Invalid => "token_invalid",
+    }
+}
+
+/// The code that `SyncedSession.get_fault()` returns after the connection was lost.
+pub(super) const fn close_code(reason: &CloseReason) -> &'static str {
+    match reason {
+        CloseReason::ByPeer(CloseCode::HostLeft) => "host_left",
+        CloseReason::ByPeer(CloseCode::ServerStopping) => "server_stopping",
+        CloseReason::ByPeer(CloseCode::Superseded) => "superseded",
+        CloseReason::ByPeer(CloseCode::Flooding | CloseCode::TooSlow | CloseCode::Malformed) => {
+            "kicked"
+        }
+        CloseReason::TimedOut => "timed_out",
+        CloseReason::Unreachable(_) => "unreachable",
+        CloseReason::Untrusted(_) => "untrusted",
+        CloseReason::ByPeer(_) | CloseReason::ByUs(_) | CloseReason::Broken(_) => "failed",
+    }
+}
+
+pub(super) fn describe(reason: &EndReason) -> String {
+    match reason {
+        EndReason::Left => "the player left".to_owned(),
+        EndReason::Refused(refusal) => format!("refused: {refusal}"),
+        EndReason::Closed(reason) => reason.to_string(),
+        EndReason::Expired => {
+            "the session could not be resumed: this player was disconnected for too long".to_owned()
+        }
+    }
+}
+
+const fn room_code(refusal: RoomRefusal) -> &'static str {
+    match refusal {
+        RoomRefusal::UnknownCode => "room_not_found",
+        RoomRefusal::Closed => "room_closed",
+        RoomRefusal::WrongPassword => "wrong_password",
+        RoomRefusal::TooManyAttempts => "too_many_attempts",
+        RoomRefusal::TooManyRooms => "too_many_rooms",
+        RoomRefusal::NotAllowed => "room_not_allowed",
+        RoomRefusal::Disabled => "rooms_disabled",
+        RoomRefusal::Unavailable => "rooms_unavailable",
+        RoomRefusal::Invalid(_) => INVALID_OPTION,
+    }
+}

@@ -1,0 +1,76 @@
+//! The requests for rooms that scripts are awaiting.
+
+use godot::prelude::*;
+use synced_client::{RoomBrowser, event::EndReason};
+use synced_protocol::{link::CloseReason, room::RoomInfo};
+use synced_transport::DriverHandle;
+
+const SIGNAL: &str = "answered";
+/// The maximum number of lists that are being fetched at once. Each takes a thread.
+const LISTS_MAX: usize = 8;
+
+/// The source of the signal that one request returns, so that a script never receives the answer to
+/// another request.
+#[derive(Debug, Clone, GodotConvert)]
+#[godot(transparent)]
+pub(crate) struct RoomAnswer(Gd<RefCounted>);
+
+impl RoomAnswer {
+    pub(crate) fn new() -> Self {
+        let mut source = RefCounted::new_gd();
+        source.add_user_signal(SIGNAL);
+        Self(source)
+    }
+
+    pub(crate) fn signal(&self) -> Signal {
+        Signal::from_object_signal(&self.0, SIGNAL)
+    }
+
+    /// Resumes the awaiting scripts, so the session's state must not be borrowed.
+    pub(crate) fn give(mut self, result: Variant) {
+        self.0.emit_signal(SIGNAL, &[result]);
+    }
+}
+
+/// The unanswered requests. Lists do not depend on a session.
+#[derive(Debug, Default)]
+pub(crate) struct RoomRequests {
+    entry: Option<RoomAnswer>,
+    lists: Vec<(RoomAnswer, DriverHandle<RoomBrowser>)>,
+}
+
+impl RoomRequests {
+    /// Records the request that has started the current session.
+    pub(crate) fn begin_entry(&mut self, answer: RoomAnswer) {
+        self.entry = Some(answer);
+    }
+
+    pub(crate) const fn take_entry(&mut self) -> Option<RoomAnswer> {
+        self.entry.take()
+    }
+
+    pub(crate) const fn may_begin_list(&self) -> bool {
+        self.lists.len() < LISTS_MAX
+    }
+
+    pub(crate) fn begin_list(&mut self, answer: RoomAnswer, browser: DriverHandle<RoomBrowser>) {
+        self.lists.push((answer, browser));
+    }
+
+    /// Takes a list whose thread has finished.
+    pub(crate) fn take_list(&mut self) -> Option<(RoomAnswer, Result<Vec<RoomInfo>, EndReason>)> {
+        let index = self.lists.iter().position(|(_, it)| it.is_finished())?;
+        let (answer, browser) = self.lists.remove(index);
+        let browser = browser
+            .join()
+            .map_err(|error| EndReason::Closed(CloseReason::Broken(error.to_string())));
+        Some((answer, browser.and_then(RoomBrowser::into_result)))
+    }
+
+    /// Stops and joins all threads. Only for use when the game exits.
+    pub(crate) fn finish(self) {
+        for (_, browser) in self.lists {
+            let _ = browser.join();
+        }
+    }
+}
