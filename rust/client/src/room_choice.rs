@@ -91,8 +91,8 @@ impl RoomChoice {
         }
     }
 
-    /// Opens the choice again if another room would satisfy the request, and returns whether it did.
-    /// A room can fill up or close between the server's choice and the join.
+    /// Opens the choice again if another room would satisfy the request, and returns whether it
+    /// did. A room can fill up or close between the server's choice and the join.
     pub(crate) fn start_over(&mut self, refusal: &Refusal) -> bool {
         let is_closed = *refusal == Refusal::Room(RoomRefusal::Closed);
         let may_help = match self.request {

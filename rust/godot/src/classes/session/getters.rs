@@ -41,10 +41,10 @@ impl SyncedSession {
     /// refuse a player with `token_missing`, `token_expired`, `token_too_early`,
     /// `token_other_session`, `token_unknown_key` or `token_invalid`.
     ///
-    /// The codes for rooms are `malformed_code`, `room_not_found`, `room_closed` (also during play),
-    /// `wrong_password`, `too_many_attempts`, `too_many_rooms`, `room_not_allowed` (by the token),
-    /// `rooms_disabled`, `rooms_unavailable` and `invalid_option`. A full room gives `full`, and a
-    /// room of another version gives `other_version`.
+    /// The codes for rooms are `malformed_code`, `room_not_found`, `room_closed` (also during
+    /// play), `wrong_password`, `too_many_attempts`, `too_many_rooms`, `room_not_allowed` (by the
+    /// token), `rooms_disabled`, `rooms_unavailable` and `invalid_option`. A full room gives
+    /// `full`, and a room of another version gives `other_version`.
     #[func]
     fn get_fault(&self) -> GString {
         let state = self.state.borrow();

@@ -50,8 +50,8 @@ impl SyncedSession {
     /// server's maximum); `persistent` (`false`): whether the room is saved when it is empty,
     /// instead of being closed; `region` (that of the server that takes the request); `replicas`
     /// (`1`, `3` or `5`): the number of servers that hold the room; `properties`: up to 16 bools,
-    /// ints, floats or strings by name, with 512 bytes in total; `server_url`: overrides the project
-    /// setting; and the options of [method connect_to_server].
+    /// ints, floats or strings by name, with 512 bytes in total; `server_url`: overrides the
+    /// project setting; and the options of [method connect_to_server].
     ///
     /// The result follows [signal session_joined]. If the room cannot be entered, the result is an
     /// empty string that follows [signal session_failed], and [method get_fault] gives the cause.
@@ -149,8 +149,8 @@ impl SyncedSession {
     /// for room: Dictionary in await SyncedSession.list_rooms({has_space = true}):
     ///     print(room.name, ": ", room.code)
     /// ```
-    /// Filter: `name`: text that the name must contain; `region`; `properties`: values that the room
-    /// must have, with the same types; `has_space` (`false`): whether to leave out full rooms.
+    /// Filter: `name`: text that the name must contain; `region`; `properties`: values that the
+    /// room must have, with the same types; `has_space` (`false`): whether to leave out full rooms.
     /// Options: `server_url`, and `token`, `fingerprint`, `ca_file` and `timeout_msec` as for
     /// [method connect_to_server].
     ///
