@@ -190,6 +190,8 @@ impl SyncedCluster {
             .arg("serve")
             .arg("--config")
             .arg(self.folder(server).join("server.toml"));
+        // Most tests check what players without the server's rights can do.
+        command.env("SYNCED_HOST_RIGHTS", "false");
         for (key, value) in &self.settings {
             command.env(format!("SYNCED_{}", key.to_uppercase()), value);
         }

@@ -84,6 +84,8 @@ impl SyncedServer {
             .arg(folder.join("server"))
             .arg("--stats-file")
             .arg(&stats);
+        // Most tests check what players without the server's rights can do.
+        command.env("SYNCED_HOST_RIGHTS", "false");
         for (key, value) in &options.settings {
             command.env(format!("SYNCED_{}", key.to_uppercase()), value);
         }

@@ -68,7 +68,7 @@ func _describe_session() -> String:
 	var players := SyncedSession.get_players().size()
 	return "player %d%s   ·   %d here   ·   %.1f ms" % [
 		SyncedSession.get_player_id(),
-		" (host)" if SyncedSession.is_hosting() else "",
+		" (host)" if SyncedSession.is_host() else "",
 		players,
 		SyncedSession.get_round_trip_msec(),
 	]

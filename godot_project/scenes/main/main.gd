@@ -35,7 +35,9 @@ func _ready() -> void:
 func _on_session_joined(player_id: int) -> void:
 	_is_joined = true
 	print("joined as player %d%s" % [player_id, ", hosting at %s" % SyncedSession.get_invite_url() if SyncedSession.is_hosting() else ""])
-	var avatar := _spawn_avatar(player_id)
+	var avatar := _find_own_avatar()
+	if avatar == null:
+		avatar = _spawn_avatar(player_id)
 	if avatar == null:
 		get_tree().quit(EXIT_FAILED)
 	elif _arguments.is_bot():
@@ -64,6 +66,14 @@ func _on_gave_up(reason: String) -> void:
 
 func _show_yard() -> void:
 	($Yard/Camera3D as Camera3D).make_current()
+
+
+## A player who restarts the game after a crash still has an avatar.
+func _find_own_avatar() -> Avatar:
+	for avatar: Avatar in $Avatars.get_children():
+		if avatar.synced.is_owner():
+			return avatar
+	return null
 
 
 func _spawn_avatar(player_id: int) -> Avatar:

@@ -174,6 +174,8 @@ fn player(player: PlayerId, name: &str) -> PlayerEntry {
         name: name.to_owned(),
         hosts: false,
         roles: Vec::new(),
+        host_rights: false,
+        identity: None,
     }
 }
 
@@ -199,5 +201,6 @@ const fn part() -> SnapshotPart {
         live: Vec::new(),
         poses: Vec::new(),
         last: false,
+        host: PlayerId::SERVER,
     }
 }

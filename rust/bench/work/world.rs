@@ -111,6 +111,8 @@ fn join(player: PlayerId) -> LogEntry {
         name: "Ann".to_owned(),
         hosts: false,
         roles: Vec::new(),
+        host_rights: false,
+        identity: None,
     };
     LogEntry {
         hlc: HlcTimestamp::ZERO,

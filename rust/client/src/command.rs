@@ -60,6 +60,8 @@ pub enum SessionCommand {
         /// Whether to receive the node's live data.
         wanted: bool,
     },
+    /// Report whether the player is away from the game. An away player hands over the host role.
+    SetAway(bool),
     /// The game's frame has ended. No more commands follow until the next frame.
     EndFrame,
     /// Leave the session permanently.

@@ -2,7 +2,7 @@
 
 use synced_protocol::{
     input::Precision,
-    message::{Game, ResumeToken, SignedToken},
+    message::{DeviceKey, Game, ResumeToken, SignedToken},
     room::RoomRequest,
     time::Micros,
 };
@@ -22,6 +22,9 @@ pub struct SessionConfig {
     pub token: SignedToken,
     /// The room to join or create.
     pub room: RoomRequest,
+    /// The secret from which a server derives the identity of a player without an account. Use a
+    /// different key for each server, because the server learns it.
+    pub device: Option<DeviceKey>,
     /// The secret that identifies the player who hosts the server.
     pub host_token: Option<ResumeToken>,
     /// Settings for sending live data.
@@ -47,6 +50,7 @@ impl SessionConfig {
             player_name: player_name.into(),
             token: SignedToken::default(),
             room: RoomRequest::Default,
+            device: None,
             host_token: None,
             live: LiveConfig::default(),
             playout: PlayoutConfig::default(),

@@ -110,6 +110,10 @@ pub enum SessionEvent {
     Called(Box<MethodCall>),
     /// A player joined.
     PlayerJoined(PlayerEntry),
+    /// A player's game has restarted, and has taken over the player's id and nodes.
+    PlayerReturned(PlayerEntry),
+    /// The host role moved to this player. It precedes the other changes of a host's departure.
+    HostChanged(PlayerId),
     /// A player left permanently.
     PlayerLeft(PlayerId),
     /// The end of a commit. All changes since the previous `CommitEnd` belong to it.
@@ -206,6 +210,8 @@ impl SessionEvent {
                 | Self::SimulatorChanged { .. }
                 | Self::Called(_)
                 | Self::PlayerJoined(_)
+                | Self::PlayerReturned(_)
+                | Self::HostChanged(_)
                 | Self::PlayerLeft(_)
         )
     }
@@ -218,6 +224,8 @@ pub struct Joined {
     pub player: PlayerId,
     /// Whether the player reconnected. If so, pending proposals remain pending.
     pub resumed: bool,
+    /// Whether this session has taken over a player with the same identity, and that player's nodes.
+    pub has_returned: bool,
     /// The counter of the player's last spawned node.
     pub last_spawn_counter: u32,
     /// The log index of the world.

@@ -70,7 +70,7 @@ pub(crate) fn memory_bytes(event: &SessionEvent) -> usize {
         }
         SessionEvent::SceneEnded { nodes } => size_of_val(nodes.as_slice()),
         SessionEvent::Reparented { parent, .. } => PROPERTY_BYTES + parent.path.len(),
-        SessionEvent::PlayerJoined(player) => {
+        SessionEvent::PlayerJoined(player) | SessionEvent::PlayerReturned(player) => {
             player.name.len() + size_of_val(player.roles.as_slice())
         }
         SessionEvent::Servers(servers) => {

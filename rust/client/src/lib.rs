@@ -29,6 +29,7 @@ mod interests;
 pub mod limits;
 pub mod physics;
 pub mod playout;
+mod presence;
 mod proposals;
 pub mod reconcile;
 mod replica;

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 use synced_protocol::{
-    control::encode,
+    control::{decode, encode},
     id::ClientSeq,
     limits::MAX_MUTATION_BYTES,
     message::ClientMessage,
@@ -163,6 +163,23 @@ impl Proposals {
     ) -> Result<Option<PendingProposal>, NeverSent> {
         self.check_sent(wire_seq)?;
         Ok(self.index_of(wire_seq).and_then(|index| self.remove(index)))
+    }
+
+    /// Renumbers the proposals to follow those of the client whose player this session takes over.
+    /// No proposal must have been sent yet.
+    pub(crate) fn start_after(&mut self, last_wire_seq: ClientSeq) {
+        (self.last_wire_seq, self.last_sent) = (last_wire_seq, last_wire_seq);
+        for pending in &mut self.queue {
+            self.last_wire_seq = self.last_wire_seq.next();
+            let seq = self.last_wire_seq;
+            pending.wire_seq = seq;
+            if let Ok(ClientMessage::Propose { transaction, .. }) = decode(&pending.frame)
+                && let Ok(frame) = encode(&ClientMessage::Propose { seq, transaction })
+            {
+                pending.frame = frame;
+            }
+        }
+        self.bytes = self.queue.iter().map(|pending| pending.frame.len()).sum();
     }
 
     /// Handles a new connection. The server has decided all proposals up to `last_wire_seq`, so

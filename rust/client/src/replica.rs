@@ -41,7 +41,12 @@ pub(crate) fn apply(
             let players = (player, me);
             emit_transaction(commit.log_index, players, transaction, effects, &mut emit);
         }
-        Change::PlayerJoined { player, .. } => emit(SessionEvent::PlayerJoined(player)),
+        Change::PlayerJoined { player, .. } => {
+            emit(SessionEvent::PlayerJoined(player));
+            effects.iter().filter_map(host_changed).for_each(&mut emit);
+        }
+        Change::PlayerReturned { player, .. } => emit(SessionEvent::PlayerReturned(player)),
+        Change::HostChanged { player } => emit(SessionEvent::HostChanged(player)),
         Change::PlayerLeft { player } => {
             effects
                 .iter()
@@ -193,6 +198,14 @@ fn player_left_event(effect: &Effect) -> Option<SessionEvent> {
             Some(SessionEvent::OwnerChanged { node, from, to })
         }
         Effect::Despawned { node } => Some(SessionEvent::Despawned { node }),
+        Effect::HostChanged { .. } => host_changed(effect),
         _ => detached_from(effect).map(|(_, event)| event),
+    }
+}
+
+const fn host_changed(effect: &Effect) -> Option<SessionEvent> {
+    match *effect {
+        Effect::HostChanged { to } => Some(SessionEvent::HostChanged(to)),
+        _ => None,
     }
 }

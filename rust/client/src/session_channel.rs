@@ -122,6 +122,11 @@ impl SessionChannel {
         self.push(SessionCommand::Interest { node, wanted });
     }
 
+    /// Reports whether the player is away from the game. An away player hands over the host role.
+    pub fn set_away(&mut self, is_away: bool) {
+        self.push(SessionCommand::SetAway(is_away));
+    }
+
     /// Leaves the session permanently. [`SessionEvent::Ended`] follows.
     pub fn leave(&mut self) {
         self.push(SessionCommand::Leave);

@@ -1,7 +1,7 @@
 //! The difference between two worlds as events, for a snapshot after a reconnection.
 
 use synced_protocol::{
-    id::{NodeId, PlayerId, PropertyId},
+    id::{NodeId, PropertyId},
     message::NodeEntry,
     mutation::{Lane, Origin},
 };
@@ -28,9 +28,17 @@ pub(crate) fn emit_diff(old: &World, new: &World, mut emit: impl FnMut(SessionEv
 
 fn diff(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
     for (id, player) in new.players() {
-        if !same_player(old, new, id) {
-            emit(SessionEvent::PlayerJoined(player.entry(id)));
+        let entry = player.entry(id);
+        match old.player(id).map(|before| before.entry(id)) {
+            Some(before) if before == entry => {}
+            Some(before) if entry.identity.is_some() && before.identity == entry.identity => {
+                emit(SessionEvent::PlayerReturned(entry))
+            }
+            _ => emit(SessionEvent::PlayerJoined(entry)),
         }
+    }
+    if old.host() != new.host() {
+        emit(SessionEvent::HostChanged(new.host()));
     }
     let returned = returned(old, new);
     let is_hosted = old.players().any(|(_, player)| player.hosts());
@@ -140,11 +148,6 @@ fn for_each_top_down<'a>(world: &'a World, mut each: impl FnMut(&'a Node)) {
         }
         stack.extend(world.children(id));
     }
-}
-
-fn same_player(old: &World, new: &World, id: PlayerId) -> bool {
-    let entry = |world: &World| world.player(id).map(|player| player.entry(id));
-    entry(old) == entry(new)
 }
 
 /// Whether two nodes with the same id agree in all immutable fields.

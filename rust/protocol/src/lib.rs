@@ -38,6 +38,7 @@ pub mod error;
 pub mod hexadecimal;
 pub mod hlc;
 pub mod id;
+pub mod identity;
 pub mod input;
 pub mod latency;
 pub mod limits;

@@ -8,6 +8,7 @@ use crate::{
     bounded,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
+    identity::{Numbering, PlayerIdentity},
     memory,
     mutation::{Rejection, Spawn, Transaction},
     room::{RoomCode, RoomFilter, RoomInfo, RoomRequest},
@@ -50,6 +51,9 @@ pub enum ClientMessage {
     /// Asks for the public rooms of a game. The server responds with [`ServerMessage::Rooms`] or
     /// [`ServerMessage::Refused`], and closes the connection.
     ListRooms(RoomQuery),
+    /// Reports whether the player is away from the game. An away player hands over the host role.
+    /// A client that has sent this once resends it on each new connection.
+    Away(bool),
 }
 
 /// A request for the list of public rooms.
@@ -257,6 +261,8 @@ pub struct SnapshotPart {
     pub log_index: LogIndex,
     /// The timestamp of the snapshot, which is the same in all parts.
     pub hlc: HlcTimestamp,
+    /// The host, or [`PlayerId::SERVER`] if there are no players. It is the same in all parts.
+    pub host: PlayerId,
     /// Players.
     #[serde(deserialize_with = "bounded::list")]
     pub players: Vec<PlayerEntry>,
@@ -284,9 +290,14 @@ pub struct PlayerEntry {
     /// The display name.
     #[serde(deserialize_with = "bounded::text")]
     pub name: String,
-    /// Whether the player is the host and has server permissions. See
-    /// [`Access::Server`](crate::mutation::Access::Server).
+    /// Whether the player's game runs the server. Such a player is always the host, and has all
+    /// permissions.
     pub hosts: bool,
+    /// Whether the player has [`Access::Server`](crate::mutation::Access::Server) while it is the
+    /// host.
+    pub host_rights: bool,
+    /// The identity, or `None` if the player has neither an account nor a device key.
+    pub identity: Option<PlayerIdentity>,
     /// The roles from the player's signed token, at most [`MAX_ROLES`](crate::limits::MAX_ROLES).
     #[serde(deserialize_with = "bounded::list")]
     pub roles: Vec<Role>,
@@ -429,7 +440,7 @@ pub enum Change {
         /// The player.
         player: PlayerId,
     },
-    /// Commits the last live values of a player who is about to leave.
+    /// Commits the last live values of a player who is about to leave or to lose the host role.
     FinalValues {
         /// The player.
         player: PlayerId,
@@ -444,5 +455,24 @@ pub enum Change {
         player: PlayerId,
         /// The token's number, starting at 1 for each player.
         number: u32,
+    },
+    /// A new client with the identity of a player has taken that player's place.
+    PlayerReturned {
+        /// The player, with the new client's name and roles.
+        player: PlayerEntry,
+        /// As in [`Change::PlayerJoined`].
+        key_hash: JoinKeyHash,
+        /// As in [`Change::PlayerJoined`].
+        network: NetworkHash,
+        /// As in [`Change::PlayerJoined`].
+        admission: Option<Admission>,
+        /// Where the new client starts to count.
+        numbering: Numbering,
+    },
+    /// The host role moves, because the host is away or disconnected. A join or a departure moves
+    /// the role without this entry.
+    HostChanged {
+        /// The new host.
+        player: PlayerId,
     },
 }

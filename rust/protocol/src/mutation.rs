@@ -171,6 +171,20 @@ pub struct Policy {
 }
 
 impl Policy {
+    /// Returns the roles that writing the node and taking ownership of it require. The host role
+    /// gives no authority over a node to a player who lacks one of them.
+    pub fn required_roles(self) -> impl Iterator<Item = Role> {
+        let write = match self.write {
+            Access::Role(role) => Some(role),
+            _ => None,
+        };
+        let transfer = match self.transfer {
+            Transfer::Role(role) => Some(role),
+            _ => None,
+        };
+        write.into_iter().chain(transfer)
+    }
+
     /// Bit 0 is set if the node is despawned when its owner leaves, and bit 2 if players can
     /// despawn it. Bit 1 is always 0.
     #[must_use]
@@ -234,9 +248,9 @@ pub enum Access {
     Owner,
     /// Every player.
     Anyone,
-    /// The server and the host.
+    /// The server, a player who runs the server, and a host with host rights.
     Server,
-    /// Players with this role, the server and the host.
+    /// Players with this role, the server, and a player who runs the server.
     Role(Role),
 }
 
@@ -249,7 +263,7 @@ pub enum Transfer {
     Always,
     /// Never. Only the current owner can transfer ownership.
     ByOwner,
-    /// At any time, even from another player, if the player has this role or is the host.
+    /// At any time, even from another player, if the player has this role or runs the server.
     Role(Role),
 }
 

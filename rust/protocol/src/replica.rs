@@ -11,6 +11,7 @@ use crate::{
     bounded, control,
     error::DecodeError,
     id::{ClientSeq, NodeId, PlayerId, Term},
+    identity::PlayerIdentity,
     message::{Admission, JoinKeyHash, LiveEntry, LivePose, LogEntry, NetworkHash, SnapshotPart},
     mutation::{Rejection, Transaction},
     short_text::Role,
@@ -88,14 +89,16 @@ pub struct LiveSnapshot {
 /// requests after a leader change or a lost connection.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum LeaderRequest {
-    /// Add a player to the session, unless a player with the same key is already present. An
-    /// existing player with the same account is removed.
+    /// Add a player to the session, unless a player with the same key is already present. If a
+    /// player has the same identity, the client takes that player's place.
     Join {
         /// The display name.
         #[serde(deserialize_with = "bounded::text")]
         name: String,
-        /// Whether the player is the host and has server permissions.
+        /// Whether the player's game runs the server.
         hosts: bool,
+        /// The identity, if the client has an account or a device key.
+        identity: Option<PlayerIdentity>,
         /// The roles from the player's signed token.
         #[serde(deserialize_with = "bounded::list")]
         roles: Vec<Role>,
@@ -112,6 +115,8 @@ pub enum LeaderRequest {
     Leave {
         /// The player.
         player: PlayerId,
+        /// See [`PlayerRecord::token_used`]. It tells whether the client has been replaced.
+        token_used: u32,
     },
     /// The player is connected to the sender.
     Attached {
@@ -127,6 +132,13 @@ pub enum LeaderRequest {
         player: PlayerId,
         /// The time since the connection was lost.
         ago: Micros,
+    },
+    /// The player has reported whether it is away.
+    Away {
+        /// The player.
+        player: PlayerId,
+        /// See [`ClientMessage::Away`](crate::message::ClientMessage::Away).
+        is_away: bool,
     },
 }
 
@@ -175,11 +187,6 @@ pub enum LeaderReply {
     },
     /// The player has since connected to another server.
     Moved {
-        /// The player.
-        player: PlayerId,
-    },
-    /// Another client has joined with the player's account, so the player is removed.
-    Replaced {
         /// The player.
         player: PlayerId,
     },

@@ -16,6 +16,9 @@ use synced_protocol::{
 pub const HANDSHAKE_TIMEOUT: Micros = Micros::from_secs(5);
 /// How long a disconnected player stays in the world, unless configured otherwise.
 pub const RESUME_GRACE: Micros = Micros::from_secs(10);
+/// How long the host may be disconnected before another player gets the role. It is also the
+/// shortest time between two such changes.
+pub const HOST_ABSENCE_MAX: Micros = Micros::from_secs(1);
 /// The default maximum number of players.
 pub const PLAYERS_MAX: u32 = 128;
 /// The number of player slots that every network may use. Beyond this, a network must leave at
@@ -74,7 +77,8 @@ pub const LOSS_SAMPLES_MIN: u32 = 32;
 pub const LOSS_REPORT_AGE_MAX: Micros = Micros::from_secs(3);
 /// A client that exceeds a throttled rate by this factor is disconnected.
 pub const FLOOD_FACTOR: u32 = 4;
-/// The rate limit for leader queries and repeated hellos. A client that exceeds it is disconnected.
+/// The rate limit for leader queries, repeated hellos and reports of being away. A client that
+/// exceeds it is disconnected.
 pub const LEADER_QUERIES: RateLimit = RateLimit::new(20, 200);
 /// The rate limit for reconnections per player. A connection that exceeds it is closed.
 pub const RESUMES: RateLimit = RateLimit::new(2, 10);
@@ -158,6 +162,10 @@ pub struct ServerConfig {
     /// The player who presents this secret as a resume token becomes the host, and is granted
     /// [`Access::Server`](synced_protocol::mutation::Access::Server).
     pub host_token: Option<ResumeToken>,
+    /// Whether the player with the host role has
+    /// [`Access::Server`](synced_protocol::mutation::Access::Server), and is the authority of
+    /// unowned nodes. It applies to players who join from now on.
+    pub host_rights: bool,
     /// The Unix time at which the driver's clock was zero.
     pub epoch_offset: Micros,
     /// How long a client may take from connecting to its first frame.
@@ -181,6 +189,7 @@ impl ServerConfig {
             game,
             players_max: PLAYERS_MAX,
             host_token: None,
+            host_rights: false,
             epoch_offset: Micros::ZERO,
             handshake_timeout: HANDSHAKE_TIMEOUT,
             resume_grace: RESUME_GRACE,

@@ -2,16 +2,16 @@
 //!
 //! The digest is the sum, modulo 2^64, of one hash per item. The items are each node's header (id,
 //! origin, parent, home, name, policy, owner, simulator, and the path and lane of each property),
-//! each property's value and version, each player, and each tombstone. The order of the items does
-//! not matter, and a change costs one subtraction and one addition. The digest excludes the log
-//! index, decided proposals and spawn counters.
+//! each property's value and version, each player, the host, and each tombstone. The order of the
+//! items does not matter, and a change costs one subtraction and one addition. The digest excludes
+//! the log index, decided proposals and spawn counters.
 //!
 //! Each hash applies [`mix`] to the item's content, eight bytes at a time. Two different worlds
 //! collide with a probability of 2^-64. The digest is not cryptographic.
 
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId, SpawnerId, mix},
-    message::NetworkHash,
+    message::{NetworkHash, PlayerEntry},
     mutation::{Access, Lane, Origin, ParentRef, Policy, Transfer},
     replica::PlayerRecord,
     short_text::Role,
@@ -68,14 +68,25 @@ pub(crate) fn hash_value(
     hasher.0
 }
 
-pub(crate) fn hash_player(id: PlayerId, name: &str, hosts: bool, roles: &[Role]) -> u64 {
+pub(crate) fn hash_player(entry: &PlayerEntry) -> u64 {
     let mut hasher = Hasher::new(Domain::Player);
-    hasher.number(id.0.into());
-    hasher.bytes(name.as_bytes());
-    hasher.number(hosts.into());
-    for role in roles {
+    hasher.number(entry.player.0.into());
+    hasher.bytes(entry.name.as_bytes());
+    hasher.numbers([entry.hosts.into(), entry.host_rights.into()]);
+    hasher.bytes(entry.identity.as_ref().map_or(&[], |identity| &identity.0));
+    for role in &entry.roles {
         hasher.bytes(role.as_str().as_bytes());
     }
+    hasher.0
+}
+
+/// Returns 0 for a world without a host, so that an empty world has the digest 0.
+pub(crate) fn hash_host(host: PlayerId) -> u64 {
+    if host == PlayerId::SERVER {
+        return 0;
+    }
+    let mut hasher = Hasher::new(Domain::Host);
+    hasher.number(host.0.into());
     hasher.0
 }
 
@@ -125,6 +136,7 @@ enum Domain {
     Tombstone = 4,
     Records = 5,
     Shares = 6,
+    Host = 7,
 }
 
 struct Hasher(u64);

@@ -72,6 +72,16 @@ pub enum Effect {
         /// The player.
         player: PlayerId,
     },
+    /// A new client has taken the place of a player with the same identity.
+    PlayerReturned {
+        /// The player.
+        player: PlayerId,
+    },
+    /// The host role moved.
+    HostChanged {
+        /// The new host, or [`PlayerId::SERVER`] if the last player has left.
+        to: PlayerId,
+    },
     /// A player left permanently.
     PlayerLeft {
         /// The player.

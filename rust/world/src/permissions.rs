@@ -15,9 +15,12 @@ use crate::{node::Node, player::Player};
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Proposer<'a> {
     pub(crate) player: PlayerId,
-    /// Whether the player is the host and has server permissions.
+    /// Whether the player's game runs the server, which gives the player all permissions.
     pub(crate) hosts: bool,
-    /// The network whose quota is charged for the player's spawns. The host has no quota.
+    /// Whether the player has [`Access::Server`]: it runs the server, or is a host with host
+    /// rights.
+    pub(crate) acts_as_server: bool,
+    /// The network whose quota is charged for the player's spawns. A hosting game has no quota.
     pub(crate) network: NetworkHash,
     roles: &'a [Role],
 }
@@ -27,12 +30,17 @@ impl<'a> Proposer<'a> {
     pub(crate) const SERVER: Self = Self {
         player: PlayerId::SERVER,
         hosts: true,
+        acts_as_server: true,
         network: NetworkHash::UNKNOWN,
         roles: &[],
     };
 
     /// Looks up a player in the session.
-    pub(crate) fn find(players: &'a BTreeMap<PlayerId, Player>, player: PlayerId) -> Option<Self> {
+    pub(crate) fn find(
+        players: &'a BTreeMap<PlayerId, Player>,
+        host: PlayerId,
+        player: PlayerId,
+    ) -> Option<Self> {
         let known = players.get(&player)?;
         let network = if known.hosts {
             NetworkHash::UNKNOWN
@@ -42,6 +50,7 @@ impl<'a> Proposer<'a> {
         Some(Self {
             player,
             hosts: known.hosts,
+            acts_as_server: known.hosts || (known.host_rights && player == host),
             network,
             roles: &known.roles,
         })
@@ -51,7 +60,12 @@ impl<'a> Proposer<'a> {
     pub(crate) fn owns(self, node: &Node) -> bool {
         self.player == PlayerId::SERVER
             || node.owner() == self.player
-            || (self.hosts && node.owner() == PlayerId::SERVER)
+            || (node.owner() == PlayerId::SERVER && self.governs(node.policy()))
+    }
+
+    /// Whether the player stands in for the server as the owner of a node with this policy.
+    pub(crate) fn governs(self, policy: Policy) -> bool {
+        self.acts_as_server && policy.required_roles().all(|role| self.has_role(role))
     }
 
     pub(crate) fn may_write(self, node: &Node) -> Result<(), Rejection> {
@@ -59,7 +73,7 @@ impl<'a> Proposer<'a> {
     }
 
     pub(crate) fn may_despawn(self, node: &Node) -> Result<(), Rejection> {
-        if !self.hosts && is_protected(node) {
+        if is_protected(node) && !self.governs(node.policy()) {
             return Err(Rejection::NotDespawnable(node.id()));
         }
         // The player could take ownership first, so skip that step. Collecting a coin should need
@@ -88,7 +102,7 @@ impl<'a> Proposer<'a> {
     pub(crate) fn may_simulate(self, node: &Node) -> bool {
         let may_write = match node.policy().write {
             Access::Owner | Access::Anyone => true,
-            Access::Server => self.hosts,
+            Access::Server => self.acts_as_server,
             Access::Role(role) => self.has_role(role),
         };
         may_write && node.is_body() && node.owner() == PlayerId::SERVER
@@ -99,7 +113,7 @@ impl<'a> Proposer<'a> {
     pub(crate) fn may_come_to_write(self, policy: Policy) -> bool {
         match (policy.write, policy.transfer) {
             (Access::Anyone, _) | (Access::Owner, Transfer::WhenFree | Transfer::Always) => true,
-            (Access::Owner, Transfer::ByOwner) | (Access::Server, _) => self.hosts,
+            (Access::Owner, Transfer::ByOwner) | (Access::Server, _) => self.acts_as_server,
             (Access::Role(role), _) | (Access::Owner, Transfer::Role(role)) => self.has_role(role),
         }
     }
@@ -111,7 +125,9 @@ impl<'a> Proposer<'a> {
     /// Checks a permission on an object that no player owns.
     pub(crate) fn may_use(self, access: Access, node: NodeId) -> Result<(), Rejection> {
         match access {
-            Access::Owner | Access::Server if !self.hosts => Err(Rejection::ServerOnly(node)),
+            Access::Owner | Access::Server if !self.acts_as_server => {
+                Err(Rejection::ServerOnly(node))
+            }
             Access::Role(role) if !self.has_role(role) => {
                 Err(Rejection::RoleMissing { node, role })
             }

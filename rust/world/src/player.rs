@@ -2,6 +2,7 @@
 
 use synced_protocol::{
     id::{ClientSeq, PlayerId},
+    identity::PlayerIdentity,
     message::{Admission, JoinKeyHash, NetworkHash, PlayerEntry},
     short_text::Role,
 };
@@ -13,6 +14,8 @@ use crate::{digest, leaky_bucket::TouchBucket};
 pub struct Player {
     pub(crate) name: String,
     pub(crate) hosts: bool,
+    pub(crate) host_rights: bool,
+    pub(crate) identity: Option<PlayerIdentity>,
     pub(crate) roles: Vec<Role>,
     pub(crate) key_hash: JoinKeyHash,
     pub(crate) admission: Option<Admission>,
@@ -32,6 +35,8 @@ impl Player {
         Self {
             name: entry.name.clone(),
             hosts: entry.hosts,
+            host_rights: entry.host_rights,
+            identity: entry.identity,
             roles: entry.roles.clone(),
             key_hash,
             admission,
@@ -44,7 +49,7 @@ impl Player {
     }
 
     pub(crate) fn hash(&self, id: PlayerId) -> u64 {
-        digest::hash_player(id, &self.name, self.hosts, &self.roles)
+        digest::hash_player(&self.entry(id))
     }
 
     /// Returns the player's entry for snapshots and the log.
@@ -54,6 +59,8 @@ impl Player {
             player: id,
             name: self.name.clone(),
             hosts: self.hosts,
+            host_rights: self.host_rights,
+            identity: self.identity,
             roles: self.roles.clone(),
         }
     }
@@ -64,11 +71,16 @@ impl Player {
         &self.name
     }
 
-    /// Whether the player is the host and has server permissions. See
-    /// [`Access::Server`](synced_protocol::mutation::Access::Server).
+    /// Whether the player's game runs the server, which gives the player all permissions.
     #[must_use]
     pub const fn hosts(&self) -> bool {
         self.hosts
+    }
+
+    /// The identity, or `None` if the player has neither an account nor a device key.
+    #[must_use]
+    pub const fn identity(&self) -> Option<PlayerIdentity> {
+        self.identity
     }
 
     /// The roles from the player's signed token.

@@ -2,7 +2,8 @@
 
 use synced_protocol::{
     hlc::HlcTimestamp,
-    id::{LogIndex, NodeId, PlayerId},
+    id::{NodeId, PlayerId},
+    identity::PlayerIdentity,
     limits::{MAX_FRAME_BYTES, MAX_ROLE_BYTES},
     memory::frame_weight,
     message::SnapshotPart,
@@ -10,7 +11,7 @@ use synced_protocol::{
 
 use crate::{node::Node, player::Player, world::World};
 
-/// The maximum size of a part's index, timestamp, counts and tags.
+/// The maximum size of a part's index, timestamp, host, counts and tags.
 const PART_OVERHEAD_BYTES: usize = 64;
 /// The maximum size of an id or length.
 const NUMBER_BYTES: usize = 9;
@@ -74,7 +75,17 @@ impl SnapshotWriter {
     /// A part without content.
     #[must_use]
     pub const fn empty_part(&self) -> SnapshotPart {
-        empty_part(self.world.log_index(), self.hlc)
+        SnapshotPart {
+            log_index: self.world.log_index(),
+            hlc: self.hlc,
+            host: self.world.host(),
+            players: Vec::new(),
+            nodes: Vec::new(),
+            despawned: Vec::new(),
+            live: Vec::new(),
+            poses: Vec::new(),
+            last: false,
+        }
     }
 
     /// Advances from players to nodes to tombstones as each section is completed.
@@ -176,7 +187,7 @@ impl SnapshotItem<'_> {
         match self {
             Self::Player(_, player) => {
                 let roles = player.roles().len() * (1 + MAX_ROLE_BYTES);
-                2 * NUMBER_BYTES + player.name().len() + roles
+                2 * NUMBER_BYTES + size_of::<Option<PlayerIdentity>>() + player.name().len() + roles
             }
             Self::Node(node) => frame_weight(node.bytes(), node.memory_bytes()),
             Self::Despawned(_) => NUMBER_BYTES,
@@ -189,18 +200,5 @@ impl SnapshotItem<'_> {
             Self::Node(node) => part.nodes.push(node.entry()),
             Self::Despawned(node) => part.despawned.push(node),
         }
-    }
-}
-
-const fn empty_part(log_index: LogIndex, hlc: HlcTimestamp) -> SnapshotPart {
-    SnapshotPart {
-        log_index,
-        hlc,
-        players: Vec::new(),
-        nodes: Vec::new(),
-        despawned: Vec::new(),
-        live: Vec::new(),
-        poses: Vec::new(),
-        last: false,
     }
 }

@@ -37,7 +37,7 @@ fn check_owner(proposer: &Proposer<'_>, spawn: &Spawn) -> Result<(), Rejection> 
     if owner != proposer.player {
         return Err(Rejection::NotOwner { node, owner });
     }
-    if spawn.origin == Origin::Authored && !proposer.hosts {
+    if spawn.origin == Origin::Authored && !proposer.governs(spawn.policy) {
         return Err(Rejection::ServerOnly(node));
     }
     Ok(())

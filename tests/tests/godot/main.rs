@@ -19,6 +19,7 @@ mod freeing_by_scripts;
 mod grabbing;
 mod guests;
 mod harness;
+mod host_role;
 mod hostile;
 mod hosting;
 mod joining;

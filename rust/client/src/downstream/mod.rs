@@ -227,6 +227,15 @@ impl Downstream {
                     self.sender_changed(node, hlc.physical());
                 }
                 Effect::Despawned { node } => self.forget(node),
+                Effect::PlayerReturned { player } => {
+                    self.remotes.remove(&player);
+                    self.senders_changed(world, hlc, |node| node.owner() == player);
+                }
+                Effect::HostChanged { to } => {
+                    let is_taken_over =
+                        |node: &Node| node.owner() != to && !node.is_body() && world.owns(to, node);
+                    self.senders_changed(world, hlc, is_taken_over);
+                }
                 Effect::PlayerLeft { player } => {
                     self.remotes.remove(&player);
                 }
@@ -330,6 +339,17 @@ impl Downstream {
         self.trackers.forget(node);
         for (_, stamp) in self.values.range_mut(keys_of(node)) {
             *stamp = at;
+        }
+    }
+
+    fn senders_changed(
+        &mut self,
+        world: &World,
+        hlc: HlcTimestamp,
+        has_new_sender: impl Fn(&Node) -> bool,
+    ) {
+        for node in world.nodes().filter(|node| has_new_sender(node)) {
+            self.sender_changed(node.id(), hlc.physical());
         }
     }
 

@@ -47,6 +47,8 @@ impl DownstreamTest {
                 name,
                 hosts,
                 roles: Vec::new(),
+                host_rights: false,
+                identity: None,
             };
             test.commit(
                 NOW,

@@ -146,6 +146,11 @@ impl Session {
                     self.upstream.forget(node);
                 }
             }
+            Effect::HostChanged { .. } => {
+                if let (Some(world), Some(player)) = (&self.replica, self.player()) {
+                    self.upstream.replaced(player, world, world);
+                }
+            }
             _ => {}
         }
     }

@@ -182,7 +182,7 @@ impl Session {
                 .or(self.config.host_token)
                 .map(|token| Resume { token, cursor }),
             token: self.config.token.clone(),
-            device: None,
+            device: self.config.device,
             room: self.room.request(),
         }
     }

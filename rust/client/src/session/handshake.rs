@@ -4,6 +4,7 @@ use bytes::Bytes;
 use synced_protocol::{
     control::{FirstFrame, PROTOCOL_VERSION, decode},
     hlc::HlcTimestamp,
+    identity::is_seq_base,
     link::{CloseCode, CloseReason, ConnectionId},
     memory::PROPERTY_BYTES,
     message::{Leader, LiveEntry, Refusal, ServerMessage, SnapshotPart, Welcome},
@@ -97,6 +98,13 @@ impl Session {
             self.decline(connection);
             return;
         }
+        let has_returned = before.map_or(
+            welcome.last_seq.0 > 0 && is_seq_base(welcome.last_seq),
+            |before| before.has_returned,
+        );
+        if has_returned && before.is_none() {
+            self.proposals.start_after(welcome.last_seq);
+        }
         let can_resume = self.replica.is_some() && !self.is_replica_invalid;
         if (welcome.resumed && !can_resume) || self.proposals.check_sent(welcome.last_seq).is_err()
         {
@@ -108,6 +116,7 @@ impl Session {
             incarnation: welcome.incarnation,
             token: welcome.token,
             joined: before.is_some_and(|before| before.joined),
+            has_returned,
         });
         self.set_clock(&welcome);
         if welcome.resumed {
@@ -220,6 +229,7 @@ impl Session {
         self.phase = Phase::Up { connection };
         self.proposals.resume(welcome.last_seq);
         self.interests.connected();
+        self.presence.connected();
         self.backoff.connected(self.now);
         if self.replica.as_ref().is_some_and(is_hosted) {
             self.backoff
@@ -253,6 +263,7 @@ impl Session {
         self.emit(SessionEvent::Joined(Joined {
             player: welcome.player,
             resumed,
+            has_returned: self.identity.is_some_and(|identity| identity.has_returned),
             last_spawn_counter: welcome.last_spawn_counter,
             log_index: self.log_index(),
         }));

@@ -87,7 +87,13 @@ impl Session {
         let upstream = self.upstream.poll_deadline();
         let proposal = self.proposals.poll_deadline();
         let interest = self.interests.poll_deadline();
-        let due = [clock, upstream, proposal, interest];
+        let due = [
+            clock,
+            upstream,
+            proposal,
+            interest,
+            self.presence.poll_deadline(),
+        ];
         due.into_iter().flatten().min()
     }
 

@@ -51,6 +51,7 @@ use crate::{
     event::{EndReason, SessionEvent},
     event_queue::EventQueue,
     interests::Interests,
+    presence::Presence,
     proposals::Proposals,
     room_choice::RoomChoice,
     server_discovery::ServerDiscovery,
@@ -97,6 +98,7 @@ pub struct Session {
     upstream: Upstream,
     downstream: Downstream,
     interests: Interests,
+    presence: Presence,
     losses: LossReport,
     meter: SessionMeter,
     /// The counters when the statistics were last reported.
@@ -155,6 +157,8 @@ struct Identity {
     token: ResumeToken,
     /// Whether the join has been reported to the game.
     joined: bool,
+    /// Whether this session has taken over the player from an earlier one.
+    has_returned: bool,
 }
 
 impl Session {
@@ -189,6 +193,7 @@ impl Session {
             proposals: Proposals::default(),
             rules: None,
             interests: Interests::default(),
+            presence: Presence::default(),
             losses: LossReport::default(),
             meter: SessionMeter::default(),
             reported_counters: Counters::default(),
@@ -222,6 +227,7 @@ impl Session {
             // Send proposals first, because relaying live data would delay them on the server.
             SessionCommand::EndFrame if self.proposals.has_unsent() => {}
             SessionCommand::EndFrame => self.upstream.end_frame(self.now),
+            SessionCommand::SetAway(is_away) => self.presence.set_away(is_away),
             SessionCommand::Leave => self.leave(),
         }
     }
@@ -295,6 +301,9 @@ impl Session {
                 let connection = *connection;
                 self.send_proposals(connection);
                 self.send_interests(connection);
+                if let Some(frame) = self.presence.poll_frame(self.now) {
+                    self.send_frame(connection, frame);
+                }
                 self.send_live(connection);
             }
             _ => {}

@@ -51,6 +51,8 @@ fn messages() -> impl Strategy<Value = ServerMessage> {
         name: "eve".into(),
         hosts: true,
         roles: Vec::new(),
+        host_rights: false,
+        identity: None,
     };
     let change = (any::<bool>(), 0..5_u64, 0..7_u8).prop_map(move |(mine, seq, kind)| {
         let player = if mine { ME } else { OTHER };

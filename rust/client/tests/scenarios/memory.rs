@@ -200,6 +200,8 @@ fn thousands_of_streaming_players_take_no_more_memory_than_a_thousand() {
             name: String::new(),
             hosts: false,
             roles: Vec::new(),
+            host_rights: false,
+            identity: None,
         }));
     script.send(&ServerMessage::Snapshot(part));
     let mut held_by = |players: &[PlayerId]| {

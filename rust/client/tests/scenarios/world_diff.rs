@@ -102,6 +102,8 @@ impl RandomWorld {
             name,
             hosts,
             roles: Vec::new(),
+            host_rights: false,
+            identity: None,
         };
         self.apply(Change::PlayerJoined {
             player,

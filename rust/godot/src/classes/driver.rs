@@ -4,12 +4,16 @@ use godot::{
     classes::{
         Engine, Node, SceneTree,
         node::{InternalMode, ProcessMode},
+        notify::NodeNotification,
     },
     prelude::*,
 };
 
 use super::{context, session::SyncedSession};
-use crate::session::frame::{EarlyFrame, LateFrame};
+use crate::{
+    session::frame::{EarlyFrame, LateFrame},
+    state::AwayReason,
+};
 
 /// Runs the early or the late passes of each frame, and owns their state.
 #[derive(GodotClass)]
@@ -32,6 +36,17 @@ impl Default for Passes {
 
 #[godot_api]
 impl INode for SyncedDriver {
+    fn on_notification(&mut self, what: NodeNotification) {
+        let is_paused = what == NodeNotification::APPLICATION_PAUSED;
+        if is_paused || what == NodeNotification::APPLICATION_RESUMED {
+            context::session().with(|state| {
+                state
+                    .connection_mut()
+                    .set_away(AwayReason::Paused, is_paused)
+            });
+        }
+    }
+
     fn process(&mut self, _delta: f64) {
         let session = context::session();
         match &mut self.passes {

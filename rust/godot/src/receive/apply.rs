@@ -5,7 +5,9 @@ use synced_client::event::{EndReason, SessionEvent};
 use synced_protocol::{id::NodeId, time::Micros};
 use synced_transport::clock;
 
-use super::{answers, lifecycle, nodes, reparent_limit::ReparentLimit, rpc_call, script_free};
+use super::{
+    answers, host_role, lifecycle, nodes, reparent_limit::ReparentLimit, rpc_call, script_free,
+};
 use crate::{
     scene::{
         carried,
@@ -184,6 +186,8 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
             if session.with(|state| state.connection_mut().close_server()) => {}
         SessionEvent::Ended(reason) => lifecycle::ended(session, &reason),
         SessionEvent::PlayerJoined(player) => lifecycle::player_joined(session, player),
+        SessionEvent::PlayerReturned(player) => host_role::player_returned(session, player),
+        SessionEvent::HostChanged(host) => host_role::changed(session, host),
         SessionEvent::PlayerLeft(player) => {
             nodes::despawn_postponed(session);
             lifecycle::player_left(session, player);
@@ -200,7 +204,10 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
             nodes::change_owner(session, node, from, to)
         }
         SessionEvent::Called(called) => rpc_call::run(session, &called),
-        SessionEvent::CommitEnd(end) => answers::confirmed(session, &end),
+        SessionEvent::CommitEnd(end) => {
+            answers::confirmed(session, &end);
+            host_role::announce_if_new(session);
+        }
         SessionEvent::PredictedValue {
             seq,
             node,

@@ -8,7 +8,10 @@ use synced_protocol::{
     message::PlayerEntry,
 };
 
-use super::fault::{close_code, describe, end_code};
+use super::{
+    fault::{close_code, describe, end_code},
+    host_role,
+};
 use crate::{
     engine::{hierarchy, room},
     scene::binding::{self, BindingTime},
@@ -34,7 +37,7 @@ pub(super) fn joined(session: &SessionHandle, joined: &Joined) {
     }
 }
 
-/// Emits `session_joined`, once per scene.
+/// Emits `session_joined` and `host_changed`, once per scene.
 pub(crate) fn show_joined(session: &SessionHandle) {
     let tree = hierarchy::tree_root().and_then(|root| root.get_tree_or_null());
     let scene = tree.and_then(|tree| tree.get_current_scene());
@@ -42,6 +45,7 @@ pub(crate) fn show_joined(session: &SessionHandle) {
     let joined = session.with(|state| state.connection_mut().joined_in(scene));
     if let Some(player) = joined {
         session.emit("session_joined", &[i64::from(player.0).to_variant()]);
+        host_role::announce(session);
     }
 }
 

@@ -3,6 +3,7 @@
 mod answers;
 pub(crate) mod apply;
 pub(crate) mod fault;
+mod host_role;
 pub(crate) mod lifecycle;
 mod nodes;
 pub(crate) mod playout;

@@ -4,7 +4,7 @@ use synced_client::{event::SessionEvent, physics::BodyMotion};
 use synced_protocol::{id::NodeId, time::Micros, value::Value};
 
 use crate::{
-    state::{NodeOwnership, PropertyKey, SceneNode, SessionState},
+    state::{PropertyKey, SceneNode, SessionState},
     tracker::Tracker,
 };
 
@@ -62,7 +62,8 @@ pub(super) fn apply(
             state
                 .frame_stats_mut()
                 .commit_applied(now - end.received_at);
-            return end.own.map(|_| SessionEvent::CommitEnd(end));
+            let runs_scripts = end.own.is_some() || state.roster().has_new_host();
+            return runs_scripts.then_some(SessionEvent::CommitEnd(end));
         }
         event => return Some(event),
     }
@@ -78,7 +79,7 @@ fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: V
     let Some(node) = parts.scene.get_mut(at.node) else {
         return;
     };
-    let sender = node.ownership().map(NodeOwnership::sender);
+    let sender = node.sender(|| parts.roster.acting_host());
     let sender = sender.unwrap_or_default();
     let followed = node.followed_mut(me);
     let property = followed.and_then(|binding| binding.property_mut(at.property));

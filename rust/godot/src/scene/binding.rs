@@ -284,6 +284,7 @@ fn attach(
     };
     let ownership = NodeOwnership::new(replicated.owner(), replicated.simulator());
     let is_held = replicated.owner() != PlayerId::SERVER;
+    let is_governed = parts.roster.governs(me, replicated.spawn().policy);
     let is_at_rest =
         replicated.is_confirmed() && (is_held || replicated.simulator().player == PlayerId::SERVER);
     // The simulator's updates were not tracked while the node was outside the scene, so restart the
@@ -301,6 +302,7 @@ fn attach(
     });
     let properties = properties.collect();
     node.bind(ownership, properties);
+    node.set_governed(is_governed);
     node.apply_authority(me);
     if let Some(body) = node.body_mut().filter(|_| is_at_rest) {
         body.confirmed(false);

@@ -172,7 +172,7 @@ fn transaction(detached: &DetachedNode, state: &SessionState, node: NodeId) -> O
     let set = Mutation::SetProperties { node, properties };
     let myself = state.myself();
     let ownership = state.scene().get(node)?.ownership()?;
-    let steps = if ownership.may_write(policy.write, myself) {
+    let steps = if ownership.may_write(policy, myself) {
         vec![set]
     } else if ownership.could_take_and_write(policy) {
         let give = |to| Mutation::TransferOwnership { node, to };

@@ -77,7 +77,7 @@ pub(crate) fn confirm_value(
     parts.references.add(at, &value, parts.directory);
     let is_other = confirmed.replace(value, version);
     let node = parts.scene.get_mut(at.node)?;
-    let is_held = node.is_held_by(me);
+    let is_held = node.is_streamed_by(me);
     // If this player has requested the node, the former owner's last write is older than the local
     // writes.
     let is_older = node.ownership().is_some_and(NodeOwnership::is_requested);
@@ -331,7 +331,7 @@ pub(crate) fn held_live_targets(
     id: NodeId,
 ) -> Vec<(PropertyId, PropertyTarget)> {
     let node = state.scene().alive(id);
-    let held = node.filter(|node| node.is_held_by(state.connection().me()));
+    let held = node.filter(|node| node.is_streamed_by(state.connection().me()));
     held.map_or_else(Vec::new, |node| {
         // A body that physics is moving has not come to rest.
         let is_flying = node.body().is_some_and(|body| !body.is_held_still());

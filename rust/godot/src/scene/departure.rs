@@ -81,11 +81,13 @@ pub(crate) fn left_tree(
                 let is_collectible = left.spawned_with().is_none()
                     && policy.players_can_despawn
                     && ownership.could_take_and_write(policy);
-                is_collectible || ownership.may_write(policy.write, myself)
+                is_collectible || ownership.may_write(policy, myself)
             }),
             is_protected: left.is_some_and(|(left, _)| {
-                left.spawned_with().is_none() && !left.config().policy.players_can_despawn
-            }) && !state.connection().is_hosting(),
+                left.spawned_with().is_none()
+                    && !left.config().policy.players_can_despawn
+                    && !state.myself().governs(left.config().policy)
+            }),
         };
         state.unregister(id, node.instance_id());
         if state.connection().is_joined() && state.replicated().contains(id) {

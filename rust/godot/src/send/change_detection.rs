@@ -151,7 +151,7 @@ impl ChangeDetector {
         self.turn = (self.turn + 1) % TURNS;
         let grace = Micros(3 * state.clock().round_trip().0) + DIVERGENCE_GRACE;
         let roles = state.roster().roles(state.connection().me()).to_vec();
-        let me = state.connection().myself(&roles);
+        let me = state.myself_with(&roles);
         let frame = state.clock().frame_time(now);
         let mut values = self.values.iter();
         let nodes = list
@@ -199,10 +199,10 @@ impl WriteRights {
     fn of(node: &SceneNode, me: Myself<'_>) -> Option<Self> {
         let ownership = node.ownership()?;
         Some(Self {
-            may_write: ownership.may_write(node.config().policy.write, me),
+            may_write: ownership.may_write(node.config().policy, me),
             needs_role: matches!(node.config().policy.write, Access::Role(_)),
-            is_held: ownership.is_held_by(me.id),
-            is_owner: ownership.is_owned_by(me.id),
+            is_held: node.is_streamed_by(me.id),
+            is_owner: ownership.is_owned_by(me.id) || ownership.stands_in(),
             is_simulated: node.body().is_some_and(SharedBody::is_simulated_by_me),
             is_awake: node.is_body_awake(),
             is_frozen: node.is_body_frozen(),

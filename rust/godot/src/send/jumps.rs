@@ -41,7 +41,7 @@ pub(crate) fn append(
 ) {
     let targets = session.with(|state| {
         let held = state.scene().get(node);
-        let held = held.filter(|held| held.is_held_by(state.connection().me()))?;
+        let held = held.filter(|held| held.is_streamed_by(state.connection().me()))?;
         Some(held.targets_where(SyncedProperty::is_live))
     });
     for (property, target) in targets.unwrap_or_default() {
@@ -121,7 +121,12 @@ pub(crate) fn held_ancestor(state: &SessionState, node: NodeId) -> Option<NodeId
     let anchor = |id: &NodeId| Some(state.replicated().get(*id)?.spawn().parent.anchor);
     let mut ancestors = std::iter::successors(anchor(&node), anchor).take(MAX_TREE_DEPTH);
     let me = state.connection().me();
-    ancestors.find(|id| state.scene().get(*id).is_some_and(|it| it.is_held_by(me)))
+    ancestors.find(|id| {
+        state
+            .scene()
+            .get(*id)
+            .is_some_and(|it| it.is_streamed_by(me))
+    })
 }
 
 #[cfg(test)]

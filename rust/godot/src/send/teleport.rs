@@ -38,7 +38,7 @@ fn mark(state: &mut SessionState, id: NodeId) -> bool {
         return true;
     };
     // An unbound node is not visible to other players.
-    let is_held = node.ownership().is_none() || node.is_held_by(me);
+    let is_held = node.ownership().is_none() || node.is_streamed_by(me);
     let is_free = node.ownership().map(|it| it.owner()) == Some(PlayerId::SERVER);
     let is_loose = node.body().is_some_and(|body| !body.is_held_still());
     let is_claimed = !is_held && is_free && is_loose;

@@ -9,6 +9,7 @@ use crate::{
     features::{
         Features,
         grab::GrabPass,
+        inherited::InheritedPass,
         physics::{BodyList, PhysicsPass},
         tracking::TrackingPass,
         xr_tools::XrToolsPass,
@@ -19,7 +20,8 @@ use crate::{
         carried, departure, returning,
     },
     send::{change_detection::ChangeDetector, spawn},
-    state::{FrameCost, SessionHandle, SessionState},
+    state::{AwayReason, FrameCost, SessionHandle, SessionState},
+    tracker::openxr,
 };
 
 /// The interval, in frames, at which a player redeclares nodes that are still loaded locally after
@@ -40,6 +42,7 @@ pub(crate) struct LateFrame {
     tracking: TrackingPass,
     grabs: GrabPass,
     xr_tools: XrToolsPass,
+    inherited: InheritedPass,
     changes: ChangeDetector,
     bodies: BodyList,
     retries: RetryPass,
@@ -51,6 +54,11 @@ impl EarlyFrame {
     pub(crate) fn run(&mut self, session: &SessionHandle, budget: Micros) {
         server_log::print_new();
         room_lists::run(session);
+        session.with(|state| {
+            state
+                .connection_mut()
+                .set_away(AwayReason::Headset, openxr::is_unattended())
+        });
         if session.with(|state| state.connection().is_offline()) {
             session.with(SessionState::begin_frame);
             return;
@@ -125,6 +133,8 @@ impl LateFrame {
             .run(session, &features.xr_tools, &features.device_events);
         self.grabs.run(session, &features.grabs);
         self.xr_tools.run(session, &features.xr_tools);
+        self.inherited
+            .run(session, &features.grabs, &features.xr_tools);
     }
 }
 

@@ -2,6 +2,7 @@
 //! statistics.
 
 mod alloc_count;
+pub(crate) mod device_key;
 pub(crate) mod frame;
 pub(crate) mod mods;
 pub(crate) mod monitors;

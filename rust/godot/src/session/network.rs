@@ -24,7 +24,7 @@ use synced_transport::{
     Waker, clock, reachable_ip,
 };
 
-use super::server_log;
+use super::{device_key, server_log};
 use crate::state::NetworkThreads;
 
 /// Why a session could not start.
@@ -72,9 +72,12 @@ pub(crate) fn connect(
     trust: Trust,
     timeout: Duration,
     conditioner: Option<NetworkConditioner>,
-    session: SessionConfig,
+    mut session: SessionConfig,
     predicted: Option<Box<dyn PredictedRules>>,
 ) -> Result<NetworkThreads, StartFault> {
+    session.device = session
+        .device
+        .map(|key| device_key::for_server(key, &address, &trust));
     let mut config = ClientEndpointConfig::new(address.clone());
     config.trust = trust;
     config.connect_timeout = timeout;

@@ -122,7 +122,7 @@ impl<'a> Options<'a> {
             })
     }
 
-    fn value(&self, key: &str) -> Option<Variant> {
+    pub(crate) fn value(&self, key: &str) -> Option<Variant> {
         self.given.get(key)
     }
 }

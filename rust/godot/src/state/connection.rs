@@ -9,10 +9,12 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     link::CloseReason,
     room::RoomInfo,
-    short_text::Role,
 };
 
-use super::{ownership::Myself, threads::NetworkThreads};
+use super::{
+    presence::{AwayReason, Presence},
+    threads::NetworkThreads,
+};
 
 /// The state of the connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -38,6 +40,8 @@ pub(crate) struct SessionConnection {
     last_spawn_counter: u32,
     /// `None` in the default room.
     room: Option<Box<RoomInfo>>,
+    has_returned: bool,
+    presence: Presence,
     /// The current scene when `session_joined` was last emitted.
     notified_scene: Option<Option<InstanceId>>,
     /// Why the connection was last lost or refused. Empty if there was no error.
@@ -105,12 +109,27 @@ impl SessionConnection {
         self.me
     }
 
-    /// This player's identity with the given roles, for checking node policies.
-    pub(crate) fn myself<'a>(&self, roles: &'a [Role]) -> Myself<'a> {
-        Myself {
-            id: self.me,
-            is_host: self.is_hosting(),
-            roles,
+    /// Whether this game has taken over a player that an earlier run left in the session.
+    pub(crate) const fn has_returned(&self) -> bool {
+        self.has_returned
+    }
+
+    pub(crate) const fn is_away(&self) -> bool {
+        self.presence.is_away()
+    }
+
+    /// Reports a change at once, because a paused application runs no further frame.
+    pub(crate) fn set_away(&mut self, reason: AwayReason, applies: bool) {
+        if self.presence.set(reason, applies) {
+            self.report_presence();
+        }
+    }
+
+    fn report_presence(&mut self) {
+        let is_away = self.is_away();
+        if let Some(channel) = self.channel() {
+            channel.set_away(is_away);
+            channel.flush();
         }
     }
 
@@ -150,6 +169,9 @@ impl SessionConnection {
         self.fault = "";
         self.threads = Some(threads);
         self.state = ConnectionState::Connecting;
+        if self.is_away() {
+            self.report_presence();
+        }
     }
 
     pub(crate) const fn welcomed(&mut self, player: PlayerId) {
@@ -160,6 +182,7 @@ impl SessionConnection {
         self.state = ConnectionState::Joined;
         self.fault = "";
         self.me = joined.player;
+        self.has_returned = joined.has_returned;
         self.last_spawn_counter = self.last_spawn_counter.max(joined.last_spawn_counter);
     }
 
@@ -193,6 +216,7 @@ impl SessionConnection {
         self.state = ConnectionState::Offline;
         self.me = PlayerId::SERVER;
         self.last_spawn_counter = 0;
+        self.has_returned = false;
     }
 
     /// Leaves the session and joins all threads. Only for use when the game exits.

@@ -12,6 +12,7 @@ mod handles;
 mod live_property;
 mod live_streams;
 mod ownership;
+mod presence;
 mod proposals;
 mod push_watch;
 mod references;
@@ -42,6 +43,7 @@ pub(crate) use handles::{
 };
 pub(crate) use live_property::{LiveChange, LiveProperty, StepTiming};
 pub(crate) use ownership::{BodyRole, Myself, NodeOwnership};
+pub(crate) use presence::AwayReason;
 pub(crate) use proposals::{OptimisticChange, Proposal};
 pub(crate) use replicated::ReplicatedNode;
 pub(crate) use replication_config::ReplicationConfig;

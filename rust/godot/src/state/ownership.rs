@@ -18,6 +18,8 @@ pub(crate) struct NodeOwnership {
     /// This player's pending claim to simulate the body, and the resulting simulator. The claim is
     /// treated as granted.
     claimed: Option<(ClientSeq, Simulator)>,
+    /// Whether this player, as the host, streams the node's live properties while it is unowned.
+    stands_in: bool,
 }
 
 /// This player's identity and privileges.
@@ -25,8 +27,21 @@ pub(crate) struct NodeOwnership {
 pub(crate) struct Myself<'a> {
     pub(crate) id: PlayerId,
     /// Whether the session's server runs in this game.
-    pub(crate) is_host: bool,
+    pub(crate) is_hosting: bool,
+    /// Whether this player runs the server, or is the host and has host rights.
+    pub(crate) acts_as_server: bool,
     pub(crate) roles: &'a [Role],
+}
+
+impl Myself<'_> {
+    /// Whether this player is the authority of an unowned node with this policy.
+    pub(crate) fn governs(self, policy: Policy) -> bool {
+        self.acts_as_server && policy.required_roles().all(|role| self.has_role(role))
+    }
+
+    fn has_role(self, role: Role) -> bool {
+        self.is_hosting || self.roles.contains(&role)
+    }
 }
 
 /// The player who moves a physics body.
@@ -59,6 +74,7 @@ impl NodeOwnership {
             requested: None,
             simulator,
             claimed: None,
+            stands_in: false,
         }
     }
 
@@ -113,6 +129,15 @@ impl NodeOwnership {
         self.is_owned_by(me) || self.requested.is_some()
     }
 
+    /// Whether this player streams the unowned node in place of an owner.
+    pub(crate) fn stands_in(&self) -> bool {
+        self.stands_in && self.owner == PlayerId::SERVER
+    }
+
+    pub(crate) const fn set_stands_in(&mut self, stands_in: bool) {
+        self.stands_in = stands_in;
+    }
+
     pub(crate) const fn is_requested(&self) -> bool {
         self.requested.is_some()
     }
@@ -141,13 +166,13 @@ impl NodeOwnership {
     }
 
     /// Whether a node's policy lets this player write it.
-    pub(crate) fn may_write(&self, access: Access, me: Myself<'_>) -> bool {
+    pub(crate) fn may_write(&self, policy: Policy, me: Myself<'_>) -> bool {
         let is_free = self.owner == PlayerId::SERVER;
-        match access {
-            Access::Owner => self.is_held_by(me.id) || (me.is_host && is_free),
+        match policy.write {
+            Access::Owner => self.is_held_by(me.id) || (is_free && me.governs(policy)),
             Access::Anyone => true,
-            Access::Server => me.is_host,
-            Access::Role(role) => me.is_host || me.roles.contains(&role),
+            Access::Server => me.acts_as_server,
+            Access::Role(role) => me.has_role(role),
         }
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use synced_protocol::{
     id::{PlayerId, ServerId},
     message::{PlayerEntry, ServerEntry},
+    mutation::Policy,
     short_text::Role,
 };
 
@@ -12,8 +13,12 @@ use synced_protocol::{
 #[derive(Debug, Default)]
 pub(crate) struct SessionRoster {
     players: BTreeMap<PlayerId, PlayerEntry>,
-    /// The host, if a player hosts the session.
-    host: Option<PlayerId>,
+    /// The player with the host role; [`PlayerId::SERVER`] without a session.
+    host: PlayerId,
+    /// The host that `host_changed` last named.
+    announced_host: PlayerId,
+    /// Whether the server runs in a player's game.
+    is_hosted: bool,
     /// The player whose remote call is running; [`PlayerId::SERVER`] outside of a call.
     caller: PlayerId,
     /// The server that this player is connected to. Zero for a standalone server or without a
@@ -30,9 +35,7 @@ impl SessionRoster {
 
     /// Returns whether the player is new.
     pub(crate) fn add_player(&mut self, player: PlayerEntry) -> bool {
-        if player.hosts {
-            self.host = Some(player.player);
-        }
+        self.is_hosted |= player.hosts;
         self.players.insert(player.player, player).is_none()
     }
 
@@ -44,12 +47,54 @@ impl SessionRoster {
 
     /// Whether the server runs in a player's game.
     pub(crate) const fn is_hosted(&self) -> bool {
-        self.host.is_some()
+        self.is_hosted
     }
 
-    /// Whether `player` is the host.
-    pub(crate) fn is_host(&self, player: PlayerId) -> bool {
-        self.host == Some(player)
+    /// The player with the host role; [`PlayerId::SERVER`] without a session.
+    pub(crate) const fn host(&self) -> PlayerId {
+        self.host
+    }
+
+    /// Returns the previous host.
+    pub(crate) const fn set_host(&mut self, host: PlayerId) -> PlayerId {
+        std::mem::replace(&mut self.host, host)
+    }
+
+    /// Whether `host_changed` has not been emitted for the current host.
+    pub(crate) fn has_new_host(&self) -> bool {
+        self.host != self.announced_host
+    }
+
+    /// Returns the host, and records that the game has been told.
+    pub(crate) const fn announce_host(&mut self) -> PlayerId {
+        self.announced_host = self.host;
+        self.host
+    }
+
+    /// Whether the player runs the server, or is the host and has host rights.
+    pub(crate) fn acts_as_server(&self, player: PlayerId) -> bool {
+        let entry = self.players.get(&player);
+        entry.is_some_and(|entry| entry.hosts || (entry.host_rights && player == self.host))
+    }
+
+    /// The host if it streams unowned nodes, and otherwise [`PlayerId::SERVER`].
+    pub(crate) fn acting_host(&self) -> PlayerId {
+        if self.acts_as_server(self.host) {
+            self.host
+        } else {
+            PlayerId::SERVER
+        }
+    }
+
+    /// Whether the player is the authority of an unowned node with this policy.
+    pub(crate) fn governs(&self, player: PlayerId, policy: Policy) -> bool {
+        let has_roles = |entry: &PlayerEntry| {
+            entry.hosts
+                || policy
+                    .required_roles()
+                    .all(|role| entry.roles.contains(&role))
+        };
+        self.acts_as_server(player) && self.players.get(&player).is_some_and(has_roles)
     }
 
     /// The player whose remote call is running; [`PlayerId::SERVER`] outside of a call.
@@ -64,7 +109,7 @@ impl SessionRoster {
 
     /// All players in the order in which they take over abandoned bodies, starting with the host.
     pub(crate) fn simulators(&self) -> impl Iterator<Item = PlayerId> + '_ {
-        let host = self.host.filter(|host| self.players.contains_key(host));
+        let host = Some(self.host).filter(|host| self.players.contains_key(host));
         let others = self.players.keys().copied();
         host.into_iter()
             .chain(others.filter(move |player| Some(*player) != host))

@@ -192,6 +192,43 @@ impl SceneNode {
             .is_some_and(|ownership| ownership.is_held_by(me))
     }
 
+    /// Whether this player is the source of the node's live properties: it holds the node, or is
+    /// the host and the node is unowned.
+    pub(crate) fn is_streamed_by(&self, me: PlayerId) -> bool {
+        self.ownership()
+            .is_some_and(|ownership| ownership.is_held_by(me) || ownership.stands_in())
+    }
+
+    /// Whether the host streams the node while it is unowned. A body has its own simulator, and a
+    /// tracker needs an owner.
+    pub(crate) fn follows_host(&self) -> bool {
+        self.body.is_none()
+            && self.tracker.is_none()
+            && self
+                .config
+                .properties
+                .iter()
+                .any(|(_, lane)| lane.is_live())
+    }
+
+    /// Records whether this player is the node's authority while the node is unowned.
+    pub(crate) fn set_governed(&mut self, is_governed: bool) {
+        let stands_in = is_governed && self.follows_host();
+        if let Some(binding) = &mut self.binding {
+            binding.ownership.set_stands_in(stands_in);
+        }
+    }
+
+    /// The player who streams the node, given the host that streams unowned nodes, if any.
+    pub(crate) fn sender(&self, host: impl FnOnce() -> PlayerId) -> Option<PlayerId> {
+        let sender = self.ownership()?.sender();
+        Some(if sender == PlayerId::SERVER && self.follows_host() {
+            host()
+        } else {
+            sender
+        })
+    }
+
     pub(crate) const fn receives_live(&self) -> bool {
         self.receives_live
     }
@@ -206,7 +243,7 @@ impl SceneNode {
 
     /// The binding, if the node plays another player's live values.
     pub(crate) fn followed_mut(&mut self, me: PlayerId) -> Option<&mut NodeBinding> {
-        let follows = self.receives_live && !self.is_held_by(me);
+        let follows = self.receives_live && !self.is_streamed_by(me);
         self.binding.as_mut().filter(|_| follows)
     }
 

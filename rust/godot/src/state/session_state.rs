@@ -1,5 +1,7 @@
 //! The parts of the session state, and the operations that involve several parts.
 
+use std::collections::HashSet;
+
 use godot::{
     classes::{Engine, Node},
     prelude::*,
@@ -9,7 +11,8 @@ use synced_client::{
     stats::ClientStats,
 };
 use synced_protocol::{
-    id::{ClientSeq, NodeId, PlayerId},
+    id::{ClientSeq, NodeId, PlayerId, SpawnerId},
+    short_text::Role,
     time::Micros,
 };
 use synced_transport::clock as process_clock;
@@ -20,10 +23,10 @@ use super::{
     frame_stats::FrameStats,
     handles::{NodeHandle, SpawnerHandle},
     live_streams::LiveStreams,
-    ownership::{Myself, NodeOwnership},
+    ownership::Myself,
     proposals::{OptimisticChange, PendingProposals, Proposal},
     references::NodeReferences,
-    replicated::ReplicatedNodes,
+    replicated::{ReplicatedNode, ReplicatedNodes},
     reported::ReportedErrors,
     room_requests::RoomRequests,
     roster::SessionRoster,
@@ -62,6 +65,8 @@ pub(crate) struct SessionState {
     client_stats: Option<Box<ClientStats>>,
     /// The frame in which the session last reloaded the scene.
     reopened_at: Option<u64>,
+    /// The nodes that this player already owned when it returned to the session.
+    inherited: HashSet<NodeId>,
 }
 
 /// Disjoint borrows of the parts of [`SessionState`].
@@ -249,7 +254,7 @@ impl SessionState {
     /// A node's playout time in this frame.
     pub(crate) fn shown_at(&self, node: &SceneNode) -> Micros {
         let me = self.connection.me();
-        let sender = node.ownership().map(NodeOwnership::sender);
+        let sender = node.sender(|| self.roster.acting_host());
         let followed = sender.filter(|sender| ![me, PlayerId::SERVER].contains(sender));
         let followed = followed.filter(|_| !node.is_held_by(me));
         followed.map_or(self.clock.now(), |sender| self.clock.shown_at(sender))
@@ -263,10 +268,33 @@ impl SessionState {
     /// Whether a player may call the node's `authority` methods. The owner may, or the host if the
     /// node is unowned. The server's mods always may.
     pub(crate) fn is_authority(&self, node: NodeId, player: PlayerId) -> bool {
-        let owner = self.replicated.get(node).map(|node| node.owner());
-        player == PlayerId::SERVER
-            || owner == Some(player)
-            || (owner == Some(PlayerId::SERVER) && self.roster.is_host(player))
+        let is_authority = |node: &ReplicatedNode| {
+            node.owner() == player
+                || (node.owner() == PlayerId::SERVER
+                    && self.roster.governs(player, node.spawn().policy))
+        };
+        player == PlayerId::SERVER || self.replicated.get(node).is_some_and(is_authority)
+    }
+
+    /// The spawner's scenes that this player owns and has not despawned.
+    pub(crate) fn own_spawns(&self, spawner: SpawnerId) -> impl Iterator<Item = NodeId> {
+        self.replicated.spawned_by(spawner).filter(|id| {
+            self.replicated
+                .get(*id)
+                .is_some_and(|node| self.connection.is_mine(node.owner()))
+                && !self.proposals.has(&OptimisticChange::Despawn(*id))
+                && !self.waiting.is_ending(*id)
+        })
+    }
+
+    /// Whether this player has owned the node since before its game restarted. Returns `true` only
+    /// once for each node.
+    pub(crate) fn take_inherited(&mut self, id: NodeId) -> bool {
+        self.inherited.remove(&id)
+    }
+
+    pub(crate) fn has_inherited(&self) -> bool {
+        !self.inherited.is_empty()
     }
 
     /// The spawner that spawned a node's scene, if it is in the local scene.
@@ -422,6 +450,13 @@ impl SessionState {
     /// Updates the state after the server has accepted this player or resumed the session.
     pub(crate) fn joined(&mut self, joined: &Joined) {
         self.connection.joined(joined);
+        if joined.has_returned && !joined.resumed {
+            let own = self
+                .replicated
+                .iter()
+                .filter(|(_, node)| node.owner() == joined.player);
+            self.inherited = own.map(|(id, _)| id).collect();
+        }
         self.replicated.set_log_index(joined.log_index);
         for (id, node) in self.scene.iter() {
             if node.binding().is_none() {
@@ -435,15 +470,25 @@ impl SessionState {
 
     /// This player's id and roles, for checking node policies.
     pub(crate) fn myself(&self) -> Myself<'_> {
-        self.connection
-            .myself(self.roster.roles(self.connection.me()))
+        self.myself_with(self.roster.roles(self.connection.me()))
+    }
+
+    /// Like [`Self::myself`], with a copy of the roles, so that the state is not borrowed.
+    pub(crate) fn myself_with<'a>(&self, roles: &'a [Role]) -> Myself<'a> {
+        let (id, is_hosting) = (self.connection.me(), self.connection.is_hosting());
+        Myself {
+            id,
+            is_hosting,
+            acts_as_server: is_hosting || self.roster.acts_as_server(id),
+            roles,
+        }
     }
 
     /// Whether this player may write the confirmed properties of a bound node.
     pub(crate) fn may_write(&self, id: NodeId) -> bool {
         self.scene.get(id).is_some_and(|node| {
             let ownership = node.ownership();
-            ownership.is_some_and(|it| it.may_write(node.config().policy.write, self.myself()))
+            ownership.is_some_and(|it| it.may_write(node.config().policy, self.myself()))
         })
     }
 
@@ -516,6 +561,7 @@ impl SessionState {
         self.connection.end();
         self.clock.begin(Micros::ZERO);
         self.roster = SessionRoster::default();
+        self.inherited.clear();
         self.replicated = ReplicatedNodes::default();
         self.references = NodeReferences::default();
         self.reported = ReportedErrors::default();

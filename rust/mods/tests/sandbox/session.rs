@@ -25,6 +25,8 @@ pub(crate) fn world() -> World {
         name: "Ann".to_owned(),
         hosts: false,
         roles: vec![Role::new("score")],
+        host_rights: false,
+        identity: None,
     };
     let key_hash = JoinKeyHash([1; 16]);
     let spawn = Spawn {

@@ -73,7 +73,7 @@ fn too_long<T>(what: &'static str, limit: usize) -> Result<T, DecodeError> {
 
 #[test]
 fn a_full_frame_of_small_numbers_round_trips() {
-    let message = small_numbers(MAX_FRAME_BYTES - 11);
+    let message = small_numbers(MAX_FRAME_BYTES - 12);
     let frame = control::encode(&message).unwrap();
     assert_eq!(frame.len(), MAX_FRAME_BYTES);
     assert_eq!(control::decode(&frame), Ok(message));
@@ -81,7 +81,7 @@ fn a_full_frame_of_small_numbers_round_trips() {
 
 #[test]
 fn an_oversized_frame_is_neither_encoded_nor_decoded() {
-    let message = small_numbers(MAX_FRAME_BYTES - 10);
+    let message = small_numbers(MAX_FRAME_BYTES - 11);
     let refused = too_long("frame", MAX_FRAME_BYTES);
     assert_eq!(control::encode(&message), refused);
     let longer = vec![0; MAX_FRAME_BYTES + 1];
@@ -91,7 +91,7 @@ fn an_oversized_frame_is_neither_encoded_nor_decoded() {
 
 #[test]
 fn the_preface_counts_towards_the_limit_of_the_first_frame() {
-    let message = small_numbers(MAX_FRAME_BYTES - 11 - PREFACE_BYTES);
+    let message = small_numbers(MAX_FRAME_BYTES - 12 - PREFACE_BYTES);
     let frame = control::encode_first(&message).unwrap();
     assert_eq!(frame.len(), MAX_FRAME_BYTES);
     assert_eq!(
@@ -99,7 +99,7 @@ fn the_preface_counts_towards_the_limit_of_the_first_frame() {
         Ok(FirstFrame::SameVersion(message))
     );
 
-    let message = small_numbers(MAX_FRAME_BYTES - 10 - PREFACE_BYTES);
+    let message = small_numbers(MAX_FRAME_BYTES - 11 - PREFACE_BYTES);
     assert_eq!(
         control::encode_first(&message),
         too_long("frame", MAX_FRAME_BYTES)

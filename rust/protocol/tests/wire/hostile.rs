@@ -132,6 +132,8 @@ fn every_list_of_a_snapshot() -> ServerMessage {
             name: "Ann".to_owned(),
             hosts: false,
             roles: Vec::new(),
+            host_rights: false,
+            identity: None,
         }],
         nodes: vec![NodeEntry {
             moved_from: None,
@@ -152,6 +154,7 @@ fn every_list_of_a_snapshot() -> ServerMessage {
             batch: vec![1, 2],
         }],
         last: true,
+        host: PlayerId::SERVER,
     })
 }
 

@@ -3,6 +3,7 @@
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
+    identity::{Numbering, PlayerIdentity},
     message::{
         Change, ClientMessage, Commit, FinalValue, JoinKeyHash, LiveEntry, LivePose, LogEntry,
         NetworkHash, NodeEntry, PlayerEntry, ServerMessage, SnapshotPart,
@@ -62,6 +63,11 @@ fn a_leave_is_one_byte() {
 }
 
 #[test]
+fn an_away_message_matches_golden_bytes() {
+    assert_frame(&ClientMessage::Away(true), "06 01");
+}
+
+#[test]
 fn an_interest_message_matches_golden_bytes() {
     let interest = |wanted| ClientMessage::Interest {
         node: NodeId(300),
@@ -87,6 +93,8 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
             name: "Ann".to_owned(),
             hosts: true,
             roles: vec![Role::new("vip")],
+            host_rights: true,
+            identity: Some(PlayerIdentity([0x1d; 16])),
         }],
         nodes: vec![NodeEntry {
             spawn,
@@ -110,13 +118,16 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
             batch: vec![0xab, 0xcd, 0xef],
         }],
         last: true,
+        host: PlayerId(1),
     };
     let without_property = CUP.replace("00 # properties", "");
     let golden = format!(
         "02                        # Snapshot
          0c                        # index
          fd efcdab8967452301       # hlc
-         01  01  03 416e6e  01  01 03 766970 # players: player, name, hosts, roles
+         01                        # host
+         01  01  03 416e6e  01  01 # players: player, name, hosts, host rights
+         01 1d1d1d1d 1d1d1d1d 1d1d1d1d 1d1d1d1d  01 03 766970 # identity, roles
          01                        # nodes
          {without_property}
          01  01 61  01  01 00      # properties: path, lane, a value of one byte
@@ -159,6 +170,8 @@ fn each_change_in_a_commit_matches_golden_bytes() {
             name: "Bo".to_owned(),
             hosts: false,
             roles: Vec::new(),
+            host_rights: false,
+            identity: None,
         },
         key_hash: JoinKeyHash([0x4d; 16]),
         network: NetworkHash::UNKNOWN,
@@ -166,7 +179,7 @@ fn each_change_in_a_commit_matches_golden_bytes() {
     };
     assert_frame(
         &commit(joined),
-        "03 05 06  01  fb 2c01  02 426f  00  00  4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00",
+        "03 05 06  01  fb 2c01  02 426f  00 00 00  00  4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00",
     );
     let left = Change::PlayerLeft {
         player: PlayerId(7),
@@ -197,5 +210,30 @@ fn each_change_in_a_commit_matches_golden_bytes() {
         number: 3,
     };
     assert_frame(&commit(used), "03 05 06  04  07 03");
-    assert_no_tag::<ServerMessage>("03 05 06 05");
+    let returned = Change::PlayerReturned {
+        player: PlayerEntry {
+            player: PlayerId(7),
+            name: "Bo".to_owned(),
+            hosts: false,
+            host_rights: true,
+            identity: None,
+            roles: Vec::new(),
+        },
+        key_hash: JoinKeyHash([0x4d; 16]),
+        network: NetworkHash::UNKNOWN,
+        admission: None,
+        numbering: Numbering::after(3, ClientSeq(9)).unwrap(),
+    };
+    assert_frame(
+        &commit(returned),
+        "03 05 06  05  07  02 426f  00 01 00  00  4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00
+         fc 00000100  fc 00000001 # token used, last seq",
+    );
+    assert_frame(
+        &commit(Change::HostChanged {
+            player: PlayerId(7),
+        }),
+        "03 05 06  06  07",
+    );
+    assert_no_tag::<ServerMessage>("03 05 06 07");
 }

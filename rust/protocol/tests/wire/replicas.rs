@@ -61,10 +61,11 @@ fn each_replica_part_matches_golden_bytes() {
         live: Vec::new(),
         poses: Vec::new(),
         last: true,
+        host: PlayerId::SERVER,
     };
     assert_replica(
         &ReplicaPart::World(part),
-        "02  00  0c 03 00 00 01 05 00 00 01",
+        "02  00  0c 03 00 00 00 01 05 00 00 01",
     );
     let players = vec![PlayerRecord {
         player: PlayerId(1),

@@ -163,7 +163,7 @@ fn a_watch_and_a_status_name_their_room() {
 }
 
 #[test]
-fn a_query_and_its_list_are_the_last_message_types() {
+fn a_query_and_its_list_match_golden_bytes() {
     let query = RoomQuery {
         game: game(),
         token: SignedToken("a.".to_owned()),
@@ -181,7 +181,7 @@ fn a_query_and_its_list_are_the_last_message_types() {
         02 6575     # region
         01  01 6b  00 01  # properties";
     assert_frame(&list(), &["06 01", CODE, rest].concat());
-    assert_no_tag::<ClientMessage>("06");
+    assert_no_tag::<ClientMessage>("07");
     assert_no_tag::<ServerMessage>("07");
 }
 

@@ -45,6 +45,8 @@ pub(crate) enum ClientEvent {
     LeaderQuery(ConnectionId),
     /// The player leaves the session.
     Leave(ConnectionId),
+    /// The player reports whether it is away.
+    Away(PlayerId, bool),
     Proposal(Proposal),
 }
 

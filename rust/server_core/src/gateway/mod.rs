@@ -351,6 +351,10 @@ impl Gateway {
             (Joined(player), ClientMessage::Propose { seq, transaction }) => {
                 self.limit_proposal(now, id, (player, seq), transaction, frame)
             }
+            (Joined(player), ClientMessage::Away(is_away)) => {
+                charge(&mut client.leader_queries, now, 1)?;
+                Ok(Some(ClientEvent::Away(player, is_away)))
+            }
             (Joined(_), ClientMessage::Interest { node, wanted }) => {
                 charge(&mut client.subscriptions, now, 1)?;
                 client.unsubscribed.set(node, !wanted);
@@ -363,7 +367,12 @@ impl Gateway {
             (Watching, ClientMessage::Leave) => Err(CloseCode::Done),
             // The client has just been redirected. It will resend these messages on its next
             // connection.
-            (Watching, ClientMessage::Propose { .. } | ClientMessage::Interest { .. }) => Ok(None),
+            (
+                Watching,
+                ClientMessage::Propose { .. }
+                | ClientMessage::Interest { .. }
+                | ClientMessage::Away(_),
+            ) => Ok(None),
             (_, ClientMessage::Leave) => Ok(Some(ClientEvent::Leave(id))),
             (state, ClientMessage::Hello(hello)) if client.has_watched => {
                 charge(&mut client.leader_queries, now, 1)?;

@@ -164,7 +164,7 @@ impl Room {
             .and_then(LeaderState::deadline)
             .is_some_and(|at| at <= now)
         {
-            self.as_leader(io, LeaderState::remove_overdue_players);
+            self.as_leader(io, LeaderState::run_timers);
         }
         self.players.expire_waiting(io);
         if self.link.take_timeout(now) {
@@ -233,6 +233,10 @@ impl Room {
             ClientEvent::LeaderQuery(id) => {
                 let update = self.link.leader_update(io);
                 io.gateway.send_leader_update(id, update);
+            }
+            ClientEvent::Away(player, is_away) => {
+                let request = self.players.set_away(player, is_away);
+                self.ask_leader(request, io);
             }
             ClientEvent::Leave(id) => {
                 self.leave(id, io);
@@ -335,7 +339,7 @@ impl Room {
             }
             PlayerEvent::Leaving(player) => {
                 self.hand_over_live_values(player, io);
-                self.ask_leader(LeaderRequest::Leave { player }, io);
+                self.ask_leader(self.players.leave_request(player), io);
             }
         }
     }
@@ -557,11 +561,6 @@ impl Room {
                     self.link.redirect_player(id, io);
                 }
             }
-            LeaderReply::Replaced { player } => {
-                if let Some(id) = self.players.connection_of(player) {
-                    io.gateway.close(id, CloseCode::Superseded);
-                }
-            }
         }
     }
 
@@ -602,7 +601,8 @@ impl Room {
                 self.log.forget_uncommitted();
                 self.leader = Some(LeaderState::new(
                     &self.world,
-                    io.now + io.config.resume_grace,
+                    io.now,
+                    io.config.resume_grace,
                 ));
                 self.repeat_requests(io);
                 self.live.retain_existing(&self.world);
@@ -733,6 +733,13 @@ impl Room {
                 key_hash,
                 network,
                 admission,
+            }
+            | Change::PlayerReturned {
+                player,
+                key_hash,
+                network,
+                admission,
+                ..
             } => {
                 // Players must not learn each other's networks and accounts.
                 (*network, *admission) = (NetworkHash::UNKNOWN, None);
@@ -748,7 +755,7 @@ impl Room {
             Change::TokenUsed { player, number } => {
                 return self.players.on_token_used(*player, *number);
             }
-            Change::FinalValues { .. } => {}
+            Change::FinalValues { .. } | Change::HostChanged { .. } => {}
         }
         self.live
             .on_commit(&commit.entry, &self.effects, &self.world, io.gateway);

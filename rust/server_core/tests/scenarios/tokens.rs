@@ -84,7 +84,7 @@ fn players_see_the_name_and_roles_of_a_token_but_not_its_account() {
 }
 
 #[test]
-fn an_account_that_joins_again_replaces_its_previous_player() {
+fn an_account_that_joins_again_takes_over_its_player() {
     let mut session = session(letters());
     let ben = bring(&mut session, "ben");
     let mut before = bring(&mut session, "anna");
@@ -92,6 +92,7 @@ fn an_account_that_joins_again_replaces_its_previous_player() {
         let anna = bring(&mut session, "anna");
         assert_eq!(session.closed(before), Some(CloseCode::Superseded));
         assert_eq!(session.stats().players, 2);
+        assert_eq!(session.player(anna), session.player(before));
         session.assert_same_world(&[ben, anna]);
         before = anna;
     }
@@ -109,7 +110,7 @@ fn a_replaced_player_who_resumes_does_not_evict_the_current_one() {
         ..session.client(before).resume_hello()
     };
     session.send_first(back, &ClientMessage::Hello(hello));
-    assert_eq!(refusal(&session, back), Some(TokenFault::Expired));
+    assert_eq!(session.closed(back), Some(CloseCode::Superseded));
     session.assert_same_world(&[anna]);
 }
 

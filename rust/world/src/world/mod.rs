@@ -1,6 +1,8 @@
 //! The replicated state and how log entries change it.
 
+mod host_role;
 mod restore;
+mod returning;
 mod snapshot_reader;
 
 use std::{collections::BTreeMap, ops::RangeInclusive};
@@ -36,6 +38,8 @@ pub struct World {
     players: BTreeMap<PlayerId, Player>,
     tree: Tree,
     last_player: PlayerId,
+    /// [`PlayerId::SERVER`] while there are no players.
+    host: PlayerId,
     /// The leaky bucket that all players share.
     shared_touched: TouchBucket,
     players_digest: u64,
@@ -204,7 +208,7 @@ impl World {
     ///
     /// # Errors
     /// Returns the [`Rejection`] and leaves `effects` unchanged if the entry is rejected.
-    /// [`Rejection::PlayerMissing`] is also returned for a departure or final values of an unknown
+    /// [`Rejection::PlayerMissing`] is also returned for any other entry about an unknown
     /// player, and for a join that has an invalid id or exceeds [`MAX_PLAYERS`].
     pub fn apply(
         &mut self,
@@ -238,6 +242,18 @@ impl World {
                 }
                 joined
             }
+            Change::PlayerReturned {
+                player,
+                key_hash,
+                network,
+                admission,
+                numbering,
+            } => {
+                let mut client = Player::new(player, *key_hash, *admission);
+                client.network = *network;
+                self.return_player(player.player, client, *numbering, effects)
+            }
+            Change::HostChanged { player } => self.change_host(*player, effects),
             Change::PlayerLeft { player } => self.leave(*player, effects),
             Change::FinalValues { player, values } => {
                 self.set_final_values(*player, values, effects)
@@ -273,6 +289,7 @@ impl World {
         self.players.insert(id, player);
         self.last_player = self.last_player.max(id);
         effects.push(Effect::PlayerJoined { player: id });
+        self.offer_host_role(id, effects);
         Ok(ApplyOutcome::Applied)
     }
 
@@ -296,9 +313,8 @@ impl World {
             .remove(&id)
             .ok_or(Rejection::PlayerMissing(id))?;
         self.players_digest = self.players_digest.wrapping_sub(player.hash(id));
-        for node in self.nodes_where(|node| node.simulator().player == id) {
-            transaction::change_simulator(&mut self.tree, node, Simulator::default(), effects)?;
-        }
+        self.pass_on_host_role(id, effects);
+        self.stop_simulating(id, |_, _| true, effects)?;
         let goes_with_owner = |node: &Node| {
             node.owner() == id
                 && node.policy().on_owner_left == OnOwnerLeft::Despawn
@@ -378,6 +394,21 @@ impl World {
         written.is_ok()
     }
 
+    /// Ends a player's simulation of the bodies for which `stops` holds.
+    fn stop_simulating(
+        &mut self,
+        player: PlayerId,
+        stops: impl Fn(&Self, &Node) -> bool,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), Rejection> {
+        for node in self.nodes_where(|node| node.simulator().player == player && stops(self, node))
+        {
+            transaction::change_simulator(&mut self.tree, node, Simulator::default(), effects)?;
+        }
+        self.tree.commit();
+        Ok(())
+    }
+
     fn nodes_where(&self, is_wanted: impl Fn(&Node) -> bool) -> Vec<NodeId> {
         let wanted = self.nodes().filter(|node| is_wanted(node));
         wanted.map(Node::id).collect()
@@ -425,7 +456,7 @@ impl World {
         let proposer = if proposer == PlayerId::SERVER {
             Proposer::SERVER
         } else {
-            let player = Proposer::find(&self.players, proposer);
+            let player = Proposer::find(&self.players, self.host, proposer);
             player.ok_or(Rejection::PlayerMissing(proposer))?
         };
         let savepoint = self.tree.savepoint();
@@ -459,6 +490,6 @@ impl World {
     }
 
     fn proposer(&self, player: PlayerId) -> Option<Proposer<'_>> {
-        Proposer::find(&self.players, player)
+        Proposer::find(&self.players, self.host, player)
     }
 }

@@ -47,6 +47,12 @@ impl SnapshotReader {
         for player in &part.players {
             self.add_player(player)?;
         }
+        if part.last && part.host != self.world.host {
+            let host = self.world.change_host(part.host, &mut Vec::new());
+            if host != Ok(ApplyOutcome::Applied) && part.host != PlayerId::SERVER {
+                return Err(SnapshotError::Host(part.host));
+            }
+        }
         for node in part.nodes {
             self.add_node(node)?;
         }
@@ -143,6 +149,9 @@ pub enum SnapshotError {
     /// A player appears twice or has an invalid id.
     #[error("{0} has an invalid id or appears twice in the snapshot")]
     Player(PlayerId),
+    /// The host is not in the snapshot, or another player runs the server.
+    #[error("{0} cannot be the host of the snapshot")]
+    Host(PlayerId),
     /// A node's number of versions differs from its number of properties.
     #[error("{0} has different numbers of versions and properties")]
     Versions(NodeId),

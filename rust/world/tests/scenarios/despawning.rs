@@ -122,6 +122,9 @@ fn a_carried_authored_node_survives_every_removal_of_its_carrier() {
                 },
                 Effect::Despawned { node: carrier },
             ];
+            session
+                .effects
+                .retain(|effect| !matches!(effect, Effect::HostChanged { .. }));
             assert_eq!(session.effects[..2], expected);
             assert_eq!(anchor(&session, node), Some(room));
         }

@@ -15,7 +15,7 @@ fn state_of(world: &World) -> String {
     let nodes: Vec<_> = world.nodes().map(Node::entry).collect();
     let players: Vec<_> = world.players().map(|(id, p)| p.entry(id)).collect();
     let despawned: Vec<_> = world.despawned().collect();
-    format!("{nodes:?} {players:?} {despawned:?}")
+    format!("{nodes:?} {players:?} {despawned:?} {}", world.host())
 }
 
 fn from_snapshot(world: &World) -> World {

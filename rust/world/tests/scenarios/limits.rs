@@ -245,6 +245,8 @@ fn a_players_name_is_limited() {
             name: "x".repeat(length),
             hosts: false,
             roles: Vec::new(),
+            host_rights: false,
+            identity: None,
         },
         key_hash: JoinKeyHash::default(),
         network: NetworkHash::UNKNOWN,

@@ -13,6 +13,7 @@ mod body_values;
 mod despawning;
 mod final_values;
 mod histories;
+mod host_role;
 mod limits;
 mod memory;
 mod shares;

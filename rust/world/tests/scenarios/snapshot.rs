@@ -50,6 +50,8 @@ fn player(player: PlayerId) -> PlayerEntry {
         name: String::new(),
         hosts: false,
         roles: Vec::new(),
+        host_rights: false,
+        identity: None,
     }
 }
 

@@ -251,6 +251,8 @@ fn entry(player: PlayerId, hosts: bool) -> PlayerEntry {
         name: "\u{feff}a\0\nERROR".to_owned(),
         hosts,
         roles: Vec::new(),
+        host_rights: false,
+        identity: None,
     }
 }
 

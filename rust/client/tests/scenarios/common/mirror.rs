@@ -255,7 +255,10 @@ impl Mirror {
                 assert!(self.nodes.contains_key(&called.node));
                 self.calls.push(called.method);
             }
-            SessionEvent::PlayerJoined(player) => {
+            SessionEvent::HostChanged(host) => {
+                assert!(host == PlayerId::SERVER || self.players.contains_key(&host))
+            }
+            SessionEvent::PlayerJoined(player) | SessionEvent::PlayerReturned(player) => {
                 self.players.insert(player.player, player.name);
             }
             SessionEvent::PlayerLeft(player) => {

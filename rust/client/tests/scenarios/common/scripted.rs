@@ -215,6 +215,8 @@ pub fn snapshot(log_index: u64) -> SnapshotPart {
         name: name.into(),
         hosts: false,
         roles: Vec::new(),
+        host_rights: false,
+        identity: None,
     };
     SnapshotPart {
         log_index: LogIndex(log_index),

@@ -53,11 +53,18 @@ impl SyncedNode {
     }
 
     /// Returns `true` if this player is the node's authority in the sense of `@rpc("authority")`:
-    /// its confirmed owner, or the host if it has no owner. Returns `true` without a session.
+    /// its confirmed owner, or the host if it has no owner (see [method SyncedSession.is_host]).
+    /// Returns `true` without a session.
     #[func]
     fn is_authority(&self) -> bool {
         let is_unowned = |state: &mut SessionState| {
-            state.connection().is_hosting() && self.known_owner(state) == Some(PlayerId::SERVER)
+            let node = self.id.and_then(|id| state.scene().get(id));
+            let myself = state.myself();
+            // A spawned scene is not registered before it enters the tree.
+            let governs = node.map_or(myself.acts_as_server, |node| {
+                myself.governs(node.config().policy)
+            });
+            governs && self.known_owner(state) == Some(PlayerId::SERVER)
         };
         self.is_owner() || context::session().with(is_unowned)
     }

@@ -24,7 +24,7 @@ impl SyncedNode {
 
     /// Returns the session time at which the node is shown in this frame, in microseconds since the
     /// Unix epoch. Nodes streamed by another player are shown slightly in the past, by that
-    /// player's playout delay. This player's nodes and unowned nodes are shown at the current time.
+    /// player's playout delay. Nodes that no other player streams are shown at the current time.
     /// The value never decreases from one frame to the next. Without a session, returns the time of
     /// this frame.
     #[func]

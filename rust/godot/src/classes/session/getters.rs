@@ -58,7 +58,8 @@ impl SyncedSession {
         state.connection().is_joined()
     }
 
-    /// Returns `true` if the session's server runs inside this game.
+    /// Returns `true` if the session's server runs inside this game. For game logic, use
+    /// [method is_host], which also works with a dedicated server.
     #[func]
     fn is_hosting(&self) -> bool {
         let state = self.state.borrow();

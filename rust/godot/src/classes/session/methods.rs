@@ -27,7 +27,8 @@ use crate::{
     tracker,
 };
 
-const HOST_OPTIONS: [&str; 6] = [
+const HOST_OPTIONS: [&str; 7] = [
+    "identity",
     "player_name",
     "port",
     "address",
@@ -57,6 +58,11 @@ impl SyncedSession {
     /// restarted); `mods`: the mods that the server runs, as in [method host], so that their
     /// rejections and changes are predicted in the next frame instead of after a round trip.
     ///
+    /// The option `identity` applies to a player without a token (see
+    /// [method get_player_identity]). With `true`, the default, each running instance of the game on
+    /// this device is its own player. A [String] selects a profile on this device by name. With
+    /// `false`, the player has no identity.
+    ///
     /// Returns [constant OK] immediately if the attempt has started. [signal session_joined] or
     /// [signal session_failed] is emitted later.
     #[func(gd_self)]
@@ -80,6 +86,8 @@ impl SyncedSession {
     /// their nodes (guests must also keep trying for that long: see [method connect_to_server]);
     /// `mods`: the game's rules, as paths of files compiled by [code]synced mod build[/code], such
     /// as `["res://rules.elf"]`.
+    ///
+    /// The option `identity` is the same as for [method connect_to_server].
     ///
     /// Returns [constant ERR_ALREADY_IN_USE] if the port is in use. No signal is emitted in that
     /// case.
@@ -135,7 +143,7 @@ impl SyncedSession {
 
     /// Resets the world for every player, for example for a rematch. All spawned nodes are removed,
     /// and every player's current scene is reloaded, which restores its initial state, including
-    /// despawned nodes. The players stay in the session. Only the host can call this method.
+    /// despawned nodes. The players stay in the session. Only a hosting game can call this.
     /// ```gdscript
     /// func _on_rematch_pressed() -> void:
     ///     SyncedSession.reset_world()
@@ -143,7 +151,7 @@ impl SyncedSession {
     /// If the scene starts the session in its [code]_ready()[/code], the players stay in the
     /// current session, and [signal session_joined] is emitted again. Nodes outside the current
     /// scene, such as autoloads, keep the host's state. Returns the proposal's sequence number. If
-    /// this player is not the host, prints an error and returns `0`.
+    /// this game does not run the server, prints an error and returns `0`.
     #[func(gd_self)]
     fn reset_world(_this: Gd<Self>) -> i64 {
         written::flush(&context::session(), None);
@@ -158,7 +166,7 @@ impl SyncedSession {
             }
             None => {
                 godot_error!(
-                    "SyncedSession.reset_world: only the host can reset the world, and only after session_joined"
+                    "SyncedSession.reset_world: only a game that runs the server can reset the world, and only after session_joined"
                 );
                 0
             }

@@ -5,6 +5,7 @@ mod export;
 mod getters;
 mod methods;
 mod network_conditions;
+mod players;
 mod rooms;
 mod start;
 
@@ -159,6 +160,17 @@ impl SyncedSession {
     /// Emitted when a player joins the session, including this player.
     #[signal]
     pub(crate) fn player_joined(player_id: i64, player_name: GString);
+
+    /// Emitted when another player has restarted the game and is back with the same id and nodes.
+    /// That player's scripts have lost all state that is not synced.
+    #[signal]
+    pub(crate) fn player_returned(player_id: i64);
+
+    /// Emitted when another player becomes the host, because the previous host has left, has been
+    /// disconnected for a second, or is away. Also emitted right after [signal session_joined], so
+    /// that one handler can start and stop the host's work. See [method is_host].
+    #[signal]
+    pub(crate) fn host_changed(host_id: i64);
 
     /// Emitted when a player has permanently left the session.
     #[signal]

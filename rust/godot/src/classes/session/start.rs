@@ -15,6 +15,7 @@ use super::SyncedSession;
 use crate::{
     classes::{context, driver},
     session::{
+        device_key,
         mods::GameMods,
         monitors,
         network::{self, StartFault},
@@ -25,7 +26,8 @@ use crate::{
 };
 
 /// The options of every method that connects to a server.
-pub(super) const CONNECT_OPTIONS: [&str; 8] = [
+pub(super) const CONNECT_OPTIONS: [&str; 9] = [
+    "identity",
     "player_name",
     "token",
     "fingerprint",
@@ -149,6 +151,7 @@ impl SyncedSession {
             live: streams.live,
             playout: streams.playout,
             standby_connections: standby_connections(self.standby_connections)?,
+            device: device_key::of_profile(options, &identity_dir())?,
             ..SessionConfig::new(self.game(), name)
         };
         let span = options.integer("reconnect_msec", 0, 0..=86_400_000)?;
@@ -191,7 +194,7 @@ pub(super) fn trust(options: &Options) -> Result<Trust, String> {
     }
 }
 
-/// The directory in which a hosting game stores its certificate.
+/// The directory for the device key, and for the certificate of a hosting game.
 pub(super) fn identity_dir() -> PathBuf {
     absolute_path("user://synced_node")
 }

@@ -4,7 +4,7 @@ use godot::{
     classes::{Node, notify::NodeNotification},
     prelude::*,
 };
-use synced_protocol::id::SpawnerId;
+use synced_protocol::id::{PlayerId, SpawnerId};
 
 use super::SyncedSpawner;
 use crate::{
@@ -61,9 +61,9 @@ impl SyncedSpawner {
         )
     }
 
-    /// Despawns this spawner's scenes for every player, for example before a new round or level. On
-    /// the host, this despawns all of them. On other players, it despawns only the scenes that the
-    /// player owns.
+    /// Despawns this spawner's scenes for every player, for example before a new round or level. In a
+    /// hosting game, this despawns all of them. Otherwise it despawns the scenes of which this
+    /// player is the authority: those that the player owns and, on the host, the unowned ones.
     #[func(gd_self)]
     fn despawn_all(this: Gd<Self>) {
         let Some(spawner) = this.bind().id else {
@@ -77,12 +77,27 @@ impl SyncedSpawner {
                 return;
             }
             for id in spawned {
-                let node = state.replicated().get(id);
-                if node.is_some_and(|node| state.connection().is_mine(node.owner())) {
+                let me = state.connection().me();
+                if me != PlayerId::SERVER && state.is_authority(id, me) {
                     state.propose(Proposal::despawn(id));
                 }
             }
         });
+    }
+
+    /// Returns `true` if this player owns one of this spawner's scenes. A player who restarts the
+    /// game gets their nodes back, so check this before spawning an avatar:
+    /// ```gdscript
+    /// if not $SyncedSpawner.has_own_instance():
+    ///     $SyncedSpawner.spawn("res://avatar.tscn")
+    /// ```
+    #[func(gd_self)]
+    fn has_own_instance(this: Gd<Self>) -> bool {
+        let Some(spawner) = this.bind().id else {
+            return false;
+        };
+        departure::run_if_final(&context::session());
+        context::session().with(|state| state.own_spawns(spawner).next().is_some())
     }
 
     #[func(gd_self, rename = _instantiate_waiting)]

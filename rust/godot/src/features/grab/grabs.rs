@@ -83,6 +83,16 @@ impl Grabs {
         Some(hold)
     }
 
+    /// The nodes that are not held, and that a player owns only while holding them.
+    pub(crate) fn loose(&self) -> impl Iterator<Item = NodeHandle> {
+        let loose = self.in_scene.iter().filter(|grab| {
+            grab.is_instance_valid()
+                && !grab.class().keeps_ownership()
+                && self.holder(grab.instance_id_unchecked()).is_none()
+        });
+        loose.filter_map(|grab| Some(grab.class().parts().ok()?.1))
+    }
+
     pub(super) fn in_scene(&self) -> &[GrabHandle] {
         &self.in_scene
     }

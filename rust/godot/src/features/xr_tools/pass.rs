@@ -89,6 +89,11 @@ fn spawn_hands(session: &SessionHandle, tools: &Shared<XrTools>) {
     let Some(spawner) = node.class().claim_hands_spawner(me) else {
         return;
     };
+    // A player who has returned still has its hands.
+    let id = spawner.class().id();
+    if let Some(hands) = session.with(|state| state.own_spawns(id?).next()) {
+        return node.class().set_shown_hands(Some(hands));
+    }
     match spawn::spawn(session, &spawner, HANDS, &VarDictionary::new(), true) {
         Ok(hands) => {
             let hands = hands.instance_id_unchecked();

@@ -89,6 +89,10 @@ impl Pickable {
         before.is_some_and(|(_, before)| before.approx_eq(&zone_offset))
     }
 
+    pub(super) fn is_claimed(&self) -> bool {
+        self.claim != Claim::None
+    }
+
     pub(super) const fn is_locked(&self) -> bool {
         self.enabled_before.is_some()
     }

@@ -9,6 +9,7 @@ use super::{
     hands::VisibleHands,
     pickable::Pickable,
 };
+use crate::state::NodeHandle;
 
 /// The XR Tools nodes that are synchronized.
 #[derive(Debug, Default)]
@@ -94,6 +95,19 @@ impl XrTools {
 
     pub(super) const fn pickables(&self) -> &HashMap<InstanceId, Pickable> {
         &self.pickables
+    }
+
+    pub(crate) fn count_pickables(&self) -> usize {
+        self.pickables.len()
+    }
+
+    /// The pickables that this player has not picked up.
+    pub(crate) fn loose(&self) -> impl Iterator<Item = NodeHandle> {
+        let loose = self
+            .pickables
+            .values()
+            .filter(|pickable| pickable.is_alive() && !pickable.is_claimed());
+        loose.map(|pickable| pickable.synced().clone())
     }
 
     pub(super) fn add_pickable(&mut self, id: InstanceId, pickable: Pickable) {

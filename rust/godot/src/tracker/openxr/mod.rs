@@ -6,6 +6,7 @@
 //! ```
 
 mod capture_manager;
+mod headset;
 mod layer_setup;
 mod wrapper;
 
@@ -13,6 +14,7 @@ use synced_capture::{SampleWriter, TrackerTarget, openxr::HandPose};
 use synced_protocol::input::Controls;
 
 pub(crate) use capture_manager::CaptureEvent;
+pub(crate) use headset::is_unattended;
 pub(crate) use layer_setup::add_setting;
 pub(crate) use wrapper::register;
 

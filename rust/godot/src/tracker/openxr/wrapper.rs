@@ -12,7 +12,7 @@ use synced_capture::{
     openxr::{Enabled, TIME_EXTENSION},
 };
 
-use super::{capture_manager, layer_setup};
+use super::{capture_manager, headset, layer_setup};
 
 const HANDS_EXTENSION: &str = "XR_EXT_hand_tracking";
 /// The project setting that makes Godot request hand tracking.
@@ -44,12 +44,18 @@ impl SyncedOpenXrExtension {
     fn on_tracker_removed(_this: Gd<Self>, tracker_name: StringName, _kind: i64) {
         if TrackerTarget::parse(&tracker_name.to_string()).is_some() {
             capture_manager::with(|manager| manager.stop("the XR interface was uninitialized"));
+            headset::reset();
         }
     }
 
     #[func(gd_self)]
     fn on_pose_recentered(_this: Gd<Self>) {
         capture_manager::with(capture_manager::CaptureManager::recentered);
+    }
+
+    #[func(gd_self)]
+    fn on_user_presence_changed(_this: Gd<Self>, is_present: bool) {
+        headset::set_worn(is_present);
     }
 
     fn listen(&self, mut to: Gd<Object>, signal: &str, method: &str) {
@@ -90,8 +96,25 @@ impl IOpenXrExtensionWrapper for SyncedOpenXrExtension {
             "on_tracker_removed",
         );
         if let Some(interface) = server.find_interface("OpenXR") {
+            // Older versions of Godot report only the focus.
+            if interface.has_signal("user_presence_changed") {
+                self.listen(
+                    interface.clone().upcast(),
+                    "user_presence_changed",
+                    "on_user_presence_changed",
+                );
+            }
             self.listen(interface.upcast(), "pose_recentered", "on_pose_recentered");
         }
+    }
+
+    fn on_state_focused(&mut self) {
+        headset::set_focused(true);
+    }
+
+    // A session passes through this state whenever it loses the focus.
+    fn on_state_visible(&mut self) {
+        headset::set_focused(false);
     }
 
     fn on_sync_actions(&mut self) {
@@ -119,6 +142,7 @@ impl IOpenXrExtensionWrapper for SyncedOpenXrExtension {
 
     fn on_session_destroyed(&mut self) {
         capture_manager::with(|manager| manager.stop("the OpenXR session was destroyed"));
+        headset::reset();
     }
 
     fn on_instance_destroyed(&mut self) {

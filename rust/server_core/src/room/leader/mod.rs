@@ -1,24 +1,31 @@
 //! The leader's decisions: which players are in the room, and which proposals enter the log.
 
+mod host_role;
 mod registry;
 
 use std::collections::{BTreeMap, VecDeque};
 
 use synced_protocol::{
     id::{ClientSeq, PlayerId, ServerId},
+    identity::Numbering,
     limits::MAX_PLAYERS,
-    message::{AccountHash, Change, NetworkHash, PlayerEntry},
+    message::{Admission, Change, NetworkHash, PlayerEntry},
+    mutation::OnOwnerLeft,
     network::{is_fair_share, is_fair_site_share},
     replica::{ForwardedProposal, LeaderReply, LeaderRequest},
+    short_text::Role,
     time::Micros,
 };
-use synced_world::World;
+use synced_world::{Node, World};
 
-use self::registry::PlayerRegistry;
+use self::{
+    host_role::HostRole,
+    registry::{Client, PlayerRegistry},
+};
 use super::{io::RoomIo, live::LiveLane, log::RoomLog, rules::ActiveRules};
 use crate::{
     config::{APPEND_QUEUE_MAX, NETWORK_PLAYERS_MIN},
-    timers::Timers,
+    timers::{Timers, earliest},
 };
 
 /// The time that other servers get to report their players to a new leader.
@@ -39,6 +46,7 @@ pub(super) struct LeaderContext<'a, 'io> {
 #[derive(Debug)]
 pub(super) struct LeaderState {
     registry: PlayerRegistry,
+    host_role: HostRole,
     sequences: BTreeMap<PlayerId, ProposalSequence>,
     /// Requests for players whose join was applied on another server, but not yet here.
     deferred: BTreeMap<PlayerId, Vec<(ServerId, LeaderRequest)>>,
@@ -48,8 +56,9 @@ pub(super) struct LeaderState {
 }
 
 impl LeaderState {
-    /// Starts a term. Players that no server reports as connected are removed at `leaves_at`.
-    pub(super) fn new(world: &World, leaves_at: Micros) -> Self {
+    /// Starts a term. Players that no server reports as connected are removed after `grace`.
+    pub(super) fn new(world: &World, now: Micros, grace: Micros) -> Self {
+        let leaves_at = now + grace;
         let (mut sequences, mut grace_timers) = (BTreeMap::new(), Timers::new());
         for (id, player) in world.players() {
             let (appended, received) = (player.last_seq(), player.last_seq());
@@ -58,6 +67,7 @@ impl LeaderState {
         }
         Self {
             registry: PlayerRegistry::from_world(world, leaves_at),
+            host_role: HostRole::new(world, now),
             sequences,
             deferred: BTreeMap::new(),
             grace_timers,
@@ -66,7 +76,7 @@ impl LeaderState {
     }
 
     pub(super) fn deadline(&self) -> Option<Micros> {
-        self.grace_timers.deadline()
+        earliest([self.grace_timers.deadline(), self.host_role.deadline()])
     }
 
     /// Returns the next reply to one of this server's own requests. Replies to other servers are
@@ -85,7 +95,7 @@ impl LeaderState {
         match request {
             // The rules must know the player, so the request waits for the commit of the join.
             LeaderRequest::Propose(ForwardedProposal { player, .. })
-            | LeaderRequest::Leave { player }
+            | LeaderRequest::Leave { player, .. }
                 if player > context.world.last_player() =>
             {
                 self.deferred
@@ -114,18 +124,21 @@ impl LeaderState {
     }
 
     /// Starts the grace period of all players of a server.
-    pub(super) fn on_server_lost(&mut self, server: ServerId, context: &LeaderContext<'_, '_>) {
+    pub(super) fn on_server_lost(&mut self, server: ServerId, context: &mut LeaderContext<'_, '_>) {
         for player in self.registry.players_at(server) {
             self.detach(player, server, Micros::ZERO, context.io);
         }
+        self.review_host(context);
     }
 
-    pub(super) fn remove_overdue_players(&mut self, context: &mut LeaderContext<'_, '_>) {
+    /// Removes the players whose grace period has ended, and replaces a host who is absent.
+    pub(super) fn run_timers(&mut self, context: &mut LeaderContext<'_, '_>) {
         while let Some(player) = self.grace_timers.pop_due(context.io.now) {
             if self.registry.is_overdue(player, context.io.now) {
                 self.remove(player, context);
             }
         }
+        self.review_host(context);
     }
 
     pub(super) fn remove_if_disconnected(
@@ -135,6 +148,7 @@ impl LeaderState {
     ) {
         if !self.registry.is_connected(player) {
             self.remove(player, context);
+            self.review_host(context);
         }
     }
 
@@ -145,55 +159,40 @@ impl LeaderState {
         context: &mut LeaderContext<'_, '_>,
     ) {
         match request {
-            LeaderRequest::Propose(proposal) => self.propose(from, proposal, context),
+            LeaderRequest::Propose(proposal) => return self.propose(from, proposal, context),
             LeaderRequest::Join {
                 name,
                 hosts,
+                identity,
                 roles,
                 admission,
                 key_hash,
                 network,
-            } => {
-                if let Some(player) = self.registry.find(key_hash) {
-                    return self.attach(player, from, context.io);
-                }
-                if let Some(admission) = admission {
-                    self.replace_account(admission.account, context);
-                }
-                let seats = MAX_PLAYERS.min(context.io.config.players_max as usize);
-                let seats_left = seats.checked_sub(self.registry.count() + 1);
-                let has_seat = seats_left.is_some_and(|left| self.is_fair(network, left));
-                let added = has_seat.then(|| self.registry.add(key_hash, admission, network, from));
-                let Some(player) = added.flatten() else {
-                    let for_network = seats_left.is_some();
-                    return self.reply(
-                        from,
-                        LeaderReply::Full {
-                            key_hash,
-                            for_network,
-                        },
-                        context.io,
-                    );
-                };
-                tracing::info!(player = player.0, ?name, hosts, "player joined");
-                self.sequences.insert(player, ProposalSequence::default());
-                let player = PlayerEntry {
-                    player,
-                    name,
-                    hosts,
-                    roles,
-                };
-                append(
-                    Change::PlayerJoined {
-                        player,
+            } => match self.registry.find(key_hash) {
+                Some(player) => self.attach(player, from, context.io),
+                None => {
+                    let client = Client {
                         key_hash,
+                        identity,
                         network,
-                        admission,
-                    },
-                    context,
-                );
-            }
-            LeaderRequest::Leave { player } => self.remove(player, context),
+                        hosts,
+                    };
+                    self.join(
+                        from,
+                        Applicant {
+                            client,
+                            name,
+                            roles,
+                            admission,
+                        },
+                        context,
+                    );
+                }
+            },
+            LeaderRequest::Leave { player, token_used }
+            | LeaderRequest::Attached { player, token_used }
+                if self.registry.is_superseded(player, token_used) => {}
+            LeaderRequest::Leave { player, .. } => self.remove(player, context),
             LeaderRequest::Attached {
                 player,
                 token_used: number,
@@ -204,6 +203,102 @@ impl LeaderState {
                 }
             }
             LeaderRequest::Detached { player, ago } => self.detach(player, from, ago, context.io),
+            LeaderRequest::Away { player, is_away } => self
+                .host_role
+                .set_away(player, is_away && self.registry.contains(player)),
+        }
+        self.review_host(context);
+    }
+
+    /// Gives a client the player who has its identity, or else a new player.
+    fn join(
+        &mut self,
+        from: ServerId,
+        mut applicant: Applicant,
+        context: &mut LeaderContext<'_, '_>,
+    ) {
+        let client = applicant.client;
+        let seats = MAX_PLAYERS.min(context.io.config.players_max as usize);
+        let key_hash = client.key_hash;
+        let full = |for_network| LeaderReply::Full {
+            key_hash,
+            for_network,
+        };
+        match client
+            .identity
+            .and_then(|identity| self.registry.find_identity(identity))
+        {
+            // The server runs inside that game, so a second game with its identity is another player.
+            Some((_, before)) if before.hosts || client.hosts => applicant.client.identity = None,
+            Some((player, before)) => {
+                let seats_left = seats.saturating_sub(self.registry.count());
+                if before.network != client.network && !self.is_fair(client.network, seats_left) {
+                    return self.reply(from, full(true), context.io);
+                }
+                let received = self.sequences.get(&player).map(|it| it.received);
+                match Numbering::after(
+                    self.registry.token_used(player),
+                    received.unwrap_or_default(),
+                ) {
+                    Some(numbering) => {
+                        return self.return_player(from, player, applicant, numbering, context);
+                    }
+                    None => self.remove(player, context),
+                }
+            }
+            None => {}
+        }
+        let seats_left = seats.checked_sub(self.registry.count() + 1);
+        let has_seat = seats_left.is_some_and(|left| self.is_fair(client.network, left));
+        let added = has_seat.then(|| self.registry.add(applicant.client, from));
+        let Some(player) = added.flatten() else {
+            return self.reply(from, full(seats_left.is_some()), context.io);
+        };
+        tracing::info!(player = player.0, name = ?applicant.name, hosts = client.hosts, "player joined");
+        self.sequences.insert(player, ProposalSequence::default());
+        self.host_role.on_joined(player, client.hosts);
+        let change = Change::PlayerJoined {
+            key_hash,
+            network: client.network,
+            admission: applicant.admission,
+            player: applicant.into_entry(player, context.io),
+        };
+        append(change, context);
+    }
+
+    fn return_player(
+        &mut self,
+        from: ServerId,
+        player: PlayerId,
+        applicant: Applicant,
+        numbering: Numbering,
+        context: &mut LeaderContext<'_, '_>,
+    ) {
+        tracing::info!(player = player.0, name = ?applicant.name, "player returned");
+        let client = applicant.client;
+        self.registry
+            .set_client(player, client, numbering.token_used, from);
+        let (appended, received) = (numbering.last_seq, numbering.last_seq);
+        self.sequences
+            .insert(player, ProposalSequence { appended, received });
+        self.host_role.set_away(player, false);
+        commit_final_values(player, |_| true, context);
+        let change = Change::PlayerReturned {
+            key_hash: client.key_hash,
+            network: client.network,
+            admission: applicant.admission,
+            numbering,
+            player: applicant.into_entry(player, context.io),
+        };
+        append(change, context);
+    }
+
+    fn review_host(&mut self, context: &mut LeaderContext<'_, '_>) {
+        if let Some((from, player)) = self.host_role.review(context.io.now, &self.registry) {
+            tracing::info!(player = player.0, before = from.0, "host changed");
+            // The previous host continues to send the values of its own nodes.
+            commit_final_values(from, |node| node.owner() != from, context);
+            append(Change::HostChanged { player }, context);
         }
     }
 
@@ -269,16 +364,6 @@ impl LeaderState {
                 && is_fair_site_share(in_site + 1, seats_left, NETWORK_PLAYERS_MIN)
     }
 
-    /// Removes an account's existing player, so that no account uses two player slots.
-    fn replace_account(&mut self, account: AccountHash, context: &mut LeaderContext<'_, '_>) {
-        if let Some((player, server)) = self.registry.find_account(account) {
-            if let Some(server) = server {
-                self.reply(server, LeaderReply::Replaced { player }, context.io);
-            }
-            self.remove(player, context);
-        }
-    }
-
     fn attach(&mut self, player: PlayerId, server: ServerId, io: &mut RoomIo<'_>) {
         if let Some(previous) = self.registry.attach(player, server) {
             self.reply(previous, LeaderReply::Moved { player }, io);
@@ -300,13 +385,12 @@ impl LeaderState {
         }
         tracing::info!(player = player.0, "player left");
         self.sequences.remove(&player);
-        let (world, log) = (context.world, &*context.log);
-        let last_entry_before = |stamp| {
-            log.last_in_flight_before(stamp)
-                .unwrap_or(world.log_index())
+        let outlives = |node: &Node| {
+            node.owner() != player || node.policy().on_owner_left != OnOwnerLeft::Despawn
         };
-        for values in context.live.final_values(player, world, last_entry_before) {
-            append(Change::FinalValues { player, values }, context);
+        commit_final_values(player, outlives, context);
+        if let Some(player) = self.host_role.on_left(player, &self.registry) {
+            append(Change::HostChanged { player }, context);
         }
         append(Change::PlayerLeft { player }, context);
     }
@@ -317,6 +401,47 @@ impl LeaderState {
         } else {
             io.cluster.send_reply(io.now, to, reply);
         }
+    }
+}
+
+/// A client that asks to join.
+#[derive(Debug)]
+struct Applicant {
+    client: Client,
+    name: String,
+    roles: Vec<Role>,
+    admission: Option<Admission>,
+}
+
+impl Applicant {
+    fn into_entry(self, player: PlayerId, io: &RoomIo<'_>) -> PlayerEntry {
+        PlayerEntry {
+            player,
+            name: self.name,
+            hosts: self.client.hosts,
+            host_rights: io.config.host_rights,
+            identity: self.client.identity,
+            roles: self.roles,
+        }
+    }
+}
+
+/// Commits the last live values of a player's nodes for which `is_wanted` holds.
+fn commit_final_values(
+    player: PlayerId,
+    is_wanted: impl Fn(&Node) -> bool,
+    context: &mut LeaderContext<'_, '_>,
+) {
+    let (world, log) = (context.world, &*context.log);
+    let last_entry_before = |stamp| {
+        log.last_in_flight_before(stamp)
+            .unwrap_or(world.log_index())
+    };
+    for values in context
+        .live
+        .final_values(player, is_wanted, world, last_entry_before)
+    {
+        append(Change::FinalValues { player, values }, context);
     }
 }
 

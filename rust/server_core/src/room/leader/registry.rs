@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 
 use synced_protocol::{
     id::{PlayerId, ServerId},
-    message::{AccountHash, Admission, JoinKeyHash, NetworkHash},
+    identity::{PlayerIdentity, token_base},
+    message::{JoinKeyHash, NetworkHash},
     time::Micros,
 };
 use synced_world::World;
@@ -15,16 +16,24 @@ use synced_world::World;
 pub(crate) struct PlayerRegistry {
     players: BTreeMap<PlayerId, RegisteredPlayer>,
     by_key: BTreeMap<JoinKeyHash, PlayerId>,
-    by_account: BTreeMap<AccountHash, PlayerId>,
+    by_identity: BTreeMap<PlayerIdentity, PlayerId>,
     /// The last player id that was assigned.
     last_id: PlayerId,
 }
 
+/// The client that a player uses.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Client {
+    pub(crate) key_hash: JoinKeyHash,
+    pub(crate) identity: Option<PlayerIdentity>,
+    pub(crate) network: NetworkHash,
+    /// Whether the client's game runs the server.
+    pub(crate) hosts: bool,
+}
+
 #[derive(Debug)]
 struct RegisteredPlayer {
-    key_hash: JoinKeyHash,
-    account: Option<AccountHash>,
-    network: NetworkHash,
+    client: Client,
     /// The number of the newest resume token that the player is known to have.
     token_used: u32,
     /// The server that the player is connected to.
@@ -39,9 +48,12 @@ impl PlayerRegistry {
     pub(crate) fn from_world(world: &World, leaves_at: Micros) -> Self {
         let registered = world.players().map(|(id, player)| {
             let registered = RegisteredPlayer {
-                key_hash: player.key_hash(),
-                network: player.network(),
-                account: player.admission().map(|admission| admission.account),
+                client: Client {
+                    key_hash: player.key_hash(),
+                    identity: player.identity(),
+                    network: player.network(),
+                    hosts: player.hosts(),
+                },
                 token_used: player.token_used(),
                 server: None,
                 leaves_at: Some(leaves_at),
@@ -49,12 +61,15 @@ impl PlayerRegistry {
             (id, registered)
         });
         let players: BTreeMap<_, _> = registered.collect();
-        let accounts = players
+        let identities = players
             .iter()
-            .filter_map(|(id, it)| Some((it.account?, *id)));
+            .filter_map(|(id, it)| Some((it.client.identity?, *id)));
         Self {
-            by_key: players.iter().map(|(id, it)| (it.key_hash, *id)).collect(),
-            by_account: accounts.collect(),
+            by_key: players
+                .iter()
+                .map(|(id, it)| (it.client.key_hash, *id))
+                .collect(),
+            by_identity: identities.collect(),
             players,
             last_id: world.last_player(),
         }
@@ -68,52 +83,86 @@ impl PlayerRegistry {
         self.by_key.get(&key_hash).copied()
     }
 
-    /// Returns the player of an account, and its server.
-    pub(crate) fn find_account(
-        &self,
-        account: AccountHash,
-    ) -> Option<(PlayerId, Option<ServerId>)> {
-        let player = *self.by_account.get(&account)?;
-        Some((player, self.players.get(&player)?.server))
+    /// Returns the player who has an identity, and its client.
+    pub(crate) fn find_identity(&self, identity: PlayerIdentity) -> Option<(PlayerId, Client)> {
+        let player = *self.by_identity.get(&identity)?;
+        Some((player, self.players.get(&player)?.client))
+    }
+
+    pub(crate) fn contains(&self, player: PlayerId) -> bool {
+        self.players.contains_key(&player)
+    }
+
+    pub(crate) fn token_used(&self, player: PlayerId) -> u32 {
+        self.players
+            .get(&player)
+            .map_or(0, |known| known.token_used)
+    }
+
+    /// Whether a token belongs to a client that another client has replaced.
+    pub(crate) fn is_superseded(&self, player: PlayerId, token_used: u32) -> bool {
+        token_used < token_base(self.token_used(player))
+    }
+
+    /// The connected players, ordered by id.
+    pub(crate) fn connected(&self) -> impl Iterator<Item = PlayerId> + '_ {
+        self.players
+            .iter()
+            .filter_map(|(player, known)| known.server.map(|_| *player))
+    }
+
+    /// Returns the player whom the world makes the host when the host leaves, and whether that
+    /// player runs the server.
+    pub(crate) fn next_host(&self) -> Option<(PlayerId, bool)> {
+        let players = self
+            .players
+            .iter()
+            .map(|(player, known)| (*player, known.client.hosts));
+        players.min_by_key(|(player, hosts)| (!hosts, *player))
     }
 
     pub(crate) fn count_in_network(&self, network: NetworkHash) -> usize {
-        let there = self.players.values().filter(|it| it.network == network);
+        let there = self
+            .players
+            .values()
+            .filter(|it| it.client.network == network);
         there.count()
     }
 
     pub(crate) fn count_in_site(&self, network: NetworkHash) -> usize {
-        let sites = self.players.values().map(|it| it.network.site());
+        let sites = self.players.values().map(|it| it.client.network.site());
         sites.filter(|site| *site == network.site()).count()
     }
 
     /// Adds a player who joins through `server`, or returns `None` if all player ids are used up.
-    pub(crate) fn add(
-        &mut self,
-        key_hash: JoinKeyHash,
-        admission: Option<Admission>,
-        network: NetworkHash,
-        server: ServerId,
-    ) -> Option<PlayerId> {
+    pub(crate) fn add(&mut self, client: Client, server: ServerId) -> Option<PlayerId> {
         if self.last_id >= PlayerId::MAX {
             return None;
         }
         self.last_id.0 += 1;
-        let account = admission.map(|admission| admission.account);
+        self.set_client(self.last_id, client, 0, server);
+        Some(self.last_id)
+    }
+
+    /// Gives a player a client that is connected to `server`, replacing any previous client.
+    pub(crate) fn set_client(
+        &mut self,
+        player: PlayerId,
+        client: Client,
+        token_used: u32,
+        server: ServerId,
+    ) {
+        self.remove(player);
         let registered = RegisteredPlayer {
-            key_hash,
-            account,
-            network,
-            token_used: 0,
+            client,
+            token_used,
             server: Some(server),
             leaves_at: None,
         };
-        self.players.insert(self.last_id, registered);
-        self.by_key.insert(key_hash, self.last_id);
-        if let Some(account) = account {
-            self.by_account.insert(account, self.last_id);
-        }
-        Some(self.last_id)
+        self.players.insert(player, registered);
+        self.by_key.insert(client.key_hash, player);
+        self.by_identity
+            .extend(client.identity.map(|identity| (identity, player)));
     }
 
     /// Records a player's server. Returns the previous server if it is different.
@@ -171,13 +220,11 @@ impl PlayerRegistry {
         let Some(known) = self.players.remove(&player) else {
             return false;
         };
-        if self.by_key.get(&known.key_hash) == Some(&player) {
-            self.by_key.remove(&known.key_hash);
+        if self.by_key.get(&known.client.key_hash) == Some(&player) {
+            self.by_key.remove(&known.client.key_hash);
         }
-        if let Some(account) = known.account
-            && self.by_account.get(&account) == Some(&player)
-        {
-            self.by_account.remove(&account);
+        if let Some(identity) = known.client.identity {
+            self.by_identity.remove(&identity);
         }
         true
     }
@@ -194,7 +241,13 @@ mod tests {
     fn with_ann() -> (PlayerRegistry, PlayerId) {
         let mut registry = PlayerRegistry::default();
         let ann = registry
-            .add(JoinKeyHash([1; 16]), None, NetworkHash::UNKNOWN, HERE)
+            .add(
+                Client {
+                    key_hash: JoinKeyHash([1; 16]),
+                    ..Client::default()
+                },
+                HERE,
+            )
             .unwrap_or_default();
         (registry, ann)
     }

@@ -6,12 +6,11 @@
 use synced_protocol::{
     id::{LogIndex, PlayerId},
     message::FinalValue,
-    mutation::OnOwnerLeft,
     replica::LiveSnapshot,
     time::Micros,
     value::Value,
 };
-use synced_world::World;
+use synced_world::{Node, World};
 
 use super::values::LiveValues;
 use crate::config::FINAL_VALUES_ENTRY_BYTES;
@@ -37,19 +36,18 @@ pub(super) fn streamed_by(
         .collect()
 }
 
-/// Returns the values of the nodes that outlive their owner. Bodies are left out, because another
-/// player continues to simulate them.
-pub(super) fn outliving(
+/// Returns the values of the player's nodes for which `is_wanted` holds. Bodies are left out,
+/// because another player continues to simulate them.
+pub(super) fn owned_by(
     player: PlayerId,
+    is_wanted: impl Fn(&Node) -> bool,
     world: &World,
     values: &LiveValues,
     last_entry_before: impl Fn(Micros) -> LogIndex,
 ) -> Vec<Vec<FinalValue>> {
-    let nodes = world.nodes().filter(|node| {
-        let is_despawned =
-            node.owner() == player && node.policy().on_owner_left == OnOwnerLeft::Despawn;
-        world.owns(player, node) && !is_despawned && !node.is_body()
-    });
+    let nodes = world
+        .nodes()
+        .filter(|node| world.owns(player, node) && !node.is_body() && is_wanted(node));
     let entries = nodes
         .flat_map(|node| values.of_node(node.id()))
         .map(|entry| FinalValue {

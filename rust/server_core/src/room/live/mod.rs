@@ -23,7 +23,7 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
-use synced_world::{Effect, World};
+use synced_world::{Effect, Node, World};
 
 use self::{
     catch_up::LiveCatchUp,
@@ -211,6 +211,10 @@ impl LiveLane {
                     gateway.forget_node(node);
                 }
                 Effect::OwnerChanged { node, .. } => self.trackers.remove(node),
+                Effect::PlayerReturned { player } => {
+                    self.trackers
+                        .retain(|node| world.node(node).is_some_and(|node| node.owner() != player));
+                }
                 Effect::PropertySet { node, property } if is_final => {
                     self.values.on_final(node, property, stamp)
                 }
@@ -246,15 +250,16 @@ impl LiveLane {
         final_values::streamed_by(player, world, &self.values)
     }
 
-    /// Returns the values to commit before a player is removed, split into log entries.
+    /// Returns the values to commit when a player stops sending them, split into log entries.
     /// `last_entry_before` returns the last log entry that was appended before a session time.
     pub(super) fn final_values(
         &self,
         player: PlayerId,
+        is_wanted: impl Fn(&Node) -> bool,
         world: &World,
         last_entry_before: impl Fn(Micros) -> LogIndex,
     ) -> Vec<Vec<FinalValue>> {
-        final_values::outliving(player, world, &self.values, last_entry_before)
+        final_values::owned_by(player, is_wanted, world, &self.values, last_entry_before)
     }
 
     pub(super) fn add_peer(&mut self, server: ServerId) {

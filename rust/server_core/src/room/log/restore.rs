@@ -164,6 +164,8 @@ mod tests {
                 name: format!("player {number}"),
                 hosts: false,
                 roles: Vec::new(),
+                host_rights: false,
+                identity: None,
             };
             let entry = LogEntry {
                 hlc: HlcTimestamp::default(),

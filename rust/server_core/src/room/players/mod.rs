@@ -1,5 +1,6 @@
 //! The players of a room as one server sees them: joining, resuming and leaving.
 
+mod identity;
 mod recent_redirects;
 mod resume_tokens;
 mod sessions;
@@ -7,7 +8,8 @@ mod sessions;
 use std::collections::VecDeque;
 
 use synced_protocol::{
-    id::{ClientSeq, LogIndex, PlayerId, ServerId},
+    id::{LogIndex, PlayerId, ServerId},
+    identity::{is_seq_base, token_base},
     limits::{MAX_GAME_BYTES, MAX_NAME_BYTES},
     link::{CloseCode, ConnectionId},
     message::{Game, Hello, JoinKeyHash, Leader, Refusal, Resume, ServerMessage, Welcome},
@@ -130,7 +132,7 @@ impl Players {
         }
         match returning.or_else(|| self.find_not_yet_applied(&hello, world, io)) {
             Some(returning) => self.resume(id, returning, world, io),
-            None => self.join(id, hello, grant, io),
+            None => self.join(id, hello, grant, world, io),
         }
     }
 
@@ -148,9 +150,10 @@ impl Players {
             Some((token.player, token.number, cursor))
         });
         let by_key = || {
+            let player = self.sessions.find_by_key(hash_join_key(hello.key))?;
             Some((
-                self.sessions.find_by_key(hash_join_key(hello.key))?,
-                0,
+                player,
+                token_base(self.sessions.token_used(player)),
                 NO_WORLD,
             ))
         };
@@ -161,8 +164,9 @@ impl Players {
         // token.
         let has_token = world
             .player(player)
-            .is_some_and(|known| known.last_seq() > ClientSeq::default());
-        if number < self.sessions.token_used(player).max(has_token.into()) {
+            .is_some_and(|known| !is_seq_base(known.last_seq()));
+        let token_used = self.sessions.token_used(player);
+        if number < token_used.max(token_base(token_used) + u32::from(has_token)) {
             return Err(CloseCode::Superseded);
         }
         self.sessions.use_token(player, number);
@@ -259,28 +263,38 @@ impl Players {
         server.inspect(|_| self.redirects.add(io.now, key_hash))
     }
 
-    /// Asks the leader to add a player, unless the room is full.
+    /// Asks the leader to add a player, or to give the client the player who has its identity.
     fn join(
         &mut self,
         id: ConnectionId,
         hello: Hello,
         grant: Grant,
+        world: &World,
         io: &mut RoomIo<'_>,
     ) -> Option<PlayerEvent> {
         let (key_hash, players_max) = (hash_join_key(hello.key), io.config.players_max);
+        let token = hello.resume.map(|resume| resume.token);
+        let hosts = token.is_some() && token == io.config.host_token;
+        let identity = identity::of_client(&hello, &grant, hosts);
+        let has_slot = || {
+            identity.is_some()
+                && world
+                    .players()
+                    .any(|(_, player)| player.identity() == identity)
+        };
         if let Some(previous) = self.sessions.cancel_join(key_hash) {
             if let Some(previous) = previous.connection.filter(|previous| *previous != id) {
                 io.gateway.close(previous, CloseCode::Superseded);
             }
-        } else if self.sessions.count() >= players_max as usize {
+        } else if self.sessions.count() >= players_max as usize && !has_slot() {
             io.gateway
                 .refuse(io.now, id, Refusal::Full { players_max }, "");
             return None;
         }
-        let token = hello.resume.map(|resume| resume.token);
         let request = LeaderRequest::Join {
             name: grant.name.unwrap_or(hello.player_name),
-            hosts: token.is_some() && token == io.config.host_token,
+            hosts,
+            identity,
             roles: grant.roles,
             admission: grant.admission,
             key_hash,
@@ -454,6 +468,17 @@ impl Players {
         self.sessions.confirm_token(player)
     }
 
+    /// Records whether a player is away, and returns the request that tells the leader.
+    pub(super) fn set_away(&mut self, player: PlayerId, is_away: bool) -> LeaderRequest {
+        self.sessions.set_away(player, is_away);
+        LeaderRequest::Away { player, is_away }
+    }
+
+    pub(super) fn leave_request(&self, player: PlayerId) -> LeaderRequest {
+        let token_used = self.sessions.token_used(player);
+        LeaderRequest::Leave { player, token_used }
+    }
+
     /// Handles a client that leaves permanently.
     pub(super) fn leave(
         &mut self,
@@ -504,25 +529,33 @@ impl Players {
         self.sessions.pending_requests(now)
     }
 
-    /// Handles a committed join. Returns an event if the client joined through this server.
+    /// Handles a committed join or return. Returns an event if the client joined through this
+    /// server.
     pub(super) fn on_joined(
         &mut self,
         player: PlayerId,
         key_hash: JoinKeyHash,
         world: &World,
-        gateway: &Gateway,
+        gateway: &mut Gateway,
     ) -> Option<PlayerEvent> {
-        self.joined += 1;
+        let token_used = world.player(player)?.token_used();
+        if token_used == 0 {
+            self.joined += 1;
+        } else {
+            self.resumed += 1;
+            self.recent.retain(|(id, _)| *id != player);
+            self.supersede(player, token_used, world, gateway);
+        }
         if self.recent.len() == RECENT_PLAYERS_MAX {
             self.recent.pop_front();
         }
         self.recent
             .extend(world.player(player).map(|known| (player, known.clone())));
-        let join = self.sessions.on_joined(player, key_hash)?;
+        let join = self.sessions.on_joined(player, key_hash, token_used)?;
         let Some(connection) = join.connection else {
             return Some(PlayerEvent::Request(if join.is_leaving {
                 self.sessions.leave(player);
-                LeaderRequest::Leave { player }
+                self.leave_request(player)
             } else {
                 LeaderRequest::Detached {
                     player,
@@ -542,6 +575,20 @@ impl Players {
             token_used,
             cursor: NO_WORLD,
         })
+    }
+
+    /// Closes the connections of the client that a returning player had before.
+    fn supersede(&self, player: PlayerId, token_base: u32, world: &World, gateway: &mut Gateway) {
+        let waiting = self.waiting.iter().filter(|client| {
+            client.returning.player == player && client.returning.cursor < world.log_index()
+        });
+        // The new client may have resumed here before this server applied the return.
+        let attached = self
+            .connection_of(player)
+            .filter(|_| self.sessions.token_used(player) < token_base);
+        for connection in waiting.map(|client| client.connection).chain(attached) {
+            gateway.close(connection, CloseCode::Superseded);
+        }
     }
 
     /// Handles a committed departure. Returns the player's connection if it still has one.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use synced_protocol::{
     id::PlayerId,
+    identity::token_base,
     link::ConnectionId,
     message::{JoinKeyHash, ResumeToken},
     rate_limit::TokenBucket,
@@ -29,6 +30,8 @@ struct PlayerSession {
     lost_at: Option<Micros>,
     /// Whether the player has left, but the departure is not committed yet.
     is_leaving: bool,
+    /// Whether the player has last told this server that it is away.
+    is_away: bool,
     resumes: TokenBucket,
 }
 
@@ -96,16 +99,33 @@ impl Sessions {
         self.joining.remove(&key_hash)
     }
 
-    /// Handles a committed join. Returns the request if it came from this server.
+    /// Handles a committed join, or a return whose tokens start after `token_used`. Returns the
+    /// request if it came from this server.
     pub(crate) fn on_joined(
         &mut self,
         player: PlayerId,
         key_hash: JoinKeyHash,
+        token_used: u32,
     ) -> Option<JoinRequest> {
-        if !self.by_player.contains_key(&player) {
+        // A newer token shows that the returning client has already resumed here.
+        if self.token_used(player) < token_used {
+            self.close(player);
+        }
+        if let Some(session) = self.by_player.get_mut(&player) {
+            self.by_key
+                .remove(&std::mem::replace(&mut session.key_hash, key_hash));
+            self.by_key.insert(key_hash, player);
+        } else {
             self.add(player, key_hash);
+            self.use_token(player, token_used);
         }
         self.joining.remove(&key_hash)
+    }
+
+    pub(crate) fn set_away(&mut self, player: PlayerId, is_away: bool) {
+        if let Some(session) = self.by_player.get_mut(&player) {
+            session.is_away = is_away;
+        }
     }
 
     /// Rebuilds the sessions from the world. The rebuilt sessions have no connections.
@@ -133,7 +153,8 @@ impl Sessions {
     /// first token needs no log entry, because any decided proposal proves that the player has it.
     pub(crate) fn confirm_token(&mut self, player: PlayerId) -> Option<u32> {
         let session = self.by_player.get_mut(&player)?;
-        (session.token_sent > session.token_used.max(1)).then(|| {
+        let first = token_base(session.token_used) + 1;
+        (session.token_sent > session.token_used.max(first)).then(|| {
             session.token_used = session.token_sent;
             session.token_used
         })
@@ -147,8 +168,14 @@ impl Sessions {
             .map(|join| join.request.clone())
             .collect();
         for (&player, session) in &self.by_player {
+            let token_used = session.token_used;
             if session.connection.is_some() {
-                let token_used = session.token_used;
+                if session.is_away {
+                    requests.push(LeaderRequest::Away {
+                        player,
+                        is_away: true,
+                    });
+                }
                 requests.push(LeaderRequest::Attached { player, token_used });
             } else if let Some(lost_at) = session.lost_at {
                 // The leader ignores this request if the player is connected to another server.
@@ -156,7 +183,7 @@ impl Sessions {
                 requests.push(LeaderRequest::Detached { player, ago });
             }
             if session.is_leaving {
-                requests.push(LeaderRequest::Leave { player });
+                requests.push(LeaderRequest::Leave { player, token_used });
             }
         }
         requests
@@ -256,6 +283,7 @@ impl Sessions {
             connection: None,
             lost_at: None,
             is_leaving: false,
+            is_away: false,
             resumes: TokenBucket::new(RESUMES, Micros::ZERO),
         };
         self.by_player.insert(player, session);
@@ -280,7 +308,7 @@ mod tests {
         let mut sessions = Sessions::new(Secret::new([1; 32]));
         let (player, [old, new]) = (PlayerId(1), [1, 2].map(ConnectionId));
         let (lost_at, ago) = (Micros::from_secs(5), Micros::from_secs(2));
-        sessions.on_joined(player, JoinKeyHash([1; 16]));
+        sessions.on_joined(player, JoinKeyHash([1; 16]), 0);
         assert_eq!(sessions.pending_requests(lost_at), []);
         sessions.attach(player, old);
         assert_eq!(sessions.attach(player, new), Some(old));

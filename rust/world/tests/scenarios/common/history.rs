@@ -40,6 +40,8 @@ fn joins(id: u32) -> Change {
         name: String::new(),
         hosts: id == 1,
         roles: Vec::new(),
+        host_rights: false,
+        identity: None,
     };
     Change::PlayerJoined {
         player,
@@ -65,7 +67,11 @@ fn fit(change: &mut Change, index: u32, known: &mut Vec<NodeId>) {
                 pick(&mut value.node, known);
             }
         }
-        Change::PlayerJoined { .. } | Change::PlayerLeft { .. } | Change::TokenUsed { .. } => {}
+        Change::PlayerJoined { .. }
+        | Change::PlayerLeft { .. }
+        | Change::TokenUsed { .. }
+        | Change::PlayerReturned { .. }
+        | Change::HostChanged { .. } => {}
     }
 }
 
@@ -147,6 +153,8 @@ fn change() -> impl Strategy<Value = Change> {
             name,
             hosts,
             roles: Vec::new(),
+            host_rights: false,
+            identity: None,
         },
         key_hash: JoinKeyHash::default(),
         network: NetworkHash::UNKNOWN,
@@ -163,6 +171,7 @@ fn change() -> impl Strategy<Value = Change> {
         40 => proposes,
         3 => joins,
         1 => player().prop_map(|player| Change::PlayerLeft { player }),
+        1 => player().prop_map(|player| Change::HostChanged { player }),
         1 => (player(), 0..9_u32).prop_map(|(player, number)| Change::TokenUsed { player, number }),
         3 => (player(), prop::collection::vec(final_value(), 0..5))
             .prop_map(|(player, values)| Change::FinalValues { player, values }),

@@ -83,6 +83,8 @@ impl Session {
             name: format!("player {}", player.0),
             hosts,
             roles: Vec::new(),
+            host_rights: false,
+            identity: None,
         };
         self.add(player, network)
     }
@@ -97,6 +99,8 @@ impl Session {
             name: String::new(),
             hosts: false,
             roles,
+            host_rights: false,
+            identity: None,
         };
         self.add(player, NetworkHash::UNKNOWN)
     }

@@ -32,6 +32,8 @@ fn nodes_spawned_under_different_rules_are_detected() {
         name: "Ann".to_owned(),
         hosts: false,
         roles: Vec::new(),
+        host_rights: false,
+        identity: None,
     };
     let joined = Change::PlayerJoined {
         player,

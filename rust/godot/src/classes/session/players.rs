@@ -1,0 +1,69 @@
+//! `SyncedSession`: the host role, being away, and the players' identities.
+
+use godot::prelude::*;
+use synced_protocol::id::PlayerId;
+
+use super::SyncedSession;
+use crate::state::AwayReason;
+
+#[godot_api(secondary)]
+impl SyncedSession {
+    /// Returns `true` if this player is the host. A session has exactly one host, whether it runs
+    /// in a game or on a dedicated server. Use it for logic that must run only once, such as
+    /// spawning enemies. Returns `false` without a session.
+    ///
+    /// The host is the authority of unowned nodes, unless a dedicated server has disabled
+    /// `host_rights`. See also [signal host_changed].
+    #[func]
+    fn is_host(&self) -> bool {
+        let state = self.state.borrow();
+        state.connection().is_mine(state.roster().host())
+    }
+
+    /// Returns the host's player id, or `0` without a session.
+    #[func]
+    fn get_host_id(&self) -> i64 {
+        i64::from(self.state.borrow().roster().host().0)
+    }
+
+    /// Marks this player as away, for example while a pause menu is open. A host who is away hands
+    /// the role to a connected player who is not, unless its game runs the server.
+    #[func]
+    fn set_away(&self, away: bool) {
+        self.state
+            .with(|state| state.connection_mut().set_away(AwayReason::Script, away));
+    }
+
+    /// Returns `true` if this player is away: after [method set_away], while the application is
+    /// paused, and while the headset is off or has no focus.
+    #[func]
+    fn is_away(&self) -> bool {
+        self.state.borrow().connection().is_away()
+    }
+
+    /// Returns a player's identity as 32 hexadecimal digits. Unlike the player id, it is the same in
+    /// later sessions on the same server, so use it as the key for saved progress. It is derived
+    /// from the account in the player's token, or else from a key on the player's device. A
+    /// `player_id` of `0` means this player. Returns an empty string for an unknown player, and for
+    /// a player without an identity.
+    #[func]
+    fn get_player_identity(&self, #[opt(default = 0)] player_id: i64) -> GString {
+        let state = self.state.borrow();
+        let id = match player_id {
+            0 => Some(state.connection().me()),
+            id => u32::try_from(id).ok().map(PlayerId),
+        };
+        let identity = id.and_then(|id| state.roster().players().get(&id)?.identity);
+        identity
+            .map(|identity| GString::from(&identity.to_string()))
+            .unwrap_or_default()
+    }
+
+    /// Returns `true` if this game has taken the place of a player with the same identity who was
+    /// still in the session, usually because the game was restarted. This player then has the same
+    /// id as before, and owns the same nodes.
+    #[func]
+    fn has_returned(&self) -> bool {
+        self.state.borrow().connection().has_returned()
+    }
+}

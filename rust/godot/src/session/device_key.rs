@@ -1,0 +1,161 @@
+//! The key that identifies a player without an account.
+//!
+//! The device keeps one random key, which never leaves it. A server receives a key that is derived
+//! from that key, the player's profile and the server's own identity, so it cannot use what it
+//! learns at another server.
+
+use std::{
+    env,
+    fs::{self, File, TryLockError},
+    io::{self, Read as _, Seek as _, Write as _},
+    path::Path,
+    sync::OnceLock,
+};
+
+use godot::prelude::*;
+use ring::hmac;
+use synced_protocol::message::DeviceKey;
+use synced_transport::{ServerAddress, Trust};
+
+use super::options::Options;
+
+/// Selects a profile if the game does not.
+const PROFILE_VARIABLE: &str = "SYNCED_NODE_IDENTITY";
+/// The maximum number of instances of a game on one device that have an identity.
+const SLOTS_MAX: u32 = 1_024;
+
+/// This process's slot, and the locked file that reserves it until the process ends.
+static SLOT: OnceLock<(u32, File)> = OnceLock::new();
+
+/// Returns the key of the profile that the option `identity` selects. It must pass through
+/// [`for_server`] before it is sent. If `folder` is unusable, warns and returns `None`.
+///
+/// # Errors
+/// Returns a message if the option has the wrong type.
+pub(crate) fn of_profile(options: &Options, folder: &Path) -> Result<Option<DeviceKey>, String> {
+    let name = match options
+        .value("identity")
+        .map_or(Ok(true), |value| value.try_to::<bool>())
+    {
+        Ok(false) => return Ok(None),
+        Ok(true) => env::var(PROFILE_VARIABLE).unwrap_or_default(),
+        Err(_) => options
+            .text("identity", "")
+            .map_err(|_| "option \"identity\" must be a bool or a String")?,
+    };
+    let key = load(folder, &name).inspect_err(|error| godot_warn!("SyncedSession: this player has no identity, because the device key in {} cannot be used: {error}. Make that folder writable", folder.display()));
+    Ok(key.ok())
+}
+
+/// Derives the key for one server, from the fingerprints that the client insists on, or else from
+/// all host names of the address. Another server cannot be reached under the same description.
+pub(crate) fn for_server(
+    DeviceKey(key): DeviceKey,
+    address: &ServerAddress,
+    trust: &Trust,
+) -> DeviceKey {
+    let trusted = match trust {
+        Trust::Fingerprint(fingerprint) => Some(*fingerprint),
+        _ => None,
+    };
+    let pins = address.fingerprint().into_iter().chain(trusted);
+    let mut names: Vec<_> = pins.map(|pin| format!("pin {pin}")).collect();
+    if names.is_empty() {
+        names.extend(
+            address
+                .hosts()
+                .iter()
+                .map(|host| format!("host {}", host.host().to_ascii_lowercase())),
+        );
+    }
+    names.sort_unstable();
+    names.dedup();
+    derive(&key, &names.join(","))
+}
+
+fn load(folder: &Path, name: &str) -> io::Result<DeviceKey> {
+    fs::create_dir_all(folder)?;
+    let profile = match (name, SLOT.get()) {
+        ("", Some((slot, _))) => format!("slot {slot}"),
+        ("", None) => {
+            let slot = take_slot(folder)?;
+            format!("slot {}", SLOT.get_or_init(|| slot).0)
+        }
+        (name, _) => format!("name {name}"),
+    };
+    Ok(derive(
+        &read_or_create(&folder.join("device_key"))?,
+        &profile,
+    ))
+}
+
+/// Locks the lowest slot that no running instance holds, so that a game that has crashed gets its
+/// slot back.
+fn take_slot(folder: &Path) -> io::Result<(u32, File)> {
+    for slot in 0..SLOTS_MAX {
+        let file = open(&folder.join(format!("instance_{slot}.lock")))?;
+        match file.try_lock() {
+            Err(TryLockError::WouldBlock) => {}
+            // Platforms without file locks run one instance of an application.
+            Err(TryLockError::Error(error)) if error.kind() != io::ErrorKind::Unsupported => {
+                return Err(error);
+            }
+            _ => return Ok((slot, file)),
+        }
+    }
+    Err(io::Error::other(format!(
+        "{SLOTS_MAX} instances are already running"
+    )))
+}
+
+fn read_or_create(path: &Path) -> io::Result<[u8; 32]> {
+    let mut file = open(path)?;
+    // Instances that start together must agree on one key. Without locks there is one instance.
+    let _ = file.lock();
+    let mut key = [0; 32];
+    match file.read_exact(&mut key) {
+        Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
+            getrandom::fill(&mut key).map_err(|error| io::Error::other(error.to_string()))?;
+            file.rewind()?;
+            file.write_all(&key)?;
+        }
+        result => result?,
+    }
+    Ok(key)
+}
+
+fn open(path: &Path) -> io::Result<File> {
+    let mut options = File::options();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    options
+        .read(true)
+        .write(true)
+        .create(true)
+        .truncate(false)
+        .open(path)
+}
+
+fn derive(key: &[u8], purpose: &str) -> DeviceKey {
+    let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), purpose.as_bytes());
+    let mut derived = [0; 16];
+    derived.copy_from_slice(&tag.as_ref()[..16]);
+    DeviceKey(derived)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_server_cannot_obtain_the_key_for_another_server() {
+        let key =
+            |url: &str| for_server(DeviceKey([7; 16]), &url.parse().unwrap(), &Trust::default());
+        let pinned = |hosts: &str, pin: &str| key(&format!("{hosts}#sha256={}", pin.repeat(64)));
+        assert_eq!(key("a.example,b.example"), key("B.example:1,a.example"));
+        assert_ne!(key("a.example"), key("a.example,evil.example"));
+        assert_eq!(pinned("a.example", "1"), pinned("b.example", "1"));
+        assert_ne!(pinned("a.example", "1"), pinned("a.example", "2"));
+        assert_ne!(pinned("a.example", "1"), key("a.example"));
+    }
+}

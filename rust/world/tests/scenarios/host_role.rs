@@ -1,0 +1,129 @@
+//! The host role and its rights.
+
+use crate::common::*;
+use synced_protocol::{
+    hlc::HlcTimestamp,
+    id::{NodeId, PlayerId},
+    message::{Change, JoinKeyHash, NetworkHash, PlayerEntry},
+    mutation::{Access, Mutation, Policy, Rejection, Transfer},
+    short_text::Role,
+    value::Value,
+};
+use synced_world::{
+    ApplyOutcome::{Applied, Duplicate},
+    SnapshotWriter, World,
+};
+
+fn with_host_rights() -> Session {
+    let mut session = Session::default();
+    for player in [A, B] {
+        let player = PlayerEntry {
+            player,
+            name: String::new(),
+            hosts: false,
+            host_rights: true,
+            identity: None,
+            roles: Vec::new(),
+        };
+        let joined = Change::PlayerJoined {
+            player,
+            key_hash: JoinKeyHash::default(),
+            network: NetworkHash::UNKNOWN,
+            admission: None,
+        };
+        assert_eq!(session.commit(joined), Ok(Applied));
+    }
+    session
+}
+
+#[test]
+fn a_world_with_players_has_one_host_and_a_hosting_game_keeps_the_role() {
+    let mut session = with_host_rights();
+    let change = |player: PlayerId| Change::HostChanged { player };
+    assert_eq!(session.world.host(), A);
+    assert_eq!(session.commit(change(B)), Ok(Applied));
+    let copy = World::from_snapshot(SnapshotWriter::new(
+        session.world.clone(),
+        HlcTimestamp(0),
+        1_000,
+    ))
+    .unwrap();
+    assert_eq!((copy.host(), copy.digest()), (B, session.world.digest()));
+    assert_eq!(
+        session.commit(change(HOST)),
+        Err(Rejection::PlayerMissing(HOST))
+    );
+    assert_eq!(session.join(HOST, true), Ok(Applied));
+    assert_eq!(session.commit(change(A)), Ok(Duplicate));
+    for (leaving, next) in [(HOST, A), (A, B), (B, SERVER)] {
+        assert_eq!(session.world.host(), leaving);
+        assert_eq!(session.leave(leaving), Ok(Applied));
+        assert_eq!(session.world.host(), next);
+    }
+    assert_eq!(session.world.digest(), World::new().digest());
+}
+
+#[test]
+fn host_rights_follow_the_role_and_include_neither_roles_nor_ending_scenes() {
+    let mut session = with_host_rights();
+    let admin = Role::new("admin");
+    let protected = Policy {
+        players_can_despawn: false,
+        ..OWNED
+    };
+    let policies = [
+        (
+            "Wall",
+            Policy {
+                write: Access::Server,
+                ..protected
+            },
+        ),
+        (
+            "Vault",
+            Policy {
+                write: Access::Role(admin),
+                ..protected
+            },
+        ),
+        (
+            "Crown",
+            Policy {
+                transfer: Transfer::Role(admin),
+                ..protected
+            },
+        ),
+    ];
+    let [wall, vault, crown] = policies.map(|(path, policy)| {
+        session.must(B, Mutation::Spawn(spawn(authored(path), policy)));
+        authored(path)
+    });
+    let write = |node| set(node, 0, Value::Int(1));
+    session.must(A, write(wall));
+    assert_eq!(
+        session.propose(B, write(wall)),
+        Err(Rejection::ServerOnly(wall))
+    );
+    for node in [vault, crown] {
+        for mutation in [write(node), give(node, A), despawn(node)] {
+            assert!(
+                session.propose(A, mutation.clone()).is_err(),
+                "{mutation:?}"
+            );
+        }
+    }
+    let nodes = vec![NodeId::ROOT];
+    assert_eq!(
+        session.propose(A, Mutation::EndScene { nodes }),
+        Err(Rejection::ServerOnly(NodeId::ROOT))
+    );
+    assert_eq!(
+        session.commit(Change::HostChanged { player: B }),
+        Ok(Applied)
+    );
+    assert_eq!(
+        session.propose(A, despawn(wall)),
+        Err(Rejection::NotDespawnable(wall))
+    );
+    session.must(B, despawn(wall));
+}
