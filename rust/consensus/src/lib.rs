@@ -14,6 +14,9 @@
 //!   grants no votes until any lease based on its earlier responses has expired. This assumes that
 //!   no clock runs more than 1% faster than another, or stops while its server runs.
 //! - **Heartbeats** of all groups to one server share a datagram and never wait for a disk.
+//! - **Quiescence**: an established group runs no ticks and sends no heartbeats, even while it
+//!   commits. One ping per pair of servers renews the leases and detects failures for all their
+//!   groups, at the fastest [`Pace`] among them.
 //! - **Proposals** are sent at once if nothing is in flight, otherwise together as a batch.
 //! - **Snapshots** are sent in chunks alongside other messages, and resume after a lost connection.
 //! - **Membership**: new servers join as learners first. A server that has lost its store is
@@ -27,6 +30,8 @@
 //!   presumed dead while its messages are queued.
 //! - Read the time for [`Consensus::receive`] after the message has arrived. A follower's promise
 //!   not to vote starts at that time, and must not start before the leader sent the message.
+//! - Frames must arrive in order, and may only be lost with their connection. Report a new
+//!   connection with [`Consensus::peer_up`] before passing in its messages.
 //! - A replica that has lost acknowledged data must rejoin with a new
 //!   [`ReplicaId`](synced_protocol::id::ReplicaId). If it does not, and a leader's heartbeat
 //!   reveals the loss, the replica stops participating and reports the reason in its
@@ -37,6 +42,7 @@
 //! No other crate uses raft-rs. Its parser never reads bytes from the network: `codec/wire.md`
 //! specifies this crate's own message format.
 
+mod adaptive_timeout;
 mod codec;
 mod config;
 mod consensus;
@@ -44,6 +50,7 @@ mod engine;
 mod error;
 mod event;
 mod group;
+mod liveness;
 mod members;
 mod outbox;
 mod output;

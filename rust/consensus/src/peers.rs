@@ -15,6 +15,9 @@ use crate::{
     output::{PeerLane, RaftOutput},
 };
 
+/// The maximum size of a ping or a pong: header 9, tag 1, time 8, and two numbers of 9.
+const PING_BYTES_MAX: usize = 9 + 1 + 8 + 2 * 9;
+
 /// The state of every peer that has ever made contact, and the outputs for the driver.
 #[derive(Debug)]
 pub(crate) struct PeerTable {
@@ -78,6 +81,15 @@ impl PeerTable {
         self.peers
             .get(&server)
             .is_some_and(|peer| peer.is_connected)
+    }
+
+    /// Whether this replica's hello has arrived on its server's current connection.
+    pub(crate) fn has_greeted(&self, replica: ReplicaId) -> bool {
+        self.peers.get(&replica.server()).is_some_and(|peer| {
+            peer.is_connected
+                && peer.versions.is_some()
+                && peer.incarnation == Some(replica.incarnation())
+        })
     }
 
     /// Returns the replica id of a server's latest known incarnation.
@@ -182,6 +194,27 @@ impl PeerTable {
         };
         frame.add(to.server(), header, message, &mut self.sends);
         self.has_unpacked = true;
+    }
+
+    /// Sends a ping or a pong to a server's latest incarnation, if it is connected.
+    pub(crate) fn send_datagram(&mut self, to: ServerId, message: &Message) {
+        let header = self.peers.get(&to).and_then(|peer| {
+            peer.header(
+                self.own,
+                self.versions,
+                ReplicaId::new(to, peer.incarnation?),
+            )
+        });
+        if let Some(header) = header {
+            let mut bytes = Vec::with_capacity(PING_BYTES_MAX);
+            header.put(&mut bytes);
+            message.put(&mut bytes);
+            self.datagrams.push_back(RaftOutput::Send {
+                to,
+                lane: PeerLane::Datagram,
+                bytes: bytes.into(),
+            });
+        }
     }
 
     /// Sends a heartbeat with the current time and the length of this server's ticks.

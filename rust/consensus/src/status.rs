@@ -92,7 +92,7 @@ pub struct ReplicaStatus {
     pub lag_entries: u64,
     /// Whether a snapshot is being sent to the replica.
     pub in_snapshot: bool,
-    /// The time since the last acknowledged heartbeat was sent.
+    /// The time since the last acknowledged heartbeat or ping was sent.
     pub silence: Option<Micros>,
 }
 

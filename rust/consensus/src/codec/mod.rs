@@ -42,6 +42,16 @@ pub(crate) enum Message {
     /// Heartbeat responses, which echo the leader's send time. The duration is the sender's leader
     /// stickiness, for which it promises not to vote for another candidate.
     HeartbeatResponses(Micros, HeartbeatBatch),
+    /// A sign of life for all groups in which the receiver supports the sender. The next ping
+    /// follows within `tick`.
+    Ping { sent_at: Micros, tick: Micros },
+    /// The response to the ping sent at `sent_at`. For `stickiness`, the sender grants no votes in
+    /// the groups that it has supported since its `epoch` began.
+    Pong {
+        sent_at: Micros,
+        stickiness: Micros,
+        epoch: u64,
+    },
 }
 
 /// A message of one group.
@@ -63,6 +73,20 @@ pub(crate) enum GroupMessage {
         term: u64,
         index: u64,
     },
+    /// The leader of this term asks for support: its pings, one per `tick`, replace the heartbeats.
+    Fortify {
+        term: u64,
+        tick: Micros,
+    },
+    /// The follower supports the leader of this term for as long as its `epoch` lasts.
+    FortifyResponse {
+        term: u64,
+        epoch: u64,
+    },
+    /// The leader of this term no longer relies on the receiver's support.
+    Defortify {
+        term: u64,
+    },
 }
 
 pub(crate) mod tag {
@@ -78,6 +102,11 @@ pub(crate) mod tag {
     pub(crate) const SNAPSHOT_CHUNK: u8 = 9;
     pub(crate) const SNAPSHOT_RESPONSE: u8 = 10;
     pub(crate) const COMMITTED: u8 = 11;
+    pub(crate) const FORTIFY: u8 = 13;
+    pub(crate) const FORTIFY_RESPONSE: u8 = 14;
+    pub(crate) const DEFORTIFY: u8 = 15;
+    pub(crate) const PING: u8 = 16;
+    pub(crate) const PONG: u8 = 17;
 }
 
 impl Message {
@@ -93,6 +122,15 @@ impl Message {
                 HeartbeatBatch::read(reader)
                     .map(|heartbeats| Self::HeartbeatResponses(stickiness, heartbeats))
             }
+            tag::PING => Ok(Self::Ping {
+                sent_at: Micros(reader.u64()?),
+                tick: Micros(varint::bounded_u64(reader, "tick")?),
+            }),
+            tag::PONG => Ok(Self::Pong {
+                sent_at: Micros(reader.u64()?),
+                stickiness: Micros(varint::bounded_u64(reader, "promise")?),
+                epoch: varint::bounded_u64(reader, "epoch")?,
+            }),
             tag => {
                 let group = GroupId(varint::u32(reader, "group")?);
                 GroupMessage::read(tag, reader, frame).map(|message| Self::Group(group, message))
@@ -113,6 +151,21 @@ impl Message {
                 out.push(tag::HEARTBEAT_RESPONSES);
                 put_u64(out, stickiness.0);
                 heartbeats.put(out);
+            }
+            Self::Ping { sent_at, tick } => {
+                out.push(tag::PING);
+                out.extend_from_slice(&sent_at.0.to_le_bytes());
+                put_u64(out, tick.0);
+            }
+            Self::Pong {
+                sent_at,
+                stickiness,
+                epoch,
+            } => {
+                out.push(tag::PONG);
+                out.extend_from_slice(&sent_at.0.to_le_bytes());
+                put_u64(out, stickiness.0);
+                put_u64(out, *epoch);
             }
         }
     }
@@ -135,6 +188,17 @@ impl GroupMessage {
                 term: varint::term(reader)?,
                 index: varint::bounded_u64(reader, "index")?,
             },
+            tag::FORTIFY => Self::Fortify {
+                term: varint::term(reader)?,
+                tick: Micros(varint::bounded_u64(reader, "tick")?),
+            },
+            tag::FORTIFY_RESPONSE => Self::FortifyResponse {
+                term: varint::term(reader)?,
+                epoch: varint::bounded_u64(reader, "epoch")?,
+            },
+            tag::DEFORTIFY => Self::Defortify {
+                term: varint::term(reader)?,
+            },
             tag => {
                 return Err(DecodeError::BadTag {
                     what: "peer message",
@@ -153,13 +217,18 @@ impl GroupMessage {
             Self::AppendResponse(response) => response.put(out),
             Self::VoteRequest(request) => request.put(out),
             Self::VoteResponse(response) => response.put(out),
-            Self::TimeoutNow { term } => put_u64(out, *term),
+            Self::TimeoutNow { term } | Self::Defortify { term } => put_u64(out, *term),
             Self::SnapshotOffer(offer) => offer.put(out),
             Self::SnapshotChunk(chunk) => chunk.put(out),
             Self::SnapshotResponse(response) => response.put(out),
-            Self::Committed { term, index } => {
+            Self::Committed { term, index: value }
+            | Self::Fortify {
+                term,
+                tick: Micros(value),
+            }
+            | Self::FortifyResponse { term, epoch: value } => {
                 put_u64(out, *term);
-                put_u64(out, *index);
+                put_u64(out, *value);
             }
         }
     }
@@ -175,6 +244,9 @@ impl GroupMessage {
             Self::SnapshotChunk(_) => tag::SNAPSHOT_CHUNK,
             Self::SnapshotResponse(_) => tag::SNAPSHOT_RESPONSE,
             Self::Committed { .. } => tag::COMMITTED,
+            Self::Fortify { .. } => tag::FORTIFY,
+            Self::FortifyResponse { .. } => tag::FORTIFY_RESPONSE,
+            Self::Defortify { .. } => tag::DEFORTIFY,
         }
     }
 }

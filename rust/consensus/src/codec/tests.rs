@@ -112,8 +112,33 @@ fn election_and_replication_messages_match_golden_bytes() {
         }),
         b"\x0b\xac\x02\x06\xac\x02",
     );
+    let (term, tick, sent_at) = (6, Micros(1_000), Micros(0x0102_0304_0506_0708));
+    assert_golden(
+        &group_message(GroupMessage::Fortify { term, tick }),
+        b"\x0d\xac\x02\x06\xe8\x07",
+    );
+    assert_golden(
+        &group_message(GroupMessage::FortifyResponse { term, epoch: 3 }),
+        b"\x0e\xac\x02\x06\x03",
+    );
+    assert_golden(
+        &group_message(GroupMessage::Defortify { term }),
+        b"\x0f\xac\x02\x06",
+    );
+    assert_golden(
+        &Message::Ping { sent_at, tick },
+        b"\x10\x08\x07\x06\x05\x04\x03\x02\x01\xe8\x07",
+    );
+    assert_golden(
+        &Message::Pong {
+            sent_at,
+            stickiness: tick,
+            epoch: 3,
+        },
+        b"\x11\x08\x07\x06\x05\x04\x03\x02\x01\xe8\x07\x03",
+    );
     let heartbeats = HeartbeatBatch {
-        sent_at: Micros(0x0102_0304_0506_0708),
+        sent_at,
         heartbeats: vec![Heartbeat {
             group: GroupId(1),
             term: 2,
@@ -386,6 +411,9 @@ fn any_group_message() -> impl Strategy<Value = GroupMessage> {
         }),
         1 => term().prop_map(|term| GroupMessage::TimeoutNow { term }),
         1 => (term(), number()).prop_map(|(term, index)| GroupMessage::Committed { term, index }),
+        1 => (term(), number()).prop_map(|(term, tick)| GroupMessage::Fortify { term, tick: Micros(tick) }),
+        1 => (term(), number()).prop_map(|(term, epoch)| GroupMessage::FortifyResponse { term, epoch }),
+        1 => term().prop_map(|term| GroupMessage::Defortify { term }),
         1 => offer().prop_map(GroupMessage::SnapshotOffer),
         1 => (position(), 0..4_u32, small).prop_map(|(position, number, bytes)| {
             GroupMessage::SnapshotChunk(SnapshotChunk { position, number, bytes: bytes.into() })
@@ -411,7 +439,11 @@ pub(crate) fn message() -> impl Strategy<Value = Message> {
         })
     };
     prop_oneof![
-        6 => (0..2_u32, any_group_message()).prop_map(|(group, m)| Message::Group(GroupId(group), m)),
+        1 => (0..20_000_u64, number()).prop_map(|(at, tick)| Message::Ping { sent_at: Micros(at), tick: Micros(tick) }),
+        1 => (0..20_000_u64, number(), number()).prop_map(|(at, stickiness, epoch)| {
+            Message::Pong { sent_at: Micros(at), stickiness: Micros(stickiness), epoch }
+        }),
+        8 => (0..2_u32, any_group_message()).prop_map(|(group, m)| Message::Group(GroupId(group), m)),
         1 => (0..20_000_u64, heartbeats()).prop_map(|(tick, heartbeats)| Message::Heartbeats(Micros(tick), heartbeats)),
         1 => (0..20_000_u64, heartbeats()).prop_map(|(stickiness, heartbeats)| Message::HeartbeatResponses(Micros(stickiness), heartbeats)),
     ]

@@ -1,9 +1,9 @@
 //! Peer protocol versions and version negotiation.
 
 /// The newest supported version.
-pub const PEER_VERSION: u8 = 1;
-/// The oldest supported version. It will be the previous version once there is more than one.
-pub const PEER_VERSION_MIN: u8 = 1;
+pub const PEER_VERSION: u8 = 2;
+/// The oldest supported version. It will be the previous version once one has been released.
+pub const PEER_VERSION_MIN: u8 = 2;
 
 const _: () = assert!(PEER_VERSION_MIN == PEER_VERSION || PEER_VERSION_MIN + 1 == PEER_VERSION);
 

@@ -42,7 +42,14 @@ impl Consensus {
 
     fn dispatch(&mut self, from: ReplicaId, message: Message) {
         match message {
+            Message::Ping { sent_at, tick } => self.receive_ping(from.server(), sent_at, tick),
+            Message::Pong {
+                sent_at,
+                stickiness,
+                epoch,
+            } => self.receive_pong(from.server(), sent_at, stickiness, epoch),
             Message::Group(id, message) => {
+                self.observe_message(from.server(), id, &message);
                 let is_request = matches!(
                     message,
                     GroupMessage::VoteRequest(_)

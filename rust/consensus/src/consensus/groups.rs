@@ -32,7 +32,7 @@ struct Agenda {
 
 impl Agenda {
     fn update(&mut self, id: GroupId, slot: &mut Slot) {
-        let deadline = slot.group.next_tick();
+        let deadline = slot.group.deadline();
         if deadline != slot.deadline {
             if let Some(before) = std::mem::replace(&mut slot.deadline, deadline) {
                 self.deadlines.remove(&(before, id));

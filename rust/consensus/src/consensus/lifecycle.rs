@@ -91,6 +91,7 @@ impl Consensus {
         no_votes_until: Micros,
     ) -> Result<(), ConsensusError> {
         let (id, failure) = (stored.group, self.store_failure.clone());
+        let no_votes_until = no_votes_until.max(self.liveness.withdraw_unloaded(id));
         let (groups, mut io) = self.split();
         let mut group = Group::start(stored, no_votes_until, &mut io)?;
         if let Some(reason) = failure {
@@ -104,6 +105,7 @@ impl Consensus {
 
     /// Drops a running group with its pending events. Its promise not to vote outlives it.
     fn stop_group(&mut self, id: GroupId) {
+        self.with_group(id, Group::stop);
         let Some(group) = self.groups.remove(id) else {
             return;
         };
@@ -120,6 +122,7 @@ impl Consensus {
         }
         self.stop_group(group);
         self.unloaded.remove(&group);
+        self.liveness.forget_unloaded(group);
         self.write_lifecycle(group, Lifecycle::Remove);
     }
 

@@ -4,6 +4,7 @@ mod connections;
 mod dispatch;
 mod groups;
 mod lifecycle;
+mod pairs;
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -21,11 +22,13 @@ use synced_protocol::{
 
 use self::groups::RunningGroups;
 use crate::{
+    adaptive_timeout::stickiness_max,
     codec::PeerVersions,
     config::RaftConfig,
     error::{ChangeError, ConsensusError, ProposeError},
     event::RaftEvent,
-    group::{CLOCK_JUMP_MIN, Group, GroupIo, LogBudget, stickiness_max},
+    group::{CLOCK_JUMP_MIN, Group, GroupIo, LogBudget},
+    liveness::Liveness,
     members::TargetMembers,
     output::RaftOutput,
     pace::Pace,
@@ -53,6 +56,7 @@ pub struct Consensus {
     /// before it was unloaded, or before the server started.
     no_votes_until: Micros,
     peers: PeerTable,
+    liveness: Liveness,
     events: VecDeque<(GroupId, RaftEvent)>,
     last_write: WriteId,
     /// The writes that groups wait for, oldest first.
@@ -114,6 +118,7 @@ impl Consensus {
             store_failure: None,
             sweep_from: None,
             swept_at_bytes: 0,
+            liveness: Liveness::default(),
             events: VecDeque::new(),
             last_write: WriteId(0),
             written_bytes: 0,
@@ -140,6 +145,7 @@ impl Consensus {
             now: self.now,
             config: &self.config,
             peers: &mut self.peers,
+            liveness: &mut self.liveness,
             events: &mut self.events,
             last_write: &mut self.last_write,
             written_bytes: &mut self.written_bytes,
@@ -171,6 +177,7 @@ impl Consensus {
         }
         self.groups
             .update_all(|group| group.notice_time(before, now));
+        self.liveness.notice_jump(before, now);
         // A server without timers is not late, however long it has slept.
         let due = self.poll_deadline().map_or(now, |due| due.max(before));
         if self.no_votes_until > before && now.since(due) >= CLOCK_JUMP_MIN {
@@ -182,13 +189,14 @@ impl Consensus {
     pub fn peer_up(&mut self, now: Micros, server: ServerId) {
         self.set_now(now);
         self.peers.connected(server);
+        self.reset_pair(server);
     }
 
     /// Handles a lost connection to a peer.
     pub fn peer_down(&mut self, now: Micros, server: ServerId) {
         self.set_now(now);
         self.peers.disconnected(server);
-        self.for_each_group(|group, io| group.peer_down(io, server));
+        self.reset_pair(server);
     }
 
     /// Handles bytes from a peer, from any lane. `now` must be read from the clock after they
@@ -247,6 +255,7 @@ impl Consensus {
     /// Runs the timers. Call it on each wake-up, after all inputs were passed in.
     pub fn advance(&mut self, now: Micros) {
         self.set_now(now);
+        self.advance_pairs();
         while let Some((deadline, id)) = self.groups.next_deadline()
             && deadline <= now
         {
@@ -267,12 +276,11 @@ impl Consensus {
         self.with_group(group, |group, io| group.set_pace(io, pace));
     }
 
-    /// Whether a group is running and needs no ticks.
+    /// Whether a group is running and needs no ticks, because the pings between its servers stand in
+    /// for its heartbeats. A quiescent group still commits entries.
     #[must_use]
     pub fn is_quiescent(&self, group: GroupId) -> bool {
-        self.groups
-            .get(group)
-            .is_some_and(|it| it.next_tick().is_none())
+        self.groups.get(group).is_some_and(|it| !it.needs_ticks())
     }
 
     /// Starts an election without waiting for the election timeout. Does nothing if this replica
@@ -318,7 +326,10 @@ impl Consensus {
         let has_peers = self.requested_connections.as_ref();
         let has_peers = has_peers.is_some_and(|peers| !peers.is_empty());
         let ticks = self.groups.next_deadline().map(|(at, _)| at).into_iter();
-        ticks.chain(has_peers.then_some(self.next_hello)).min()
+        ticks
+            .chain(self.liveness.deadline())
+            .chain(has_peers.then_some(self.next_hello))
+            .min()
     }
 
     /// Responds to [`RaftEvent::SnapshotWanted`] with the state machine's state. `index` is the
@@ -380,13 +391,13 @@ impl Consensus {
     pub fn holds_lease(&self, group: GroupId, now: Micros) -> bool {
         self.groups
             .get(group)
-            .is_some_and(|group| group.holds_lease(now))
+            .is_some_and(|group| group.holds_lease(now, &self.liveness))
     }
 
     /// Returns the status of a group, or `None` if the group is unknown.
     #[must_use]
     pub fn status(&self, group: GroupId) -> Option<GroupStatus> {
-        let mut status = self.groups.get(group)?.status(self.now);
+        let mut status = self.groups.get(group)?.status(self.now, &self.liveness);
         status.counters.messages_refused += self.rejected_messages;
         status.counters.messages_stale += self.stale_messages;
         Some(status)

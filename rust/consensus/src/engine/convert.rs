@@ -65,7 +65,10 @@ pub(crate) fn message_into(from: ReplicaId, message: GroupMessage) -> Option<Mes
         GroupMessage::SnapshotOffer(_)
         | GroupMessage::SnapshotChunk(_)
         | GroupMessage::SnapshotResponse(_)
-        | GroupMessage::Committed { .. } => {
+        | GroupMessage::Committed { .. }
+        | GroupMessage::Fortify { .. }
+        | GroupMessage::FortifyResponse { .. }
+        | GroupMessage::Defortify { .. } => {
             return None;
         }
     };

@@ -19,27 +19,55 @@ impl Group {
         self.election.notice_time(before, now);
     }
 
+    /// Runs the timers, once the [deadline](Self::deadline) has passed.
     pub(crate) fn advance(&mut self, io: &mut GroupIo<'_>) {
+        if self.fortification.is_quiescent() {
+            return self.run_watchdog(io);
+        }
         for _ in 0..self.election.due_ticks(io.now) {
-            if self.failure.is_none() {
+            if self.needs_ticks() {
                 self.tick(io);
             }
         }
     }
 
-    /// Returns the time of the next tick. A leader without followers and a replica that cannot
-    /// campaign need no ticks.
-    pub(crate) fn next_tick(&self) -> Option<Micros> {
-        let needs_ticks = if self.is_leader() {
+    pub(crate) fn deadline(&self) -> Option<Micros> {
+        if self.needs_ticks() {
+            Some(self.election.next_tick())
+        } else {
+            self.fortification.watchdog()
+        }
+    }
+
+    /// Whether this replica ticks. A leader without followers, a replica that cannot campaign and a
+    /// quiescent replica do not.
+    pub(crate) fn needs_ticks(&self) -> bool {
+        if self.failure.is_some()
+            || self.fortification.is_quiescent()
+            || self.is_quiescent_follower()
+        {
+            return false;
+        }
+        if self.is_leader() {
             !self.is_serving() || !self.is_only_member() || self.target_members.is_some()
         } else {
             self.engine.raft.promotable()
-        };
-        (needs_ticks && self.failure.is_none()).then(|| self.election.next_tick())
+        }
     }
 
     pub(crate) fn set_pace(&mut self, io: &mut GroupIo<'_>, pace: Pace) {
-        self.election.set_pace(io, pace, self.is_leader());
+        if pace == self.election.pace() {
+            return;
+        }
+        self.change_ping_pace(io, pace);
+        self.election.set_pace(pace);
+        if self.is_leader() {
+            self.election.tick_now(io);
+        } else if self.lost_leader.is_some() {
+            self.schedule_campaign(io);
+        } else if self.engine.raft.leader_id == raft::INVALID_ID {
+            self.election.pace_election(io);
+        }
     }
 
     /// The time until which this replica has promised not to vote.
@@ -56,6 +84,7 @@ impl Group {
             || !is_free
             || !raft.promotable()
             || self.has_unstored_vote()
+            || self.is_quiescent_follower()
             || self.election.has_recent_contact(io)
             || !self.may_campaign(io)
         {
@@ -64,8 +93,7 @@ impl Group {
         // raft-rs refuses while a membership change is not applied. The timeout then takes over.
         let _ = self.engine.campaign();
         self.engine.raft.election_elapsed = 0;
-        self.election.record_campaign(io.config);
-        self.counters.elections_started += 1;
+        self.record_campaign(io);
         self.process_ready(io);
     }
 
@@ -88,6 +116,7 @@ impl Group {
         }
         self.retry_snapshots(io);
         self.advance_membership(io);
+        self.fortify(io);
     }
 
     fn tick_follower(&mut self, io: &GroupIo<'_>) {
@@ -98,6 +127,9 @@ impl Group {
         let timeout = self.election.election_timeout(io, &self.members, self.own);
         let raft = &mut self.engine.raft;
         raft.set_randomized_election_timeout(timeout);
+        if self.lost_leader.is_some() {
+            raft.election_elapsed = timeout;
+        }
         let campaign_due = raft.promotable() && raft.election_elapsed + 1 >= timeout;
         if campaign_due && !self.may_campaign(io) {
             return;
@@ -107,15 +139,35 @@ impl Group {
         }
         self.engine.tick();
         if campaign_due && self.engine.raft.state != StateRole::Follower {
-            self.election.record_campaign(io.config);
-            self.counters.elections_started += 1;
+            self.record_campaign(io);
+        }
+    }
+
+    fn record_campaign(&mut self, io: &GroupIo<'_>) {
+        self.lost_leader = None;
+        self.election.record_campaign(io);
+        self.counters.elections_started += 1;
+    }
+
+    /// Whether this replica has promised a leader not to vote yet.
+    fn sticks_to_leader(&self, io: &GroupIo<'_>) -> bool {
+        self.election.sticks_to_leader(io)
+            || self
+                .watcher(io)
+                .is_some_and(|it| io.now < it.promised_until())
+    }
+
+    fn has_recent_contact(&self, io: &GroupIo<'_>) -> bool {
+        match self.watcher(io).filter(|_| self.is_quiescent_follower()) {
+            Some(watcher) => watcher.has_recent_contact(io.now),
+            None => self.election.has_recent_contact(io),
         }
     }
 
     /// Whether this replica may campaign. A single voter waits until its entries are stored,
     /// because it wins immediately and raft-rs does not expect unstored entries at that point.
     fn may_campaign(&self, io: &GroupIo<'_>) -> bool {
-        !self.election.sticks_to_leader(io)
+        !self.sticks_to_leader(io)
             && !self.has_unstored_snapshot()
             && (self.unstored.is_empty() || members::all_voters(&self.members).len() > 1)
     }
@@ -134,12 +186,12 @@ impl Group {
             return false;
         }
 
-        self.election.sticks_to_leader(io)
-            || (request.pre_vote && self.election.has_recent_contact(io))
+        self.sticks_to_leader(io)
+            || (request.pre_vote && self.has_recent_contact(io))
             || (self.is_leader() && self.leader_transfer.is_none())
     }
 
-    /// Steps down without notifying the followers, whose election timeouts will expire.
+    /// Steps down without naming a successor. The followers' election timeouts will expire.
     pub(super) fn step_down(&mut self) {
         let term = self.term();
         self.engine.raft.become_follower(term, raft::INVALID_ID);
@@ -148,6 +200,10 @@ impl Group {
     /// Restarts the election timeout after any message from the leader of the current term.
     pub(super) fn record_leader_contact(&mut self, io: &GroupIo<'_>, leader: ReplicaId) {
         self.engine.raft.election_elapsed = 0;
-        self.election.record_leader_contact(io, leader);
+        if self.lost_leader.take().is_some() {
+            self.election.restart(io);
+        }
+        self.election
+            .record_leader_contact(io, leader, self.support.is_none());
     }
 }

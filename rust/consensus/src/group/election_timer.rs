@@ -6,11 +6,13 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::{
-    adaptive_timeout::{AdaptiveTimeout, TICKS_MAX},
-    io::GroupIo,
+use super::io::GroupIo;
+use crate::{
+    adaptive_timeout::{AdaptiveTimeout, stickiness_max, ticks_less_half},
+    config::RaftConfig,
+    members,
+    pace::Pace,
 };
-use crate::{config::RaftConfig, members, pace::Pace};
 
 /// The maximum number of missed ticks to run after a stall. This lets queued messages be handled
 /// before the leader is presumed dead.
@@ -21,6 +23,12 @@ pub(crate) const CLOCK_JUMP_MIN: Micros = Micros::from_millis(200);
 
 /// The maximum number of times that the election timeout doubles.
 pub(super) const TIMEOUT_DOUBLINGS_MAX: u32 = 5;
+
+/// The campaigns of dormant groups are spread over this many steps of a sixteenth of their tick, so
+/// that they do not delay each other or the groups that have players.
+const DORMANT_STEPS: usize = 64;
+/// The maximum number of times that the tick doubles while campaigns find no quorum.
+const BACKOFF_DOUBLINGS_MAX: u32 = 8;
 
 /// Timers and counters for elections.
 #[derive(Debug)]
@@ -35,6 +43,8 @@ pub(super) struct ElectionTimer {
     next_tick: Micros,
     /// The time of the last contact with a leader.
     last_contact: Option<Micros>,
+    /// Whether heartbeats were expected after that contact, so that a gap counts as silence.
+    expects_heartbeats: bool,
     /// The last known leader.
     last_leader: Option<ReplicaId>,
     /// The number of campaigns since the last contact with a leader.
@@ -56,6 +66,7 @@ impl ElectionTimer {
             rotation: group.0.saturating_sub(1) as usize,
             next_tick: io.now,
             last_contact: None,
+            expects_heartbeats: false,
             last_leader: None,
             campaigns: 0,
             failed_elections: 0,
@@ -113,12 +124,16 @@ impl ElectionTimer {
     /// They also grow when heartbeat responses are late, as on a busy machine, because the lease
     /// must last until the responses arrive.
     pub(super) fn pace_leader(&mut self, io: &GroupIo<'_>) {
-        let config = io.config;
-        let ticks = self
+        self.tick = self
             .adaptive_timeout
-            .ticks(io.now, config.election_ticks as usize);
-        let adapted = Micros(config.tick.0 * ticks as u64 / u64::from(config.election_ticks));
-        self.tick = adapted.max(self.pace.min(Pace::Idle).tick(config));
+            .tick(io.now, io.config)
+            .max(self.paced_tick(io.config));
+    }
+
+    /// The tick length for the pace. Only pings are ever slower than the idle pace, so that a dormant
+    /// group gets its work done and quiesces.
+    fn paced_tick(&self, config: &RaftConfig) -> Micros {
+        self.pace.min(Pace::Idle).tick(config)
     }
 
     /// Records that a quorum has acknowledged a heartbeat sent after `before`. Delay that results
@@ -145,8 +160,7 @@ impl ElectionTimer {
         stickiness
     }
 
-    /// Returns half a tick less than the shortest election timeout, because another follower may
-    /// have received the leader's message that much earlier.
+    /// Returns half a tick less than the shortest election timeout.
     fn stickiness(&self, io: &GroupIo<'_>) -> Micros {
         let ticks = self.adapted_timeout(io, io.config.election_ticks as usize);
         ticks_less_half(ticks as u64, self.tick)
@@ -154,9 +168,8 @@ impl ElectionTimer {
 
     /// Returns the shortest election timeout in ticks of the current length, and at least `least`.
     fn adapted_timeout(&self, io: &GroupIo<'_>, least: usize) -> usize {
-        let adapted = self.adaptive_timeout.ticks(io.now, 0) as u64;
-        let adapted = (adapted * io.config.tick.0).div_ceil(self.tick.0);
-        least.max(adapted as usize)
+        self.adaptive_timeout
+            .ticks_of(io.now, io.config, self.tick, least)
     }
 
     /// Returns the election timeout in ticks. Timeouts are staggered by server id. In the first
@@ -200,10 +213,16 @@ impl ElectionTimer {
     }
 
     /// Records any message from the leader of the current term.
-    pub(super) fn record_leader_contact(&mut self, io: &GroupIo<'_>, leader: ReplicaId) {
+    pub(super) fn record_leader_contact(
+        &mut self,
+        io: &GroupIo<'_>,
+        leader: ReplicaId,
+        expects_heartbeats: bool,
+    ) {
         // If this replica has campaigned since, the silence was a partition rather than a slow
         // leader.
         if let Some(last_contact) = self.last_contact
+            && self.expects_heartbeats
             && self.last_leader == Some(leader)
             && self.campaigns == 0
         {
@@ -213,6 +232,7 @@ impl ElectionTimer {
             adaptive_timeout.record_silence(io.now, silence.since(expected), io.config.tick);
         }
         self.last_contact = Some(io.now);
+        self.expects_heartbeats = expects_heartbeats;
         self.last_leader = Some(leader);
         self.campaigns = 0;
         self.failed_elections = 0;
@@ -220,18 +240,84 @@ impl ElectionTimer {
     }
 
     /// Resets the campaign state after this replica has become the leader.
-    pub(super) const fn reset_campaigns(&mut self, own: ReplicaId) {
+    pub(super) fn start_leading(&mut self, io: &GroupIo<'_>, own: ReplicaId) {
+        self.set_tick(io, io.config.tick);
         self.last_leader = Some(own);
         self.campaigns = 0;
         self.failed_elections = 0;
     }
 
-    /// Sets the pace. On a leader, a change takes effect with an immediate tick.
-    pub(super) fn set_pace(&mut self, io: &GroupIo<'_>, pace: Pace, is_leader: bool) {
-        if std::mem::replace(&mut self.pace, pace) != pace && is_leader {
-            self.pace_leader(io);
-            self.next_tick = io.now;
-        }
+    pub(super) const fn pace(&self) -> Pace {
+        self.pace
+    }
+
+    pub(super) const fn set_pace(&mut self, pace: Pace) {
+        self.pace = pace;
+    }
+
+    /// Changes the tick length, and brings the next tick forward if it is shorter.
+    fn set_tick(&mut self, io: &GroupIo<'_>, tick: Micros) {
+        self.tick = tick;
+        self.next_tick = self.next_tick.min(io.now + tick);
+    }
+
+    /// Makes a leader tick at once.
+    pub(super) fn tick_now(&mut self, io: &GroupIo<'_>) {
+        self.pace_leader(io);
+        self.next_tick = io.now;
+    }
+
+    /// Makes a follower tick again, at its own pace.
+    pub(super) fn restart(&mut self, io: &GroupIo<'_>) {
+        self.tick = self.paced_tick(io.config);
+        self.next_tick = io.now + self.tick;
+    }
+
+    /// Applies a new pace to a replica without a leader.
+    pub(super) fn pace_election(&mut self, io: &GroupIo<'_>) {
+        self.campaigns = self.campaigns.min(1);
+        self.set_tick(
+            io,
+            if self.campaigns == 0 {
+                self.paced_tick(io.config)
+            } else {
+                io.config.tick
+            },
+        );
+    }
+
+    /// Sets the next tick to the time at which this replica campaigns, given that the leader's last
+    /// ping was at `last_ping`. A group whose pace is slower than its pair's waits longer.
+    pub(super) fn schedule_campaign(
+        &mut self,
+        io: &GroupIo<'_>,
+        last_ping: Micros,
+        members: &Members,
+        own: ReplicaId,
+    ) {
+        let config = io.config;
+        let (ticks, tick) = (u64::from(config.election_ticks), self.pace.tick(config).0);
+        let steps = if self.pace == Pace::Dormant {
+            self.rotation % DORMANT_STEPS
+        } else {
+            0
+        };
+        let timeout = last_ping + Micros(tick * ticks + tick / 16 * steps as u64);
+        // The other followers also stick to the leader after its last entry.
+        let unstuck = self
+            .last_contact
+            .map(|at| at + Micros(config.tick.0 * ticks));
+        let stagger =
+            (self.paced_tick(config).0 / 2).max(config.tick.0) * u64::from(config.stagger_ticks);
+        let rank = self.election_rank(members, own) as u64;
+        self.next_tick =
+            io.now.max(timeout).max(unstuck.unwrap_or_default()) + Micros(stagger * rank);
+        self.tick = config.tick;
+    }
+
+    /// Grants no votes before `until`.
+    pub(super) fn promise(&mut self, until: Micros) {
+        self.no_votes_until = self.no_votes_until.max(until);
     }
 
     /// Returns whether the last leader contact is too recent for this replica to campaign.
@@ -244,23 +330,11 @@ impl ElectionTimer {
         self.failed_elections += 1;
     }
 
-    pub(super) const fn record_campaign(&mut self, config: &RaftConfig) {
-        self.tick = config.tick;
-        self.campaigns += 1;
+    /// Counts a campaign. Repeated campaigns slow down to the group's pace, so that a server without
+    /// a quorum is not kept busy by its many groups.
+    pub(super) fn record_campaign(&mut self, io: &GroupIo<'_>) {
+        let tick = Micros(io.config.tick.0 << (self.campaigns / 2).min(BACKOFF_DOUBLINGS_MAX));
+        self.set_tick(io, tick.min(self.pace.tick(io.config)));
+        self.campaigns = self.campaigns.saturating_add(1);
     }
-}
-
-/// The maximum leader stickiness, on the replica's own clock. A replica also grants no votes for
-/// this long after a restart.
-pub(crate) const fn stickiness_max(config: &RaftConfig) -> Micros {
-    let ticks = if config.election_ticks as usize > TICKS_MAX {
-        config.election_ticks as u64
-    } else {
-        TICKS_MAX as u64
-    };
-    ticks_less_half(ticks, config.tick)
-}
-
-const fn ticks_less_half(ticks: u64, tick: Micros) -> Micros {
-    Micros(tick.0 * ticks - tick.0 / 2)
 }

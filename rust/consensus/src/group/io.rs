@@ -9,13 +9,14 @@ use synced_protocol::{
 };
 
 use super::log_budget::LogBudget;
-use crate::{config::RaftConfig, event::RaftEvent, peers::PeerTable};
+use crate::{config::RaftConfig, event::RaftEvent, liveness::Liveness, peers::PeerTable};
 
 /// The server's resources that a group uses.
 pub(crate) struct GroupIo<'a> {
     pub(crate) now: Micros,
     pub(crate) config: &'a RaftConfig,
     pub(crate) peers: &'a mut PeerTable,
+    pub(crate) liveness: &'a mut Liveness,
     pub(crate) events: &'a mut VecDeque<(GroupId, RaftEvent)>,
     /// The writes that groups wait for, oldest first.
     pub(crate) awaited_writes: &'a mut VecDeque<(WriteId, GroupId)>,

@@ -1,23 +1,21 @@
 //! The leader lease, during which no other leader can be elected.
 //!
 //! A follower that receives a heartbeat grants no votes for a while (see
-//! [`stickiness_max`](super::election::stickiness_max)). Its response includes that duration,
+//! [`stickiness_max`](crate::adaptive_timeout::stickiness_max)). Its response includes that duration,
 //! because configurations may differ during a rolling restart that raises the timeout. Lowering the
 //! timeout is unsafe, as [`RaftConfig::election_ticks`](crate::RaftConfig::election_ticks)
 //! explains.
 //!
 //! A heartbeat is always received after it was sent. Once a quorum has responded, the lease
 //! therefore runs from the send time on the leader's clock, minus an allowance for clock drift. The
-//! lease in raft-rs counts ticks from the time of receipt, which is not accurate enough.
+//! lease in raft-rs counts ticks from the time of receipt, which is not accurate enough. The pongs of
+//! a follower that [supports](crate::liveness) the leader count like its heartbeat responses.
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use synced_protocol::{id::ReplicaId, store::Members, time::Micros};
 
 use crate::members::{all_voters, quorum_reached};
-
-/// Clock rates may differ by 1/100, which is 100 times the drift of a quartz oscillator.
-const DRIFT: u64 = 100;
 
 /// Heartbeat responses, and the lease that follows from them.
 #[derive(Debug, Default)]
@@ -42,15 +40,21 @@ impl LeaderLease {
         self.revoked = false;
     }
 
-    /// Records the response to a heartbeat sent at `sent_at`. The replica grants no votes for
-    /// `stickiness` after that time, on its own clock.
-    pub(super) fn acknowledge(&mut self, replica: ReplicaId, sent_at: Micros, stickiness: Micros) {
-        let until = sent_at + (stickiness - Micros(stickiness.0.div_ceil(DRIFT)));
+    /// Records the response to a heartbeat sent at `sent_at`.
+    pub(super) fn acknowledge(&mut self, replica: ReplicaId, sent_at: Micros) {
         let latest = self.acknowledged.entry(replica).or_default();
         *latest = sent_at.max(*latest);
+        self.record_contact(replica);
+    }
+
+    /// Records that a replica grants no votes before `until`, on this server's clock.
+    pub(super) fn extend(&mut self, replica: ReplicaId, until: Micros) {
         let latest = self.no_votes_until.entry(replica).or_default();
         *latest = until.max(*latest);
-        self.record_contact(replica);
+    }
+
+    pub(super) fn set_silence(&mut self, replica: ReplicaId, ticks: u32) {
+        self.silence.insert(replica, ticks);
     }
 
     /// Records a message from a replica.
@@ -99,8 +103,14 @@ impl LeaderLease {
         quorum_reached(members, answered)
     }
 
-    /// Returns the time at which the lease expires.
-    pub(super) fn until(&self, members: &Members, own: ReplicaId) -> Option<Micros> {
+    /// Returns the time at which the lease expires. `pongs` returns the end of a replica's promise
+    /// to its pair of servers.
+    pub(super) fn until(
+        &self,
+        members: &Members,
+        own: ReplicaId,
+        pongs: impl Fn(ReplicaId) -> Option<Micros>,
+    ) -> Option<Micros> {
         if self.revoked {
             return None;
         }
@@ -108,7 +118,10 @@ impl LeaderLease {
             if replica == own {
                 Some(Micros(u64::MAX))
             } else {
-                self.no_votes_until.get(&replica).copied()
+                self.no_votes_until
+                    .get(&replica)
+                    .copied()
+                    .max(pongs(replica))
             }
         };
         quorum_reached(members, no_votes_until)

@@ -4,11 +4,7 @@
 use synced_protocol::id::{ReplicaId, ServerId};
 
 use super::{Group, GroupIo, LeaderTransfer};
-use crate::{
-    codec::{GroupMessage, Message},
-    error::ChangeError,
-    output::PeerLane,
-};
+use crate::{codec::GroupMessage, error::ChangeError};
 
 impl Group {
     pub(crate) fn transfer(
@@ -28,6 +24,7 @@ impl Group {
                 .ok_or(ChangeError::InvalidTransferee(server))?,
         };
 
+        self.wake(io);
         self.propose_queued(io);
         self.lease.revoke();
         // An earlier transferee may still campaign, even if the target has changed.
@@ -52,9 +49,8 @@ impl Group {
 
     /// Whether a replica is connected and has sent a message within the election timeout.
     pub(super) fn is_reachable(&self, io: &GroupIo<'_>, replica: ReplicaId) -> bool {
-        let silence = self.lease.silence(replica);
-        io.peers.is_connected(replica.server())
-            && silence.is_some_and(|ticks| ticks < io.config.election_ticks)
+        self.silence(io, replica)
+            .is_some_and(|ticks| ticks < io.config.election_ticks)
     }
 
     fn transferee(&self, io: &GroupIo<'_>, server: ServerId) -> Option<ReplicaId> {
@@ -105,11 +101,7 @@ impl Group {
         self.record_timeout_now();
         if let Some(transferee) = self.best_transferee(io) {
             let timeout_now = GroupMessage::TimeoutNow { term: self.term() };
-            io.peers.send(
-                transferee,
-                PeerLane::Frame,
-                &Message::Group(self.id, timeout_now),
-            );
+            self.send_frame(io, transferee, timeout_now);
         }
         self.step_down();
     }

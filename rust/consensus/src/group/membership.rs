@@ -50,6 +50,7 @@ impl Group {
         }
         check(&target, self.keeps_learners).map_err(ChangeError::Members)?;
 
+        self.wake(io);
         self.target_members = Some(target);
         self.peers_changed = true;
         self.advance_membership(io);

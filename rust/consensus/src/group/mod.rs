@@ -1,9 +1,9 @@
 //! [`Group`]: one Raft group, driving a `RawNode` of raft-rs.
 
-mod adaptive_timeout;
 mod apply;
 mod election;
 mod election_timer;
+mod fortification;
 mod io;
 mod leader_lease;
 mod leader_transfer;
@@ -18,6 +18,7 @@ mod snapshots;
 mod stall_detector;
 mod start;
 mod status;
+mod support;
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -32,20 +33,24 @@ use synced_protocol::{
 
 use self::{
     election_timer::ElectionTimer,
+    fortification::Fortification,
     leader_lease::LeaderLease,
     proposal_queue::ProposalQueue,
     snapshots::{IncomingSnapshot, OutgoingSnapshot},
     stall_detector::StallDetector,
+    support::{LostLeader, Support},
 };
 use crate::{
+    codec::{GroupMessage, Message},
     engine::RaftLog,
     event::RaftEvent,
     members::{self, TargetMembers},
+    output::PeerLane,
     status::RaftCounters,
 };
 
 pub(crate) use self::{
-    election_timer::{CLOCK_JUMP_MIN, stickiness_max},
+    election_timer::CLOCK_JUMP_MIN,
     io::{GroupIo, queue_write},
     log_budget::LogBudget,
 };
@@ -65,6 +70,9 @@ pub(crate) struct Group {
     unstored: VecDeque<UnstoredReady>,
     election: ElectionTimer,
     lease: LeaderLease,
+    fortification: Fortification,
+    support: Option<Support>,
+    lost_leader: Option<LostLeader>,
     stall_detector: StallDetector,
     /// Set while this replica is the leader.
     leadership: Option<Leadership>,
@@ -175,6 +183,11 @@ impl Group {
 
     fn emit(&self, io: &mut GroupIo<'_>, event: RaftEvent) {
         io.events.push_back((self.id, event));
+    }
+
+    fn send_frame(&self, io: &mut GroupIo<'_>, to: ReplicaId, message: GroupMessage) {
+        io.peers
+            .send(to, PeerLane::Frame, &Message::Group(self.id, message));
     }
 
     fn write(&self, io: &mut GroupIo<'_>, fill: impl FnOnce(&mut StoreWrite)) -> WriteId {

@@ -57,6 +57,7 @@ impl Group {
         let _ = self.engine.raft.step(message);
         self.proposals
             .set_last(self.engine.raft.raft_log.last_index());
+        self.start_watchdog(io);
         self.process_ready(io);
     }
 }

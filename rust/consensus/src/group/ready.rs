@@ -13,10 +13,9 @@ use synced_protocol::{
 
 use super::{Group, GroupIo, Leadership, UnstoredReady};
 use crate::{
-    codec::{Heartbeat, Message},
+    codec::Heartbeat,
     engine::{entry_from, message_from},
     event::RaftEvent,
-    output::PeerLane,
 };
 
 impl Group {
@@ -198,8 +197,7 @@ impl Group {
                     self.record_timeout_now();
                 }
                 if let Some(message) = message_from(&message) {
-                    io.peers
-                        .send(to, PeerLane::Frame, &Message::Group(self.id, message));
+                    self.send_frame(io, to, message);
                 }
             }
         }
@@ -208,8 +206,12 @@ impl Group {
     /// Reports a change of the term, the leader or this replica's role.
     fn update_role(&mut self, io: &mut GroupIo<'_>) {
         let (term, is_leader) = (self.term(), self.is_leader());
+        self.notice_term(io);
         let led = self.leadership.map(|leadership| leadership.term);
-        if led.is_some() && (!is_leader || led != Some(term)) {
+        if let Some(led) = led
+            && (!is_leader || led != term)
+        {
+            self.defortify(io, led);
             self.end_leadership();
         }
         if is_leader && led != Some(term) {
@@ -218,7 +220,7 @@ impl Group {
                 serving: false,
             });
             self.counters.elections_won += 1;
-            self.election.reset_campaigns(self.own);
+            self.election.start_leading(io, self.own);
         }
         if !self.is_serving() && self.failure.is_none() {
             let leader = if is_leader {

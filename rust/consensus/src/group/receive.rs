@@ -9,17 +9,21 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::{Group, GroupIo, election_timer::stickiness_max};
+use super::{Group, GroupIo};
 use crate::{
-    codec::{GroupMessage, Heartbeat, INDEX_LIMIT, Message},
+    adaptive_timeout::promise_end,
+    codec::{GroupMessage, Heartbeat, INDEX_LIMIT},
     engine::message_into,
-    output::PeerLane,
 };
 
 impl Group {
     pub(crate) fn receive(&mut self, io: &mut GroupIo<'_>, from: ReplicaId, message: GroupMessage) {
         if self.failure.is_some() {
             return;
+        }
+        self.notice_abdication(io, from, &message);
+        if matches!(message, GroupMessage::VoteRequest(_)) {
+            self.renew_support(io, from.server());
         }
         self.lease.record_contact(from);
         let (matched, announced) = (self.matched(from), self.announced);
@@ -30,29 +34,34 @@ impl Group {
                 self.receive_snapshot_response(io, from, response)
             }
             GroupMessage::Committed { term, index } => self.learn_commit(io, from, term, index),
+            GroupMessage::Fortify { term, tick } => self.receive_fortify(io, from, term, tick),
+            GroupMessage::FortifyResponse { term, epoch } => {
+                self.receive_fortify_response(io, from, term, epoch)
+            }
+            GroupMessage::Defortify { .. } => {}
             message => self.receive_raft_message(io, from, message),
         }
         self.process_ready(io);
+        self.review_follower(io, from);
         if self.is_leader() && matched < announced && matched < self.matched(from) {
             self.announce_to(io, from);
         }
     }
 
     /// The last entry that a replica is known to have.
-    fn matched(&self, replica: ReplicaId) -> u64 {
+    pub(super) fn matched(&self, replica: ReplicaId) -> u64 {
         let progress = self.engine.raft.prs().get(replica.0);
         progress.map_or(0, |progress| progress.matched)
     }
 
-    /// Sends a follower the commit index, capped at its match index. If the message is lost, the
-    /// next heartbeat carries the index.
+    /// Sends a follower the commit index, capped at its match index. If the message is lost with
+    /// its connection, the next heartbeat carries the index.
     pub(super) fn announce_to(&self, io: &mut GroupIo<'_>, follower: ReplicaId) {
         let committed = GroupMessage::Committed {
             term: self.term(),
             index: self.announced.min(self.matched(follower)),
         };
-        let message = Message::Group(self.id, committed);
-        io.peers.send(follower, PeerLane::Frame, &message);
+        self.send_frame(io, follower, committed);
     }
 
     fn learn_commit(&mut self, io: &GroupIo<'_>, from: ReplicaId, term: u64, index: u64) {
@@ -208,10 +217,12 @@ impl Group {
             return;
         }
         if self.is_leader() && heartbeat.term == self.term() {
-            let stickiness = stickiness.min(stickiness_max(io.config));
             let before = self.lease.answered(&self.members, self.own);
-            self.lease.acknowledge(from, sent_at, stickiness);
+            self.lease.acknowledge(from, sent_at);
+            self.lease
+                .extend(from, promise_end(io.config, sent_at, stickiness));
             if let Some(before) = before
+                && before >= self.fortification.woke_at()
                 && self.lease.answered(&self.members, self.own) > Some(before)
             {
                 self.election.record_quorum_contact(io, before);
@@ -228,12 +239,17 @@ impl Group {
         self.process_ready(io);
     }
 
-    /// Handles a lost connection to a server. All messages in flight are lost.
-    pub(crate) fn peer_down(
+    /// Handles a lost or new connection to a server. All messages in flight are lost.
+    pub(crate) fn reset_peer(
         &mut self,
         io: &mut GroupIo<'_>,
         server: synced_protocol::id::ServerId,
     ) {
+        self.forget_leader(io, server);
+        if !self.is_leader() {
+            return;
+        }
+        self.forget_follower(io, server);
         let replicas: Vec<ReplicaId> = crate::members::all(&self.members)
             .filter(|replica| replica.server() == server)
             .collect();
@@ -241,6 +257,7 @@ impl Group {
             self.cancel_snapshot(replica);
             self.engine.report_unreachable(replica.0);
         }
+        self.review_quiescence(io);
         self.process_ready(io);
     }
 
@@ -253,6 +270,7 @@ impl Group {
             self.hand_over_and_step_down(io);
         }
         self.process_ready(io);
+        self.withdraw_support(io);
         self.failure = Some(reason);
         self.unstored.clear();
         self.incoming_snapshot = None;
@@ -261,9 +279,13 @@ impl Group {
     /// Whether raft-rs needs a follower's heartbeat response.
     fn needs_heartbeat_response(&mut self, replica: ReplicaId, now: Micros) -> bool {
         let last = self.engine.raft.raft_log.last_index();
-        let Some(progress) = self.engine.raft.prs().get(replica.0) else {
+        let Some(progress) = self.engine.raft.mut_prs().get_mut(replica.0) else {
             return false;
         };
+        // raft-rs would keep probing a follower that lacks nothing until the next entry.
+        if progress.state == ProgressState::Probe && progress.matched == last {
+            progress.become_replicate();
+        }
         let replicates = progress.state == ProgressState::Replicate && !progress.ins.full();
         let matched = progress.matched;
         !replicates || self.stall_detector.has_stalled(replica, matched, now) && matched < last

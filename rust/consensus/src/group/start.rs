@@ -13,6 +13,7 @@ use synced_protocol::{
 use super::{
     Group, GroupIo,
     election_timer::{ElectionTimer, TIMEOUT_DOUBLINGS_MAX},
+    fortification::Fortification,
     leader_lease::LeaderLease,
     proposal_queue::ProposalQueue,
     stall_detector::StallDetector,
@@ -76,6 +77,9 @@ impl Group {
             unstored: std::collections::VecDeque::new(),
             election: ElectionTimer::new(io, id, no_votes_until),
             lease: LeaderLease::default(),
+            fortification: Fortification::default(),
+            support: None,
+            lost_leader: None,
             stall_detector: StallDetector::default(),
             leadership: None,
             reported_leader: None,

@@ -10,18 +10,24 @@ use synced_protocol::{
 
 use super::Group;
 use crate::{
+    liveness::{Liveness, Pinger},
     members,
     status::{GroupStatus, LogPosition, RaftRole, ReplicaStatus},
 };
 
 impl Group {
     /// Whether this replica leads and no other leader can have been elected.
-    pub(crate) fn holds_lease(&self, now: Micros) -> bool {
-        let until = || self.lease.until(&self.members, self.own);
+    pub(crate) fn holds_lease(&self, now: Micros, liveness: &Liveness) -> bool {
+        let pongs = |it| {
+            self.fortification
+                .supporter(liveness, it)
+                .map(Pinger::promised_until)
+        };
+        let until = || self.lease.until(&self.members, self.own, pongs);
         self.is_serving() && self.is_leader() && until().is_some_and(|until| now < until)
     }
 
-    pub(crate) fn status(&self, now: Micros) -> GroupStatus {
+    pub(crate) fn status(&self, now: Micros, liveness: &Liveness) -> GroupStatus {
         let hard_state = self.hard_state();
         GroupStatus {
             replica: self.own,
@@ -35,7 +41,7 @@ impl Group {
             snapshot: self.engine.store().snapshot().index,
             log_bytes: self.engine.store().bytes_since_snapshot(),
             members: self.members.clone(),
-            peers: self.peers(now),
+            peers: self.peers(now, liveness),
             counters: self.counters,
             failure: self.failure.clone(),
         }
@@ -61,18 +67,18 @@ impl Group {
         }
     }
 
-    fn peers(&self, now: Micros) -> Vec<ReplicaStatus> {
+    fn peers(&self, now: Micros, liveness: &Liveness) -> Vec<ReplicaStatus> {
         if !self.is_leader() {
             return Vec::new();
         }
         let replicas: BTreeSet<ReplicaId> = members::all(&self.members).collect();
         let others = replicas.into_iter().filter(|replica| *replica != self.own);
         others
-            .filter_map(|replica| self.peer(now, replica))
+            .filter_map(|replica| self.peer(now, liveness, replica))
             .collect()
     }
 
-    fn peer(&self, now: Micros, replica: ReplicaId) -> Option<ReplicaStatus> {
+    fn peer(&self, now: Micros, liveness: &Liveness, replica: ReplicaId) -> Option<ReplicaStatus> {
         let raft = &self.engine.raft;
         let progress = raft.prs().get(replica.0)?;
         Some(ReplicaStatus {
@@ -84,6 +90,11 @@ impl Group {
             silence: self
                 .lease
                 .acknowledged(replica)
+                .max(
+                    self.fortification
+                        .supporter(liveness, replica)
+                        .and_then(Pinger::answered_at),
+                )
                 .map(|sent_at| now.since(sent_at)),
         })
     }

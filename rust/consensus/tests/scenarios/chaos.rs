@@ -59,7 +59,7 @@ fn inject_fault(cluster: &mut TestCluster) {
     let all: Vec<ServerId> = cluster.server_ids();
     let [one, other] = [(); 2].map(|()| *cluster.random.choose(&all).unwrap());
     let alive = cluster.is_alive(one);
-    match cluster.random.below(12) {
+    match cluster.random.below(13) {
         0 | 1 if alive && cluster.alive().len() > 2 => cluster.kill(one),
         0..=3 if !alive => cluster.start(one),
         4 => cluster.network().block((one, other)),
@@ -71,7 +71,13 @@ fn inject_fault(cluster: &mut TestCluster) {
             cluster.pause(one, until);
         }
         9 if alive => {
-            let _ = cluster.act(one, |consensus, _| consensus.transfer(GROUP, None));
+            let group = *cluster.random.choose(&cluster.groups).unwrap();
+            let _ = cluster.act(one, |consensus, _| consensus.transfer(group, None));
+        }
+        12 if alive => {
+            for group in cluster.groups.clone().into_iter().filter(|it| *it != GROUP) {
+                cluster.unload(one, group);
+            }
         }
         10 | 11 => change_paces(cluster),
         _ => {}
@@ -96,6 +102,7 @@ fn change_paces(cluster: &mut TestCluster) {
 fn hurry_all(cluster: &mut TestCluster) {
     for (id, group) in replicas(cluster) {
         cluster.act(id, |consensus, now| {
+            consensus.load_group(group);
             consensus.set_pace(group, now, Pace::Fast)
         });
     }
@@ -140,6 +147,18 @@ fn run_faults(seed: u64, groups: &[GroupId], durability: Durability) {
         assert_eq!(cluster.state(id).entries[&index.0], "at last");
         assert_eq!(cluster.status(id).failure, None);
     }
+    for &group in groups {
+        let is_quiescent = |c: &TestCluster, id| c.server(id).consensus().is_quiescent(group);
+        cluster.run_until(Micros::from_secs(2), |c| {
+            c.alive().into_iter().all(|id| is_quiescent(c, id))
+        });
+        let leader = cluster.leader_of(group).unwrap();
+        let index = cluster.propose(leader, group, "finally").unwrap();
+        cluster.run_until(Micros::from_secs(1), |c| {
+            c.running()
+                .all(|(_, server, _)| server.state(group).last() == index)
+        });
+    }
 }
 
 #[test]
@@ -157,9 +176,10 @@ fn committed_entries_survive_power_failures_with_slow_disks() {
 }
 
 #[test]
-fn two_groups_on_the_same_servers_survive_random_faults() {
-    for seed in seeds(2 << 32) {
-        run_faults(seed, &[GROUP, OTHER], Durability::Memory);
+fn groups_that_share_pings_survive_random_faults() {
+    let groups: Vec<GroupId> = (0..6).map(GroupId).collect();
+    for seed in seeds(2 << 32).step_by(2) {
+        run_faults(seed + seed / 2 % 2, &groups, Durability::Memory);
     }
 }
 

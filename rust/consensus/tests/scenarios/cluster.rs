@@ -8,7 +8,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use synced_consensus::{Consensus, GroupStatus, ProposeError, RaftConfig, RaftRole};
+use synced_consensus::{Consensus, GroupStatus, Pace, ProposeError, RaftConfig, RaftRole};
 use synced_protocol::{
     id::{GroupId, LogIndex, ReplicaId, ServerId},
     store::{Durability, MemberAddress, StoredGroup},
@@ -191,6 +191,24 @@ impl TestCluster {
     ) -> T {
         self.event_loop
             .act(id, |server, now| act(server.consensus_mut(), now))
+    }
+
+    /// Sets a group's pace on all running servers.
+    pub(crate) fn set_pace(&mut self, group: GroupId, pace: Pace) {
+        for id in self.alive() {
+            self.act(id, |consensus, now| consensus.set_pace(group, now, pace));
+        }
+    }
+
+    /// Compacts a group on one server and tries to unload it.
+    pub(crate) fn unload(&mut self, id: ServerId, group: GroupId) -> bool {
+        self.act(id, |consensus, _| consensus.compact(group));
+        self.act(id, |consensus, _| consensus.unload_group(group))
+    }
+
+    /// Returns the number of messages that were sent on a lane.
+    pub(crate) fn sent(&self, lane: &str) -> u64 {
+        self.shared().sent.get(lane).copied().unwrap_or_default()
     }
 
     pub(crate) fn run_ms(&mut self, span_ms: u64) {

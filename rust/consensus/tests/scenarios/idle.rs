@@ -22,17 +22,9 @@ fn set_idle(cluster: &mut TestCluster, leader: ServerId, is_idle: bool) {
 }
 
 fn datagrams_in_a_second(cluster: &mut TestCluster) -> u64 {
-    let sent = |cluster: &TestCluster| {
-        cluster
-            .shared()
-            .sent
-            .get("datagrams")
-            .copied()
-            .unwrap_or_default()
-    };
-    let before = sent(cluster);
+    let before = cluster.sent("datagrams");
     cluster.run_ms(1_000);
-    sent(cluster) - before
+    cluster.sent("datagrams") - before
 }
 
 #[test]

@@ -12,7 +12,9 @@ mod idle;
 mod invariants;
 mod leader_transfer;
 mod lease;
+mod lifecycle;
 mod membership;
+mod quiescence;
 
 mod recreated_log;
 mod replication;

@@ -82,6 +82,8 @@ pub(crate) struct Shared {
     pub(crate) loses_frames: bool,
     /// Whether snapshots have too many parts.
     pub(crate) has_oversized_snapshots: bool,
+    /// Whether servers create an empty replica of an absent group that another server addresses.
+    pub(crate) creates_wanted_groups: bool,
 }
 
 /// The process of a server.
@@ -153,7 +155,7 @@ impl TestServer {
     }
 
     fn apply(&mut self, group: GroupId, event: RaftEvent) {
-        let (id, state) = (self.id, self.states.get_mut(&group).unwrap());
+        let (id, state) = (self.id, self.states.entry(group).or_default());
         let shared = &mut *self.shared.borrow_mut();
         match event {
             RaftEvent::Committed { index, term, data } => {
@@ -250,8 +252,11 @@ impl PeerLogic for TestServer {
                 self.consensus.receive(now, server, bytes).unwrap()
             }
             PeerEvent::Stored { write } => self.consensus.stored(now, write),
+            PeerEvent::Loaded { stored, .. } => {
+                self.consensus.loaded(now, stored.unwrap()).unwrap()
+            }
             PeerEvent::StoreFailed { reason } => self.consensus.store_failed(now, reason),
-            PeerEvent::Request { .. } | PeerEvent::Loaded { .. } => {}
+            PeerEvent::Request { .. } => {}
         }
     }
 
@@ -266,6 +271,14 @@ impl PeerLogic for TestServer {
         loop {
             while let Some((group, event)) = self.consensus.poll_event() {
                 self.apply(group, event);
+            }
+            while let Some(group) = self.consensus.poll_wanted() {
+                self.consensus.load_group(group);
+                if self.shared.borrow().creates_wanted_groups {
+                    self.consensus
+                        .create_group(self.now, group, Vec::new())
+                        .unwrap();
+                }
             }
             match self.consensus.poll_output()? {
                 RaftOutput::Send { to, lane, bytes } => return Some(self.send(to, lane, bytes)),

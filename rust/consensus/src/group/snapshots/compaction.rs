@@ -130,7 +130,7 @@ impl Group {
     /// still being transferred.
     fn min_matched(&self, io: &GroupIo<'_>) -> u64 {
         let is_reachable = |id: u64| {
-            let silence = self.lease.silence(ReplicaId(id));
+            let silence = self.silence(io, ReplicaId(id));
             silence.is_some_and(|ticks| ticks < io.config.quorum_silence_ticks)
         };
         let followers = self

@@ -19,6 +19,7 @@ impl Group {
         to: ReplicaId,
         message: &EngineMessage,
     ) {
+        self.wake(io);
         let snapshot = Arc::clone(self.engine.store().snapshot());
         if snapshot.index.0 != message.get_snapshot().get_metadata().index
             || !io.peers.is_connected(to.server())

@@ -8,24 +8,35 @@
 
 use synced_protocol::time::Micros;
 
+use crate::config::RaftConfig;
+
 /// A silence is remembered for one to two windows.
 const WINDOW: Micros = Micros::from_secs(1);
 /// The number of longest silences to ignore. A busy machine always has an outlier.
 const IGNORED_SILENCES: u32 = 1;
 /// The longest timeout, in ticks of the configured length. Longer silences count as this long.
-pub(super) const TICKS_MAX: usize = 64;
+const TICKS_MAX: usize = 64;
+
+/// Clock rates may differ by 1/100, which is 100 times the drift of a quartz oscillator.
+const DRIFT: u64 = 100;
 
 /// Histogram of the silences of live leaders.
 #[derive(Debug)]
-pub(super) struct AdaptiveTimeout {
+pub(crate) struct AdaptiveTimeout {
     /// Counts of silences by length in ticks, for the current and previous windows.
     windows: [[u32; TICKS_MAX]; 2],
     /// The start of the current window.
     since: Micros,
 }
 
+impl Default for AdaptiveTimeout {
+    fn default() -> Self {
+        Self::new(Micros::ZERO)
+    }
+}
+
 impl AdaptiveTimeout {
-    pub(super) const fn new(now: Micros) -> Self {
+    pub(crate) const fn new(now: Micros) -> Self {
         Self {
             windows: [[0; TICKS_MAX]; 2],
             since: now,
@@ -34,7 +45,7 @@ impl AdaptiveTimeout {
 
     /// Records that a message from the leader arrived `silence` later than expected, but before
     /// this replica campaigned.
-    pub(super) fn record_silence(&mut self, now: Micros, silence: Micros, tick: Micros) {
+    pub(crate) fn record_silence(&mut self, now: Micros, silence: Micros, tick: Micros) {
         self.rotate(now);
         let ticks = usize::try_from(silence.0 / tick.0).unwrap_or(TICKS_MAX);
         self.windows[0][ticks.min(TICKS_MAX - 1)] += 1;
@@ -42,7 +53,7 @@ impl AdaptiveTimeout {
 
     /// Returns the timeout in ticks, which is 1.5 times the longest silence that is not ignored,
     /// and at least `least`.
-    pub(super) fn ticks(&self, now: Micros, least: usize) -> usize {
+    pub(crate) fn ticks(&self, now: Micros, least: usize) -> usize {
         let windows = match now.since(self.since) {
             age if age < WINDOW => self.windows.as_slice(),
             age if age < WINDOW + WINDOW => &self.windows[..1],
@@ -58,6 +69,24 @@ impl AdaptiveTimeout {
         adapted.min(TICKS_MAX).max(least)
     }
 
+    /// Returns the timeout in ticks of length `tick`, and at least `least`.
+    pub(crate) fn ticks_of(
+        &self,
+        now: Micros,
+        config: &RaftConfig,
+        tick: Micros,
+        least: usize,
+    ) -> usize {
+        let adapted = (self.ticks(now, 0) as u64 * config.tick.0).div_ceil(tick.0);
+        least.max(adapted as usize)
+    }
+
+    /// Returns the tick length at which the configured election timeout lasts as long as this one.
+    pub(crate) fn tick(&self, now: Micros, config: &RaftConfig) -> Micros {
+        let ticks = self.ticks(now, config.election_ticks as usize);
+        Micros(config.tick.0 * ticks as u64 / u64::from(config.election_ticks))
+    }
+
     fn rotate(&mut self, now: Micros) {
         let age = now.since(self.since);
         if age < WINDOW {
@@ -68,6 +97,28 @@ impl AdaptiveTimeout {
         self.windows[1] = if just_over { this } else { [0; TICKS_MAX] };
         self.since = now;
     }
+}
+
+/// The maximum leader stickiness, on the replica's own clock. A replica also grants no votes for
+/// this long after a restart.
+pub(crate) fn stickiness_max(config: &RaftConfig) -> Micros {
+    ticks_less_half(
+        u64::from(config.election_ticks).max(TICKS_MAX as u64),
+        config.tick,
+    )
+}
+
+/// Returns half a tick less than a timeout. Another follower may have received the leader's message
+/// that much earlier, and must get a vote when its timeout expires.
+pub(crate) const fn ticks_less_half(ticks: u64, tick: Micros) -> Micros {
+    Micros(tick.0 * ticks - tick.0 / 2)
+}
+
+/// Returns the time on the leader's clock until which a follower grants no votes, if it promised
+/// `stickiness` in response to a message that was sent at `sent_at`.
+pub(crate) fn promise_end(config: &RaftConfig, sent_at: Micros, stickiness: Micros) -> Micros {
+    let stickiness = stickiness.min(stickiness_max(config));
+    sent_at + (stickiness - Micros(stickiness.0.div_ceil(DRIFT)))
 }
 
 #[cfg(test)]
