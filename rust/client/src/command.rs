@@ -1,11 +1,14 @@
 //! Commands from the game to the session.
 
+use std::sync::mpsc::Sender;
+
 use synced_protocol::{
     id::{ClientSeq, NodeId, PropertyId},
     mutation::Transaction,
     time::Micros,
     value::Value,
 };
+use synced_world::World;
 
 use crate::{feed::TrackerFeed, teleport::TeleportMark};
 
@@ -64,6 +67,9 @@ pub enum SessionCommand {
     SetAway(bool),
     /// The game's frame has ended. No more commands follow until the next frame.
     EndFrame,
+    /// Send a copy of the world to this channel, as soon as all earlier proposals are decided or
+    /// the session ends. Replaces an unanswered request. Without a world, the channel is closed.
+    CopyWorld(Sender<World>),
     /// Leave the session permanently.
     Leave,
 }

@@ -5,13 +5,14 @@ use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
     input::{HandJoints, InputFrame, Pose},
     link::CloseReason,
-    message::{PlayerEntry, Refusal, ServerEntry},
+    message::{NodeEntry, PlayerEntry, Refusal, ServerEntry},
     mutation::{ParentRef, Rejection, Spawn},
     room::RoomInfo,
     simulation::Simulator,
     time::Micros,
     value::Value,
 };
+use synced_world::Node;
 
 use crate::stats::ClientStats;
 
@@ -53,6 +54,9 @@ pub enum SessionEvent {
 
     /// A node was spawned.
     Spawned(Box<SpawnedNode>),
+    /// A node has the settings and properties of an updated scene. Its property ids may have
+    /// changed, and its live values are void.
+    Reshaped(Box<SpawnedNode>),
     /// A node and its descendants were despawned.
     Despawned {
         /// The root of the subtree to remove.
@@ -201,6 +205,7 @@ impl SessionEvent {
         matches!(
             self,
             Self::Spawned(_)
+                | Self::Reshaped(_)
                 | Self::Despawned { .. }
                 | Self::SceneEnded { .. }
                 | Self::Reparented { .. }
@@ -255,6 +260,22 @@ pub struct SpawnedNode {
     pub versions: Vec<LogIndex>,
     /// The player who simulates the node, if it is an unowned physics body.
     pub simulator: Simulator,
+}
+
+impl From<&Node> for SpawnedNode {
+    fn from(node: &Node) -> Self {
+        let NodeEntry {
+            spawn,
+            versions,
+            simulator,
+            ..
+        } = node.entry();
+        Self {
+            spawn,
+            versions,
+            simulator,
+        }
+    }
 }
 
 /// A method call.

@@ -63,7 +63,9 @@ pub(crate) fn memory_bytes(event: &SessionEvent) -> usize {
         SessionEvent::PropertySet { value, .. }
         | SessionEvent::PredictedValue { value, .. }
         | SessionEvent::LiveValue { value, .. } => value.memory_bytes() - size_of::<Value>(),
-        SessionEvent::Spawned(spawned) => return spawned.spawn.memory_bytes(),
+        SessionEvent::Spawned(spawned) | SessionEvent::Reshaped(spawned) => {
+            return spawned.spawn.memory_bytes();
+        }
         SessionEvent::Called(call) => {
             let arguments: usize = call.arguments.iter().map(Value::memory_bytes).sum();
             NODE_BYTES + call.method.len() + arguments

@@ -122,6 +122,18 @@ impl Proposals {
         self.queue.is_empty()
     }
 
+    /// The wire sequence number of the newest proposal.
+    pub(crate) const fn last_wire_seq(&self) -> ClientSeq {
+        self.last_wire_seq
+    }
+
+    /// Whether all proposals up to this wire sequence number are decided.
+    pub(crate) fn are_decided(&self, wire_seq: ClientSeq) -> bool {
+        self.queue
+            .front()
+            .is_none_or(|oldest| oldest.wire_seq > wire_seq)
+    }
+
     /// The next frame to send, within the window and the rate limits.
     pub(crate) fn poll_frame(&mut self, now: Micros) -> Option<Bytes> {
         let next = self.next()?;

@@ -40,6 +40,7 @@ pub(crate) fn apply(
         } => {
             let players = (player, me);
             emit_transaction(commit.log_index, players, transaction, effects, &mut emit);
+            emit_reshaped(world, effects, &mut emit);
         }
         Change::PlayerJoined { player, .. } => {
             emit(SessionEvent::PlayerJoined(player));
@@ -64,6 +65,17 @@ pub(crate) fn apply(
     // simulator.
     simulators.for_each(emit);
     Ok(())
+}
+
+/// Emits the reshaped nodes. Their transaction has no other steps, so `world` has their state.
+fn emit_reshaped(world: &World, effects: &[Effect], mut emit: impl FnMut(SessionEvent)) {
+    for effect in effects {
+        if let Effect::Reshaped { node } = *effect
+            && let Some(node) = world.node(node)
+        {
+            emit(SessionEvent::Reshaped(Box::new(node.into())));
+        }
+    }
 }
 
 /// Emits the final values that were set, as listed in `effects`.
@@ -148,7 +160,7 @@ fn emit_transaction(
                     caller,
                 })))
             }
-            Mutation::Simulate { .. } | Mutation::Call { .. } => {}
+            Mutation::Simulate { .. } | Mutation::Call { .. } | Mutation::Reshape(_) => {}
         }
     }
 }

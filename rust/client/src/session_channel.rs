@@ -127,6 +127,11 @@ impl SessionChannel {
         self.push(SessionCommand::SetAway(is_away));
     }
 
+    /// Requests a [copy of the world](SessionCommand::CopyWorld).
+    pub fn copy_world(&mut self, receiver: std::sync::mpsc::Sender<synced_world::World>) {
+        self.push(SessionCommand::CopyWorld(receiver));
+    }
+
     /// Leaves the session permanently. [`SessionEvent::Ended`] follows.
     pub fn leave(&mut self) {
         self.push(SessionCommand::Leave);

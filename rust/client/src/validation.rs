@@ -17,6 +17,11 @@ pub(crate) fn check_transaction(transaction: &Transaction) -> Result<(), Rejecti
         Mutation::SetProperties { properties, .. } => properties
             .iter()
             .try_for_each(|(_, value)| check_value(value)),
+        Mutation::Reshape(reshape) => reshape
+            .properties
+            .iter()
+            .filter_map(|shape| shape.value.as_ref())
+            .try_for_each(check_value),
         Mutation::Call { arguments, .. } => arguments.iter().try_for_each(check_value),
         Mutation::Despawn { .. }
         | Mutation::Reparent { .. }

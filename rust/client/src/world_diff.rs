@@ -2,12 +2,11 @@
 
 use synced_protocol::{
     id::{NodeId, PropertyId},
-    message::NodeEntry,
-    mutation::{Lane, Origin},
+    mutation::Origin,
 };
 use synced_world::{Node, World};
 
-use crate::event::{SessionEvent, SpawnedNode};
+use crate::event::SessionEvent;
 
 /// Emits the events that turn `old` into `new`, in an order that is valid at every step: new
 /// players first and leaving players last, parents before children, and children reparented before
@@ -68,7 +67,7 @@ fn returned(old: &World, new: &World) -> Vec<NodeId> {
 
 fn diff_nodes(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
     for_each_top_down(new, |node| match old.node(node.id()) {
-        None => emit(SessionEvent::Spawned(Box::new(spawned(node)))),
+        None => emit(SessionEvent::Spawned(Box::new(node.into()))),
         Some(before) => emit_changes(before, node, emit),
     });
     for node in topmost_removed(old, new) {
@@ -105,6 +104,9 @@ fn emit_changes(before: &Node, now: &Node, emit: &mut impl FnMut(SessionEvent)) 
             to: now.simulator(),
         });
     }
+    if !before.has_shape_of(now) {
+        return emit(SessionEvent::Reshaped(Box::new(now.into())));
+    }
     for ((property, before), now) in (0..).zip(before.properties()).zip(now.properties()) {
         if before.version() != now.version() || before.value() != now.value() {
             emit(SessionEvent::PropertySet {
@@ -114,20 +116,6 @@ fn emit_changes(before: &Node, now: &Node, emit: &mut impl FnMut(SessionEvent)) 
                 version: now.version(),
             });
         }
-    }
-}
-
-fn spawned(node: &Node) -> SpawnedNode {
-    let NodeEntry {
-        spawn,
-        versions,
-        simulator,
-        ..
-    } = node.entry();
-    SpawnedNode {
-        spawn,
-        versions,
-        simulator,
     }
 }
 
@@ -152,13 +140,5 @@ fn for_each_top_down<'a>(world: &'a World, mut each: impl FnMut(&'a Node)) {
 
 /// Whether two nodes with the same id agree in all immutable fields.
 fn same_node(a: &Node, b: &Node) -> bool {
-    a.origin() == b.origin()
-        && a.name() == b.name()
-        && a.policy() == b.policy()
-        && shape(a).eq(shape(b))
-}
-
-fn shape(node: &Node) -> impl Iterator<Item = (&str, Lane)> {
-    let properties = node.properties().iter();
-    properties.map(|property| (property.path(), property.lane()))
+    a.origin() == b.origin() && a.name() == b.name()
 }

@@ -45,11 +45,11 @@ struct Values {
 }
 
 /// Whether a mutation is passed to mods. Simulation claims follow from physics, and only the host
-/// can end a scene, so those are not.
+/// can end a scene or reshape a node, so those are not.
 pub(crate) const fn is_passed_to_mods(mutation: &Mutation) -> bool {
     !matches!(
         mutation,
-        Mutation::Simulate { .. } | Mutation::EndScene { .. }
+        Mutation::Simulate { .. } | Mutation::EndScene { .. } | Mutation::Reshape(_)
     )
 }
 
@@ -75,7 +75,9 @@ impl Message {
                 (Kind::TransferOwnership, *node, *to, NodeId::ROOT)
             }
             Mutation::Call { node, .. } => (Kind::Call, *node, nobody, NodeId::ROOT),
-            Mutation::Simulate { .. } | Mutation::EndScene { .. } => return None,
+            Mutation::Simulate { .. } | Mutation::EndScene { .. } | Mutation::Reshape(_) => {
+                return None;
+            }
         };
         let spawned = match mutation {
             Mutation::Spawn(spawn) => Some(spawn),

@@ -79,6 +79,36 @@ pub enum Mutation {
         #[serde(deserialize_with = "bounded::list")]
         nodes: Vec<NodeId>,
     },
+    /// Gives a node the settings and properties of an updated scene. Only the server and the host
+    /// may do this, in a transaction that has no other kind of step.
+    Reshape(Reshape),
+}
+
+/// The new settings and property list of an existing node.
+///
+/// Synced properties that are not listed are dropped. [Spawn properties](Lane::Spawn) are kept, and
+/// follow the listed ones.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Reshape {
+    /// The node.
+    pub node: NodeId,
+    /// The permissions.
+    pub policy: Policy,
+    /// The synced properties, indexed by their new [`PropertyId`].
+    #[serde(deserialize_with = "bounded::list")]
+    pub properties: Vec<PropertyShape>,
+}
+
+/// A property of a [`Reshape`].
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct PropertyShape {
+    /// The property path, relative to the synced node.
+    #[serde(deserialize_with = "bounded::text")]
+    pub path: String,
+    /// How the property is replicated.
+    pub lane: Lane,
+    /// The new value, or `None` to keep the value that the node has at this path.
+    pub value: Option<Value>,
 }
 
 /// The players who receive a call.
@@ -299,13 +329,15 @@ pub enum Lane {
     /// Like [`Live`](Self::Live), for the transform of a physics body. While the node is unowned,
     /// the player who [simulates](Mutation::Simulate) the body sends it.
     Body,
+    /// Once, with the spawn of a scene. These properties follow the synced ones.
+    Spawn,
 }
 
 impl Lane {
     /// Whether the property's changes are sent by datagram.
     #[must_use]
     pub const fn is_live(self) -> bool {
-        !matches!(self, Self::Confirmed)
+        matches!(self, Self::Live | Self::Body)
     }
 }
 
@@ -333,6 +365,7 @@ impl Transaction {
     pub fn first_node(&self) -> Option<NodeId> {
         match self.steps.first()? {
             Mutation::Spawn(Spawn { node, .. })
+            | Mutation::Reshape(Reshape { node, .. })
             | Mutation::Despawn { node }
             | Mutation::Reparent { node, .. }
             | Mutation::SetProperties { node, .. }
@@ -348,12 +381,14 @@ impl Transaction {
 const _: () = assert!(size_of::<Mutation>() <= memory::STEP_BYTES);
 const _: () = assert!(size_of::<Guard>() <= memory::ITEM_BYTES);
 const _: () = assert!(size_of::<PropertySpec>() <= memory::PROPERTY_BYTES);
+const _: () = assert!(size_of::<PropertyShape>() <= memory::PROPERTY_BYTES);
 
 impl Mutation {
     fn memory_bytes(&self) -> usize {
         let slot = |value: &Value| memory::PROPERTY_BYTES + value.memory_bytes();
         let content = match self {
             Self::Spawn(spawn) => spawn.memory_bytes(),
+            Self::Reshape(reshape) => reshape.memory_bytes(),
             Self::Despawn { .. } | Self::TransferOwnership { .. } => 0,
             Self::Reparent { parent, .. } => parent.path.len(),
             Self::SetProperties { properties, .. } => {
@@ -379,6 +414,19 @@ impl Spawn {
         };
         let properties: usize = self.properties.iter().map(property).sum();
         memory::NODE_BYTES + self.name.len() + self.parent.path.len() + properties
+    }
+}
+
+impl Reshape {
+    /// The [`memory`] cost of the properties, in bytes.
+    #[must_use]
+    pub fn memory_bytes(&self) -> usize {
+        let property = |shape: &PropertyShape| {
+            memory::PROPERTY_BYTES
+                + shape.path.len()
+                + shape.value.as_ref().map_or(0, Value::memory_bytes)
+        };
+        self.properties.iter().map(property).sum()
     }
 }
 

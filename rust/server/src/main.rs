@@ -15,7 +15,7 @@ use clap::Parser as _;
 
 use crate::{
     cli::{Cli, Command},
-    commands::{backup, cluster, mods, players, repair, serve, status, token},
+    commands::{backup, check_update, cluster, mods, players, repair, serve, status, token},
 };
 
 fn main() -> ExitCode {
@@ -31,6 +31,7 @@ fn main() -> ExitCode {
         Command::Despawn(options) => repair::despawn(&options),
         Command::Backup(options) => backup::back_up(&options),
         Command::Restore(options) => backup::restore(&options),
+        Command::CheckUpdate(options) => check_update::run(&options),
         Command::Mod(command) => mods::run(command),
         Command::Token(options) => token::run(&options),
     };

@@ -24,6 +24,7 @@
 //! A standalone server ([`Server::new`], [`Server::stored`]) is a cluster with one voter.
 
 mod admin;
+mod backup_file;
 pub mod cluster;
 pub mod config;
 mod gateway;
@@ -34,6 +35,7 @@ mod server;
 mod stats;
 mod timers;
 
+pub use backup_file::BackupFile;
 pub use cluster::{ClusterConfig, ClusterStats};
 pub use config::{InputLimits, Limits, ServerConfig};
 pub use gateway::{
@@ -41,7 +43,10 @@ pub use gateway::{
     bans::Ban,
 };
 pub use room::{
-    log::restore::{RestoreError, StoredSession, read_snapshot, rebase_snapshot},
+    log::restore::{
+        RestoreError, StoredSession, read_snapshot, rebase_snapshot, without_players,
+        write_snapshot,
+    },
     rules::{
         game_rules::{RuleSet, Rules},
         mod_rules::ModRules,

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use synced_consensus::{Consensus, ConsensusError, RaftConfig};
 use synced_protocol::{
-    id::ServerId,
+    id::{LogIndex, ServerId},
     link::{ConnectionId, Event, Logic, Output},
     peer::{PeerEvent, PeerLogic, PeerOutput},
     store::StoredGroup,
@@ -53,7 +53,22 @@ impl Server {
     /// # Errors
     /// Returns the errors of [`Consensus::new`].
     pub fn new(config: ServerConfig, seed: [u8; 32]) -> Result<Self, ConsensusError> {
-        let cluster = Cluster::in_memory(config.epoch_offset)?;
+        let cluster = Cluster::in_memory(config.epoch_offset, None)?;
+        Ok(Self::start(config, cluster, seed, Micros::ZERO))
+    }
+
+    /// Like [`Server::new`], but starts with a saved world. `parts` are a
+    /// [snapshot](crate::write_snapshot) of a world whose log index is `index`, which is not zero.
+    ///
+    /// # Errors
+    /// Returns the errors of [`Consensus::new`].
+    pub fn from_snapshot(
+        config: ServerConfig,
+        seed: [u8; 32],
+        index: LogIndex,
+        parts: Vec<Bytes>,
+    ) -> Result<Self, ConsensusError> {
+        let cluster = Cluster::in_memory(config.epoch_offset, Some((index, parts)))?;
         Ok(Self::start(config, cluster, seed, Micros::ZERO))
     }
 

@@ -44,6 +44,11 @@ pub enum Effect {
         /// The property.
         property: PropertyId,
     },
+    /// A node has new settings or another property list. Its property ids may have changed.
+    Reshaped {
+        /// The node.
+        node: NodeId,
+    },
     /// A node has a new owner.
     OwnerChanged {
         /// The node.

@@ -8,7 +8,8 @@ use synced_protocol::{
     memory,
     message::{NetworkHash, NodeEntry},
     mutation::{
-        Access, Lane, Limit, Origin, ParentRef, Policy, PropertySpec, Rejection, Spawn, Transfer,
+        Access, Lane, Limit, Origin, ParentRef, Policy, PropertySpec, Rejection, Reshape, Spawn,
+        Transfer,
     },
     short_text::Role,
     simulation::Simulator,
@@ -136,6 +137,23 @@ impl Node {
         self.properties.get(usize::from(property.0))
     }
 
+    /// Returns the first property with this path, if there is one.
+    #[must_use]
+    pub fn property_at(&self, path: &str) -> Option<&Property> {
+        self.properties
+            .iter()
+            .find(|property| property.path == path)
+    }
+
+    /// Whether both nodes have the same policy, and the same paths and lanes in the same order.
+    #[must_use]
+    pub fn has_shape_of(&self, other: &Self) -> bool {
+        let mut pairs = self.properties.iter().zip(&other.properties);
+        self.policy == other.policy
+            && self.properties.len() == other.properties.len()
+            && pairs.all(|(one, other)| (&one.path, one.lane) == (&other.path, other.lane))
+    }
+
     /// The node's size in bytes, as counted against
     /// [`MAX_NODE_BYTES`](synced_protocol::limits::MAX_NODE_BYTES).
     #[must_use]
@@ -207,6 +225,51 @@ impl Node {
             node.add(PropertyId(index), spec, version, scratch)?;
         }
         node.header_hash = node.compute_header_hash();
+        Ok(node)
+    }
+
+    /// Returns the node as it is after `reshape`. Overwrites `scratch`.
+    ///
+    /// All properties get the new `version`, so that a guard or a final value that was made for an
+    /// old property id does not apply to another property.
+    pub(crate) fn reshaped(
+        &self,
+        reshape: &Reshape,
+        version: LogIndex,
+        scratch: &mut Vec<u8>,
+    ) -> Result<Self, Rejection> {
+        if reshape.properties.len() > MAX_PROPERTIES {
+            return Err(Rejection::TooLarge(Limit::Properties));
+        }
+        let mut properties = Vec::with_capacity(reshape.properties.len());
+        for (index, shape) in (0..).zip(&reshape.properties) {
+            let kept = || self.property_at(&shape.path).map(Property::value);
+            let missing = Rejection::PropertyMissing {
+                node: self.id,
+                property: PropertyId(index),
+            };
+            let value = shape.value.as_ref().or_else(kept).ok_or(missing)?;
+            properties.push(PropertySpec {
+                path: shape.path.clone(),
+                lane: shape.lane,
+                value: value.clone(),
+            });
+        }
+        let before = self.entry().spawn;
+        properties.extend(
+            before
+                .properties
+                .into_iter()
+                .filter(|spec| spec.lane == Lane::Spawn),
+        );
+        let spawn = Spawn {
+            policy: reshape.policy,
+            properties,
+            ..before
+        };
+        let mut node = Self::build(spawn, std::iter::repeat(version), scratch)?;
+        (node.creator, node.simulator) = (self.creator, self.simulator);
+        node.set_home(self.home);
         Ok(node)
     }
 

@@ -5,7 +5,9 @@ use std::{collections::BTreeMap, iter};
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     limits::{MAX_CALL_ARGUMENTS, MAX_PROPERTIES, MAX_TRANSACTION_STEPS},
-    mutation::{Guard, Lane, Limit, Mutation, ParentRef, Receivers, Rejection, Spawn, Transaction},
+    mutation::{
+        Guard, Lane, Limit, Mutation, ParentRef, Receivers, Rejection, Reshape, Spawn, Transaction,
+    },
     simulation::{SimulationClaim, Simulator},
     value::Value,
 };
@@ -57,6 +59,11 @@ impl<'a> TransactionExecutor<'a> {
         {
             return Err(Rejection::TooLarge(Limit::Steps));
         }
+        // The property ids of other steps would be ambiguous to clients and mods.
+        let is_reshape = |step: &Mutation| matches!(step, Mutation::Reshape(_));
+        if steps.iter().any(is_reshape) && !steps.iter().all(is_reshape) {
+            return Err(Rejection::TooLarge(Limit::Steps));
+        }
         for (index, guard) in (0..).zip(guards) {
             if !self.guard_holds(guard) {
                 return Err(Rejection::GuardFailed(index));
@@ -95,6 +102,7 @@ impl<'a> TransactionExecutor<'a> {
             Mutation::TransferOwnership { node, to } => self.transfer(*node, *to),
             Mutation::Simulate { nodes, claim } => self.simulate(nodes, *claim),
             Mutation::EndScene { nodes } => self.end_scene(nodes),
+            Mutation::Reshape(reshape) => self.reshape(reshape),
             Mutation::Call {
                 node,
                 method,
@@ -224,6 +232,17 @@ impl<'a> TransactionExecutor<'a> {
             }
         }
         Ok(())
+    }
+
+    fn reshape(&mut self, reshape: &Reshape) -> Result<(), Rejection> {
+        let node = reshape.node;
+        if !self.proposer.acts_as_server {
+            return Err(Rejection::ServerOnly(node));
+        }
+        self.tree.reshape(reshape, self.version)?;
+        self.effects.push(Effect::Reshaped { node });
+        // The node may no longer be a body, or its simulator may have lost access.
+        change_simulator(self.tree, node, Simulator::default(), self.effects)
     }
 
     fn check_receivers(&self, receivers: Receivers) -> Result<(), Rejection> {

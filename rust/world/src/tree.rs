@@ -13,7 +13,7 @@ use synced_protocol::{
         MAX_WORLD_BYTES, MAX_WORLD_MEMORY_BYTES,
     },
     message::NetworkHash,
-    mutation::{Limit, ParentRef, Rejection},
+    mutation::{Limit, ParentRef, Rejection, Reshape},
     simulation::Simulator,
     value::Value,
 };
@@ -293,6 +293,20 @@ impl Tree {
             self.shares.change(node.creator(), node.amount(), nothing);
             self.undo.push(Undo::Removed(node));
         }
+    }
+
+    /// Replaces a node with its reshaped copy. Its children stay where they are.
+    pub(crate) fn reshape(
+        &mut self,
+        reshape: &Reshape,
+        version: LogIndex,
+    ) -> Result<(), Rejection> {
+        let id = reshape.node;
+        let node = self.nodes.get(&id).ok_or(Rejection::NodeMissing(id))?;
+        let node = node.reshaped(reshape, version, &mut self.scratch)?;
+        self.touch(1)?;
+        self.remove(id);
+        self.insert(node)
     }
 
     /// Prevents an authored node from being spawned again. The tombstone counts toward the quota of

@@ -85,7 +85,7 @@ impl ApplyLoad {
     pub(super) fn counted(&self) -> CountedFrames {
         match self.lane {
             _ if self.budget < NO_BUDGET => CountedFrames::Some,
-            Lane::Confirmed => CountedFrames::All,
+            Lane::Confirmed | Lane::Spawn => CountedFrames::All,
             Lane::Live | Lane::Body => CountedFrames::About,
         }
     }
@@ -93,7 +93,7 @@ impl ApplyLoad {
     /// The number of events in a load: one for each change, and one for the end of each commit.
     pub(super) fn event_count(&self, writers: u32) -> u64 {
         let commits = |updates: u32| match self.lane {
-            Lane::Confirmed => updates.div_ceil(self.per_commit),
+            Lane::Confirmed | Lane::Spawn => updates.div_ceil(self.per_commit),
             Lane::Live | Lane::Body => 0,
         };
         let shares = split_evenly(self.updates as usize, writers as usize);
@@ -107,7 +107,7 @@ impl ApplyLoad {
 /// Returns the name of the property that is written on a lane.
 pub(super) const fn written_property(lane: Lane) -> &'static str {
     match lane {
-        Lane::Confirmed => "color",
+        Lane::Confirmed | Lane::Spawn => "color",
         Lane::Live | Lane::Body => "transform",
     }
 }

@@ -134,7 +134,7 @@ pub fn measure_own(nodes: u32, span: Duration) -> Outcome<FrameTimes> {
 fn by_script(godot: &mut Player, load: &ApplyLoad) -> Outcome<FrameTimes> {
     let property = written_property(load.lane);
     let values = match load.lane {
-        Lane::Confirmed => "[Color.RED, Color.BLUE]",
+        Lane::Confirmed | Lane::Spawn => "[Color.RED, Color.BLUE]",
         Lane::Live | Lane::Body => {
             "[Transform3D.IDENTITY, Transform3D(Basis(Vector3.UP, 1.0), Vector3.UP)]"
         }

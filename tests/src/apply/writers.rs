@@ -159,7 +159,7 @@ impl LoadWriter {
 
     fn write(&mut self, load: &ApplyLoad, number: u32) {
         match load.lane {
-            Lane::Confirmed => self.propose(load.per_commit as usize, number),
+            Lane::Confirmed | Lane::Spawn => self.propose(load.per_commit as usize, number),
             Lane::Live | Lane::Body => self.stream(number),
         }
         self.player.flush();
@@ -200,7 +200,7 @@ impl LoadWriter {
 fn needed(load: &ApplyLoad) -> u32 {
     let loads_hz = load.frames_hz.div_ceil(load.every);
     match load.lane {
-        Lane::Confirmed => {
+        Lane::Confirmed | Lane::Spawn => {
             let proposals_hz = load.updates.div_ceil(load.per_commit) * loads_hz;
             (100 * proposals_hz).div_ceil(SHARE_OF_RATE * PROPOSALS_PER_SECOND_MAX)
         }

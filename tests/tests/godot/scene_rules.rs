@@ -143,7 +143,7 @@ fn assert_only_the_owner_writes_nested_spawns(
 }
 
 /// Exports the rules of the players' project as the guide describes.
-fn export(folder: &Path, rules: &Path) -> Outcome {
+pub(crate) fn export(folder: &Path, rules: &Path) -> Outcome {
     let command = CodeBlock::in_language(PAGE, "sh", "export_scene_rules.gd")?.code;
     let command = command.replace("build/scene_rules.json", &rules.display().to_string());
     let project = folder::repository().join("tests/godot/e2e");

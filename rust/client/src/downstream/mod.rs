@@ -226,7 +226,7 @@ impl Downstream {
                 {
                     self.sender_changed(node, hlc.physical());
                 }
-                Effect::Despawned { node } => self.forget(node),
+                Effect::Despawned { node } | Effect::Reshaped { node } => self.forget(node),
                 Effect::PlayerReturned { player } => {
                     self.remotes.remove(&player);
                     self.senders_changed(world, hlc, |node| node.owner() == player);

@@ -133,6 +133,7 @@ impl Session {
             Effect::PropertySet { node, property } => {
                 self.upstream.superseded((node, property), hlc.physical());
             }
+            Effect::Reshaped { node } => self.upstream.forget(node),
             Effect::Despawned { node } => {
                 self.upstream.remove(node);
                 self.interests.forget(node);

@@ -130,6 +130,7 @@ impl Session {
             return;
         }
         self.phase = Phase::Ended;
+        self.send_world_copy();
         self.close_all_but(None);
         self.emit_stats();
         self.emit(SessionEvent::Ended(reason));

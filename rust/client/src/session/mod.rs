@@ -26,6 +26,7 @@ mod prediction;
 mod room;
 mod standby;
 mod standby_backoff;
+mod world_copy;
 
 use std::collections::VecDeque;
 
@@ -93,6 +94,7 @@ pub struct Session {
     /// The response deadline, while the current server is suspected to have failed.
     suspected_until: Option<Micros>,
     proposals: Proposals,
+    wanted_copy: Option<world_copy::WantedCopy>,
     /// The local copy of the game's rules, if prediction is enabled.
     rules: Option<Box<dyn PredictedRules>>,
     upstream: Upstream,
@@ -191,6 +193,7 @@ impl Session {
             last_received_at: Micros::ZERO,
             suspected_until: None,
             proposals: Proposals::default(),
+            wanted_copy: None,
             rules: None,
             interests: Interests::default(),
             presence: Presence::default(),
@@ -228,6 +231,7 @@ impl Session {
             SessionCommand::EndFrame if self.proposals.has_unsent() => {}
             SessionCommand::EndFrame => self.upstream.end_frame(self.now),
             SessionCommand::SetAway(is_away) => self.presence.set_away(is_away),
+            SessionCommand::CopyWorld(receiver) => self.want_world_copy(receiver),
             SessionCommand::Leave => self.leave(),
         }
     }
@@ -282,6 +286,7 @@ impl Session {
                 EndReason::Closed(CloseReason::ByUs(CloseCode::TooSlow)),
             );
         }
+        self.send_world_copy();
         self.report_loss();
         if self.suspected_until.is_some_and(|until| until <= self.now) {
             self.abandon_server();

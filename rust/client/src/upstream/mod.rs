@@ -168,7 +168,10 @@ impl Upstream {
         let gone = |id: NodeId| before.node(id).is_some() && world.node(id).is_none();
         self.trackers.retain(|tracker| !gone(tracker.node()));
         self.deltas.retain(|id| match world.node(id) {
-            Some(node) => world.may_stream(player, node),
+            Some(node) => {
+                world.may_stream(player, node)
+                    && before.node(id).is_none_or(|old| old.has_shape_of(node))
+            }
             None => !gone(id),
         });
     }

@@ -16,7 +16,8 @@ use synced_protocol::{
     message::{
         Change, JoinKeyHash, LogEntry, NetworkHash, PlayerEntry, ServerMessage, SnapshotPart,
     },
-    mutation::Mutation,
+    mutation::{Lane, Mutation, PropertyShape, Reshape},
+    value::Value,
 };
 use synced_server_core::config::{LIVE_VALUES_BYTES_MAX, POSES_BYTES_MAX};
 use synced_world::{SnapshotWriter, World};
@@ -198,6 +199,30 @@ fn a_different_node_with_a_known_id_replaces_its_whole_subtree() {
     script.game.another_history = true;
     show(&mut script, &other);
     script.game.assert_equals(&other.world);
+}
+
+#[test]
+fn a_node_reshaped_while_disconnected_gets_its_new_properties() {
+    let mut random = RandomWorld::new();
+    let cup = authored_cup();
+    random.apply(transaction(OTHER, 1, Mutation::Spawn(cup.clone())));
+    let mut script = ScriptedServer::new(SessionConfig::new(crate::common::game(), "ann"));
+    script.connect();
+    show(&mut script, &random);
+    come_back(&mut script);
+    let added = PropertyShape {
+        path: "added".into(),
+        lane: Lane::Confirmed,
+        value: Some(Value::Int(7)),
+    };
+    let reshape = Reshape {
+        node: cup.node,
+        policy: cup.policy,
+        properties: vec![added],
+    };
+    random.apply(transaction(PlayerId::SERVER, 0, Mutation::Reshape(reshape)));
+    show(&mut script, &random);
+    script.game.assert_equals(&random.world);
 }
 
 #[test]

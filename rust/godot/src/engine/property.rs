@@ -248,6 +248,11 @@ impl PropertyTarget {
         }))
     }
 
+    /// Whether the property accepts only the type of its value. This is slow, and may run a script.
+    pub(crate) fn is_typed(&self) -> bool {
+        self.0.check.as_ref().is_some_and(ValueCheck::is_typed)
+    }
+
     /// Whether setting the property may run a script.
     pub(crate) fn is_scripted(&self) -> bool {
         self.0.is_scripted

@@ -128,10 +128,7 @@ impl ValueCheck {
         if !self.node.is_instance_valid() {
             return false;
         }
-        // Cannot use `get_or_init`, because the lookup may run a script that reenters this
-        // function.
-        let declared = self.declared.get().unwrap_or_else(|| self.find_declared());
-        self.declared.set(Some(declared));
+        let declared = self.declared();
         match (kind, declared) {
             (_, T::NIL)
             | (T::NIL, T::OBJECT)
@@ -142,6 +139,24 @@ impl ValueCheck {
             (T::ARRAY, _) => declared.ord() >= T::ARRAY.ord(),
             _ => kind == declared,
         }
+    }
+
+    /// Whether the property accepts only the type of its value, where null stands for a node.
+    pub(crate) fn is_typed(&self) -> bool {
+        self.node.is_instance_valid()
+            && match self.declared() {
+                VariantType::NIL => false,
+                VariantType::OBJECT => true,
+                _ => self.usual != VariantType::NIL,
+            }
+    }
+
+    fn declared(&self) -> VariantType {
+        // Cannot use `get_or_init`, because the lookup may run a script that reenters this
+        // function.
+        let declared = self.declared.get().unwrap_or_else(|| self.find_declared());
+        self.declared.set(Some(declared));
+        declared
     }
 
     fn find_declared(&self) -> VariantType {

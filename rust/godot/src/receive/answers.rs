@@ -196,6 +196,11 @@ fn is_wrongly_despawned(state: &SessionState, id: NodeId) -> bool {
     node.is_some_and(|node| !node.config().policy.players_can_despawn)
         && state.connection().is_hosting()
         && !state.waiting().is_away(id)
+        && !state
+            .connection()
+            .threads()
+            .and_then(|threads| threads.hosted_world())
+            .is_some_and(|world| world.despawned.contains(&id))
 }
 
 /// Reverts a change of a rejected proposal.
@@ -219,6 +224,10 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
             if let Some(body) = node.and_then(SceneNode::body_mut) {
                 body.rest_refused();
             }
+        }),
+        OptimisticChange::Reshape(node) => session.with(|state| {
+            state.waiting_mut().outdated_mut().decided(node);
+            state.unbind(node);
         }),
         OptimisticChange::EndScene(node) => session.with(|state| {
             state.waiting_mut().finish_ending(node);

@@ -51,6 +51,9 @@ pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut Repar
         reparents.caught_up();
     }
     session.with(|state| state.simulators_mut().applied(clock::now()));
+    if session.with(|state| state.waiting_mut().outdated_mut().take_postponed_join()) {
+        lifecycle::finish_join(session);
+    }
     if let Some(reason) = session.with(|state| state.connection().silent_end()) {
         lifecycle::ended(session, &reason);
     }
@@ -193,6 +196,7 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
             lifecycle::player_left(session, player);
         }
         SessionEvent::Spawned(spawned) => nodes::spawn(session, *spawned),
+        SessionEvent::Reshaped(reshaped) => nodes::reshape(session, *reshaped),
         SessionEvent::SceneEnded { nodes } if nodes == [NodeId::ROOT] => {
             nodes::reset_world(session)
         }

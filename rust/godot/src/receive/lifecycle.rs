@@ -23,17 +23,22 @@ pub(super) fn joined(session: &SessionHandle, joined: &Joined) {
     binding::run(session, BindingTime::BetweenCommits);
     if joined.resumed {
         session.emit("session_resumed", &[]);
-    } else {
-        let (answer, code) = session.with(|state| {
-            (
-                state.room_requests_mut().take_entry(),
-                room::code(state.connection().room()),
-            )
-        });
-        show_joined(session);
-        if let Some(answer) = answer {
-            answer.give(code.to_variant());
-        }
+    } else if !session.with(|state| state.waiting_mut().outdated_mut().postpone_join()) {
+        finish_join(session);
+    }
+}
+
+/// Tells the game that it has joined.
+pub(super) fn finish_join(session: &SessionHandle) {
+    let (answer, code) = session.with(|state| {
+        (
+            state.room_requests_mut().take_entry(),
+            room::code(state.connection().room()),
+        )
+    });
+    show_joined(session);
+    if let Some(answer) = answer {
+        answer.give(code.to_variant());
     }
 }
 

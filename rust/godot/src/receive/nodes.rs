@@ -49,6 +49,19 @@ pub(super) fn spawn(session: &SessionHandle, spawned: SpawnedNode) {
     binding::bind_if_possible(session, id, BindingTime::WithinCommit);
 }
 
+/// Replaces a node's settings and properties, and binds it again.
+pub(super) fn reshape(session: &SessionHandle, reshaped: SpawnedNode) {
+    let id = reshaped.spawn.node;
+    session.with(|state| {
+        state.unbind(id);
+        state.references_mut().forget(id);
+        state.reported_mut().forget(id);
+        state.waiting_mut().outdated_mut().decided(id);
+        state.replicated_mut().add_confirmed(reshaped);
+    });
+    binding::bind_if_possible(session, id, BindingTime::WithinCommit);
+}
+
 /// Applies a despawn from the log. Returns the number of engine nodes that will be freed.
 ///
 /// When a player leaves, their nodes are despawned over several frames, children first. Nodes

@@ -5,7 +5,8 @@ use synced_protocol::id::{LogIndex, NodeId, PlayerId};
 use synced_transport::clock;
 
 use super::{
-    confirm, confirmed_write::set_confirmed, declaration, host_check, instantiate, report, tree,
+    confirm, confirmed_write::set_confirmed, declaration, host_check, instantiate, report, reshape,
+    scene_export, tree,
 };
 use crate::{
     engine::{
@@ -135,6 +136,24 @@ fn turn_off_unsendable(
     }
 }
 
+/// Replaces null with the local value in global coordinates. The scene rules have no default for
+/// them, so such a property is null after an update has added it.
+fn keep_global_poses(
+    session: &SessionHandle,
+    id: NodeId,
+    targets: &[PropertyTarget],
+    values: &mut [(EngineValue, LogIndex)],
+) {
+    for ((at, target), (value, _)) in PropertyKey::all_of(id).zip(targets).zip(values) {
+        let is_global = |state: &mut SessionState| {
+            confirm::property_path(state, at).is_some_and(|path| scene_export::is_global(path))
+        };
+        if value.is_nil() && session.with(is_global) {
+            *value = target.get();
+        }
+    }
+}
+
 fn bind(session: &SessionHandle, id: NodeId) {
     let is_own_proposal = session.with(|state| {
         state.waiting_mut().stop_waiting(id);
@@ -144,7 +163,7 @@ fn bind(session: &SessionHandle, id: NodeId) {
     if !is_own_proposal && host_check::replaces(session, id) {
         return;
     }
-    declaration::warn_of_other_settings(session, id);
+
     if session.with(|state| state.waiting_mut().take_moved(id)) && is_elsewhere(session, id) {
         let message = "the node was reparented only locally, so it is moved back. Use reparent_synced() instead of reparent()";
         report::error_at(session, id, message);
@@ -157,7 +176,10 @@ fn bind(session: &SessionHandle, id: NodeId) {
     let Some(mut targets) = declaration::resolve(session, id) else {
         return;
     };
-    let values = match session.with(|state| confirmed_values(state, id)) {
+    if !is_own_proposal && reshape::waits(session, id, &targets) {
+        return;
+    }
+    let mut values = match session.with(|state| confirmed_values(state, id)) {
         Ok(values) => values,
         Err(fault) => {
             report::remote_error(session, id, &fault);
@@ -165,6 +187,7 @@ fn bind(session: &SessionHandle, id: NodeId) {
         }
     };
     turn_off_unsendable(session, id, &mut targets, &values);
+    keep_global_poses(session, id, &targets, &mut values);
     let properties = targets.iter().cloned().zip(values.iter().cloned());
     session.with(|state| attach(state, id, properties));
     if is_own_proposal {

@@ -5,6 +5,7 @@ use synced_protocol::{
     mutation::{Mutation, Origin, ParentRef, PropertySpec, Spawn},
     value::Value,
 };
+use synced_world::changed_settings;
 
 use super::{report, tree};
 use crate::{
@@ -61,23 +62,9 @@ pub(crate) fn warn_of_other_settings(session: &SessionHandle, id: NodeId) {
     let Some((node, own, theirs)) = found else {
         return;
     };
-    let settings = [
-        ("write_access", own.write != theirs.write),
-        ("call_access", own.call != theirs.call),
-        ("ownership_transfer", own.transfer != theirs.transfer),
-        (
-            "despawn_with_owner",
-            own.on_owner_left != theirs.on_owner_left,
-        ),
-        (
-            "players_can_despawn",
-            own.players_can_despawn != theirs.players_can_despawn,
-        ),
-    ];
-    let names = settings.into_iter().filter(|(_, differs)| *differs);
-    let names: Vec<_> = names.map(|(name, _)| name).collect();
+    let names: Vec<_> = changed_settings(own, theirs).collect();
     let message = format!(
-        "this scene's settings for {} have no effect: a node keeps the settings that it had when it was added to the world. To change them, restart the server with a new world (use another folder if the server saves its world)",
+        "this scene's settings for {} have no effect: the server's scene rules or the host's scene have other ones. Export the scene rules again, and check that all players run the same version of the game",
         names.join(" and ")
     );
     report::warning(&node, &message);

@@ -45,6 +45,12 @@ fn is_forbidden(state: &SessionState, id: NodeId) -> bool {
     spawner.zip(id.spawner()).is_some_and(|((spawner, _), by)| {
         let roles = state.roster().roles(by);
         let access = state.scene().spawn_access();
-        by != state.connection().me() && !access.allows(spawner.spawner, roles)
+        is_spawned_by_guest(state, id) && !access.allows(spawner.spawner, roles)
     })
+}
+
+/// In a hosting game, whether a guest of this session spawned the scene. The players of a saved
+/// world have lower ids than the host, and the guests have higher ones.
+pub(super) fn is_spawned_by_guest(state: &SessionState, scene: NodeId) -> bool {
+    scene.spawner() > Some(state.connection().me())
 }

@@ -52,10 +52,11 @@ pub(crate) fn replaces(session: &SessionHandle, id: NodeId) -> bool {
     });
     match found {
         Some((Some(scene), _)) => ends_spawned(session, id, scene),
-        Some((None, declared_below)) => {
-            declares_again(session, id, declared_below.as_ref()).is_some()
+        Some((None, Some(declared_below))) => {
+            declares_again(session, id, &declared_below).is_some()
         }
-        None => false,
+        // A node of a saved world is updated, and keeps its state.
+        Some((None, None)) | None => false,
     }
 }
 
@@ -63,7 +64,7 @@ fn ends_spawned(session: &SessionHandle, id: NodeId, scene: NodeId) -> bool {
     let is_forged = session.with(|state| {
         let ours = state.scene().get(id).map(|node| node.config().policy);
         let theirs = state.replicated().get(id).map(|node| node.spawn().policy);
-        let is_forged = scene.spawner() != Some(state.connection().me()) && ours != theirs;
+        let is_forged = ending::is_spawned_by_guest(state, scene) && ours != theirs;
         if is_forged && !state.waiting().is_ending(scene) {
             ending::propose_end(state, &[scene]);
         }
@@ -77,29 +78,23 @@ fn ends_spawned(session: &SessionHandle, id: NodeId, scene: NodeId) -> bool {
 }
 
 /// Replaces a guest's declaration with the host's if they differ. Returns `Some` if a replacement
-/// was proposed. `declared_below` is the parent that a guest declared, and is set only on the
-/// node's first binding.
-fn declares_again(
-    session: &SessionHandle,
-    id: NodeId,
-    declared_below: Option<&ParentRef>,
-) -> Option<()> {
+/// was proposed. `declared_below` is the parent that the guest declared.
+fn declares_again(session: &SessionHandle, id: NodeId, declared_below: &ParentRef) -> Option<()> {
     let tree_root = hierarchy::tree_root()?;
     let (is_forged, has_fixed_values) = session.with(|state| {
         let (ours, theirs) = (
             state.scene().alive(id)?,
             state.replicated().get(id)?.spawn(),
         );
-        let is_misplaced = declared_below.is_some_and(|parent| {
-            tree::resolve_parent(state, parent, &tree_root) != ours.root().get_parent()
-        });
+        let is_misplaced =
+            tree::resolve_parent(state, declared_below, &tree_root) != ours.root().get_parent();
         let listed = ours.config().properties.iter();
         let specs = theirs.properties.iter();
         let is_alike = ours.config().policy == theirs.policy
             && specs
                 .map(|spec| (&spec.path, spec.lane))
                 .eq(listed.map(|(path, lane)| (path, *lane)));
-        let has_fixed_values = declared_below.is_some() && !may_guests_write(theirs.policy);
+        let has_fixed_values = !may_guests_write(theirs.policy);
         Some((is_misplaced || !is_alike, has_fixed_values))
     })?;
     if !is_forged && !has_fixed_values {

@@ -10,7 +10,7 @@ use synced_protocol::{
 use super::{
     confirm, ending,
     instance::{self, Blueprint, FUNCTION},
-    pool_name, report, spawn_pose, spawn_properties, tree,
+    pool_name, report, reshape, spawn_pose, spawn_properties, tree,
 };
 use crate::{
     engine::{
@@ -163,10 +163,18 @@ fn set_values<'a>(
     };
     let (root, listed) = (&instance.root, own.class().config().properties);
     let is_body = listed.iter().any(|(_, lane)| *lane == Lane::Body);
-    for (index, spec) in spawn.properties.iter().enumerate() {
+    for spec in &spawn.properties {
         let is_pose = pose::is_pose(&spec.path);
-        let is_settable = match listed.get(index) {
-            Some((path, lane)) if spec.path != *path || spec.lane != *lane => false,
+        // Match by path, because the node may come from a world that an older game has saved.
+        let synced = listed.iter().find(|(path, _)| *path == spec.path);
+        let is_settable = match synced.filter(|_| spec.lane != Lane::Spawn) {
+            Some((path, lane))
+                if !PropertyTarget::resolve(root, path).is_ok_and(|target| {
+                    reshape::suits(session, &target, (path, *lane), &spec.value)
+                }) =>
+            {
+                false
+            }
             Some(_) if is_pose => {
                 present_pose.push(spec);
                 false
@@ -174,9 +182,12 @@ fn set_values<'a>(
             Some(_) => true,
             None if spawn_pose::is_converted(root, &spec.path) => false,
             None if is_pose && is_body && !spec.value.is_valid_for_body() => false,
-            None if is_pose && listed.iter().any(|(path, _)| *path == spec.path) => {
-                !pose::is_global(&spec.path)
-            }
+            None if is_pose && synced.is_some() => !pose::is_global(&spec.path),
+            // A spawn property that has become a synced one must not override the newer value.
+            None if synced.is_some() => !spawn
+                .properties
+                .iter()
+                .any(|other| other.path == spec.path && other.lane != Lane::Spawn),
             None => spawn_properties::is_allowed(spawner, root, &spec.path),
         };
         if is_settable {

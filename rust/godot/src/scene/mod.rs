@@ -15,6 +15,7 @@ pub(crate) mod instantiate;
 pub(crate) mod pool;
 mod pool_name;
 pub(crate) mod report;
+pub(crate) mod reshape;
 pub(crate) mod returning;
 pub(crate) mod scene_export;
 pub(crate) mod spawn_pose;

@@ -34,7 +34,14 @@ fn rules(session: &SessionHandle, scene: &Gd<Node>, node: &NodeHandle) -> Option
     let (root, config) = (node.class().get_root()?, node.class().config());
     let properties = config.properties.into_iter().map(|(path, lane)| {
         let value = value(session, &root, &path);
-        PropertyRules { path, lane, value }
+        let is_typed = value.is_some()
+            && PropertyTarget::resolve(&root, &path).is_ok_and(|target| target.is_typed());
+        PropertyRules {
+            path,
+            lane,
+            value,
+            is_typed,
+        }
     });
     Some(NodeRules {
         path: path_to(scene, node),
@@ -46,14 +53,20 @@ fn rules(session: &SessionHandle, scene: &Gd<Node>, node: &NodeHandle) -> Option
 
 /// Returns `None` for global coordinates, which do not exist outside the tree.
 fn value(session: &SessionHandle, root: &Gd<Node>, path: &str) -> Option<Value> {
-    let property = path.split(':').nth(1).unwrap_or(path);
-    if property.starts_with("global_") {
+    if is_global(path) {
         return None;
     }
     let value = PropertyTarget::resolve(root, path).ok()?.read()?;
     session
         .with(|state| variant::to_value(&value, state.directory()))
         .ok()
+}
+
+/// Whether a property path refers to global coordinates.
+pub(super) fn is_global(path: &str) -> bool {
+    path.split(':')
+        .take(2)
+        .any(|name| name.starts_with("global_"))
 }
 
 /// The path from the scene's root. Empty for the root itself.

@@ -65,7 +65,7 @@ fn transform(session: &SessionHandle, root: &Gd<Node>) -> Option<PropertySpec> {
 fn spec(session: &SessionHandle, path: &str, value: &Variant) -> Option<PropertySpec> {
     Some(PropertySpec {
         path: path.to_owned(),
-        lane: Lane::Confirmed,
+        lane: Lane::Spawn,
         value: session
             .with(|state| variant::to_value(value, state.directory()))
             .ok()?,

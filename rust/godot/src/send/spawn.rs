@@ -87,7 +87,7 @@ pub(crate) fn spawn_custom(
     let instance = instantiate(session, spawner, Blueprint::Function(&value), owned)?;
     let data = PropertySpec {
         path: String::new(),
-        lane: Lane::Confirmed,
+        lane: Lane::Spawn,
         value,
     };
     add(session, spawner, instance, FUNCTION, vec![data])
@@ -310,7 +310,7 @@ fn initial_property(
     let value = session.with(|state| variant::to_value(value, state.directory()));
     Ok(PropertySpec {
         path: path.to_owned(),
-        lane: Lane::Confirmed,
+        lane: Lane::Spawn,
         value: value.map_err(|fault| format!("\"{path}\" is not set: {fault}"))?,
     })
 }

@@ -4,7 +4,7 @@
 use synced_protocol::time::Micros;
 use synced_transport::clock;
 
-use super::{alloc_count::allocations, retry::RetryPass, server_log};
+use super::{alloc_count::allocations, retry::RetryPass, saved_world, server_log};
 use crate::{
     features::{
         Features,
@@ -17,7 +17,7 @@ use crate::{
     receive::{apply, playout::PlayoutPass, reparent_limit::ReparentLimit, room_lists},
     scene::{
         binding::{self, BindingTime},
-        carried, departure, returning,
+        carried, departure, reshape, returning,
     },
     send::{change_detection::ChangeDetector, spawn},
     state::{AwayReason, FrameCost, SessionHandle, SessionState},
@@ -59,6 +59,7 @@ impl EarlyFrame {
                 .connection_mut()
                 .set_away(AwayReason::Headset, openxr::is_unattended())
         });
+        saved_world::report_finished(session);
         if session.with(|state| state.connection().is_offline()) {
             session.with(SessionState::begin_frame);
             return;
@@ -117,6 +118,7 @@ impl LateFrame {
             _ => BindingTime::BetweenCommits,
         });
         self.retries.run(session, time);
+        reshape::run(session);
         binding::run(session, time);
         self.run_features(session, features);
         self.changes.run(session);

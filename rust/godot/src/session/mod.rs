@@ -11,6 +11,7 @@ pub(crate) mod network_conditions;
 pub(crate) mod options;
 mod retry;
 pub(crate) mod room_options;
+pub(crate) mod saved_world;
 mod server_log;
 pub(crate) mod settings;
 pub(crate) mod statistics;

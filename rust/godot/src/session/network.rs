@@ -13,19 +13,21 @@ use synced_client::{
     session_channel::session_channel,
 };
 use synced_protocol::{
+    id::LogIndex,
     link::CloseCode,
     message::{Game, JoinKey, ResumeToken, RoomQuery},
     time::Micros,
 };
-use synced_server_core::{RuleSet, Server, ServerConfig, scene_rules::SpawnAccess};
+use synced_server_core::{RuleSet, Server, ServerConfig, scene_rules::SpawnAccess, write_snapshot};
 use synced_transport::{
     AddressError, ClientEndpoint, ClientEndpointConfig, DriverHandle, NetworkConditioner,
     ServerAddress, ServerEndpoint, ServerEndpointConfig, ServerIdentity, TransportError, Trust,
     Waker, clock, reachable_ip,
 };
+use synced_world::World;
 
-use super::{device_key, server_log};
-use crate::state::NetworkThreads;
+use super::{device_key, saved_world, server_log};
+use crate::state::{HostedWorld, NetworkThreads};
 
 /// Why a session could not start.
 #[derive(Debug)]
@@ -64,6 +66,8 @@ pub(crate) struct HostOptions {
     pub mods: RuleSet,
     /// The access rule of each spawner, taken from the host's scenes.
     pub spawn_access: SpawnAccess,
+    /// The path of the saved world to start with.
+    pub world_file: Option<String>,
 }
 
 /// Starts a client for the server at `address`. Does not wait for the connection.
@@ -115,6 +119,13 @@ pub(crate) fn host(
     identity_dir: &Path,
     mut session: SessionConfig,
 ) -> Result<NetworkThreads, StartFault> {
+    let game = session.game.name.clone();
+    let saved = options
+        .world_file
+        .as_ref()
+        .map(|path| saved_world::load(path, &game))
+        .transpose()?;
+    let despawned = saved.iter().flat_map(World::despawned).collect();
     let identity = ServerIdentity::load_or_create(identity_dir)?;
     let mut endpoint = ServerEndpointConfig::new(options.listen, identity);
     endpoint.close_code = CloseCode::HostLeft;
@@ -125,7 +136,7 @@ pub(crate) fn host(
     config.host_token = Some(host_token);
     session.host_token = Some(host_token);
     server_log::collect();
-    let mut server = Server::new(config, random()?).map_err(|error| error.to_string())?;
+    let mut server = start_server(config, saved)?;
     server.set_rules(options.mods);
     server.restrict_spawners(options.spawn_access);
     let server = endpoint.spawn(server, Waker::new())?;
@@ -140,7 +151,7 @@ pub(crate) fn host(
         session,
         None,
     )?;
-    Ok(threads.with_server(server, invite))
+    Ok(threads.with_server(server, invite, HostedWorld { game, despawned }))
 }
 
 /// Like [`host`], but joins the existing server if the port is in use.
@@ -163,6 +174,18 @@ pub(crate) fn host_or_join(
 
 /// The timeout for connecting to a server on this machine.
 const CONNECT_TIME_MAX: Duration = Duration::from_secs(5);
+
+fn start_server(config: ServerConfig, saved: Option<World>) -> Result<Server, StartFault> {
+    let server = match saved.filter(|world| world.log_index() > LogIndex::ZERO) {
+        Some(world) => {
+            let index = world.log_index();
+            let parts = write_snapshot(world).map_err(|error| error.to_string())?;
+            Server::from_snapshot(config, random()?, index, parts)
+        }
+        None => Server::new(config, random()?),
+    };
+    Ok(server.map_err(|error| error.to_string())?)
+}
 
 fn server_config(game: &Game, options: &HostOptions) -> ServerConfig {
     let mut config = ServerConfig::new(game.clone());

@@ -1,4 +1,4 @@
-//! Forwards the embedded server's warnings, errors and mod output to Godot's output.
+//! Forwards the embedded server's warnings, errors, mod output and world updates to Godot's output.
 
 use std::{
     fmt::{self, Write as _},
@@ -58,7 +58,7 @@ impl Subscriber for Collector {
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
         let level = *metadata.level();
         match metadata.target() {
-            "mod" => level <= Level::INFO,
+            "mod" | "update" => level <= Level::INFO,
             target => level <= Level::WARN && target.starts_with("synced_"),
         }
     }

@@ -11,6 +11,7 @@ mod frame_stats;
 mod handles;
 mod live_property;
 mod live_streams;
+mod outdated;
 mod ownership;
 mod presence;
 mod proposals;
@@ -34,6 +35,7 @@ mod tick_stamp;
 mod transitions;
 mod waiting;
 mod watch_list;
+mod world_saves;
 mod write_order;
 
 pub(crate) use connection::ConnectionState;
@@ -42,6 +44,7 @@ pub(crate) use handles::{
     ClassCasts, NodeClass, NodeHandle, SpawnedPart, SpawnerClass, SpawnerHandle,
 };
 pub(crate) use live_property::{LiveChange, LiveProperty, StepTiming};
+pub(crate) use outdated::UpdateStage;
 pub(crate) use ownership::{BodyRole, Myself, NodeOwnership};
 pub(crate) use presence::AwayReason;
 pub(crate) use proposals::{OptimisticChange, Proposal};
@@ -63,3 +66,4 @@ pub(crate) use transitions::{
     SpawnedInstance,
 };
 pub(crate) use watch_list::{WatchList, WatchedProperty};
+pub(crate) use world_saves::HostedWorld;

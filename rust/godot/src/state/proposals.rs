@@ -22,6 +22,8 @@ pub(crate) enum OptimisticChange {
     Spawn(NodeId),
     /// Adds a node that is part of every player's scene to the session.
     Declare(NodeId),
+    /// This player, the host, updates a node of a saved world to its scene.
+    Reshape(NodeId),
     /// This player requests ownership.
     Ownership(NodeId),
     /// This player transfers or releases ownership.
@@ -52,6 +54,7 @@ impl OptimisticChange {
         let is_automatic = matches!(
             self,
             Self::Declare(_)
+                | Self::Reshape(_)
                 | Self::Simulate(..)
                 | Self::Rest(_)
                 | Self::EndScene(_)
@@ -65,6 +68,7 @@ impl OptimisticChange {
             Self::Property(at) | Self::Settle(at) | Self::EffectEnd(at) => at.node,
             Self::Spawn(node)
             | Self::Declare(node)
+            | Self::Reshape(node)
             | Self::Ownership(node)
             | Self::GiveAway(node)
             | Self::Simulate(node, _)

@@ -35,6 +35,7 @@ use super::{
     simulators::SimulatorActivity,
     waiting::WaitingNodes,
     watch_list::{WatchList, WatchListSlot},
+    world_saves::WorldSave,
     write_order::WriteOrder,
 };
 use crate::engine::{directory::NodeDirectory, raw::tick_length};
@@ -67,6 +68,7 @@ pub(crate) struct SessionState {
     reopened_at: Option<u64>,
     /// The nodes that this player already owned when it returned to the session.
     inherited: HashSet<NodeId>,
+    world_save: WorldSave,
 }
 
 /// Disjoint borrows of the parts of [`SessionState`].
@@ -193,6 +195,10 @@ impl SessionState {
 
     pub(crate) const fn frame_stats_mut(&mut self) -> &mut FrameStats {
         &mut self.frame_stats
+    }
+
+    pub(crate) const fn world_save_mut(&mut self) -> &mut WorldSave {
+        &mut self.world_save
     }
 
     /// Borrows several parts at the same time.

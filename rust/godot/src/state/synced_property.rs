@@ -68,7 +68,9 @@ impl SyncedProperty {
         version: LogIndex,
     ) -> Self {
         let state = match lane {
-            Lane::Confirmed => PropertyState::Confirmed(OptimisticValue::new(shown, version)),
+            Lane::Confirmed | Lane::Spawn => {
+                PropertyState::Confirmed(OptimisticValue::new(shown, version))
+            }
             Lane::Live | Lane::Body => {
                 PropertyState::Live(Box::new(LiveProperty::new(shown, version)))
             }

@@ -7,6 +7,8 @@ use synced_protocol::time::Micros;
 use synced_server_core::Server;
 use synced_transport::{ServerAddress, TransportStats, clock};
 
+use super::world_saves::HostedWorld;
+
 /// How long an exiting game waits for its last message to be sent.
 const LEAVE_TIME_MAX: Micros = Micros::from_millis(300);
 
@@ -24,6 +26,7 @@ pub(crate) struct NetworkThreads {
 struct HostedServer {
     server: synced_transport::DriverHandle<Server>,
     invite: ServerAddress,
+    world: HostedWorld,
 }
 
 impl NetworkThreads {
@@ -46,9 +49,14 @@ impl NetworkThreads {
         self,
         server: synced_transport::DriverHandle<Server>,
         invite: ServerAddress,
+        world: HostedWorld,
     ) -> Self {
         Self {
-            host: Some(HostedServer { server, invite }),
+            host: Some(HostedServer {
+                server,
+                invite,
+                world,
+            }),
             ..self
         }
     }
@@ -64,6 +72,10 @@ impl NetworkThreads {
 
     pub(crate) const fn is_hosting(&self) -> bool {
         self.host.is_some()
+    }
+
+    pub(crate) fn hosted_world(&self) -> Option<&HostedWorld> {
+        self.host.as_ref().map(|host| &host.world)
     }
 
     /// The address that other players connect to.

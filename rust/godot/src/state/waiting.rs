@@ -8,6 +8,7 @@ use std::{
 
 use synced_protocol::{id::NodeId, mutation::ParentRef};
 
+use super::outdated::OutdatedNodes;
 use super::transitions::{Departure, DetachedNode, HomeLocation, ReturnedScene, SpawnedInstance};
 
 /// Nodes for which the scene or the session is not ready yet.
@@ -46,6 +47,7 @@ pub(crate) struct WaitingNodes {
     returned: Vec<ReturnedScene>,
     /// Nodes that have lost their carrier and are waiting for their new transform.
     detached: BTreeMap<NodeId, DetachedNode>,
+    outdated: OutdatedNodes,
 }
 
 impl WaitingNodes {
@@ -244,12 +246,17 @@ impl WaitingNodes {
         self.detached.remove(&id)
     }
 
+    pub(crate) const fn outdated_mut(&mut self) -> &mut OutdatedNodes {
+        &mut self.outdated
+    }
+
     /// Removes the entries of a despawned node.
     pub(crate) fn forget(&mut self, id: NodeId) {
         self.uninstantiated.remove(&id);
         self.postponed_parts.remove(&id);
         self.unloaded.remove(&id);
         self.unchecked.remove(&id);
+        self.outdated.remove(id);
     }
 }
 

@@ -4,8 +4,8 @@ use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId, SpawnerId},
     message::ClientMessage,
     mutation::{
-        Access, Lane, Mutation, OnOwnerLeft, Origin, ParentRef, Policy, PropertySpec, Receivers,
-        Spawn, Transfer,
+        Access, Lane, Mutation, OnOwnerLeft, Origin, ParentRef, Policy, PropertyShape,
+        PropertySpec, Receivers, Reshape, Spawn, Transfer,
     },
     short_text::Role,
     simulation::SimulationClaim,
@@ -107,7 +107,24 @@ fn each_mutation_matches_golden_bytes() {
         );
     }
     assert_mutation(Mutation::EndScene { nodes }, "07 02  05  fb fb00");
-    assert_no_tag::<ClientMessage>(&[PROPOSE, "08"].concat());
+    let shape = |path: &str, lane, value| PropertyShape {
+        path: path.to_owned(),
+        lane,
+        value,
+    };
+    let reshape = Reshape {
+        node: NodeId(5),
+        policy: Policy::default(),
+        properties: vec![
+            shape("a", Lane::Live, None),
+            shape("b", Lane::Confirmed, Some(Value::Nil)),
+        ],
+    };
+    assert_mutation(
+        Mutation::Reshape(reshape),
+        "08 05  00 01 00 00  02  01 61 01 00  01 62 00 01 01 00",
+    );
+    assert_no_tag::<ClientMessage>(&[PROPOSE, "09"].concat());
 }
 
 /// Returns [`CUP`] with one line replaced by `bytes`. `comment` selects the line.

@@ -72,6 +72,12 @@ pub(crate) enum Command {
     /// Create a new world from a backup file.
     #[command(after_help = exit::HELP)]
     Restore(Restore),
+    /// Show what a new version of the game would change in saved worlds. Changes nothing.
+    ///
+    /// Compares a backup, or each room in the folder of a stopped server, with the new version's
+    /// scene rules. Prints the lines that a server with those rules would log.
+    #[command(after_help = exit::HELP)]
+    CheckUpdate(CheckUpdate),
     /// Create, compile, test or sign a mod: game rules that the server enforces.
     ///
     /// `synced serve --mod FILE` runs a compiled mod.
@@ -84,6 +90,23 @@ pub(crate) enum Command {
     /// production, your login service should sign the tokens.
     #[command(after_help = exit::HELP)]
     Token(TokenOptions),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct CheckUpdate {
+    /// The scene rules of the new version
+    #[arg(long, value_name = "FILE")]
+    pub(crate) scene_rules: PathBuf,
+    /// A file written by `synced backup` or SyncedSession.save_world()
+    #[arg(
+        value_name = "BACKUP",
+        required_unless_present = "world_dir",
+        conflicts_with = "world_dir"
+    )]
+    pub(crate) file: Option<PathBuf>,
+    /// The world folder of a stopped server, or the data folder of a stopped cluster member
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) world_dir: Option<PathBuf>,
 }
 
 #[derive(Debug, Args)]

@@ -3,15 +3,14 @@
 
 use std::{fmt, fs, path::Path};
 
-use bytes::Bytes;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use serde_json::json;
 use synced_consensus::{INDEX_GAP, RecreatedLog, TERM_GAP};
 use synced_protocol::{
-    hexadecimal,
     id::{GroupId, LogIndex, Term},
     store::{Members, StoredGroup},
 };
+use synced_server_core::BackupFile;
 
 use super::{cluster::restore::restore_cluster, target::Target};
 use crate::{
@@ -21,30 +20,6 @@ use crate::{
     output,
     runtime::world_dir,
 };
-
-/// The content of a backup file.
-#[derive(Debug, Serialize, Deserialize)]
-struct BackupFile {
-    game: String,
-    /// The last log entry that the backup includes.
-    log_index: u64,
-    /// The parts of the snapshot, hex-encoded.
-    parts: Vec<String>,
-}
-
-impl BackupFile {
-    /// Returns `None` if a part is not hexadecimal, or if there is no part, which would restore an
-    /// empty world.
-    fn decode_parts(&self) -> Option<Vec<Bytes>> {
-        let parts = self
-            .parts
-            .iter()
-            .map(|part| hexadecimal::decode(part).map(Bytes::from));
-        parts
-            .collect::<Option<Vec<_>>>()
-            .filter(|parts| !parts.is_empty())
-    }
-}
 
 /// One response from the server: the next parts of the backup, and whether they are the last.
 #[derive(Debug, Deserialize)]
@@ -82,9 +57,9 @@ pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
             "another backup was started meanwhile: start the backup again",
         ));
     }
-    let text = serde_json::to_string(&file).map_err(Failure::internal)?;
+
     let path = &options.file;
-    replace_file(path, &text)?;
+    replace_file(path, &file.to_json())?;
     output::print(&format!(
         "wrote {} with the world at log index {}\n",
         path.display(),
@@ -99,10 +74,7 @@ pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
 pub(crate) fn restore(options: &Restore) -> Result<(), Failure> {
     let path = &options.file;
     let text = fs::read(path).map_err(|error| storage(path, &error))?;
-    let file: BackupFile = serde_json::from_slice(&text)
-        .map_err(|error| storage(path, &format_args!("not a complete backup: {error}")))?;
-    let parts = file.decode_parts();
-    let parts = parts.ok_or_else(|| storage(path, &"not a complete backup"))?;
+    let (file, parts) = BackupFile::parse(&text).map_err(|error| storage(path, &error))?;
     // The gap makes clients that remember a later state load this snapshot.
     let index = LogIndex(file.log_index + INDEX_GAP);
     let parts = synced_server_core::rebase_snapshot(&parts, index);

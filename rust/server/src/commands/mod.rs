@@ -2,6 +2,7 @@
 
 mod admin_client;
 pub(crate) mod backup;
+pub(crate) mod check_update;
 pub(crate) mod cluster;
 pub(crate) mod mods;
 pub(crate) mod players;

@@ -12,7 +12,7 @@ pub(crate) mod logging;
 mod mod_files;
 mod monitored_server;
 pub(crate) mod name_lookup;
-mod scene_rules;
+pub(crate) mod scene_rules;
 pub(crate) mod signals;
 mod standalone;
 pub(crate) mod start;

@@ -1,6 +1,6 @@
 //! Loads the exported scene rules, or warns that the server has none.
 
-use std::{fs, net::SocketAddr};
+use std::{fs, net::SocketAddr, path::Path};
 
 use synced_server_core::{
     Server,
@@ -19,14 +19,7 @@ pub(crate) fn follow(
     server: &mut Server,
 ) -> Result<(), Failure> {
     if let Some(FilePath(path)) = file {
-        let failure = |error: String| {
-            Failure::configuration(format_args!(
-                "cannot load the scene rules {}: {error}",
-                path.display()
-            ))
-        };
-        let text = fs::read_to_string(path).map_err(|error| failure(error.to_string()))?;
-        let rules = SceneRules::new(SceneRulesFile::parse(&text).map_err(failure)?);
+        let rules = load(path)?;
         tracing::info!(
             "loaded the scene rules of {} synced nodes from {}",
             rules.len(),
@@ -41,4 +34,21 @@ pub(crate) fn follow(
         );
     }
     Ok(())
+}
+
+/// Reads a scene rules file.
+///
+/// # Errors
+/// Fails if the file is unreadable or invalid.
+pub(crate) fn load(path: &Path) -> Result<SceneRules, Failure> {
+    let failure = |error: String| {
+        Failure::configuration(format_args!(
+            "cannot load the scene rules {}: {error}",
+            path.display()
+        ))
+    };
+    let text = fs::read_to_string(path).map_err(|error| failure(error.to_string()))?;
+    Ok(SceneRules::new(
+        SceneRulesFile::parse(&text).map_err(failure)?,
+    ))
 }

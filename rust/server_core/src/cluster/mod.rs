@@ -27,13 +27,13 @@ use std::{collections::VecDeque, mem};
 use bytes::Bytes;
 use synced_consensus::{
     ChangeError, Consensus, ConsensusError, GroupStatus, Pace, PeerLane, ProposeError, RaftConfig,
-    RaftEvent, RaftOutput, RaftRole, TargetMembers,
+    RaftEvent, RaftOutput, RaftRole, RecreatedLog, TargetMembers,
 };
 use synced_protocol::{
     control,
     error::DecodeError,
     hlc::HlcTimestamp,
-    id::{LogIndex, PlayerId, ReplicaId, ServerId},
+    id::{LogIndex, PlayerId, ReplicaId, ServerId, Term},
     live::{Datagram, LiveDatagram, Loss},
     log_throttle::LogThrottle,
     message::{Leader, LogEntry},
@@ -92,13 +92,24 @@ pub(crate) struct Cluster {
 // Construction and state.
 impl Cluster {
     /// Creates the cluster of a standalone server, with an empty log that is kept only in memory.
-    pub(crate) fn in_memory(epoch_offset: Micros) -> Result<Self, ConsensusError> {
+    pub(crate) fn in_memory(
+        epoch_offset: Micros,
+        saved: Option<(LogIndex, Vec<Bytes>)>,
+    ) -> Result<Self, ConsensusError> {
         let replica = ReplicaId::new(ServerId(1), 0);
         let members = Members {
             voters: vec![replica],
             ..Members::default()
         };
-        let group = StoredGroup::new(GROUP, members);
+        let mut group = StoredGroup::new(GROUP, members.clone());
+        if let Some((index, parts)) = saved {
+            let log = RecreatedLog {
+                members,
+                index,
+                term: Term(1),
+            };
+            group = log.restore_from(&group, parts);
+        }
         let consensus = Consensus::new(RaftConfig::new(replica), Micros::ZERO, vec![group])?;
         Ok(Self {
             is_in_memory: true,

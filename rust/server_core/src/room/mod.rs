@@ -114,7 +114,7 @@ impl Room {
     }
 
     pub(crate) fn set_scene_rules(&mut self, scenes: SceneRules) {
-        self.rules.set_scene_rules(scenes, &self.world);
+        self.rules.set_scene_rules(scenes);
     }
 
     pub(crate) fn set_spawn_access(&mut self, access: SpawnAccess) {
@@ -166,6 +166,7 @@ impl Room {
         {
             self.as_leader(io, LeaderState::run_timers);
         }
+        self.update_world(io);
         self.players.expire_waiting(io);
         if self.link.take_timeout(now) {
             self.redirect_unless_serving(io);
@@ -467,6 +468,15 @@ impl Room {
         }
     }
 
+    /// On the leader, updates a saved world to the scene rules. Must run before any request is
+    /// handled, so that joining players see the result.
+    fn update_world(&mut self, io: &mut RoomIo<'_>) {
+        if self.leader.is_some() {
+            let transactions = self.rules.update_world(self.log.latest_world(&self.world));
+            self.append_as_server(transactions, io);
+        }
+    }
+
     /// Sends a request to the leader, which may be this server. If there is no leader, the request
     /// is dropped, and [`Self::repeat_requests`] resends it later.
     fn ask_leader(&mut self, request: LeaderRequest, io: &mut RoomIo<'_>) {
@@ -604,6 +614,8 @@ impl Room {
                     io.now,
                     io.config.resume_grace,
                 ));
+                self.rules.begin_term();
+                self.update_world(io);
                 self.repeat_requests(io);
                 self.live.retain_existing(&self.world);
                 self.on_members_changed(io);

@@ -27,5 +27,6 @@ mod repair;
 mod restore;
 mod resume;
 mod rules;
+mod saved_worlds;
 mod scene_rules;
 mod tokens;

@@ -34,6 +34,13 @@ pub(crate) fn session() -> TestSession {
 
 /// Like [`session`], but selects whether players may despawn the nodes of the scene.
 pub(crate) fn session_with(players_can_despawn: bool) -> TestSession {
+    let mut session = TestSession::new();
+    session.server.follow_scenes(rules(players_can_despawn));
+    session
+}
+
+/// The scene rules of [`session_with`].
+pub(crate) fn rules(players_can_despawn: bool) -> SceneRules {
     let node = |path: &str, root: &str, write: &str, value: &str| {
         json!({
             "path": path,
@@ -71,10 +78,7 @@ pub(crate) fn session_with(players_can_despawn: bool) -> TestSession {
         "opened": [{"path": "Main", "scene": "res://main.tscn"}],
         "scenes": {"res://main.tscn": main, "res://coin.tscn": coin, "res://gun.tscn": gun},
     });
-    let file = SceneRulesFile::parse(&file.to_string()).unwrap();
-    let mut session = TestSession::new();
-    session.server.follow_scenes(SceneRules::new(file));
-    session
+    SceneRules::new(SceneRulesFile::parse(&file.to_string()).unwrap())
 }
 
 pub(crate) fn node(path: &str) -> NodeId {

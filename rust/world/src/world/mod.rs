@@ -182,7 +182,7 @@ impl World {
     pub fn accepts_live(&self, node: NodeId, property: PropertyId, value: &Value) -> bool {
         let property = self.node(node).and_then(|node| node.property(property));
         property.is_some_and(|property| match (property.lane(), value) {
-            (Lane::Confirmed, _) => false,
+            (Lane::Confirmed | Lane::Spawn, _) => false,
             (Lane::Body, Value::Body(motion)) => motion.is_plausible(),
             (Lane::Body | Lane::Live, _) => property.accepts(value),
         })

@@ -16,6 +16,7 @@ mod histories;
 mod host_role;
 mod limits;
 mod memory;
+mod reshaping;
 mod shares;
 mod simulation;
 mod snapshot;

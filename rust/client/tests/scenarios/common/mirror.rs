@@ -217,6 +217,14 @@ impl Mirror {
                 };
                 assert_eq!(self.nodes.insert(spawn.node, node), None, "already exists");
             }
+            SessionEvent::Reshaped(reshaped) => {
+                let values = reshaped
+                    .spawn
+                    .properties
+                    .into_iter()
+                    .map(|property| property.value);
+                self.node(reshaped.spawn.node).values = values.zip(reshaped.versions).collect();
+            }
             SessionEvent::Despawned { node } => self.despawn(node),
             SessionEvent::SceneEnded { nodes } => {
                 if nodes == [NodeId::ROOT] {

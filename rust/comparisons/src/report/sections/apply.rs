@@ -45,7 +45,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
         |(_, updates, _)| settings(updates),
         |_, (lane, updates, _)| {
             let load = match lane {
-                Lane::Confirmed => ApplyLoad::confirmed(updates),
+                Lane::Confirmed | Lane::Spawn => ApplyLoad::confirmed(updates),
                 Lane::Live | Lane::Body => ApplyLoad::live(updates),
             };
             let figures = apply::measure(&load, span)?;
@@ -82,7 +82,7 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
 
 const fn name(lane: Lane) -> &'static str {
     match lane {
-        Lane::Confirmed => "confirmed",
+        Lane::Confirmed | Lane::Spawn => "confirmed",
         Lane::Live | Lane::Body => "live",
     }
 }

@@ -22,12 +22,13 @@ use crate::{
         monitors,
         network::{self, HostOptions},
         options::Options,
+        saved_world,
     },
     state::SessionState,
     tracker,
 };
 
-const HOST_OPTIONS: [&str; 7] = [
+const HOST_OPTIONS: [&str; 8] = [
     "identity",
     "player_name",
     "port",
@@ -35,6 +36,7 @@ const HOST_OPTIONS: [&str; 7] = [
     "players_max",
     "reconnect_msec",
     "mods",
+    "world_file",
 ];
 /// How long a hosting game keeps a disconnected player in the session.
 const RECONNECT_MSEC: u64 = 10_000;
@@ -85,7 +87,8 @@ impl SyncedSession {
     /// `reconnect_msec` (`10000`): how long a disconnected player stays in the session and keeps
     /// their nodes (guests must also keep trying for that long: see [method connect_to_server]);
     /// `mods`: the game's rules, as paths of files compiled by [code]synced mod build[/code], such
-    /// as `["res://rules.elf"]`.
+    /// as `["res://rules.elf"]`; `world_file`: the path of a file from [method save_world], whose
+    /// world the session starts with.
     ///
     /// The option `identity` is the same as for [method connect_to_server].
     ///
@@ -105,6 +108,27 @@ impl SyncedSession {
                 config,
             )
         })
+    }
+
+    /// Saves the world of the session that this game hosts to a file, such as
+    /// `"user://world.json"`. Pass the file to [method host] as `world_file` to continue the world.
+    /// ```gdscript
+    /// if SyncedSession.save_world("user://world.json") == OK:
+    ///     await SyncedSession.world_saved
+    /// ```
+    /// The file is written in the background and replaced atomically. Returns [constant OK] if the
+    /// save has started, and [signal world_saved] is emitted later. Otherwise prints an error and
+    /// returns [constant ERR_UNAVAILABLE] if this game does not host, or [constant ERR_BUSY] if the
+    /// previous save is still running.
+    #[func(gd_self)]
+    fn save_world(_this: Gd<Self>, path: GString) -> Error {
+        match saved_world::save(&context::session(), &path.to_string()) {
+            Ok(()) => Error::OK,
+            Err((error, message)) => {
+                godot_error!("SyncedSession.save_world: {message}");
+                error
+            }
+        }
     }
 
     /// Hosts a session, or joins the session that another game already hosts on this machine. To
@@ -229,6 +253,10 @@ fn host_options(options: &Options, state: &SessionState) -> Result<HostOptions, 
         players_max: options.integer("players_max", 64, 1..=1_024)? as u32,
         mods: GameMods::load(options)?.into_rules(),
         spawn_access: state.scene().spawn_access().clone(),
+        world_file: options
+            .has("world_file")
+            .then(|| options.text("world_file", ""))
+            .transpose()?,
     })
 }
 

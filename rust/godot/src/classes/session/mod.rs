@@ -140,6 +140,12 @@ impl SyncedSession {
     #[signal]
     pub(crate) fn changes_skipped();
 
+    /// Emitted when [method save_world] has finished. `error` is [constant OK], or
+    /// [constant ERR_FILE_CANT_WRITE] if the file could not be written. The previous file is then
+    /// unchanged.
+    #[signal]
+    fn world_saved(error: i64);
+
     /// Emitted when this player has switched to another server of the cluster, because the previous
     /// server failed or stopped. No confirmed change is lost, pending changes are decided exactly
     /// once, and nodes do not jump. `server_id` starts at `1`. If the switch takes longer than a

@@ -215,6 +215,7 @@ impl LiveLane {
                     self.trackers
                         .retain(|node| world.node(node).is_some_and(|node| node.owner() != player));
                 }
+                Effect::Reshaped { node } => self.values.remove_node(node),
                 Effect::PropertySet { node, property } if is_final => {
                     self.values.on_final(node, property, stamp)
                 }

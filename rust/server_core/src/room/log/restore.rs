@@ -4,7 +4,7 @@ use bytes::Bytes;
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::LogIndex,
-    message::{Commit, LogEntry},
+    message::{Change, Commit, LogEntry},
     replica::{self, ReplicaError, ReplicaPart},
     store::{EntryKind, RaftEntry, StoredGroup},
 };
@@ -20,11 +20,37 @@ use super::snapshot::ReplicaParts;
 pub fn rebase_snapshot(parts: &[Bytes], to: LogIndex) -> Result<Vec<Bytes>, RestoreError> {
     let mut world = read_snapshot(parts)?;
     world.skip_to(to);
+    write_snapshot(world)
+}
+
+/// Encodes a world as the parts of a log snapshot.
+///
+/// # Errors
+/// Returns [`RestoreError::Part`] if a part cannot be encoded.
+pub fn write_snapshot(world: World) -> Result<Vec<Bytes>, RestoreError> {
     // The timestamp of a part is never read.
-    let hlc = HlcTimestamp::default();
-    let parts = ReplicaParts::new(world, hlc);
+    let parts = ReplicaParts::new(world, HlcTimestamp::default());
     let encoded: Result<_, _> = parts.map(|part| replica::encode(&part)).collect();
     encoded.map_err(|error| RestoreError::Part(ReplicaError::Broken(error)))
+}
+
+/// Decodes the world in a log snapshot, and lets all of its players leave: their nodes are released
+/// or despawned, and their ids are not used again. The log index advances by one per player.
+///
+/// # Errors
+/// Returns a [`RestoreError`] if the parts are not a valid snapshot.
+pub fn without_players(parts: &[Bytes]) -> Result<World, RestoreError> {
+    let mut world = read_snapshot(parts)?;
+    let players: Vec<_> = world.players().map(|(id, _)| id).collect();
+    for player in players {
+        let entry = LogEntry {
+            hlc: HlcTimestamp::default(),
+            change: Change::PlayerLeft { player },
+        };
+        // The departure of a present player is never rejected.
+        let _ = world.apply(world.log_index().next(), &entry, &mut Vec::new());
+    }
+    Ok(world)
 }
 
 /// Decodes the world in a log snapshot. Empty `parts` stand for an empty world.

@@ -15,7 +15,7 @@ use synced_world::World;
 
 use self::{
     game_rules::RuleSet,
-    scene_rules::{SceneRules, SpawnAccess},
+    scene_rules::{SceneRules, SpawnAccess, WorldUpdate},
 };
 use crate::config::APPEND_QUEUE_MAX;
 
@@ -26,6 +26,8 @@ pub(super) struct ActiveRules {
     scenes: Option<SceneRules>,
     game_rules: RuleSet,
     next_tick_at: Option<Micros>,
+    /// Whether the world was compared with the scene rules in this term.
+    is_world_checked: bool,
 }
 
 impl ActiveRules {
@@ -33,17 +35,26 @@ impl ActiveRules {
         self.scenes.as_ref()
     }
 
-    pub(super) fn set_scene_rules(&mut self, scenes: SceneRules, world: &World) {
-        let outdated = scenes.outdated(world);
-        if let Some(first) = outdated.first() {
-            tracing::warn!(
-                "{} synced nodes of this world, such as {first}, keep rules or properties that differ \
-                 from their scenes; start a new world to apply the new ones",
-                outdated.len()
-            );
-        }
+    pub(super) fn set_scene_rules(&mut self, scenes: SceneRules) {
         self.spawn_access = scenes.spawn_access().clone();
         self.scenes = Some(scenes);
+        self.is_world_checked = false;
+    }
+
+    /// Makes the next [`Self::update_world`] check the world again. The previous leader may have had
+    /// other scene rules.
+    pub(super) const fn begin_term(&mut self) {
+        self.is_world_checked = false;
+    }
+
+    /// Returns the transactions that update outdated nodes to the scene rules, once per term and set
+    /// of rules. Only the leader may call this.
+    pub(super) fn update_world(&mut self, world: &World) -> Vec<Transaction> {
+        let is_due = !std::mem::replace(&mut self.is_world_checked, true);
+        let scenes = self.scenes.as_ref().filter(|_| is_due);
+        scenes.map_or_else(Vec::new, |scenes| {
+            WorldUpdate::plan(scenes, world).carry_out()
+        })
     }
 
     pub(super) fn set_spawn_access(&mut self, access: SpawnAccess) {
@@ -85,6 +96,7 @@ impl ActiveRules {
         if transaction.memory_bytes() > MAX_MUTATION_MEMORY_BYTES {
             return Err(Rejection::TooLarge(Limit::MutationBytes));
         }
+        scene_rules::log_proposed(world, player, transaction);
         Ok(())
     }
 

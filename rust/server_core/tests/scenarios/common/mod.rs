@@ -94,7 +94,7 @@ impl TestSession {
         session
     }
 
-    fn on(server: Server, stored: StoredGroup) -> Self {
+    pub fn on(server: Server, stored: StoredGroup) -> Self {
         Self {
             server,
             now: START,

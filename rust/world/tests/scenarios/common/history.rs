@@ -5,8 +5,8 @@ use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, SpawnerId},
     message::{Change, FinalValue, JoinKeyHash, NetworkHash, PlayerEntry},
     mutation::{
-        Access, Guard, Lane, Mutation, OnOwnerLeft, Origin, ParentRef, Policy, PropertySpec,
-        Receivers, Spawn, Transaction, Transfer,
+        Access, Guard, Lane, Mutation, OnOwnerLeft, Origin, ParentRef, Policy, PropertyShape,
+        PropertySpec, Receivers, Reshape, Spawn, Transaction, Transfer,
     },
     short_text::Role,
     simulation::SimulationClaim,
@@ -111,6 +111,7 @@ fn fit_step(step: &mut Mutation, player: PlayerId, counter: u32, known: &mut Vec
         }
         Mutation::Despawn { node }
         | Mutation::SetProperties { node, .. }
+        | Mutation::Reshape(Reshape { node, .. })
         | Mutation::TransferOwnership { node, .. }
         | Mutation::Call { node, .. } => pick(node, known),
         Mutation::Simulate { nodes, .. } | Mutation::EndScene { nodes } => {
@@ -226,6 +227,7 @@ fn mutation() -> impl Strategy<Value = Mutation> {
         3 => (node(), owner()).prop_map(|(node, to)| Mutation::TransferOwnership { node, to }),
         3 => (prop::collection::vec(node(), 0..4), claim()).prop_map(|(nodes, claim)| Mutation::Simulate { nodes, claim }),
         1 => prop::collection::vec(node(), 0..3).prop_map(|nodes| Mutation::EndScene { nodes }),
+        1 => (spawn(), any::<bool>()).prop_map(reshape),
         1 => (node(), "[a-z]{1,5}").prop_map(|(node, method)| Mutation::Call {
             node,
             method,
@@ -233,6 +235,19 @@ fn mutation() -> impl Strategy<Value = Mutation> {
             receivers: Receivers::Everyone,
         }),
     ]
+}
+
+fn reshape((like, keeps_values): (Spawn, bool)) -> Mutation {
+    let properties = like.properties.into_iter().map(|spec| PropertyShape {
+        path: spec.path,
+        lane: spec.lane,
+        value: (!keeps_values).then_some(spec.value),
+    });
+    Mutation::Reshape(Reshape {
+        node: like.node,
+        policy: like.policy,
+        properties: properties.collect(),
+    })
 }
 
 fn spawn() -> impl Strategy<Value = Spawn> {

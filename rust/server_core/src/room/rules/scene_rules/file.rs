@@ -67,6 +67,9 @@ pub struct PropertyRules {
     /// The value in the scene, or `None` if its type cannot be replicated.
     #[serde(with = "encoded_value")]
     pub value: Option<Value>,
+    /// Whether the property accepts only values of that value's type.
+    #[serde(default)]
+    pub is_typed: bool,
 }
 
 /// A `SyncedSpawner`.
@@ -144,6 +147,7 @@ mod tests {
             path: path.to_owned(),
             lane: Lane::Confirmed,
             value,
+            is_typed: true,
         };
         let node = NodeRules {
             path: "Door/SyncedNode".to_owned(),

@@ -3,8 +3,8 @@
 
 mod file;
 mod spawn_access;
-#[cfg(test)]
-mod tests;
+
+mod update;
 
 use std::{
     collections::{HashMap, hash_map::Entry},
@@ -23,11 +23,13 @@ use synced_protocol::{
     short_text::Reason,
     time::Micros,
 };
-use synced_world::{Node, World};
+use synced_world::World;
 
+pub(super) use self::update::log_proposed;
 pub use self::{
     file::{NodeRules, OpenedScene, PropertyRules, SceneEntry, SceneRulesFile, SpawnerRules},
     spawn_access::SpawnAccess,
+    update::WorldUpdate,
 };
 
 /// The maximum number of scene nodes that are compared for one transaction. A scene spawns at most
@@ -122,23 +124,6 @@ impl SceneRules {
         declared.map(|(id, _)| *id)
     }
 
-    /// Returns the paths of the nodes whose rules or properties in the world differ from the file.
-    pub(crate) fn outdated(&self, world: &World) -> Vec<&str> {
-        let declared = self.declared.iter().filter(|(id, declared)| {
-            let is_same = |node: &Node| {
-                let known = node.properties().iter();
-                let known = known.map(|property| (property.path(), property.lane()));
-                let rules = declared.rules.properties.iter();
-                let rules = rules.map(|property| (property.path.as_str(), property.lane));
-                node.policy() == declared.rules.policy && known.eq(rules)
-            };
-            world.node(**id).is_some_and(|node| !is_same(node))
-        });
-        let mut roots: Vec<_> = declared.map(|(_, node)| node.root.as_str()).collect();
-        roots.sort_unstable();
-        roots
-    }
-
     pub(crate) const fn spawn_access(&self) -> &SpawnAccess {
         &self.spawn_access
     }
@@ -172,8 +157,11 @@ impl SceneRules {
         let mut comparisons = COMPARISONS_MAX;
         let mut parts = None;
         for step in &mut transaction.steps {
-            let Mutation::Spawn(spawn) = step else {
-                continue;
+            let spawn = match step {
+                Mutation::Spawn(spawn) => spawn,
+                // The scene rules determine the shape of a node, even against the host.
+                Mutation::Reshape(reshape) => return Err(Rejection::ServerOnly(reshape.node)),
+                _ => continue,
             };
             match spawn.origin {
                 // Allow only one declaration per transaction. Corrections add values, so many

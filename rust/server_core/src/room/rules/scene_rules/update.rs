@@ -1,0 +1,190 @@
+//! Updates a saved world to the scenes of a newer version of the game.
+
+use std::collections::BTreeMap;
+
+use synced_protocol::{
+    hlc::HlcTimestamp,
+    id::{ClientSeq, NodeId, PlayerId},
+    limits::{MAX_MUTATION_BYTES, MAX_MUTATION_MEMORY_BYTES, MAX_TRANSACTION_STEPS},
+    message::{Change, LogEntry},
+    mutation::{Limit, Mutation, Origin, Rejection, Reshape, Transaction},
+    replica,
+    value::Value,
+};
+use synced_world::{Node, SceneProperty, ShapeChange, World, plan_reshape};
+
+use super::{NodeRules, SceneRules};
+
+/// What it takes to give the nodes of a world the settings and properties of their scenes.
+#[derive(Debug, Default)]
+pub struct WorldUpdate {
+    transactions: Vec<Transaction>,
+    /// The encoded size and the memory of the last transaction, in bytes.
+    last_size: (usize, usize),
+    /// The number of nodes that each line applies to.
+    lines: BTreeMap<String, usize>,
+    unknown: usize,
+}
+
+impl WorldUpdate {
+    /// Compares each node of `world` with its scene.
+    #[must_use]
+    pub fn plan(scenes: &SceneRules, world: &World) -> Self {
+        let mut update = Self {
+            unknown: world.nodes().len(),
+            ..Self::default()
+        };
+        let mut trial = None;
+        let mut compare = |id: NodeId, rules: &NodeRules| {
+            let Some(node) = world.node(id) else { return };
+            update.unknown = update.unknown.saturating_sub(1);
+            if let Some(reshape) = reshape_of(node, rules) {
+                update.add(node, reshape, trial.get_or_insert_with(|| world.clone()));
+            }
+        };
+        for node in world.nodes() {
+            let id = node.id();
+            match node.origin() {
+                Origin::Authored => {
+                    if let Some(declared) = scenes.declared.get(&id) {
+                        compare(id, &declared.rules);
+                    }
+                }
+                Origin::Scene { spawner, scene } => {
+                    if let Some([root, parts @ ..]) = scenes.spawnable(spawner.spawner, scene) {
+                        compare(id, root);
+                        for part in parts {
+                            compare(NodeId::derived(id, &part.path), part);
+                        }
+                    }
+                }
+                Origin::Part => {}
+            }
+        }
+        update
+    }
+
+    /// Returns one line for each change. The instances of a spawned scene share their lines.
+    pub fn lines(&self) -> impl Iterator<Item = String> {
+        self.lines.iter().map(|(line, count)| match count {
+            1 => line.clone(),
+            count => format!("{line} ({count} instances)"),
+        })
+    }
+
+    /// The number of nodes that are in none of the scenes, and stay as they are.
+    #[must_use]
+    pub const fn unknown_nodes(&self) -> usize {
+        self.unknown
+    }
+
+    /// Logs the changes, and returns the transactions that make them.
+    pub(crate) fn carry_out(self) -> Vec<Transaction> {
+        self.lines().for_each(|line| log(&line));
+        self.transactions
+    }
+
+    /// Adds a step if it succeeds in `trial`, because a failure would reject the other steps of its
+    /// transaction too.
+    fn add(&mut self, node: &Node, reshape: Reshape, trial: &mut World) {
+        let (label, changes) = (label(trial, node), ShapeChange::list(node, &reshape));
+        let step = Mutation::Reshape(reshape);
+        let (bytes, memory_bytes) = match try_step(&step, trial) {
+            Ok(size) => size,
+            Err(reason) => return self.count(format!("{label}: cannot be updated: {reason}")),
+        };
+        for change in changes {
+            self.count(format!("{label}: {change}"));
+        }
+        let total = (self.last_size.0 + bytes, self.last_size.1 + memory_bytes);
+        match self.transactions.last_mut() {
+            Some(last) if last.steps.len() < MAX_TRANSACTION_STEPS && fits_entry(total) => {
+                last.steps.push(step);
+                self.last_size = total;
+            }
+            _ => {
+                self.transactions.push(step.into());
+                self.last_size = (bytes, memory_bytes);
+            }
+        }
+    }
+
+    fn count(&mut self, line: String) {
+        *self.lines.entry(line).or_default() += 1;
+    }
+}
+
+/// Logs the changes of the reshapes that a player with the server's rights has proposed.
+pub(crate) fn log_proposed(world: &World, player: PlayerId, transaction: &Transaction) {
+    for step in &transaction.steps {
+        if let Mutation::Reshape(reshape) = step
+            && world.acts_as_server(player)
+            && let Some(node) = world.node(reshape.node)
+        {
+            for change in ShapeChange::list(node, reshape) {
+                log(&format!("{}: {change}", label(world, node)));
+            }
+        }
+    }
+}
+
+fn log(line: &str) {
+    tracing::info!(target: "update", "world update: {line}");
+}
+
+fn reshape_of(node: &Node, rules: &NodeRules) -> Option<Reshape> {
+    let stored = node
+        .properties()
+        .iter()
+        .map(|it| (it.path(), it.lane(), it.value()));
+    let scene = rules.properties.iter().map(|property| SceneProperty {
+        path: &property.path,
+        lane: property.lane,
+        default: property.value.as_ref().unwrap_or(&Value::Nil),
+        is_typed: property.is_typed && property.value.is_some(),
+    });
+    plan_reshape(node.id(), (node.policy(), stored), (rules.policy, scene))
+}
+
+/// Applies a step to `trial`. Returns its encoded size and its memory, in bytes.
+fn try_step(step: &Mutation, trial: &mut World) -> Result<(usize, usize), Rejection> {
+    let transaction = Transaction::from(step.clone());
+    let memory_bytes = transaction.memory_bytes();
+    let entry = LogEntry {
+        hlc: HlcTimestamp::default(),
+        change: Change::Transaction {
+            player: PlayerId::SERVER,
+            seq: ClientSeq::default(),
+            transaction,
+        },
+    };
+    let size = replica::encode(&entry)
+        .ok()
+        .map(|encoded| (encoded.len(), memory_bytes));
+    let size = size
+        .filter(|size| fits_entry(*size))
+        .ok_or(Rejection::TooLarge(Limit::MutationBytes))?;
+    trial
+        .apply(trial.log_index().next(), &entry, &mut Vec::new())
+        .map(|_| size)
+}
+
+const fn fits_entry((bytes, memory_bytes): (usize, usize)) -> bool {
+    bytes <= MAX_MUTATION_BYTES && memory_bytes <= MAX_MUTATION_MEMORY_BYTES
+}
+
+/// Names a node in the log: by its path, which starts at the root of a spawned scene if the node is
+/// in one. That root is named without the numbers that distinguish its instances.
+fn label(world: &World, node: &Node) -> String {
+    let mut names = Vec::new();
+    for node in std::iter::successors(Some(node), |node| world.node(node.parent().anchor)) {
+        if let Origin::Scene { .. } = node.origin() {
+            names.extend(node.name().rsplitn(3, '_').last());
+            break;
+        }
+        names.extend([node.name(), &node.parent().path]);
+    }
+    names.retain(|name| !name.is_empty());
+    names.reverse();
+    names.join("/").escape_debug().to_string()
+}
