@@ -59,7 +59,7 @@ pub(crate) fn apply(
             emit_final_values(world, commit.log_index, effects, &mut emit)
         }
         // Servers do not send these entries to clients.
-        Change::TokenUsed { .. } => {}
+        Change::TokenUsed { .. } | Change::Restore { .. } => {}
     }
     // Emit these last, because a body that the same commit puts to rest ends up without a
     // simulator.

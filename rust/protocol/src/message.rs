@@ -475,4 +475,15 @@ pub enum Change {
         /// The new host.
         player: PlayerId,
     },
+    /// A part of a backup that an operator restores into an empty room. The last part replaces the
+    /// world. This entry is not sent to clients.
+    Restore {
+        /// The part's number, from 0.
+        number: u32,
+        /// An encoded [`ReplicaPart`](crate::replica::ReplicaPart).
+        #[serde(with = "bounded::bytes")]
+        part: Vec<u8>,
+        /// Whether this is the last part.
+        is_last: bool,
+    },
 }

@@ -155,9 +155,13 @@ const _: () = assert!(MAX_MUTATION_BYTES + PROPOSAL_OVERHEAD_BYTES <= MAX_FRAME_
 /// A server's configuration.
 #[derive(Debug, Clone)]
 pub struct ServerConfig {
-    /// The game; players of another game are refused.
+    /// The game of the default room.
     pub game: Game,
-    /// The maximum number of players, including disconnected ones who may still resume.
+    /// Further games and versions whose players may use rooms. All others are refused.
+    pub other_games: Vec<Game>,
+    /// The settings for rooms other than the default room.
+    pub rooms: RoomsConfig,
+    /// The maximum number of players per room, including disconnected ones who may still resume.
     pub players_max: u32,
     /// The player who presents this secret as a resume token becomes the host, and is granted
     /// [`Access::Server`](synced_protocol::mutation::Access::Server).
@@ -187,6 +191,8 @@ impl ServerConfig {
     pub const fn new(game: Game) -> Self {
         Self {
             game,
+            other_games: Vec::new(),
+            rooms: RoomsConfig::DEFAULT,
             players_max: PLAYERS_MAX,
             host_token: None,
             host_rights: false,
@@ -198,6 +204,45 @@ impl ServerConfig {
             limits: Limits::DEFAULT,
         }
     }
+
+    /// Returns all games that the server carries, that of the default room first.
+    pub fn games(&self) -> impl Iterator<Item = &Game> {
+        std::iter::once(&self.game).chain(&self.other_games)
+    }
+}
+
+/// The settings for rooms. All servers of a cluster should have the same.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RoomsConfig {
+    /// Whether players can create, list and join rooms other than the default room.
+    pub is_enabled: bool,
+    /// The number of servers that hold a room, if the cluster has that many. A room's creator may
+    /// choose fewer.
+    pub replicas: u8,
+    /// The maximum number of rooms in the cluster, loaded or not.
+    pub rooms_max: u32,
+    /// The maximum number of rooms that were created by one account or, without accounts, from one
+    /// address.
+    pub rooms_per_creator_max: u32,
+    /// How long a room that is not persistent stays open without players.
+    pub close_after: Micros,
+    /// How long a persistent room stays in memory without players.
+    pub unload_after: Micros,
+    /// How long a server may be down before other servers take its replicas.
+    pub replace_after: Micros,
+}
+
+impl RoomsConfig {
+    /// The default settings.
+    pub const DEFAULT: Self = Self {
+        is_enabled: true,
+        replicas: 5,
+        rooms_max: 50_000,
+        rooms_per_creator_max: 32,
+        close_after: Micros::from_secs(60),
+        unload_after: Micros::from_secs(60),
+        replace_after: Micros::from_secs(30),
+    };
 }
 
 /// The limits of each connection and of the resume buffer.

@@ -2,10 +2,13 @@
 //!
 //! A [`Server`] implements [`Logic`](synced_protocol::link::Logic) for its clients and
 //! [`PeerLogic`](synced_protocol::peer::PeerLogic) for other servers, operators and the disk. A
-//! driver passes in events with the local time, and polls the outputs. The server has four parts:
+//! driver passes in events with the local time, and polls the outputs. The server has these parts:
 //!
 //! - `gateway`: client connections, rate limits, tokens and bans;
 //! - [`cluster`]: Raft, the other servers, and the clock;
+//! - `directory`: the replicated list of servers and rooms, and their placement;
+//! - `lobby`: finds or creates the room that a new connection asks for;
+//! - `rooms`: opens, schedules, unloads and deletes this server's replicas of rooms;
 //! - `room`: one world with its players, rules, log and live values;
 //! - `admin`: requests of operators.
 //!
@@ -27,9 +30,12 @@ mod admin;
 mod backup_file;
 pub mod cluster;
 pub mod config;
+mod directory;
 mod gateway;
+mod lobby;
 mod rate_limit;
 mod room;
+mod rooms;
 mod secret;
 mod server;
 mod stats;
@@ -37,7 +43,7 @@ mod timers;
 
 pub use backup_file::BackupFile;
 pub use cluster::{ClusterConfig, ClusterStats};
-pub use config::{InputLimits, Limits, ServerConfig};
+pub use config::{InputLimits, Limits, RoomsConfig, ServerConfig};
 pub use gateway::{
     admission::{Grant, TokenVerdict, TokenVerifier},
     bans::Ban,
@@ -48,11 +54,13 @@ pub use room::{
         write_snapshot,
     },
     rules::{
-        game_rules::{RuleSet, Rules},
+        game_rules::{RuleFactory, RuleSet, Rules, copies_of},
         mod_rules::ModRules,
         scene_rules,
     },
 };
 pub use server::Server;
-pub use stats::{BlockRejections, Disconnects, SentTraffic, ServerCounters, ServerStats};
+pub use stats::{
+    BlockRejections, Disconnects, RoomStats, SentTraffic, ServerCounters, ServerStats,
+};
 pub use synced_protocol::rate_limit::RateLimit;

@@ -6,6 +6,8 @@ use chacha20::{
     ChaCha20Rng,
     rand_core::{Rng as _, SeedableRng as _},
 };
+use ring::hmac;
+use synced_protocol::id::GroupId;
 
 /// A 256-bit key. All servers of a cluster have the same one.
 #[derive(Clone, Copy)]
@@ -19,6 +21,26 @@ impl Secret {
     /// Returns a second key, so that two uses of one secret never share a keystream.
     pub(crate) fn inverted(self) -> Self {
         Self(self.0.map(|byte| !byte))
+    }
+
+    /// Returns the key of a room, so that a resume token is valid in only one room.
+    pub(crate) fn for_room(self, room: GroupId) -> Self {
+        if room == GroupId::DEFAULT_ROOM {
+            self
+        } else {
+            Self(self.hash("room", &room.0.to_le_bytes()))
+        }
+    }
+
+    /// Returns the HMAC-SHA256 of `data`. Each use of the secret has its own `purpose`.
+    pub(crate) fn hash(self, purpose: &str, data: &[u8]) -> [u8; 32] {
+        let mut context = hmac::Context::with_key(&hmac::Key::new(hmac::HMAC_SHA256, &self.0));
+        for part in [purpose.as_bytes(), &[0], data] {
+            context.update(part);
+        }
+        let mut hash = [0; 32];
+        hash.copy_from_slice(context.sign().as_ref());
+        hash
     }
 
     /// Returns the first 16 bytes of the ChaCha20 keystream for a nonce.

@@ -1,11 +1,14 @@
-//! The server: routes events between the gateway, the cluster and the room.
+//! The server: routes events between the lobby, the rooms, the directory and the cluster.
 
 use bytes::Bytes;
-use synced_consensus::{Consensus, ConsensusError, RaftConfig};
+use synced_consensus::{Consensus, ConsensusError, RaftConfig, RaftEvent};
 use synced_protocol::{
-    id::{LogIndex, ServerId},
-    link::{ConnectionId, Event, Logic, Output},
+    id::{GroupId, LogIndex, ServerId},
+    link::{Event, Logic, Output},
+    message::Game,
     peer::{PeerEvent, PeerLogic, PeerOutput},
+    replica,
+    room::RoomCode,
     store::StoredGroup,
     time::Micros,
 };
@@ -14,19 +17,22 @@ use synced_world::World;
 use crate::{
     admin::{Admin, status},
     cluster::{
-        Cluster,
+        Cluster, PeerMessage,
         config::{ClusterConfig, HANDOVER_MAX},
     },
     config::ServerConfig,
-    gateway::{Gateway, admission::TokenVerifier, bans::Ban, event::ClientDatagram},
+    directory::{self, Directory, DirectoryEvent},
+    gateway::{PlayerPort, admission::TokenVerifier, bans::Ban},
+    lobby::Lobby,
     room::{
         Room,
         io::RoomIo,
         rules::{
-            game_rules::RuleSet,
+            game_rules::RuleFactory,
             scene_rules::{SceneRules, SpawnAccess},
         },
     },
+    rooms::{Rooms, games::Games, io::ServerIo},
     secret::Secret,
     stats::ServerStats,
     timers::earliest,
@@ -36,14 +42,26 @@ use crate::{
 #[derive(Debug)]
 pub struct Server {
     config: ServerConfig,
-    gateway: Gateway,
+    secret: Secret,
+    games: Games,
+    port: PlayerPort,
     cluster: Cluster,
-    room: Room,
+    directory: Directory,
+    lobby: Lobby,
+    rooms: Rooms,
     admin: Admin,
-    /// The deadline for a graceful stop. The server then stops even if no other server has taken
-    /// over leadership.
-    stop_deadline: Option<Micros>,
+    /// Present during a graceful stop.
+    handover: Option<Handover>,
     is_finished: bool,
+}
+
+/// The transfers of leadership that precede a graceful stop.
+#[derive(Debug)]
+struct Handover {
+    /// The groups whose next leader is not known yet.
+    groups: Vec<GroupId>,
+    /// The time at which the server stops regardless.
+    deadline: Micros,
 }
 
 impl Server {
@@ -84,7 +102,7 @@ impl Server {
         secret: [u8; 32],
         now: Micros,
     ) -> Result<Self, ConsensusError> {
-        let cluster = Cluster::standalone(Consensus::new(raft, now, groups)?, config.epoch_offset);
+        let cluster = Cluster::standalone(raft, groups, config.epoch_offset, now)?;
         Ok(Self::start(config, cluster, secret, now))
     }
 
@@ -107,10 +125,14 @@ impl Server {
     fn start(config: ServerConfig, cluster: Cluster, secret: [u8; 32], now: Micros) -> Self {
         let secret = Secret::new(secret);
         let mut server = Self {
-            gateway: Gateway::new(&config, secret),
-            room: Room::new(&config.limits, secret),
+            secret,
+            games: Games::default(),
+            port: PlayerPort::new(&config, secret),
+            directory: Directory::new(),
+            lobby: Lobby::new(),
+            rooms: Rooms::default(),
             admin: Admin::default(),
-            stop_deadline: None,
+            handover: None,
             is_finished: false,
             config,
             cluster,
@@ -119,10 +141,29 @@ impl Server {
         server
     }
 
-    /// Returns the world after the last committed entry.
+    /// Returns the game of the default room.
     #[must_use]
-    pub const fn world(&self) -> &World {
-        self.room.world()
+    pub const fn game(&self) -> &Game {
+        &self.config.game
+    }
+
+    /// Returns the default room's world after the last committed entry. It is empty if this server
+    /// holds no replica of that room.
+    #[must_use]
+    pub fn world(&self) -> &World {
+        self.rooms.default_world()
+    }
+
+    /// Returns the world of the room with this code, if this server has it loaded.
+    #[must_use]
+    pub fn room_world(&self, code: RoomCode) -> Option<&World> {
+        self.rooms.world(self.room_group(code)?)
+    }
+
+    /// Returns the Raft group of the room with this code, if this server's directory lists it.
+    #[must_use]
+    pub fn room_group(&self, code: RoomCode) -> Option<GroupId> {
+        Some(self.directory.state().by_code(code)?.id)
     }
 
     /// Returns the state of Raft, for inspection.
@@ -134,7 +175,7 @@ impl Server {
     /// Returns all counters and measurements since the start.
     #[must_use]
     pub fn stats(&self) -> ServerStats {
-        status::collect(&self.room, &self.gateway, &self.cluster)
+        status::collect(&self.rooms, &self.port, &self.cluster, &self.directory)
     }
 
     /// Converts a local time to this server's estimate of session time.
@@ -143,48 +184,55 @@ impl Server {
         self.cluster.session_time(now)
     }
 
-    /// Returns whether this server is the leader, with a valid lease and a synchronized clock.
+    /// Returns whether this server leads the default room, with a valid lease and a synchronized
+    /// clock.
     #[must_use]
     pub fn leads(&self, now: Micros) -> bool {
-        self.cluster.leads(now)
+        self.rooms.leads(GroupId::DEFAULT_ROOM, now, &self.cluster)
     }
 
-    /// Returns whether this server accepts players: it is not drained, and it is the leader or can
-    /// reach the leader.
+    /// Returns whether this server accepts players for the default room: it is not drained, and it is
+    /// the leader or can reach the leader.
     #[must_use]
     pub fn serves(&self, now: Micros) -> bool {
-        self.room.serves(now, &self.gateway, &self.cluster)
+        self.rooms.serves(GroupId::DEFAULT_ROOM, now, &self.cluster)
     }
 
     /// Requires a valid signed token from every new player.
     pub fn require_tokens(&mut self, verifier: Box<dyn TokenVerifier>) {
-        self.gateway.admission_mut().set_verifier(verifier);
+        self.port.admission_mut().set_verifier(verifier);
     }
 
     /// Returns this server's bans, which may include expired ones.
     #[must_use]
     pub fn bans(&self) -> &[Ban] {
-        self.gateway.bans().all()
+        self.port.bans().all()
     }
 
     /// Replaces the bans with those that were saved before a restart.
     pub fn restore_bans(&mut self, bans: Vec<Ban>) {
-        self.gateway.bans_mut().replace(bans);
+        self.port.bans_mut().replace(bans);
     }
 
-    /// Validates all later spawns against exported scene rules.
-    pub fn follow_scenes(&mut self, scenes: SceneRules) {
-        self.room.set_scene_rules(scenes);
+    /// Validates all later spawns in the rooms of a game against exported scene rules.
+    pub fn follow_scenes(&mut self, game: &Game, scenes: SceneRules) {
+        self.games.set_scenes(game, scenes);
+        self.update_rooms(game, |games, room, io| games.apply_scenes(room, io));
     }
 
-    /// Sets which players may use which spawner.
+    /// Sets which players may use which spawner in the default room.
     pub fn restrict_spawners(&mut self, access: SpawnAccess) {
-        self.room.set_spawn_access(access);
+        let now = self.cluster.last_event_at();
+        let (rooms, _, _, mut io) = self.split(now);
+        rooms.with_room(GroupId::DEFAULT_ROOM, &mut io, |room, _| {
+            room.set_spawn_access(access)
+        });
     }
 
-    /// Replaces the game's rules for all later proposals.
-    pub fn set_rules(&mut self, rules: RuleSet) {
-        self.room.set_rules(self.cluster.last_event_at(), rules);
+    /// Replaces the rules of a game, for all later proposals in its rooms.
+    pub fn set_rules(&mut self, game: &Game, rules: RuleFactory) {
+        self.games.set_rules(game, rules);
+        self.update_rooms(game, |games, room, io| games.apply_rules(room, io));
     }
 
     /// Records the wall clock, in microseconds since the Unix epoch. The driver calls this about
@@ -196,104 +244,150 @@ impl Server {
     /// Stops at once and closes all connections.
     pub fn stop(&mut self) {
         self.is_finished = true;
-        self.gateway.close_all();
+        let (rooms, lobby, _, mut io) = self.split(self.cluster.last_event_at());
+        rooms.for_each(&mut io, |_, io| io.gateway.close_all());
+        lobby.close_all(&mut io);
     }
 
-    /// Stops gracefully. A leader first transfers leadership, so that its players learn of the new
-    /// leader. It waits at most [`HANDOVER_MAX`] for the transfer.
+    /// Stops gracefully. The server first transfers the leadership of its rooms, so that their
+    /// players learn of the new leaders. It waits at most [`HANDOVER_MAX`] for the transfers.
     pub fn begin_stop(&mut self, now: Micros) {
-        if self.cluster.is_leader() && self.cluster.transfer_leadership(None).is_ok() {
-            self.stop_deadline = Some(now + HANDOVER_MAX);
-            self.gateway.begin_stop();
-        } else {
-            self.stop();
-        }
-    }
-
-    /// Borrows the room, the admin state and the parts that the room works with.
-    const fn split(&mut self, now: Micros) -> (&mut Room, &mut Admin, RoomIo<'_>) {
-        let io = RoomIo {
-            now,
-            config: &self.config,
-            gateway: &mut self.gateway,
-            cluster: &mut self.cluster,
-        };
-        (&mut self.room, &mut self.admin, io)
-    }
-
-    /// Runs the timers that are due before an event. Returns `false` if the server has stopped.
-    fn advance_to(&mut self, now: Micros) -> bool {
-        if !self.is_finished && self.stop_deadline.is_some_and(|deadline| deadline <= now) {
-            self.stop();
-        }
-        if self.is_finished {
-            return false;
-        }
-        let (room, _, mut io) = self.split(now);
-        io.cluster.record_time(now);
-        while let Some(event) = io.gateway.poll_timers(now) {
-            room.on_client_event(event, &mut io);
-        }
-        room.run_timers(&mut io);
-        io.gateway.flush_relay_batch(now);
-        true
-    }
-
-    /// Passes Raft's events to the room. Runs after every input event.
-    fn process_log(&mut self, now: Micros) {
-        let (room, _, mut io) = self.split(now);
-        room.flush(&mut io);
-        while !room.has_failed()
-            && let Some(event) = io.cluster.poll_event(now)
-        {
-            room.on_raft_event(event, &mut io);
-        }
-        if room.has_failed() {
+        let mut groups = self.rooms.loaded_ids();
+        groups.push(GroupId::DIRECTORY);
+        groups.retain(|group| self.cluster.consensus_mut().transfer(*group, None).is_ok());
+        if groups.is_empty() {
             return self.stop();
         }
-        room.resume_waiting_work(&mut io);
-        if self.stop_deadline.is_some() && self.cluster.has_other_leader() {
+        self.handover = Some(Handover {
+            groups,
+            deadline: now + HANDOVER_MAX,
+        });
+        self.port.begin_stop();
+    }
+
+    fn update_rooms(&mut self, game: &Game, update: impl Fn(&Games, &mut Room, &mut RoomIo<'_>)) {
+        let now = self.cluster.last_event_at();
+        let (rooms, _, _, mut io) = self.split(now);
+        let games = io.games;
+        rooms.for_each(&mut io, |room, io| {
+            if io.game() == game {
+                update(games, room, io);
+            }
+        });
+        self.process_log(now);
+    }
+
+    /// Borrows the parts that handle events, and the parts that they work with.
+    const fn split(&mut self, now: Micros) -> (&mut Rooms, &mut Lobby, &mut Admin, ServerIo<'_>) {
+        let io = ServerIo {
+            now,
+            config: &self.config,
+            secret: &self.secret,
+            games: &self.games,
+            directory: &self.directory,
+            port: &mut self.port,
+            cluster: &mut self.cluster,
+        };
+        (&mut self.rooms, &mut self.lobby, &mut self.admin, io)
+    }
+
+    /// Records the time of an event. Returns `false` if the server has stopped.
+    fn advance_to(&mut self, now: Micros) -> bool {
+        if !self.is_finished
+            && self
+                .handover
+                .as_ref()
+                .is_some_and(|handover| handover.deadline <= now)
+        {
+            self.stop();
+        }
+        self.cluster.record_time(now);
+        !self.is_finished
+    }
+
+    /// Passes Raft's events to their groups, and lets the affected rooms finish their work. Runs after
+    /// every input event.
+    fn process_log(&mut self, now: Micros) {
+        loop {
+            let mut is_lobby_due = false;
+            while let Some((group, event)) = self.cluster.poll_event(now) {
+                if group == GroupId::DIRECTORY {
+                    self.directory.on_raft_event(now, event, &self.cluster);
+                } else {
+                    is_lobby_due |= matches!(event, RaftEvent::MembersChanged(_));
+                    let (rooms, _, _, mut io) = self.split(now);
+                    rooms.on_raft_event(group, event, &mut io);
+                }
+            }
+            if self.directory.has_failed() {
+                return self.stop();
+            }
+            if is_lobby_due || self.directory.has_events() {
+                self.follow_directory(now);
+                continue;
+            }
+            let (rooms, _, _, mut io) = self.split(now);
+            if let Some(group) = io.cluster.consensus_mut().poll_wanted() {
+                rooms.open(group, &mut io);
+            } else if io.cluster.take_changed() {
+                rooms.on_cluster_changed(&mut io);
+            } else if !rooms.settle_next(&mut io) {
+                break;
+            }
+        }
+        // A server without other rooms has nothing left to do, and its exit alerts the operator.
+        if self.rooms.is_damaged(GroupId::DEFAULT_ROOM) && self.directory.state().room_count() == 0
+            || self.has_handed_over()
+        {
             self.stop();
         }
     }
 
-    fn on_datagram(&mut self, now: Micros, id: ConnectionId, bytes: &Bytes) {
-        let (room, _, mut io) = self.split(now);
-        match io.gateway.on_datagram(now, id, bytes) {
-            Some(ClientDatagram::Live { player, live }) => {
-                room.on_datagram(id, player, &live, &mut io)
+    fn follow_directory(&mut self, now: Micros) {
+        let mut events = self.directory.take_events();
+        events.dedup();
+        let (rooms, lobby, admin, mut io) = self.split(now);
+        for event in events {
+            match event {
+                DirectoryEvent::Everything => rooms.reconcile_all(&mut io),
+                DirectoryEvent::Room { id, is_recent } => rooms.reconcile(id, is_recent, &mut io),
+                DirectoryEvent::Decided(key, opened) => {
+                    lobby.on_decided(key, opened, &mut io);
+                    admin.on_decided(key, opened);
+                }
             }
-            Some(ClientDatagram::Ping { sent_at }) => {
-                let (session_time, loss) =
-                    (io.cluster.session_time(now), io.cluster.highest_loss(now));
-                io.gateway.pong(now, id, sent_at, session_time, loss);
-            }
-            None => {}
         }
+        lobby.retry(rooms, &mut io);
+    }
+
+    fn has_handed_over(&mut self) -> bool {
+        let Some(handover) = &mut self.handover else {
+            return false;
+        };
+        let directory = self.cluster.directory();
+        handover.groups.retain(|&group| {
+            let leader = if group == GroupId::DIRECTORY {
+                directory.leader()
+            } else {
+                self.rooms.leader(group)
+            };
+            leader.is_none_or(|leader| leader == directory.own_id())
+        });
+        handover.groups.is_empty()
     }
 
     fn on_peer_message(&mut self, now: Micros, from: ServerId, bytes: &Bytes) {
-        let (room, _, mut io) = self.split(now);
-        if let Some(message) = io.cluster.receive(now, from, bytes) {
-            room.on_peer_message(from, message, &mut io);
-        }
-    }
-
-    /// Does the periodic work: Raft's ticks, clock probes, and the next parts of snapshots.
-    fn tick(&mut self, now: Micros) {
-        self.cluster.tick(now);
-        while let Some(peer) = self.cluster.send_next_probe(now) {
-            if self.world().players().len() > 0 {
-                let (players, loss) = (
-                    self.gateway.player_count(),
-                    self.gateway.highest_loss(now, None),
-                );
-                let serves = self.serves(now);
-                self.cluster.send_load(now, peer, players, loss, serves);
+        let (rooms, _, _, mut io) = self.split(now);
+        match io.cluster.receive(now, from, bytes) {
+            Some(PeerMessage::Room(room, message)) => {
+                rooms.on_peer_message(room, from, message, &mut io)
             }
+            Some(PeerMessage::Directory(change)) => match replica::decode(&change) {
+                Ok(change) => _ = directory::append(now, change, io.cluster),
+                Err(error) => io.cluster.report_malformed(now, from, error),
+            },
+            None => {}
         }
-        let (room, _, mut io) = self.split(now);
-        room.tick(&mut io);
     }
 }
 
@@ -302,34 +396,51 @@ impl Logic for Server {
         if !self.advance_to(now) {
             return;
         }
-        match event {
-            Event::Connected { connection, remote } => {
-                self.gateway.on_connected(now, connection, remote)
+        if matches!(event, Event::Woken) {
+            self.cluster.tick(now);
+            self.directory
+                .tick(now, &mut self.cluster, &self.config.rooms);
+        }
+        let (rooms, lobby, _, mut io) = self.split(now);
+        let room = match &event {
+            Event::Frame { connection, .. }
+            | Event::Datagram { connection, .. }
+            | Event::Closed { connection, .. } => io.port.room_of(*connection),
+            Event::Connected { .. } => None,
+            Event::Woken => {
+                rooms.tick(&mut io);
+                None
             }
-            Event::Frame { connection, bytes } => {
-                let (room, _, mut io) = self.split(now);
-                if let Some(event) = io.gateway.on_frame(now, connection, bytes) {
-                    room.on_client_event(event, &mut io);
-                }
+        };
+        match (room, event) {
+            (Some(room), Event::Frame { connection, bytes }) => {
+                rooms.on_frame(room, connection, bytes, &mut io)
             }
-            Event::Datagram { connection, bytes } => self.on_datagram(now, connection, &bytes),
-            Event::Closed { connection, reason } => self.gateway.on_closed(connection, &reason),
-            Event::Woken => self.tick(now),
+            (Some(room), Event::Datagram { connection, bytes }) => {
+                rooms.on_datagram(room, connection, &bytes, &mut io)
+            }
+            (Some(room), Event::Closed { connection, reason }) => {
+                rooms.with_room(room, &mut io, |_, io| {
+                    io.gateway.on_closed(connection, &reason)
+                });
+            }
+            (_, event) => lobby.handle(event, rooms, &mut io),
         }
         self.process_log(now);
     }
 
     fn poll_output(&mut self) -> Option<Output> {
-        self.gateway.poll_output()
+        self.port.poll_output()
     }
 
     fn poll_deadline(&self) -> Option<Micros> {
-        let room = self.room.deadline(self.cluster.last_event_at());
+        let handover = self.handover.as_ref().map(|handover| handover.deadline);
         let deadlines = [
-            self.gateway.deadline(),
+            self.lobby.deadline(),
+            self.rooms.deadline(),
+            self.directory.deadline(),
             self.cluster.deadline(),
-            room,
-            self.stop_deadline,
+            handover,
         ];
         earliest(deadlines).filter(|_| !self.is_finished)
     }
@@ -344,26 +455,31 @@ impl PeerLogic for Server {
         if !self.advance_to(now) {
             return;
         }
-        let (room, admin, mut io) = self.split(now);
+        let (rooms, lobby, admin, mut io) = self.split(now);
         match event {
             PeerEvent::Up { server } => {
                 io.cluster.on_peer_up(now, server);
-                room.on_peer_up(server, &mut io);
+                rooms.for_each(&mut io, |room, io| room.on_peer_up(server, io));
             }
             PeerEvent::Down { server } => {
                 io.cluster.on_peer_down(now, server);
-                room.on_peer_down(server, &mut io);
+                rooms.for_each(&mut io, |room, io| room.on_peer_down(server, io));
             }
             PeerEvent::Frame { server, bytes }
             | PeerEvent::Bulk { server, bytes }
             | PeerEvent::Datagram { server, bytes } => self.on_peer_message(now, server, &bytes),
             PeerEvent::Request { request, bytes } => {
-                let response = admin.respond(&bytes, room, &mut io);
+                let response = admin.respond(&bytes, rooms, lobby, &mut io);
                 io.cluster.respond(request, response);
             }
-            PeerEvent::Loaded { .. } => {}
-            PeerEvent::Stored { write } => io.cluster.on_stored(now, write),
-            PeerEvent::StoreFailed { reason } => io.cluster.on_store_failed(now, reason),
+            PeerEvent::Loaded { group, stored } => {
+                rooms.on_loaded(group, stored, &mut io);
+                lobby.retry(rooms, &mut io);
+            }
+            PeerEvent::Stored { write } => io.cluster.consensus_mut().stored(now, write),
+            PeerEvent::StoreFailed { reason } => {
+                io.cluster.consensus_mut().store_failed(now, reason)
+            }
         }
         self.process_log(now);
     }

@@ -21,7 +21,7 @@ pub struct ServerStats {
     pub sent: SentTraffic,
     /// Connections that this server closed, by reason.
     pub cut_offs: Disconnects,
-    /// The number of players in the world.
+    /// The number of players in the default room. The fields about a world describe that room.
     pub players: usize,
     /// The number of players who are connected to this server.
     #[serde(default)]
@@ -38,9 +38,27 @@ pub struct ServerStats {
     /// The reason why the log has failed, such as a full disk. A failed server serves no players.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
+    /// The rooms other than the default room.
+    #[serde(default)]
+    pub rooms: RoomStats,
     /// The state of the cluster, or `None` for a standalone server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster: Option<ClusterStats>,
+}
+
+/// Counts of the rooms other than the default room.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoomStats {
+    /// The rooms of the whole cluster.
+    pub total: usize,
+    /// The rooms of which this server has a replica.
+    pub stored: usize,
+    /// The replicas that are in memory.
+    pub loaded: usize,
+    /// The rooms that this server leads.
+    pub led: usize,
+    /// The players in the loaded rooms, on whichever server they are.
+    pub players: usize,
 }
 
 macro_rules! counters {

@@ -7,7 +7,7 @@ use synced_protocol::{
     id::PlayerId,
     mutation::{Rejection, Transaction},
 };
-use synced_server_core::{ModRules, RuleSet, Rules};
+use synced_server_core::{ModRules, RuleFactory, copies_of};
 use synced_world::World;
 
 use super::options::Options;
@@ -26,10 +26,10 @@ impl GameMods {
     }
 
     /// Converts the mods to rules for this game's server.
-    pub(crate) fn into_rules(self) -> RuleSet {
+    pub(crate) fn into_rules(self) -> RuleFactory {
         let mods = self.0.into_iter();
-        let rules = mods.map(|(path, game_mod)| Box::new(ModRules::new(path, game_mod)));
-        rules.map(|rules| rules as Box<dyn Rules>).collect()
+        let rules = mods.map(|(path, game_mod)| ModRules::new(path, game_mod));
+        copies_of(rules.collect())
     }
 
     /// Converts the mods to a predictor, for a client whose server runs the same mods.

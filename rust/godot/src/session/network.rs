@@ -18,7 +18,9 @@ use synced_protocol::{
     message::{Game, JoinKey, ResumeToken, RoomQuery},
     time::Micros,
 };
-use synced_server_core::{RuleSet, Server, ServerConfig, scene_rules::SpawnAccess, write_snapshot};
+use synced_server_core::{
+    RuleFactory, Server, ServerConfig, scene_rules::SpawnAccess, write_snapshot,
+};
 use synced_transport::{
     AddressError, ClientEndpoint, ClientEndpointConfig, DriverHandle, NetworkConditioner,
     ServerAddress, ServerEndpoint, ServerEndpointConfig, ServerIdentity, TransportError, Trust,
@@ -56,14 +58,13 @@ impl From<TransportError> for StartFault {
 }
 
 /// The options of a hosting game.
-#[derive(Debug)]
 pub(crate) struct HostOptions {
     pub listen: SocketAddr,
     pub players_max: u32,
     /// How long a disconnected player stays in the session.
     pub resume_grace: Micros,
     /// The game's rules.
-    pub mods: RuleSet,
+    pub mods: RuleFactory,
     /// The access rule of each spawner, taken from the host's scenes.
     pub spawn_access: SpawnAccess,
     /// The path of the saved world to start with.
@@ -137,7 +138,7 @@ pub(crate) fn host(
     session.host_token = Some(host_token);
     server_log::collect();
     let mut server = start_server(config, saved)?;
-    server.set_rules(options.mods);
+    server.set_rules(&session.game, options.mods);
     server.restrict_spawners(options.spawn_access);
     let server = endpoint.spawn(server, Waker::new())?;
     let invite = address(reachable_ip(options.listen.ip()), port)?.pinned(fingerprint);
@@ -192,6 +193,7 @@ fn server_config(game: &Game, options: &HostOptions) -> ServerConfig {
     config.epoch_offset = clock::unix_now() - clock::now();
     config.players_max = options.players_max;
     config.resume_grace = options.resume_grace;
+    config.rooms.is_enabled = false;
     config
 }
 

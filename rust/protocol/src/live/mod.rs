@@ -29,8 +29,11 @@ use crate::time::Micros;
 pub const MAX_VALUE_AGE: Micros = Micros((1 << 21) - 1);
 /// The number of bytes that a server adds to a datagram when relaying it.
 pub const RELAY_OVERHEAD_BYTES: usize = 12;
-/// The maximum size of a client's datagram, which leaves room for the relay header.
-pub const MAX_UP_DATAGRAM_BYTES: usize = crate::limits::MAX_DATAGRAM_BYTES - RELAY_OVERHEAD_BYTES;
+/// The number of bytes with which a server names the room of a datagram for another server.
+pub const ROOM_PREFIX_BYTES: usize = 5;
+/// The maximum size of a client's datagram, which leaves space for the relay header and the room.
+pub const MAX_UP_DATAGRAM_BYTES: usize =
+    crate::limits::MAX_DATAGRAM_BYTES - RELAY_OVERHEAD_BYTES - ROOM_PREFIX_BYTES;
 
 const KIND_UP: u8 = 1;
 const KIND_DOWN: u8 = 2;

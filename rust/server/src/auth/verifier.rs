@@ -124,6 +124,8 @@ impl JwtVerifier {
             name: name.map(|name| name[..name.floor_char_boundary(MAX_NAME_BYTES)].to_owned()),
             subject: claims.sub,
             roles,
+            rooms: None,
+            may_create_rooms: true,
             admission: Some(Admission {
                 account,
                 resumes_until: Micros((claims.exp * 1e6) as u64) + self.resume_max,

@@ -3,7 +3,7 @@
 use std::{fs, io};
 
 use synced_mods::Mod;
-use synced_server_core::{ModRules, RuleSet, Rules, Server};
+use synced_server_core::{ModRules, RuleFactory, Server, copies_of};
 
 use super::watched_file::WatchedFile;
 use crate::{
@@ -46,7 +46,7 @@ impl ModFiles {
             keys: keys.transpose()?,
         };
         if let Some(rules) = files.reload()? {
-            server.set_rules(rules);
+            server.set_rules(&server.game().clone(), rules);
         }
         Ok(files)
     }
@@ -55,7 +55,7 @@ impl ModFiles {
     ///
     /// # Errors
     /// Fails once per file change if a mod cannot be loaded.
-    pub(crate) fn reload(&mut self) -> Result<Option<RuleSet>, Failure> {
+    pub(crate) fn reload(&mut self) -> Result<Option<RuleFactory>, Failure> {
         let mut has_changed = false;
         for file in &mut self.files {
             has_changed |= file.program.has_changed();
@@ -69,10 +69,10 @@ impl ModFiles {
             .iter()
             .map(load)
             .collect::<Result<_, _>>()
-            .map(Some)
+            .map(|mods| Some(copies_of(mods)))
     }
 
-    fn load(&self, file: &ModFile) -> Result<Box<dyn Rules>, Failure> {
+    fn load(&self, file: &ModFile) -> Result<ModRules, Failure> {
         let path = file.program.path();
         let failure = |error| {
             Failure::configuration(format_args!(
@@ -100,6 +100,6 @@ impl ModFiles {
             Err(reason) => tracing::info!("the mod {} is interpreted: {reason}", path.display()),
         }
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        Ok(Box::new(ModRules::new(name.into_owned(), game_mod)))
+        Ok(ModRules::new(name.into_owned(), game_mod))
     }
 }

@@ -12,7 +12,7 @@ use synced_protocol::{
     peer::{PeerEvent, PeerLogic, PeerOutput},
     time::Micros,
 };
-use synced_server_core::{Ban, RuleSet, Server, ServerStats};
+use synced_server_core::{Ban, RuleFactory, Server, ServerStats};
 use synced_transport::clock;
 
 /// How often the report is updated and the wall clock checked.
@@ -33,12 +33,18 @@ pub(crate) struct ServerReport {
 }
 
 /// State shared with the main thread: the latest report, new rules, and the stop request.
-#[derive(Debug, Default, Clone)]
+#[derive(Default, Clone)]
 pub(crate) struct ServerControl {
     report: Arc<Mutex<ServerReport>>,
     stop_requested: Arc<AtomicBool>,
-    new_rules: Arc<Mutex<Option<RuleSet>>>,
+    new_rules: Arc<Mutex<Option<RuleFactory>>>,
     has_new_rules: Arc<AtomicBool>,
+}
+
+impl std::fmt::Debug for ServerControl {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("ServerControl").finish_non_exhaustive()
+    }
 }
 
 impl ServerControl {
@@ -55,12 +61,12 @@ impl ServerControl {
     }
 
     /// Replaces the rules. The caller must wake the server's thread.
-    pub(crate) fn replace_rules(&self, rules: RuleSet) {
+    pub(crate) fn replace_rules(&self, rules: RuleFactory) {
         *self.new_rules() = Some(rules);
         self.has_new_rules.store(true, Ordering::Release);
     }
 
-    fn new_rules(&self) -> MutexGuard<'_, Option<RuleSet>> {
+    fn new_rules(&self) -> MutexGuard<'_, Option<RuleFactory>> {
         self.new_rules
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -134,9 +140,10 @@ impl Logic for MonitoredServer {
         if matches!(event, Event::Frame { .. } | Event::Datagram { .. }) {
             self.begin_batch(now);
         }
-        if self.control.has_new_rules.swap(false, Ordering::Acquire) {
-            let rules = self.control.new_rules().take();
-            self.server.set_rules(rules.unwrap_or_default());
+        if self.control.has_new_rules.swap(false, Ordering::Acquire)
+            && let Some(rules) = self.control.new_rules().take()
+        {
+            self.server.set_rules(&self.server.game().clone(), rules);
         }
         self.server.handle(now, event);
         if self.control.stop_requested.swap(false, Ordering::Acquire) {

@@ -25,7 +25,7 @@ pub(crate) fn follow(
             rules.len(),
             path.display()
         );
-        server.follow_scenes(rules);
+        server.follow_scenes(&server.game().clone(), rules);
     } else if !listens_on.ip().is_loopback() {
         tracing::warn!(
             "the first player to open a scene defines its access rules; to enforce the scene's \

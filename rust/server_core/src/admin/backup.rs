@@ -1,10 +1,21 @@
-//! Sends the operator a backup of the world, a few parts per request, while the game continues.
+//! Sends the operator a backup of a world, a few parts per request, while the game continues, and
+//! restores one.
 
 use serde_json::{Value, json};
-use synced_protocol::{hexadecimal, id::LogIndex, replica};
+use synced_protocol::{
+    hexadecimal,
+    id::{GroupId, LogIndex},
+    limits::MAX_FRAME_BYTES,
+    replica,
+};
 use synced_world::World;
 
-use crate::room::{io::RoomIo, log::snapshot::ReplicaParts};
+use super::request::RequestError;
+use crate::room::{
+    Room,
+    io::RoomIo,
+    log::{backup_parts::RestoreProgress, snapshot::ReplicaParts},
+};
 
 /// The number of parts that are encoded at once.
 const PARTS_PER_RESPONSE: usize = 8;
@@ -15,6 +26,7 @@ pub(super) struct Backups(Option<Backup>);
 
 #[derive(Debug)]
 struct Backup {
+    room: GroupId,
     parts: ReplicaParts,
     log_index: LogIndex,
     parts_sent: usize,
@@ -32,12 +44,16 @@ impl Backups {
         if from == 0 {
             let parts = ReplicaParts::new(world.clone(), io.cluster.stamp(io.now));
             self.0 = Some(Backup {
+                room: io.cluster.id(),
                 parts,
                 log_index: world.log_index(),
                 parts_sent: 0,
             });
         }
-        let backup = self.0.as_mut().filter(|backup| backup.parts_sent == from);
+        let backup = self
+            .0
+            .as_mut()
+            .filter(|backup| (backup.room, backup.parts_sent) == (io.cluster.id(), from));
         let backup = backup.ok_or(
             "the leader has changed, or another backup was started: start the backup again",
         )?;
@@ -51,7 +67,47 @@ impl Backups {
         if is_complete {
             self.0 = None;
         }
-        let game = &io.config.game.name;
+        let game = &io.game().name;
         Ok(json!({"parts": parts, "whole": is_complete, "log_index": log_index, "game": game}))
+    }
+}
+
+/// Appends a part of a backup. The request for the last part succeeds only when it is repeated after
+/// the world has been replaced.
+pub(super) fn restore(
+    number: u32,
+    part: &str,
+    is_last: bool,
+    room: &mut Room,
+    io: &mut RoomIo<'_>,
+) -> Result<Value, RequestError> {
+    /// The bytes that a log entry needs around a part.
+    const ENTRY_OVERHEAD_BYTES: usize = 32;
+    let part = hexadecimal::decode(part)
+        .filter(|part| part.len() + ENTRY_OVERHEAD_BYTES <= MAX_FRAME_BYTES);
+    let part = part.ok_or_else(|| "the file is not a valid backup".to_owned())?;
+    let appended = match room.restore_progress(io.now) {
+        RestoreProgress::Done { parts } if is_last && number > 0 && number + 1 == parts => {
+            return Ok(json!({}));
+        }
+        _ if room.world().players().len() > 0 => {
+            return Err(
+                "the room has players: wait until they have left, or kick them"
+                    .to_owned()
+                    .into(),
+            );
+        }
+        RestoreProgress::Appended { parts, .. } if number > 0 => parts,
+        _ => 0,
+    };
+    if number == appended {
+        room.append_backup_part(number, part, is_last, io);
+    } else if number > appended {
+        return Err("the backup is invalid, or the room's leader has changed: check the file, and restore it again".to_owned().into());
+    }
+    if is_last {
+        Err(RequestError::temporary("the restore is not committed yet"))
+    } else {
+        Ok(json!({}))
     }
 }

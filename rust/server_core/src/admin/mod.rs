@@ -8,24 +8,33 @@ mod backup;
 mod players;
 mod repair;
 mod request;
+mod rooms;
+mod servers;
 pub(crate) mod status;
 
 use bytes::Bytes;
 use serde_json::{Value, json};
 use synced_consensus::ChangeError;
-use synced_protocol::{id::ServerId, peer::PeerAddress, store::MemberAddress, time::Micros};
+use synced_protocol::{
+    id::{GroupId, ServerId},
+    message::JoinKeyHash,
+    time::Micros,
+};
 
 use self::{
     backup::Backups,
-    request::{NewServer, Request, RequestError},
+    request::{Request, RequestError, Target},
 };
 use crate::{
     cluster::Cluster,
+    directory::state::Opened,
+    lobby::Lobby,
     room::{Room, io::RoomIo},
+    rooms::{Availability, Rooms, io::ServerIo, referral::referral},
 };
 
-const REQUESTS: &str = "ask for status, players, kick, unban, respawn, despawn, backup, transfer, \
-    drain, add or remove";
+const REQUESTS: &str = "ask for status, players, kick, bans, ban, unban, respawn, despawn, backup, \
+    restore, rooms, create_room, close_room, move_room, transfer, drain, add or remove";
 const NO_LEASE: &str = "the leader has no valid lease, because the other servers respond too slowly: \
     reduce their load, or raise election_ticks above the round-trip time between them";
 const NO_OTHER_SERVER: &str =
@@ -34,6 +43,8 @@ const NO_OTHER_SERVER: &str =
 #[derive(Debug, Default)]
 pub(crate) struct Admin {
     backups: Backups,
+    /// The key of the last request for a room that the directory has refused.
+    refused: Option<JoinKeyHash>,
 }
 
 impl Admin {
@@ -41,110 +52,197 @@ impl Admin {
     pub(crate) fn respond(
         &mut self,
         request: &[u8],
-        room: &mut Room,
-        io: &mut RoomIo<'_>,
+        rooms: &mut Rooms,
+        lobby: &Lobby,
+        io: &mut ServerIo<'_>,
     ) -> Bytes {
         let request = serde_json::from_slice(request)
             .map_err(|error| format!("invalid request: {error}; {REQUESTS}").into());
-        let response = match request.and_then(|request| self.execute(request, room, io)) {
+        let response = match request.and_then(|request| self.execute(request, rooms, lobby, io)) {
             Ok(value) => json!({ "ok": value }),
             Err(error) => json!(error),
         };
         response.to_string().into()
     }
 
+    pub(crate) fn on_decided(&mut self, key: JoinKeyHash, opened: Opened) {
+        if opened == Opened::Nothing {
+            self.refused = Some(key);
+        }
+    }
+
     fn execute(
         &mut self,
         request: Request,
-        room: &mut Room,
-        io: &mut RoomIo<'_>,
+        held: &mut Rooms,
+        lobby: &Lobby,
+        io: &mut ServerIo<'_>,
     ) -> Result<Value, RequestError> {
-        check_leadership(&request, io)?;
-        Ok(match request {
-            Request::Status => status::status(room, io),
-            Request::Players => players::list(room.world(), io.gateway),
-            Request::Kick { who, ban_s, reason } => {
-                players::kick(&who, Micros::from_secs(ban_s), &reason, room, io)?
+        match request {
+            Request::Status => Ok(status::status(held, lobby, io)),
+            Request::Players { room } => {
+                let ids = selected(room.as_deref(), true, held, io)?;
+                Ok(ids
+                    .into_iter()
+                    .filter_map(|id| held.with_room(id, io, |room, io| players::list(room, io)))
+                    .flatten()
+                    .collect())
             }
-            Request::Unban { who } => players::unban(&who, io.gateway)?,
-            Request::Respawn { below } => repair::respawn(below.as_deref(), room, io)?,
-            Request::Despawn { who } => repair::despawn(&who, room, io)?,
-            Request::Backup { from } => self.backups.next_parts(from, room.world(), io)?,
-            Request::Drain => {
-                if room.world().players().len() > 0 && !io.cluster.any_peer_accepts_players(io.now)
-                {
-                    return Err(NO_OTHER_SERVER.to_owned().into());
-                }
-                io.gateway.begin_drain();
-                room.redirect_all(io);
-                json!({})
+            Request::Kick {
+                who,
+                ban_s,
+                reason,
+                room,
+            } => {
+                let ids = selected(
+                    room.as_deref(),
+                    matches!(who, Target::Account(_) | Target::Address(_)),
+                    held,
+                    io,
+                )?;
+                Ok(players::kick(
+                    &who,
+                    Micros::from_secs(ban_s),
+                    &reason,
+                    &ids,
+                    held,
+                    io,
+                )?)
             }
-            Request::Transfer { to } => {
-                let to = io.cluster.transfer_leadership(to.map(ServerId));
-                json!({ "to": to.map_err(|error| raft_error(&error, io.cluster))?.0 })
+            Request::Bans => Ok(json!({"bans": io.port.bans().all()})),
+            Request::Ban { bans } => {
+                io.port
+                    .bans_mut()
+                    .add(io.cluster.session_time(io.now), bans);
+                Ok(json!({}))
             }
-            Request::Add { servers } => {
-                let replaced: Vec<_> = servers.iter().map(|new| new.server).collect();
-                change_members(&replaced, servers, io.cluster)?
+            Request::Unban { who } => Ok(players::unban(&who, io.port)?),
+            Request::Respawn { below, room } => {
+                as_leader(room.as_deref(), true, held, io, |room, io| {
+                    Ok(repair::respawn(below.as_deref(), room, io)?)
+                })
             }
-            Request::Remove { servers } => change_members(&servers, Vec::new(), io.cluster)?,
-        })
+            Request::Despawn { who, room } => {
+                as_leader(room.as_deref(), true, held, io, |room, io| {
+                    Ok(repair::despawn(&who, room, io)?)
+                })
+            }
+            Request::Backup { from, room } => {
+                let mut response = as_leader(room.as_deref(), from == 0, held, io, |room, io| {
+                    Ok(self.backups.next_parts(from, room.world(), io)?)
+                })?;
+                response["room"] = rooms::describe(rooms::find(room.as_deref(), io)?);
+                Ok(response)
+            }
+            Request::Restore {
+                from,
+                part,
+                last,
+                room,
+            } => as_leader(room.as_deref(), false, held, io, |room, io| {
+                backup::restore(from, &part, last, room, io)
+            }),
+            Request::Rooms { from } => Ok(rooms::list(from, io)),
+            Request::CreateRoom(new) => rooms::create(*new, self.refused, io),
+            Request::CloseRoom { room } => rooms::close(&room, io),
+            Request::MoveRoom { room, to } => rooms::move_to(&room, &to, io),
+            Request::Drain => drain(held, io),
+            Request::Transfer { to, room } => {
+                as_leader(room.as_deref(), false, held, io, |_, io| {
+                    transfer(to.map(ServerId), io)
+                })
+            }
+            Request::Add { servers } => servers::add(servers, io),
+            Request::Remove { servers } => servers::remove(&servers, io),
+        }
     }
 }
 
-/// Only a leader with a valid lease may read or change the world, because only it is certain to
-/// have all commits.
-fn check_leadership(request: &Request, io: &RoomIo<'_>) -> Result<(), RequestError> {
-    let cluster = &*io.cluster;
-    match request {
-        Request::Backup { .. } | Request::Respawn { .. } | Request::Despawn { .. }
-            if !cluster.is_leader() =>
-        {
-            let leader = cluster.membership().leader();
-            Err(raft_error(&ChangeError::NotLeader { leader }, cluster))
-        }
-        Request::Backup { from: 0 } | Request::Respawn { .. } | Request::Despawn { .. }
-            if !cluster.leads(io.now) =>
-        {
-            Err(RequestError::temporary(NO_LEASE))
-        }
-        Request::Remove { .. } if cluster.is_elected() && !cluster.is_leader() => Err(
-            RequestError::temporary("the new leader is not ready: try again in a moment"),
-        ),
-        _ => Ok(()),
+/// Returns the room with a code. Without a code, returns the default room or, if `may_be_all`, every
+/// room.
+fn selected(
+    code: Option<&str>,
+    may_be_all: bool,
+    held: &Rooms,
+    io: &ServerIo<'_>,
+) -> Result<Vec<GroupId>, String> {
+    if code.is_some() || !may_be_all {
+        return Ok(vec![rooms::find(code, io)?.id]);
     }
+    let in_play = io
+        .directory
+        .state()
+        .rooms_from(GroupId::DEFAULT_ROOM)
+        .filter(|room| {
+            room.settings.is_none() || room.status.players > 0 || held.world(room.id).is_some()
+        });
+    Ok(in_play.map(|room| room.id).collect())
 }
 
-fn change_members(
-    removed: &[u16],
-    added: Vec<NewServer>,
-    cluster: &mut Cluster,
+/// Runs `action` if this server leads a room, and otherwise names the server to ask. Only a leader
+/// with a valid lease is certain to have all commits.
+fn as_leader(
+    code: Option<&str>,
+    needs_lease: bool,
+    held: &mut Rooms,
+    io: &mut ServerIo<'_>,
+    action: impl FnOnce(&mut Room, &mut RoomIo<'_>) -> Result<Value, RequestError>,
 ) -> Result<Value, RequestError> {
-    let members = cluster.membership().addresses().iter();
-    let kept = members.filter(|member| !removed.contains(&member.peer.server.0));
-    let added = added.into_iter().map(|new| MemberAddress {
-        peer: PeerAddress {
-            server: ServerId(new.server),
-            address: new.peer,
-        },
-        players: new.players,
+    let record = rooms::find(code, io)?;
+    if held.open(record.id, io) == Availability::Elsewhere {
+        return Err(not_leader(referral(record, io.cluster).go_to, io.cluster));
+    }
+    held.keep_awake(record.id, io);
+    let result = held.with_room(record.id, io, |room, io| {
+        if !io.cluster.is_leader() {
+            Err(not_leader(io.cluster.membership().leader(), io.cluster))
+        } else if needs_lease && !io.cluster.leads(io.now) {
+            Err(RequestError::temporary(NO_LEASE))
+        } else {
+            action(room, io)
+        }
     });
-    let servers: Vec<_> = kept.cloned().chain(added).collect();
-    let voters: Vec<_> = servers.iter().map(|member| member.peer.server.0).collect();
-    cluster
-        .change_members(servers)
-        .map_err(|error| raft_error(&error, cluster))?;
-    Ok(json!({ "voters": voters }))
+    result.unwrap_or_else(|| Err(RequestError::temporary("the room is being loaded")))
 }
 
-fn raft_error(error: &ChangeError, cluster: &Cluster) -> RequestError {
-    if !matches!(error, ChangeError::NotLeader { .. }) {
-        return error.to_string().into();
+fn drain(held: &mut Rooms, io: &mut ServerIo<'_>) -> Result<Value, RequestError> {
+    let has_players = held
+        .loaded_ids()
+        .into_iter()
+        .filter_map(|id| held.world(id))
+        .any(|world| world.players().len() > 0);
+    if has_players && !io.cluster.any_peer_accepts_players(io.now) {
+        return Err(NO_OTHER_SERVER.to_owned().into());
     }
-    let leader = cluster.membership().leader();
-    let member = leader.and_then(|leader| cluster.membership().address_of(leader));
+    io.cluster.begin_drain(io.now);
+    Ok(json!({}))
+}
+
+/// Transfers the leadership of a room. That of the directory follows the default room's, so that one
+/// command takes both from a server.
+fn transfer(to: Option<ServerId>, io: &mut RoomIo<'_>) -> Result<Value, RequestError> {
+    let id = io.cluster.id();
+    let to = io
+        .cluster
+        .consensus_mut()
+        .transfer(id, to)
+        .map_err(|error| match error {
+            ChangeError::NotLeader { leader } => not_leader(leader, io.cluster),
+            error => error.to_string().into(),
+        })?;
+    if id == GroupId::DEFAULT_ROOM {
+        let _ = io
+            .cluster
+            .consensus_mut()
+            .transfer(GroupId::DIRECTORY, Some(to));
+    }
+    Ok(json!({ "to": to.0 }))
+}
+
+fn not_leader(leader: Option<ServerId>, cluster: &Cluster) -> RequestError {
+    let member = leader.and_then(|leader| cluster.address_of(leader));
     RequestError {
-        error: error.to_string(),
+        error: ChangeError::NotLeader { leader }.to_string(),
         leader: Some(leader.map(|leader| leader.0)),
         leader_address: member.map(|member| member.peer.address.clone()),
     }

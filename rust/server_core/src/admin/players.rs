@@ -2,88 +2,93 @@
 
 use serde_json::{Value, json};
 use synced_protocol::{
-    id::PlayerId,
+    id::{GroupId, PlayerId},
     message::{AccountHash, NetworkHash, Refusal},
     short_text::{Reason, Role},
     time::Micros,
 };
-use synced_world::{Player, World};
+use synced_world::Player;
 
 use super::request::Target;
 use crate::{
-    gateway::{Gateway, bans::Ban, event::ConnectionState},
+    gateway::{PlayerPort, bans::Ban, event::ConnectionState},
     room::{Room, io::RoomIo},
+    rooms::{Rooms, io::ServerIo},
 };
 
-/// Lists the players who are connected to this server.
-pub(super) fn list(world: &World, gateway: &Gateway) -> Value {
-    let players = gateway.connections().filter_map(|(id, state)| {
-        let ConnectionState::Joined(player) = state else {
-            return None;
-        };
-        let known = world.player(player)?;
-        let roles: Vec<_> = known.roles().iter().map(Role::as_str).collect();
-        let address = gateway.address(id)?.0.ip().to_canonical();
-        Some(json!({"player": player.0, "name": known.name(), "address": address, "roles": roles}))
-    });
+/// Lists the players of a room who are connected to this server.
+pub(super) fn list(room: &Room, io: &RoomIo<'_>) -> Vec<Value> {
+    let code = io.info().map(|info| info.code.to_string());
+    let players = io.gateway.connections().filter_map(|(id, state)| { let ConnectionState::Joined(player) = state else { return None; }; let known = room.world().player(player)?; let roles: Vec<_> = known.roles().iter().map(Role::as_str).collect(); let address = io.gateway.address(id)?.0.ip().to_canonical(); Some(json!({"player": player.0, "name": known.name(), "address": address, "roles": roles, "room": code})) });
     players.collect()
 }
 
-/// Removes players and, unless `ban` is zero, bans them for that long. Returns the removed players.
+/// Removes players from these rooms and, unless `ban` is zero, bans them from the whole server for
+/// that long. Returns the removed players and the new bans.
 pub(super) fn kick(
     target: &Target,
     ban: Micros,
     reason: &str,
-    room: &mut Room,
-    io: &mut RoomIo<'_>,
+    ids: &[GroupId],
+    rooms: &mut Rooms,
+    io: &mut ServerIo<'_>,
 ) -> Result<Value, String> {
-    let players = find(target, room.world().players(), io.gateway)?;
+    let mut players = Vec::new();
+    for &room in ids {
+        if let Some(world) = rooms.world(room) {
+            players.extend(
+                find(target, world.players(), io.port)?
+                    .into_iter()
+                    .map(|(id, known)| (room, id, known.clone())),
+            );
+        }
+    }
+    // If this server lacks a room, another server may know the player.
+    let knows_all = ids.iter().all(|room| rooms.world(*room).is_some());
     let (reason, now) = (Reason::new(reason), io.cluster.session_time(io.now));
-    let mut refusal = Refusal::Removed { reason, minutes: 0 };
-    if ban > Micros::ZERO {
-        let new_ban = |who: &str, account, network| {
-            Ban::new(who, account, network, now + ban, reason).ok_or_else(|| {
-                format!("{who} is on the server's own machine and has no account, so a ban is not possible: omit --ban")
-            })
-        };
-        let bans = match target {
-            Target::Account(name) => vec![new_ban(
-                name,
-                Some(io.gateway.admission().account(name)?),
-                NetworkHash::UNKNOWN,
-            )?],
-            Target::Address(address) => vec![new_ban(
-                &address.to_string(),
-                None,
-                io.gateway.network_hash(*address),
-            )?],
-            Target::Player(_) | Target::Name(_) => {
-                let (_, known) = players.first().ok_or_else(|| {
-                    format!("{target} is not in the session: ban an account or an address instead")
-                })?;
-                vec![new_ban(known.name(), account_of(known), known.network())?]
-            }
-        };
-        refusal = bans.first().map_or(refusal, |ban| ban.refusal(now));
-        io.gateway.bans_mut().add(now, bans);
-    } else if players.is_empty() {
-        return Err(format!("{target} is not in the session"));
-    }
-    let describe =
-        |(id, known): &(PlayerId, &Player)| (*id, json!({"player": id.0, "name": known.name()}));
-    let (ids, removed): (Vec<_>, Vec<_>) = players.iter().map(describe).unzip();
-    for player in ids {
-        room.kick(player, &refusal, io);
-    }
-    Ok(json!({ "removed": removed }))
+    let new_ban = |who: &str, account, network| {
+        Ban::new(who, account, network, now + ban, reason).ok_or_else(|| format!("{who} is on the server's own machine and has no account, so a ban is not possible: omit --ban"))
+    };
+    let new_ban = match (target, players.first()) {
+        (_, None) if ban == Micros::ZERO && knows_all => {
+            return Err(format!("{target} is not in the session"));
+        }
+        _ if ban == Micros::ZERO => None,
+        (Target::Account(name), _) => Some(new_ban(
+            name,
+            Some(io.port.admission().account(name)?),
+            NetworkHash::UNKNOWN,
+        )?),
+        (Target::Address(address), _) => Some(new_ban(
+            &address.to_string(),
+            None,
+            io.port.network_hash(*address),
+        )?),
+        (_, Some((.., known))) => Some(new_ban(known.name(), account_of(known), known.network())?),
+        (_, None) if knows_all => {
+            return Err(format!(
+                "{target} is not in the session: ban an account or an address instead"
+            ));
+        }
+        (_, None) => None,
+    };
+    let refusal = new_ban
+        .as_ref()
+        .map_or(Refusal::Removed { reason, minutes: 0 }, |ban| {
+            ban.refusal(now)
+        });
+    let bans = Vec::from_iter(new_ban);
+    io.port.bans_mut().add(now, bans.clone());
+    let removed = players.iter().map(|(room, id, known)| {
+        rooms.with_room(*room, io, |room, io| room.kick(*id, &refusal, io));
+        json!({"player": id.0, "name": known.name()})
+    });
+    Ok(json!({ "removed": removed.collect::<Value>(), "bans": bans }))
 }
 
-pub(super) fn unban(who: &str, gateway: &mut Gateway) -> Result<Value, String> {
-    let network = who
-        .parse()
-        .ok()
-        .map(|address| gateway.network_hash(address));
-    if gateway.bans_mut().remove(who, network) {
+pub(super) fn unban(who: &str, port: &mut PlayerPort) -> Result<Value, String> {
+    let network = who.parse().ok().map(|address| port.network_hash(address));
+    if port.bans_mut().remove(who, network) {
         Ok(json!({}))
     } else {
         Err(format!("{who:?} is not banned"))
@@ -94,10 +99,10 @@ pub(super) fn unban(who: &str, gateway: &mut Gateway) -> Result<Value, String> {
 pub(super) fn find<'a>(
     target: &Target,
     players: impl Iterator<Item = (PlayerId, &'a Player)>,
-    gateway: &Gateway,
+    port: &PlayerPort,
 ) -> Result<Vec<(PlayerId, &'a Player)>, String> {
     let account = match target {
-        Target::Account(name) => Some(gateway.admission().account(name)?),
+        Target::Account(name) => Some(port.admission().account(name)?),
         _ => None,
     };
     let matches = players.filter(|(id, known)| match target {
@@ -105,7 +110,7 @@ pub(super) fn find<'a>(
         Target::Name(name) => known.name() == name,
         Target::Account(_) => account_of(known) == account,
         Target::Address(address) => {
-            let network = gateway.network_hash(*address);
+            let network = port.network_hash(*address);
             network != NetworkHash::UNKNOWN && known.network() == network
         }
     });

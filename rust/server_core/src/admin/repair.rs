@@ -54,14 +54,14 @@ pub(super) fn despawn(
 ) -> Result<Value, String> {
     let players: BTreeSet<_> = match target {
         Target::Player(number) => [PlayerId(*number)].into(),
-        _ => players::find(target, room.recent_players(), io.gateway)?
+        _ => players::find(target, room.recent_players(), io.gateway.port())?
             .into_iter()
             .map(|(id, _)| id)
             .collect(),
     };
     let mut by_network = BTreeSet::new();
     if let Target::Address(address) = target
-        && let network = io.gateway.network_hash(*address)
+        && let network = io.gateway.port().network_hash(*address)
         && network != NetworkHash::UNKNOWN
     {
         let creators = room.world().creators(NodeId::ROOT, usize::MAX).into_iter();

@@ -3,25 +3,39 @@
 use std::{fmt, net::IpAddr};
 
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 
-/// A request, as a JSON object whose field `do` names the variant.
+use crate::gateway::bans::Ban;
+
+/// A request, as a JSON object whose field `do` names the variant. A field `room` holds a room's
+/// code. Without it, the request concerns the default room.
 #[derive(Debug, Deserialize)]
-#[serde(tag = "do", rename_all = "lowercase", deny_unknown_fields)]
+#[serde(tag = "do", rename_all = "snake_case", deny_unknown_fields)]
 pub(super) enum Request {
     Status,
     /// Transfers leadership to a server, or to the most up-to-date voter.
     Transfer {
         to: Option<u16>,
+        room: Option<String>,
     },
-    /// Redirects this server's players, and accepts no new ones until it is restarted.
+    /// Moves this server's players and rooms to other servers, until it is restarted.
     Drain,
-    /// Lists the players who are connected to this server.
-    Players,
+    /// Lists the players who are connected to this server, in one room or in all.
+    Players {
+        room: Option<String>,
+    },
     /// Removes players, and bans them for `ban_s` seconds. The players are sent the reason.
     Kick {
         who: Target,
         ban_s: u64,
         reason: String,
+        room: Option<String>,
+    },
+    /// Lists the bans in the form that [`Request::Ban`] takes.
+    Bans,
+    /// Adds bans that another server has returned.
+    Ban {
+        bans: Vec<Ban>,
     },
     Unban {
         who: String,
@@ -29,14 +43,38 @@ pub(super) enum Request {
     /// Restores the despawned nodes of the scenes: all, or those at and below a path.
     Respawn {
         below: Option<String>,
+        room: Option<String>,
     },
     /// Despawns the nodes that certain players have spawned.
     Despawn {
         who: Target,
+        room: Option<String>,
     },
     /// Returns the parts of a backup, starting at part `from`.
     Backup {
         from: usize,
+        room: Option<String>,
+    },
+    /// Restores part `from` of a backup, in hexadecimal, into an empty room.
+    Restore {
+        from: u32,
+        part: String,
+        last: bool,
+        room: Option<String>,
+    },
+    /// Lists the rooms of the cluster, a page at a time.
+    Rooms {
+        #[serde(default)]
+        from: u32,
+    },
+    CreateRoom(Box<NewRoom>),
+    CloseRoom {
+        room: String,
+    },
+    /// Moves a room to these servers, of which the first should lead.
+    MoveRoom {
+        room: String,
+        to: Vec<u16>,
     },
     Add {
         servers: Vec<NewServer>,
@@ -44,6 +82,25 @@ pub(super) enum Request {
     Remove {
         servers: Vec<u16>,
     },
+}
+
+/// A room to create.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct NewRoom {
+    /// 32 random hexadecimal digits. A repeated request with the same key finds the same room.
+    pub(super) key: String,
+    pub(super) game: Option<String>,
+    pub(super) version: Option<String>,
+    pub(super) code: Option<String>,
+    pub(super) name: Option<String>,
+    pub(super) public: Option<bool>,
+    pub(super) password: Option<String>,
+    pub(super) players_max: Option<u32>,
+    pub(super) persistent: Option<bool>,
+    pub(super) region: Option<String>,
+    pub(super) replicas: Option<u8>,
+    pub(super) properties: Option<Map<String, Value>>,
 }
 
 /// A server to add to the cluster.

@@ -5,30 +5,34 @@ use synced_protocol::store::Durability;
 
 use crate::{
     cluster::{Cluster, stats::ClusterStats},
-    gateway::Gateway,
-    room::{Room, io::RoomIo},
+    directory::Directory,
+    gateway::PlayerPort,
+    lobby::Lobby,
+    rooms::{Rooms, io::ServerIo},
     stats::ServerStats,
 };
 
 /// Collects the counters and measurements of all parts.
-pub(crate) fn collect(room: &Room, gateway: &Gateway, cluster: &Cluster) -> ServerStats {
-    let is_drained = gateway.is_draining();
-    let mut stats = ServerStats {
-        failure: cluster.status().and_then(|status| status.failure),
-        cluster: cluster.stats().map(|stats| ClusterStats {
-            is_drained,
-            ..stats
-        }),
-        ..ServerStats::default()
-    };
-    gateway.add_stats(&mut stats);
-    room.add_stats(&mut stats);
+pub(crate) fn collect(
+    rooms: &Rooms,
+    port: &PlayerPort,
+    cluster: &Cluster,
+    directory: &Directory,
+) -> ServerStats {
+    let mut stats = rooms.stats(cluster);
+    stats.rooms.total = directory.state().room_count();
+    stats.failure = cluster.failure();
+    stats.cluster = cluster.stats().map(|stats| ClusterStats {
+        changing: stats.changing || directory.is_changing_servers(cluster),
+        ..stats
+    });
+    port.add_stats(&mut stats);
     stats
 }
 
-pub(super) fn status(room: &Room, io: &RoomIo<'_>) -> Value {
+pub(super) fn status(rooms: &Rooms, lobby: &Lobby, io: &ServerIo<'_>) -> Value {
     let now = io.cluster.session_time(io.now);
-    let bans = io.gateway.bans().active(now);
+    let bans = io.port.bans().active(now);
     let bans = bans.map(
         |ban| json!({"who": ban.who, "minutes": ban.minutes_left(now), "reason": ban.reason()}),
     );
@@ -37,8 +41,8 @@ pub(super) fn status(room: &Room, io: &RoomIo<'_>) -> Value {
         Durability::Disk => "quorum-disk",
     };
     json!({
-        "node": collect(room, io.gateway, io.cluster),
-        "connections": io.gateway.connections().len(),
+        "node": collect(rooms, io.port, io.cluster, io.directory),
+        "connections": io.port.connection_count() + lobby.connection_count(),
         "version": env!("CARGO_PKG_VERSION"),
         "durability": durability,
         "bans": bans.collect::<Value>(),

@@ -2,13 +2,8 @@
 //! [`ServerConfig`](crate::ServerConfig).
 
 use synced_consensus::RaftConfig;
-use synced_protocol::{
-    id::{GroupId, ServerId},
-    time::Micros,
-};
+use synced_protocol::{id::ServerId, time::Micros};
 
-/// The Raft group of the session's log.
-pub const GROUP: GroupId = GroupId(0);
 /// How far another server's session time may be ahead of this server's, unless configured
 /// otherwise.
 pub const MAX_OFFSET: Micros = Micros::from_millis(250);
@@ -31,6 +26,8 @@ pub const CLOCK_STEP_MAX: Micros = Micros::from_millis(250);
 pub const DISAGREEMENT_MAX: Micros = Micros::from_secs(2);
 /// How long a load report is valid. A report is sent with each clock measurement.
 pub const LOAD_AGE_MAX: Micros = Micros::from_millis(200);
+/// The interval at which a server repeats an unchanged count of its players in a room.
+pub const PRESENCE_INTERVAL: Micros = Micros::from_secs(1);
 /// A server redirects new players once its player count exceeds another server's by 25 % plus this
 /// number. The margin keeps a small group on one server.
 pub const PLAYERS_MORE_MAX: usize = 4;
@@ -46,7 +43,7 @@ pub const LIVE_REPLICATION_BYTES_MAX: usize = 256 * 1024;
 pub const HANDOVER_MAX: Micros = Micros::from_millis(500);
 
 /// A region's name: at most 16 bytes, padded with zeros.
-pub type RegionName = [u8; 16];
+pub type RegionName = [u8; synced_protocol::limits::MAX_REGION_BYTES];
 
 /// The configuration of a server in a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -25,6 +25,14 @@ pub(crate) enum EnvelopeKind {
     Reply = 5,
     /// A [`ServerLoad`](super::load::ServerLoad).
     Load = 6,
+    /// A [`Presence`](super::load::Presence) in a room.
+    Presence = 7,
+    /// A change for the directory's leader.
+    Directory = 8,
+    /// A room's leader has unloaded the room.
+    Unload = 9,
+    /// A server has opened a room, and may have missed its leader's announcement.
+    Opened = 10,
 }
 
 /// A received message.
@@ -73,6 +81,10 @@ impl EnvelopeKind {
             4 => Ok(Self::Request),
             5 => Ok(Self::Reply),
             6 => Ok(Self::Load),
+            7 => Ok(Self::Presence),
+            8 => Ok(Self::Directory),
+            9 => Ok(Self::Unload),
+            10 => Ok(Self::Opened),
             _ => Err(DecodeError::BadTag {
                 what: "peer envelope",
                 tag,

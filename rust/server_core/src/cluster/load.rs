@@ -1,39 +1,57 @@
-//! The load report of a server: `[players u32 LE][loss u16 LE][accepts players u8][region 16]`.
+//! The reports with which servers tell each other where players are and can go.
 
 use synced_protocol::{bytes_io::Reader, error::DecodeError, live::Loss};
 
 use super::config::RegionName;
 
-/// The load that a server reports to its peers.
+/// The state of a server: `[is drained u8][accepts players u8][region 16]`.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ServerLoad {
-    pub(super) players: u32,
-    /// The highest packet loss that any player reported recently.
-    pub(super) loss: Loss,
+    pub(super) is_drained: bool,
     pub(super) accepts_players: bool,
     pub(super) region: RegionName,
 }
 
 impl ServerLoad {
     pub(super) fn encode(self) -> Vec<u8> {
-        let mut bytes = Vec::with_capacity(4 + 2 + 1 + size_of::<RegionName>());
-        bytes.extend(self.players.to_le_bytes());
-        bytes.extend(self.loss.0.to_le_bytes());
-        bytes.push(self.accepts_players.into());
-        bytes.extend(self.region);
-        bytes
+        [
+            &[self.is_drained.into(), self.accepts_players.into()],
+            &self.region[..],
+        ]
+        .concat()
     }
 
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(bytes);
         let load = Self {
-            players: reader.u32()?,
-            loss: Loss(u16::from_le_bytes(reader.array()?)),
+            is_drained: reader.u8()? != 0,
             accepts_players: reader.u8()? != 0,
             region: reader.array()?,
         };
-        reader.finish()?;
-        Ok(load)
+        reader.finish().map(|()| load)
+    }
+}
+
+/// A server's players in one room: `[players u32 LE][loss u16 LE]`.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Presence {
+    pub(crate) players: u32,
+    /// The highest packet loss that any of them reported recently.
+    pub(crate) loss: Loss,
+}
+
+impl Presence {
+    pub(super) fn encode(self) -> Vec<u8> {
+        [&self.players.to_le_bytes()[..], &self.loss.0.to_le_bytes()].concat()
+    }
+
+    pub(super) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
+        let mut reader = Reader::new(bytes);
+        let presence = Self {
+            players: reader.u32()?,
+            loss: Loss(u16::from_le_bytes(reader.array()?)),
+        };
+        reader.finish().map(|()| presence)
     }
 }
 
@@ -42,18 +60,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_load_report_round_trips_and_wrong_lengths_are_rejected() {
+    fn reports_survive_encoding_and_reject_other_lengths() {
         let load = ServerLoad {
-            players: 0x0102_0304,
-            loss: Loss(0x0506),
-            accepts_players: true,
+            is_drained: true,
+            accepts_players: false,
             region: *b"eu-west\0\0\0\0\0\0\0\0\0",
         };
-        let bytes = load.encode();
-        assert_eq!(bytes[..7], [4, 3, 2, 1, 6, 5, 1]);
-        assert_eq!(bytes[7..], load.region);
-        assert_eq!(ServerLoad::decode(&bytes), Ok(load));
-        assert!(ServerLoad::decode(&bytes[1..]).is_err());
-        assert!(ServerLoad::decode(&[bytes, vec![0]].concat()).is_err());
+        let presence = Presence {
+            players: 70_000,
+            loss: Loss(513),
+        };
+        assert_eq!(ServerLoad::decode(&load.encode()), Ok(load));
+        assert_eq!(Presence::decode(&presence.encode()), Ok(presence));
+        assert!(ServerLoad::decode(&presence.encode()).is_err());
+        assert!(Presence::decode(&load.encode()).is_err());
     }
 }

@@ -1,9 +1,10 @@
-//! The members of the cluster and their leader, as of the last Raft event that was handled.
+//! The members of a Raft group and their leader, as of the last Raft event that was handled.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use synced_consensus::RaftEvent;
 use synced_protocol::{
-    id::{ServerId, Term},
-    message::{Leader, ServerEntry},
+    id::{ReplicaId, ServerId, Term},
     store::{MemberAddress, Members},
 };
 
@@ -34,20 +35,10 @@ impl Membership {
     pub(super) fn update(&mut self, event: &RaftEvent) -> bool {
         match *event {
             RaftEvent::Leading { term } => {
-                (self.term, self.leader, self.is_leader) = (term, Some(self.own_id), true);
-                if self.is_clustered() {
-                    tracing::info!(term = term.0, "this server is the leader");
-                }
+                (self.term, self.leader, self.is_leader) = (term, Some(self.own_id), true)
             }
             RaftEvent::Following { term, leader } => {
-                (self.term, self.leader, self.is_leader) = (term, leader, false);
-                match leader {
-                    Some(leader) => tracing::info!(term = term.0, "{leader} is the leader"),
-                    None if self.is_clustered() => {
-                        tracing::info!(term = term.0, "the leader is unknown")
-                    }
-                    None => {}
-                }
+                (self.term, self.leader, self.is_leader) = (term, leader, false)
             }
             RaftEvent::MembersChanged(ref members) => self.members.clone_from(members),
             RaftEvent::Committed { .. }
@@ -79,8 +70,46 @@ impl Membership {
 
     /// Whether this server is a voter or a learner.
     pub(crate) fn is_member(&self) -> bool {
-        let mut replicas = self.members.voters.iter().chain(&self.members.learners);
-        replicas.any(|replica| replica.server() == self.own_id)
+        self.contains(self.own_id)
+    }
+
+    pub(crate) fn contains(&self, server: ServerId) -> bool {
+        self.replicas().any(|replica| replica.server() == server)
+    }
+
+    pub(crate) const fn members(&self) -> &Members {
+        &self.members
+    }
+
+    /// Whether no joint consensus is in progress.
+    pub(crate) const fn is_stable(&self) -> bool {
+        self.members.outgoing.is_empty()
+    }
+
+    /// Whether the voters are exactly these servers.
+    pub(crate) fn has_voters(&self, servers: &[ServerId]) -> bool {
+        self.members.voters.len() == servers.len()
+            && self.voters().all(|voter| servers.contains(&voter))
+    }
+
+    /// Returns the latest incarnation of each member, ordered by server.
+    pub(crate) fn latest_replicas(&self) -> Vec<ReplicaId> {
+        let by_server: BTreeMap<_, _> = self
+            .replicas()
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .map(|replica| (replica.server(), replica))
+            .collect();
+        by_server.into_values().collect()
+    }
+
+    /// Returns the voters and the learners.
+    pub(crate) fn replicas(&self) -> impl Iterator<Item = ReplicaId> {
+        self.members
+            .voters
+            .iter()
+            .chain(&self.members.learners)
+            .copied()
     }
 
     pub(crate) fn addresses(&self) -> &[MemberAddress] {
@@ -98,34 +127,7 @@ impl Membership {
         self.addresses().len().saturating_sub(1)
     }
 
-    pub(super) fn voters(&self) -> impl Iterator<Item = ServerId> {
+    pub(crate) fn voters(&self) -> impl Iterator<Item = ServerId> {
         self.members.voters.iter().map(|voter| voter.server())
-    }
-
-    /// Returns a leader update for clients. The servers are ordered by how likely they are to lead
-    /// next: connected voters by id, then disconnected voters, then the current leader.
-    pub(super) fn leader_update(&self, is_connected: impl Fn(ServerId) -> bool) -> Leader {
-        let is_up = |server| server == self.own_id || is_connected(server);
-        let mut voters: Vec<_> = self.voters().collect();
-        voters
-            .sort_unstable_by_key(|&server| (Some(server) == self.leader, !is_up(server), server));
-        voters.dedup();
-        let entry = |server| {
-            let address = self.address_of(server)?.players.clone();
-            Some(ServerEntry {
-                server,
-                address,
-                is_up: is_up(server),
-            })
-        };
-        Leader {
-            from: self.own_id,
-            term: self.term,
-            leader: self.leader,
-            serves: false,
-            go_to: None,
-            servers: voters.into_iter().filter_map(entry).collect(),
-            room: None,
-        }
     }
 }

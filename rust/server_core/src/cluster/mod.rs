@@ -8,46 +8,53 @@
 //! | 1 | the latest live values of the sender's players |
 //! | 2 | clock synchronization; accepted with any timestamp |
 //! | 3 | the members of the cluster |
-//! | 4, 5 | a request to the leader on behalf of a player, and the reply |
-//! | 6 | the sender's load |
+//! | 4, 5 | a request to a room's leader on behalf of a player, and the reply |
+//! | 6 | the sender's state |
+//! | 7 | the sender's players in a room |
+//! | 8 | a change to the directory |
+//! | 9, 10 | the sender has unloaded or opened a room |
 //!
-//! The exception is a datagram that starts with the byte 2. It is a relayed datagram from a player,
-//! in the format in which clients receive it.
+//! The content of a message that concerns one room starts with `[group u32 LE]`.
+//!
+//! The exception is a relayed datagram from a player, which has the format in which clients receive
+//! it. Unless it belongs to the default room, it follows the prefix `[255][group u32 LE]`.
 
 mod clock;
 pub mod config;
 mod envelope;
-mod load;
-mod membership;
+pub(crate) mod load;
+pub(crate) mod membership;
 mod peers;
+pub(crate) mod room_group;
 pub(crate) mod stats;
 
 use std::{collections::VecDeque, mem};
 
 use bytes::Bytes;
 use synced_consensus::{
-    ChangeError, Consensus, ConsensusError, GroupStatus, Pace, PeerLane, ProposeError, RaftConfig,
-    RaftEvent, RaftOutput, RaftRole, RecreatedLog, TargetMembers,
+    ChangeError, Consensus, ConsensusError, Pace, PeerLane, ProposeError, RaftConfig, RaftEvent,
+    RaftOutput, RaftRole, RecreatedLog, TargetMembers,
 };
 use synced_protocol::{
+    bytes_io::Reader,
     control,
     error::DecodeError,
     hlc::HlcTimestamp,
-    id::{LogIndex, PlayerId, ReplicaId, ServerId, Term},
-    live::{Datagram, LiveDatagram, Loss},
+    id::{GroupId, LogIndex, PlayerId, ReplicaId, ServerId, Term},
+    live::{Datagram, LiveDatagram},
     log_throttle::LogThrottle,
-    message::{Leader, LogEntry},
+    message::{LogEntry, ServerEntry},
     peer::{PeerOutput, RequestId},
     replica::{self, LeaderReply, LeaderRequest, LiveSnapshot, ReplicaError},
-    store::{EntryKind, MemberAddress, Members, RaftEntry, StoredGroup, WriteId},
+    store::{EntryKind, MemberAddress, Members, RaftEntry, StoredGroup},
     time::Micros,
 };
 
 use self::{
     clock::{ClusterClock, time_sync::TimeSync},
-    config::{GROUP, MAX_OFFSET, RegionName},
+    config::{MAX_OFFSET, RegionName},
     envelope::EnvelopeKind,
-    load::ServerLoad,
+    load::{Presence, ServerLoad},
     membership::{Membership, STANDALONE},
     peers::Peers,
 };
@@ -58,9 +65,20 @@ pub use self::{
 };
 use crate::timers::earliest;
 
-/// A message from another server that the room must handle.
+/// The first byte of a relayed datagram that names its room.
+const ROOM_PREFIX: u8 = u8::MAX;
+
+/// A message from another server that the cluster does not handle itself.
 #[derive(Debug)]
 pub(crate) enum PeerMessage<'a> {
+    Room(GroupId, RoomMessage<'a>),
+    /// An encoded change to the directory.
+    Directory(Bytes),
+}
+
+/// A message from another replica of a room.
+#[derive(Debug)]
+pub(crate) enum RoomMessage<'a> {
     Request(LeaderRequest),
     Reply(LeaderReply),
     LiveValues(LiveSnapshot),
@@ -70,6 +88,9 @@ pub(crate) enum PeerMessage<'a> {
         hlc: HlcTimestamp,
         live: LiveDatagram<'a>,
     },
+    Presence(Presence),
+    Unload,
+    Opened,
 }
 
 /// This server's view of its cluster. A standalone server is a cluster with one voter.
@@ -79,19 +100,21 @@ pub(crate) struct Cluster {
     is_in_memory: bool,
     name: String,
     region: RegionName,
-    membership: Membership,
+    /// The directory's members are the servers of the cluster, and its leader keeps session time.
+    directory: Membership,
     peers: Peers,
     clock: ClusterClock,
     outputs: VecDeque<PeerOutput>,
     counters: PeerCounters,
     log_throttle: LogThrottle,
-    /// Whether the content of a leader update may have changed.
+    is_drained: bool,
+    /// Whether the content of every room's leader update may have changed.
     has_changed: bool,
 }
 
 // Construction and state.
 impl Cluster {
-    /// Creates the cluster of a standalone server, with an empty log that is kept only in memory.
+    /// Creates the cluster of a standalone server, with logs that are kept only in memory.
     pub(crate) fn in_memory(
         epoch_offset: Micros,
         saved: Option<(LogIndex, Vec<Bytes>)>,
@@ -101,7 +124,7 @@ impl Cluster {
             voters: vec![replica],
             ..Members::default()
         };
-        let mut group = StoredGroup::new(GROUP, members.clone());
+        let mut group = StoredGroup::new(GroupId::DEFAULT_ROOM, members.clone());
         if let Some((index, parts)) = saved {
             let log = RecreatedLog {
                 members,
@@ -110,18 +133,30 @@ impl Cluster {
             };
             group = log.restore_from(&group, parts);
         }
-        let consensus = Consensus::new(RaftConfig::new(replica), Micros::ZERO, vec![group])?;
+        let cluster = Self::standalone(
+            RaftConfig::new(replica),
+            vec![group],
+            epoch_offset,
+            Micros::ZERO,
+        )?;
         Ok(Self {
             is_in_memory: true,
-            ..Self::standalone(consensus, epoch_offset)
+            ..cluster
         })
     }
 
-    pub(crate) fn standalone(consensus: Consensus, epoch_offset: Micros) -> Self {
+    pub(crate) fn standalone(
+        raft: RaftConfig,
+        groups: Vec<StoredGroup>,
+        epoch_offset: Micros,
+        now: Micros,
+    ) -> Result<Self, ConsensusError> {
         Self::new(
-            consensus,
+            raft,
+            groups,
             STANDALONE,
             ClusterClock::new(MAX_OFFSET, epoch_offset),
+            now,
         )
     }
 
@@ -134,92 +169,126 @@ impl Cluster {
         let mut clock = ClusterClock::new(config.max_offset, epoch_offset);
         clock.adopt(latest_stored_stamp(&groups));
         let own_id = config.server();
-        let consensus = Consensus::new(config.consensus, now, groups)?;
         Ok(Self {
             name: config.cluster,
             region: config.region,
-            ..Self::new(consensus, own_id, clock)
+            ..Self::new(config.consensus, groups, own_id, clock, now)?
         })
     }
 
-    fn new(consensus: Consensus, own_id: ServerId, clock: ClusterClock) -> Self {
-        let members = consensus.members(GROUP).cloned().unwrap_or_default();
-        Self {
+    fn new(
+        raft: RaftConfig,
+        mut groups: Vec<StoredGroup>,
+        own_id: ServerId,
+        clock: ClusterClock,
+        now: Micros,
+    ) -> Result<Self, ConsensusError> {
+        // A new store has only the default room. The directory comes first, so that it is stored
+        // before the members of that room can change.
+        if groups
+            .iter()
+            .all(|stored| stored.group != GroupId::DIRECTORY)
+        {
+            let members = groups.first().map(|room| room.snapshot.members.clone());
+            groups.insert(
+                0,
+                StoredGroup::new(GroupId::DIRECTORY, members.unwrap_or_default()),
+            );
+        }
+        let raft = RaftConfig {
+            directory: Some(GroupId::DIRECTORY),
+            ..raft
+        };
+        let mut consensus = Consensus::new(raft, now, groups)?;
+        consensus.set_pace(GroupId::DIRECTORY, now, Pace::Idle);
+        let members = consensus
+            .members(GroupId::DIRECTORY)
+            .cloned()
+            .unwrap_or_default();
+        Ok(Self {
             consensus,
             is_in_memory: false,
             name: String::new(),
             region: RegionName::default(),
-            membership: Membership::new(own_id, members),
+            directory: Membership::new(own_id, members),
             peers: Peers::default(),
             clock,
             outputs: VecDeque::new(),
             counters: PeerCounters::default(),
             log_throttle: LogThrottle::default(),
+            is_drained: false,
             has_changed: false,
-        }
+        })
     }
 
     pub(crate) const fn consensus(&self) -> &Consensus {
         &self.consensus
     }
 
-    pub(crate) const fn membership(&self) -> &Membership {
-        &self.membership
+    pub(crate) const fn consensus_mut(&mut self) -> &mut Consensus {
+        &mut self.consensus
+    }
+
+    pub(crate) const fn directory(&self) -> &Membership {
+        &self.directory
+    }
+
+    /// This server's replica in every group.
+    pub(crate) const fn replica(&self) -> ReplicaId {
+        self.consensus.config().replica
+    }
+
+    pub(crate) fn is_clustered(&self) -> bool {
+        self.directory.is_clustered()
     }
 
     pub(crate) const fn is_in_memory(&self) -> bool {
         self.is_in_memory
     }
 
-    pub(crate) const fn is_leader(&self) -> bool {
-        self.membership.is_leader()
+    /// Stops accepting players and replicas until the process is restarted.
+    pub(crate) fn begin_drain(&mut self, now: Micros) {
+        (self.is_drained, self.has_changed) = (true, true);
+        for peer in self.peers.ids().collect::<Vec<_>>() {
+            self.send_load(now, peer);
+        }
     }
 
-    pub(crate) const fn has_other_leader(&self) -> bool {
-        !self.is_leader() && self.membership.leader().is_some()
-    }
-
-    /// Whether Raft has elected this server, even if the election event has not been handled yet.
-    pub(crate) fn is_elected(&self) -> bool {
-        self.status()
-            .is_some_and(|status| status.role == RaftRole::Leader)
-    }
-
-    /// Whether the leader lease is valid, so that no other server can have committed an entry.
-    pub(crate) fn holds_lease(&self, now: Micros) -> bool {
-        self.consensus.holds_lease(GROUP, now)
-    }
-
-    /// Whether this server is the leader, with a valid lease and a synchronized clock.
-    pub(crate) fn leads(&self, now: Micros) -> bool {
-        self.is_leader() && self.is_synced() && self.holds_lease(now)
-    }
-
-    pub(crate) fn leader_update(&self) -> Leader {
-        self.membership
-            .leader_update(|server| self.peers.contains(server))
-    }
-
-    /// Returns whether the leader, the members or their availability changed since the last call.
+    /// Returns whether the servers or their availability changed since the last call.
     pub(crate) fn take_changed(&mut self) -> bool {
         mem::take(&mut self.has_changed)
     }
 
-    pub(crate) fn status(&self) -> Option<GroupStatus> {
-        self.consensus.status(GROUP)
+    /// Returns the reason why the store has failed, if it has.
+    pub(crate) fn failure(&self) -> Option<String> {
+        [GroupId::DEFAULT_ROOM, GroupId::DIRECTORY]
+            .into_iter()
+            .find_map(|group| self.consensus.status(group)?.failure)
     }
 
     /// Returns the cluster statistics, or `None` for a standalone server.
     pub(crate) fn stats(&self) -> Option<ClusterStats> {
-        let status = self.status().filter(|_| self.membership.is_clustered())?;
-        let own_id = self.membership.own_id();
-        let region = self.region.split(|byte| *byte == 0).next();
+        if !self.is_clustered() {
+            return None;
+        }
+        let own_id = self.directory.own_id();
+        let others = self
+            .directory
+            .addresses()
+            .iter()
+            .filter(|member| member.peer.server != own_id);
+        let status = self.consensus.status(GroupId::DEFAULT_ROOM);
         let mut stats = ClusterStats {
             cluster: self.name.clone(),
             server: own_id.0,
-            region: String::from_utf8_lossy(region.unwrap_or_default()).into_owned(),
+            region: self.own_region(),
+            incarnation: self.replica().incarnation(),
+            is_drained: self.is_drained,
+            failure: self.failure(),
+            servers: stats::servers(&self.directory.latest_replicas()),
+            directory_leader: self.directory.leader().map(|leader| leader.0),
             counters: self.counters,
-            ..stats::from_raft(&status, own_id, |server| self.peers.contains(server))
+            ..stats::from_raft(status.as_ref(), others, |server| self.is_up(server))
         };
         self.clock.add_stats(&mut stats);
         Some(stats)
@@ -227,6 +296,74 @@ impl Cluster {
 
     pub(crate) fn deadline(&self) -> Option<Micros> {
         earliest([self.consensus.poll_deadline(), self.clock.next_probe_at()])
+    }
+}
+
+// The state of each server, including this one.
+impl Cluster {
+    fn is_own(&self, server: ServerId) -> bool {
+        server == self.replica().server()
+    }
+
+    pub(crate) fn is_up(&self, server: ServerId) -> bool {
+        self.is_own(server) || self.peers.up_since(server).is_some()
+    }
+
+    /// Returns the local time since which another server has been connected.
+    pub(crate) fn up_since(&self, server: ServerId) -> Option<Micros> {
+        self.peers.up_since(server)
+    }
+
+    fn load(&self, server: ServerId) -> Option<ServerLoad> {
+        if self.is_own(server) {
+            Some(self.own_load())
+        } else {
+            self.peers.load(server)
+        }
+    }
+
+    const fn own_load(&self) -> ServerLoad {
+        ServerLoad {
+            is_drained: self.is_drained,
+            accepts_players: !self.is_drained && self.is_synced(),
+            region: self.region,
+        }
+    }
+
+    pub(crate) fn is_drained(&self, server: ServerId) -> bool {
+        self.load(server).is_some_and(|load| load.is_drained)
+    }
+
+    pub(crate) fn region_of(&self, server: ServerId) -> Option<String> {
+        self.load(server).map(|load| region_text(&load.region))
+    }
+
+    pub(crate) fn own_region(&self) -> String {
+        region_text(&self.region)
+    }
+
+    /// Whether another server accepts players.
+    pub(crate) fn accepts_players(&self, now: Micros, server: ServerId) -> bool {
+        self.peers.accepts_players(now, server)
+    }
+
+    pub(crate) fn any_peer_accepts_players(&self, now: Micros) -> bool {
+        self.peers
+            .ids()
+            .any(|server| self.accepts_players(now, server))
+    }
+
+    pub(crate) fn address_of(&self, server: ServerId) -> Option<&MemberAddress> {
+        self.directory.address_of(server)
+    }
+
+    /// Returns a server's entry for a leader update.
+    pub(crate) fn entry(&self, server: ServerId) -> Option<ServerEntry> {
+        Some(ServerEntry {
+            server,
+            address: self.address_of(server)?.players.clone(),
+            is_up: self.is_up(server),
+        })
     }
 }
 
@@ -252,8 +389,7 @@ impl Cluster {
 
     /// Records the local time of an event, to detect a suspended process.
     pub(crate) fn record_time(&mut self, now: Micros) {
-        self.clock
-            .record_time(now, self.membership.peer_count() > 0);
+        self.clock.record_time(now, self.directory.peer_count() > 0);
     }
 
     pub(crate) fn last_event_at(&self) -> Micros {
@@ -265,18 +401,19 @@ impl Cluster {
         self.sync_clock(now);
     }
 
-    /// Sends the next clock probe that is due, and returns the peer that it was sent to.
-    pub(crate) fn send_next_probe(&mut self, now: Micros) -> Option<ServerId> {
-        let peer = self.clock.take_due_probe(now)?;
-        let probe = TimeSync::Request { requested_at: now }.encode();
-        self.send(
-            now,
-            peer,
-            PeerLane::Datagram,
-            EnvelopeKind::TimeSync,
-            &probe,
-        );
-        Some(peer)
+    /// Sends the clock probes that are due, each with this server's state.
+    fn send_probes(&mut self, now: Micros) {
+        while let Some(peer) = self.clock.take_due_probe(now) {
+            let probe = TimeSync::Request { requested_at: now }.encode();
+            self.send(
+                now,
+                peer,
+                PeerLane::Datagram,
+                EnvelopeKind::TimeSync,
+                &probe,
+            );
+            self.send_load(now, peer);
+        }
     }
 
     fn on_time_sync(
@@ -307,75 +444,64 @@ impl Cluster {
 
     fn sync_clock(&mut self, now: Micros) {
         let was_synced = self.is_synced();
-        let must_step_down = self.clock.sync(now, &self.membership);
-        self.has_changed |= !was_synced && self.is_synced();
-        if must_step_down && self.is_elected() {
+        let must_step_down = self.clock.sync(now, &self.directory);
+        self.has_changed |= was_synced != self.is_synced();
+        let is_elected = || {
+            self.consensus
+                .status(GroupId::DIRECTORY)
+                .is_some_and(|status| status.role == RaftRole::Leader)
+        };
+        if must_step_down && is_elected() {
             // A failed transfer is repeated after the next clock sample.
-            let _ = self.transfer_leadership(None);
+            for group in self.consensus.stored_groups().collect::<Vec<_>>() {
+                let _ = self.consensus.transfer(group, None);
+            }
         }
     }
 }
 
 // Raft.
 impl Cluster {
+    /// Runs Raft's timers and the clock's probes.
     pub(crate) fn tick(&mut self, now: Micros) {
         self.consensus.advance(now);
+        self.send_probes(now);
     }
 
-    pub(crate) fn propose(&mut self, entry: Bytes) -> Result<LogIndex, ProposeError> {
-        self.consensus.propose(GROUP, entry)
-    }
-
-    /// Compacts the log with a snapshot whose last entry is `index`.
-    pub(crate) fn store_snapshot(&mut self, index: LogIndex, parts: Vec<Bytes>) {
-        self.consensus.snapshot(GROUP, index, parts);
-    }
-
-    /// Marks the group as idle or active. The leader of an idle group sends fewer heartbeats.
-    pub(crate) fn set_idle(&mut self, now: Micros, is_idle: bool) {
-        let pace = if is_idle { Pace::Idle } else { Pace::Fast };
-        self.consensus.set_pace(GROUP, now, pace);
-    }
-
-    pub(crate) fn transfer_leadership(
+    pub(crate) fn propose(
         &mut self,
-        to: Option<ServerId>,
-    ) -> Result<ServerId, ChangeError> {
-        self.consensus.transfer(GROUP, to)
+        group: GroupId,
+        entry: Bytes,
+    ) -> Result<LogIndex, ProposeError> {
+        self.consensus.propose(group, entry)
     }
 
-    pub(crate) fn change_members(
-        &mut self,
-        servers: Vec<MemberAddress>,
-    ) -> Result<(), ChangeError> {
-        self.consensus
-            .change_members(GROUP, TargetMembers::of_voters(servers))
+    /// Compacts a log with a snapshot whose last entry is `index`.
+    pub(crate) fn store_snapshot(&mut self, group: GroupId, index: LogIndex, parts: Vec<Bytes>) {
+        self.consensus.snapshot(group, index, parts);
     }
 
-    pub(crate) fn on_stored(&mut self, now: Micros, write: WriteId) {
-        self.consensus.stored(now, write);
-    }
-
-    pub(crate) fn on_store_failed(&mut self, now: Micros, reason: String) {
-        self.consensus.store_failed(now, reason);
-    }
-
-    /// Returns the next Raft event, after applying it to the membership and the clock.
-    pub(crate) fn poll_event(&mut self, now: Micros) -> Option<RaftEvent> {
-        loop {
-            let (group, event) = self.consensus.poll_event().or_else(|| {
-                self.acknowledge_in_memory_writes(now);
-                self.consensus.poll_event()
-            })?;
-            if group != GROUP {
-                continue;
-            }
-            if self.membership.update(&event) {
-                self.has_changed = true;
-                self.sync_clock(now);
-            }
-            return Some(event);
+    /// Starts a membership change. The caller repeats a change that does not take effect.
+    pub(crate) fn change_members(&mut self, group: GroupId, target: TargetMembers) {
+        if let Err(ChangeError::Members(what)) = self.consensus.change_members(group, target)
+            && self.log_throttle.allows(self.last_event_at())
+        {
+            tracing::error!("cannot change the members of {group}: {what}");
         }
+    }
+
+    /// Returns the next Raft event. An event of the directory is first applied to the cluster's members
+    /// and the clock.
+    pub(crate) fn poll_event(&mut self, now: Micros) -> Option<(GroupId, RaftEvent)> {
+        let (group, event) = self.consensus.poll_event().or_else(|| {
+            self.acknowledge_in_memory_writes(now);
+            self.consensus.poll_event()
+        })?;
+        if group == GroupId::DIRECTORY && self.directory.update(&event) {
+            self.has_changed |= matches!(event, RaftEvent::MembersChanged(_));
+            self.sync_clock(now);
+        }
+        Some((group, event))
     }
 
     fn acknowledge_in_memory_writes(&mut self, now: Micros) {
@@ -392,13 +518,13 @@ impl Cluster {
 // The other servers.
 impl Cluster {
     pub(crate) fn on_peer_up(&mut self, now: Micros, server: ServerId) {
-        self.peers.add(server);
+        self.peers.add(now, server);
         self.clock.add_peer(now, server);
         self.consensus.peer_up(now, server);
         self.has_changed = true;
         // Send the current members: a server with an empty disk knows only the initial members,
         // which may all have left.
-        if let Some(roster) = self.consensus.roster(GROUP) {
+        if let Some(roster) = self.consensus.roster(GroupId::DIRECTORY) {
             self.send(now, server, PeerLane::Bulk, EnvelopeKind::Roster, &roster);
         }
     }
@@ -410,29 +536,7 @@ impl Cluster {
         self.has_changed = true;
     }
 
-    pub(crate) fn peer_ids(&self) -> Vec<ServerId> {
-        self.peers.ids().collect()
-    }
-
-    /// Returns the highest downlink loss that players of other servers reported recently.
-    pub(crate) fn highest_loss(&self, now: Micros) -> Loss {
-        self.peers
-            .loads(now)
-            .map(|(_, load)| load.loss)
-            .max()
-            .unwrap_or(Loss::NONE)
-    }
-
-    pub(crate) fn any_peer_accepts_players(&self, now: Micros) -> bool {
-        self.peers.loads(now).any(|(_, load)| load.accepts_players)
-    }
-
-    /// Returns a server in this region that has significantly fewer than `players` players.
-    pub(crate) fn reserve_less_loaded(&mut self, now: Micros, players: usize) -> Option<ServerId> {
-        self.peers.reserve_less_loaded(now, players, self.region)
-    }
-
-    /// Handles a message from another server. Returns the message if the room must handle it.
+    /// Handles a message from another server. Returns it if a room or the directory must handle it.
     pub(crate) fn receive<'a>(
         &mut self,
         now: Micros,
@@ -462,12 +566,20 @@ impl Cluster {
         bytes: &'a Bytes,
     ) -> Result<Option<PeerMessage<'a>>, ReplicaError> {
         if bytes.first() != Some(&PEER_ENVELOPE_VERSION) {
-            let datagram = Datagram::decode(bytes).map_err(ReplicaError::Broken)?;
-            let Datagram::Down { player, hlc, live } = datagram else {
+            let (room, datagram) = match &bytes[..] {
+                [ROOM_PREFIX, rest @ ..] => split_room(rest)?,
+                all => (GroupId::DEFAULT_ROOM, all),
+            };
+            let Datagram::Down { player, hlc, live } =
+                Datagram::decode(datagram).map_err(ReplicaError::Broken)?
+            else {
                 return Err(ReplicaError::Broken(DecodeError::BadMessage));
             };
             let is_accepted = self.observe(now, from, hlc);
-            return Ok(is_accepted.then_some(PeerMessage::Relayed { player, hlc, live }));
+            return Ok(is_accepted.then_some(PeerMessage::Room(
+                room,
+                RoomMessage::Relayed { player, hlc, live },
+            )));
         }
         let envelope = envelope::decode(bytes).map_err(ReplicaError::Broken)?;
         let body = envelope.body;
@@ -477,12 +589,28 @@ impl Cluster {
             EnvelopeKind::TimeSync => self.on_time_sync(now, from, &body),
             _ if !self.observe(now, from, envelope.hlc) => Ok(()),
             EnvelopeKind::LiveValues => {
-                return Ok(Some(PeerMessage::LiveValues(replica::decode(&body)?)));
+                return read_for_room(&body, |rest| {
+                    replica::decode(rest).map(RoomMessage::LiveValues)
+                });
             }
             EnvelopeKind::Request => {
-                return Ok(Some(PeerMessage::Request(replica::decode(&body)?)));
+                return read_for_room(&body, |rest| {
+                    replica::decode(rest).map(RoomMessage::Request)
+                });
             }
-            EnvelopeKind::Reply => return Ok(Some(PeerMessage::Reply(replica::decode(&body)?))),
+            EnvelopeKind::Reply => {
+                return read_for_room(&body, |rest| replica::decode(rest).map(RoomMessage::Reply));
+            }
+            EnvelopeKind::Presence => {
+                return read_for_room(&body, |rest| {
+                    Presence::decode(rest)
+                        .map(RoomMessage::Presence)
+                        .map_err(ReplicaError::Broken)
+                });
+            }
+            EnvelopeKind::Unload => return read_for_room(&body, |_| Ok(RoomMessage::Unload)),
+            EnvelopeKind::Opened => return read_for_room(&body, |_| Ok(RoomMessage::Opened)),
+            EnvelopeKind::Directory => return Ok(Some(PeerMessage::Directory(body))),
             EnvelopeKind::Load => {
                 ServerLoad::decode(&body).map(|load| self.peers.set_load(now, from, load))
             }
@@ -507,66 +635,21 @@ impl Cluster {
         false
     }
 
-    pub(crate) fn send_request(&mut self, now: Micros, to: ServerId, request: &LeaderRequest) {
-        self.send_encoded(now, to, PeerLane::Frame, EnvelopeKind::Request, request);
+    /// Sends a change to the directory's leader, if there is one.
+    pub(crate) fn send_to_directory(&mut self, now: Micros, change: &impl control::Message) {
+        if let (Some(leader), Ok(body)) = (self.directory.leader(), replica::encode(change)) {
+            self.send(now, leader, PeerLane::Frame, EnvelopeKind::Directory, &body);
+        }
     }
 
-    pub(crate) fn send_reply(&mut self, now: Micros, to: ServerId, reply: LeaderReply) {
-        self.send_encoded(now, to, PeerLane::Frame, EnvelopeKind::Reply, &reply);
-    }
-
-    /// Sends live values on the same ordered stream as requests.
-    pub(crate) fn hand_over_live_values(
-        &mut self,
-        now: Micros,
-        to: ServerId,
-        values: &LiveSnapshot,
-    ) {
-        self.send_encoded(now, to, PeerLane::Frame, EnvelopeKind::LiveValues, values);
-    }
-
-    /// Sends live values at a low priority.
-    pub(crate) fn replicate_live_values(
-        &mut self,
-        now: Micros,
-        to: ServerId,
-        values: &LiveSnapshot,
-    ) {
-        self.counters.standby_frames_sent += 1;
-        self.send_encoded(now, to, PeerLane::Bulk, EnvelopeKind::LiveValues, values);
-    }
-
-    pub(crate) fn send_load(
-        &mut self,
-        now: Micros,
-        to: ServerId,
-        players: usize,
-        loss: Loss,
-        accepts_players: bool,
-    ) {
-        let players = u32::try_from(players).unwrap_or(u32::MAX);
-        let load = ServerLoad {
-            players,
-            loss,
-            accepts_players,
-            region: self.region,
-        };
+    fn send_load(&mut self, now: Micros, to: ServerId) {
         self.send(
             now,
             to,
             PeerLane::Datagram,
             EnvelopeKind::Load,
-            &load.encode(),
+            &self.own_load().encode(),
         );
-    }
-
-    /// Relays a player's datagram to the servers that have players.
-    pub(crate) fn relay(&mut self, now: Micros, datagram: &Bytes) {
-        for (server, _) in self.peers.loads(now).filter(|(_, load)| load.players > 0) {
-            let bytes = datagram.clone();
-            self.outputs
-                .push_back(PeerOutput::Datagram { server, bytes });
-        }
     }
 
     /// Answers an operator's request.
@@ -590,20 +673,6 @@ impl Cluster {
             RaftOutput::Store(write) => PeerOutput::Store(write),
             RaftOutput::Connect { peers } => PeerOutput::Connect { peers },
         })
-    }
-
-    fn send_encoded(
-        &mut self,
-        now: Micros,
-        to: ServerId,
-        lane: PeerLane,
-        kind: EnvelopeKind,
-        message: &impl control::Message,
-    ) {
-        match replica::encode(message) {
-            Ok(body) => self.send(now, to, lane, kind, &body),
-            Err(error) => tracing::error!(?kind, "cannot encode a message for {to}: {error}"),
-        }
     }
 
     fn send(&mut self, now: Micros, to: ServerId, lane: PeerLane, kind: EnvelopeKind, body: &[u8]) {
@@ -632,7 +701,28 @@ fn latest_stored_stamp(groups: &[StoredGroup]) -> HlcTimestamp {
     let has_stamp = |entry: &&RaftEntry| entry.kind == EntryKind::Normal && !entry.data.is_empty();
     let last = groups
         .iter()
+        .filter(|stored| stored.group != GroupId::DIRECTORY)
         .filter_map(|group| group.entries.iter().rev().find(has_stamp));
     let entries = last.filter_map(|entry| replica::decode::<LogEntry>(&entry.data).ok());
     entries.map(|entry| entry.hlc).max().unwrap_or_default()
+}
+
+fn split_room(bytes: &[u8]) -> Result<(GroupId, &[u8]), ReplicaError> {
+    let mut reader = Reader::new(bytes);
+    Ok((
+        GroupId(reader.u32().map_err(ReplicaError::Broken)?),
+        reader.rest(),
+    ))
+}
+
+fn read_for_room<'a>(
+    body: &[u8],
+    decode: impl FnOnce(&[u8]) -> Result<RoomMessage<'a>, ReplicaError>,
+) -> Result<Option<PeerMessage<'a>>, ReplicaError> {
+    let (room, rest) = split_room(body)?;
+    Ok(Some(PeerMessage::Room(room, decode(rest)?)))
+}
+
+fn region_text(region: &RegionName) -> String {
+    String::from_utf8_lossy(region.split(|byte| *byte == 0).next().unwrap_or_default()).into_owned()
 }

@@ -1,29 +1,38 @@
-//! The connected servers, and the load that each reported.
+//! The connected servers, and the state that each reported.
 
 use std::collections::BTreeMap;
 
 use synced_protocol::{id::ServerId, time::Micros};
 
-use super::{
-    config::{LOAD_AGE_MAX, PLAYERS_MORE_MAX, RegionName},
-    load::ServerLoad,
-};
+use super::{config::LOAD_AGE_MAX, load::ServerLoad};
 
-/// Maps each connected server to its last load report and the local time at which that expires.
 #[derive(Debug, Default)]
-pub(super) struct Peers(BTreeMap<ServerId, (ServerLoad, Micros)>);
+pub(super) struct Peers(BTreeMap<ServerId, Peer>);
+
+#[derive(Debug)]
+struct Peer {
+    up_since: Micros,
+    /// The last report, and the local time at which it arrived.
+    load: Option<(ServerLoad, Micros)>,
+}
 
 impl Peers {
-    pub(super) fn add(&mut self, server: ServerId) {
-        self.0.insert(server, Default::default());
+    pub(super) fn add(&mut self, now: Micros, server: ServerId) {
+        self.0.insert(
+            server,
+            Peer {
+                up_since: now,
+                load: None,
+            },
+        );
     }
 
     pub(super) fn remove(&mut self, server: ServerId) {
         self.0.remove(&server);
     }
 
-    pub(super) fn contains(&self, server: ServerId) -> bool {
-        self.0.contains_key(&server)
+    pub(super) fn up_since(&self, server: ServerId) -> Option<Micros> {
+        Some(self.0.get(&server)?.up_since)
     }
 
     pub(super) fn ids(&self) -> impl Iterator<Item = ServerId> {
@@ -31,34 +40,18 @@ impl Peers {
     }
 
     pub(super) fn set_load(&mut self, now: Micros, server: ServerId, load: ServerLoad) {
-        if let Some(report) = self.0.get_mut(&server) {
-            *report = (load, now + LOAD_AGE_MAX);
+        if let Some(peer) = self.0.get_mut(&server) {
+            peer.load = Some((load, now));
         }
     }
 
-    /// Returns the load reports that have not expired.
-    pub(super) fn loads(&self, now: Micros) -> impl Iterator<Item = (ServerId, &ServerLoad)> {
-        let recent = self.0.iter().filter(move |(_, (_, until))| now < *until);
-        recent.map(|(server, (load, _))| (*server, load))
+    pub(super) fn load(&self, server: ServerId) -> Option<ServerLoad> {
+        Some(self.0.get(&server)?.load?.0)
     }
 
-    /// Returns a server in the region that has significantly fewer than `players` players. The
-    /// redirected player is added to that server's count until its next load report.
-    pub(super) fn reserve_less_loaded(
-        &mut self,
-        now: Micros,
-        players: usize,
-        region: RegionName,
-    ) -> Option<ServerId> {
-        let candidates = self
-            .loads(now)
-            .filter(|(_, load)| load.accepts_players && load.region == region);
-        let (server, load) = candidates.min_by_key(|(_, load)| load.players)?;
-        let fewest = load.players as usize;
-        if players <= fewest + PLAYERS_MORE_MAX + fewest / 4 {
-            return None;
-        }
-        self.0.get_mut(&server)?.0.players += 1;
-        Some(server)
+    /// Whether a server has recently reported that it accepts players.
+    pub(super) fn accepts_players(&self, now: Micros, server: ServerId) -> bool {
+        let load = self.0.get(&server).and_then(|peer| peer.load);
+        load.is_some_and(|(load, at)| load.accepts_players && now < at + LOAD_AGE_MAX)
     }
 }

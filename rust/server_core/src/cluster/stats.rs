@@ -2,7 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 use synced_consensus::{GroupStatus, RaftRole};
-use synced_protocol::id::{ReplicaId, ServerId};
+use synced_protocol::{
+    id::{ReplicaId, ServerId},
+    store::MemberAddress,
+};
 
 /// The state of one server in its cluster.
 #[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,7 +19,8 @@ pub struct ClusterStats {
     pub region: String,
     /// The server's incarnation, which starts at 0 and grows each time the server is recreated.
     pub incarnation: u32,
-    /// `leader`, `follower`, `candidate`, `learner` or `failed`.
+    /// The role in the default room: `leader`, `follower`, `candidate`, `learner` or `failed`, or
+    /// `none` if the server holds no replica of it. The fields about Raft describe that room.
     pub role: String,
     /// Whether the server is drained, and accepts no players until it is restarted.
     pub is_drained: bool,
@@ -40,7 +44,11 @@ pub struct ClusterStats {
     pub voters: Vec<u16>,
     /// The learners: servers without a vote.
     pub learners: Vec<u16>,
-    /// Whether a membership change is in progress. Removed servers are needed until it is complete.
+    /// All servers of the cluster.
+    pub servers: Vec<u16>,
+    /// The leader of the directory, if known.
+    pub directory_leader: Option<u16>,
+    /// Whether servers are joining or leaving. Removed servers are needed until that is complete.
     pub changing: bool,
     /// Elections that this server started.
     pub elections_started: u64,
@@ -107,39 +115,42 @@ pub struct PeerStats {
     pub in_snapshot: bool,
 }
 
-/// Creates the statistics from Raft's status.
-pub(super) fn from_raft(
-    status: &GroupStatus,
-    own_id: ServerId,
+/// Creates the statistics from the default room's status and the addresses of the other servers.
+pub(super) fn from_raft<'a>(
+    status: Option<&GroupStatus>,
+    others: impl Iterator<Item = &'a MemberAddress>,
     is_connected: impl Fn(ServerId) -> bool,
 ) -> ClusterStats {
+    let peers = others
+        .map(|member| {
+            let server = member.peer.server;
+            let incarnations = status
+                .iter()
+                .flat_map(|status| &status.peers)
+                .filter(|peer| peer.replica.server() == server);
+            let latest = incarnations.max_by_key(|peer| peer.replica);
+            PeerStats {
+                server: server.0,
+                peer: member.peer.address.clone(),
+                players: member.players.clone(),
+                up: is_connected(server),
+                lag_entries: latest.map(|peer| peer.lag_entries),
+                silence_us: latest.and_then(|peer| Some(peer.silence?.0)),
+                in_snapshot: latest.is_some_and(|peer| peer.in_snapshot),
+                ..PeerStats::default()
+            }
+        })
+        .collect();
+    let Some(status) = status else {
+        return ClusterStats {
+            role: "none".to_owned(),
+            peers,
+            ..ClusterStats::default()
+        };
+    };
     let (members, counters) = (&status.members, status.counters);
-    let others = members
-        .addresses
-        .iter()
-        .filter(|member| member.peer.server != own_id);
-    let peers = others.map(|member| {
-        let server = member.peer.server;
-        let incarnations = status
-            .peers
-            .iter()
-            .filter(|peer| peer.replica.server() == server);
-        let latest = incarnations.max_by_key(|peer| peer.replica);
-        PeerStats {
-            server: server.0,
-            peer: member.peer.address.clone(),
-            players: member.players.clone(),
-            up: is_connected(server),
-            lag_entries: latest.map(|peer| peer.lag_entries),
-            silence_us: latest.and_then(|peer| Some(peer.silence?.0)),
-            in_snapshot: latest.is_some_and(|peer| peer.in_snapshot),
-            ..PeerStats::default()
-        }
-    });
     ClusterStats {
-        incarnation: status.replica.incarnation(),
         role: role(status.role).to_owned(),
-        failure: status.failure.clone(),
         term: status.term.0,
         leader: status.leader.map(|leader| leader.0),
         last: status.last.0,
@@ -156,12 +167,12 @@ pub(super) fn from_raft(
         messages_refused: counters.messages_refused,
         snapshots_sent: counters.snapshots_sent,
         snapshots_received: counters.snapshots_received,
-        peers: peers.collect(),
+        peers,
         ..ClusterStats::default()
     }
 }
 
-fn servers(replicas: &[ReplicaId]) -> Vec<u16> {
+pub(super) fn servers(replicas: &[ReplicaId]) -> Vec<u16> {
     replicas.iter().map(|replica| replica.server().0).collect()
 }
 

@@ -6,6 +6,7 @@ use synced_protocol::{
     limits::MAX_TOKEN_BYTES,
     link::ConnectionId,
     message::{self, AccountHash, Hello, TokenFault},
+    room::RoomInfo,
     short_text::Role,
 };
 
@@ -35,7 +36,7 @@ pub enum TokenVerdict {
 }
 
 /// The claims of a valid token.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Grant {
     /// The account's name, for the server's log.
     pub subject: String,
@@ -45,6 +46,38 @@ pub struct Grant {
     pub roles: Vec<Role>,
     /// The account and its resume deadline, which are replicated to all servers.
     pub admission: Option<message::Admission>,
+    /// The rooms that the player may join, by code, by name or as `default`. `None` allows all.
+    pub rooms: Option<Vec<String>>,
+    /// Whether the player may create rooms, and join those.
+    pub may_create_rooms: bool,
+}
+
+/// The rights of a player without a token.
+impl Default for Grant {
+    fn default() -> Self {
+        Self {
+            subject: String::new(),
+            name: None,
+            roles: Vec::new(),
+            admission: None,
+            rooms: None,
+            may_create_rooms: true,
+        }
+    }
+}
+
+impl Grant {
+    /// Whether the token allows joining a room, or the default room for `None`.
+    pub(crate) fn allows(&self, room: Option<&RoomInfo>) -> bool {
+        let names = |text: &String| {
+            room.map_or(text == "default", |room| {
+                !text.is_empty() && *text == room.name || text.parse() == Ok(room.code)
+            })
+        };
+        self.rooms
+            .as_ref()
+            .is_none_or(|rooms| rooms.iter().any(names))
+    }
 }
 
 /// The token verifier, if tokens are required, and the hellos that are waiting for it to load its

@@ -5,8 +5,9 @@ use synced_protocol::{
     id::{ClientSeq, PlayerId},
     link::ConnectionId,
     live::LiveDatagram,
-    message::{Hello, JoinKeyHash},
+    message::{Hello, JoinKeyHash, RoomQuery},
     mutation::Transaction,
+    room::RoomCode,
     time::Micros,
 };
 
@@ -41,6 +42,9 @@ impl ConnectionState {
 pub(crate) enum ClientEvent {
     /// The client asks to join or to resume.
     Hello(ConnectionId, Box<Hello>),
+    /// The client asks for the leader updates of a room, or of the default room.
+    Watch(ConnectionId, Option<RoomCode>),
+    ListRooms(ConnectionId, Box<RoomQuery>),
     /// A watching client needs a leader update.
     LeaderQuery(ConnectionId),
     /// The player leaves the session.

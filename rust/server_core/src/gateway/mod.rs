@@ -1,9 +1,13 @@
 //! The gateway: owns the client connections, limits their input and queues their output.
 //!
+//! Each room has its own [`Clients`] with its own quotas, and so does the lobby, where every
+//! connection begins. They share one [`PlayerPort`]. A [`Gateway`] joins the two for one event.
+//!
 //! The number of frames needs no rate limit of its own. Proposals, subscriptions and leader queries
 //! each have a limit, and every other frame ends the handshake or the connection.
 
 pub(crate) mod admission;
+pub(crate) mod attempts;
 mod backlog;
 pub(crate) mod bans;
 pub(crate) mod event;
@@ -22,18 +26,20 @@ use std::{
 use bytes::Bytes;
 use synced_protocol::{
     control::{self, FirstFrame, PROTOCOL_VERSION},
-    id::{ClientSeq, NodeId, PlayerId},
+    id::{ClientSeq, GroupId, NodeId, PlayerId},
     link::{CloseCode, CloseReason, ConnectionId, Output},
     live::{Datagram, Loss, MAX_UP_DATAGRAM_BYTES, Pong, encode_pong},
     log_throttle::LogThrottle,
-    message::{ClientMessage, Hello, Leader, NetworkHash, Refusal, ServerMessage},
+    message::{ClientMessage, Hello, JoinKeyHash, Leader, NetworkHash, Refusal, ServerMessage},
     mutation::Transaction,
     rate_limit::TokenBucket,
+    room::RoomCode,
     time::Micros,
 };
 
 use self::{
     admission::Admission,
+    attempts::Attempts,
     backlog::Backlog,
     bans::BanList,
     event::{ClientDatagram, ClientEvent, ConnectionState, Proposal},
@@ -55,33 +61,52 @@ use crate::{
     timers::{Timers, earliest},
 };
 
-/// The client connections of a server.
+/// The state that all client connections of a server share.
 #[derive(Debug)]
-pub(crate) struct Gateway {
+pub(crate) struct PlayerPort {
     limits: Limits,
     handshake_timeout: Micros,
     secret: Secret,
+    /// The room of each connection that has left the lobby.
+    routes: BTreeMap<ConnectionId, GroupId>,
+    outbox: Outbox,
+    admission: Admission,
+    attempts: Attempts,
+    bans: BanList,
+    refusal_log: LogThrottle<(IpAddr, Refusal)>,
+    counters: Counters,
+    is_stopping: bool,
+}
+
+/// The connections of one room, or of the lobby.
+#[derive(Debug)]
+pub(crate) struct Clients {
     connections: BTreeMap<ConnectionId, Connection>,
+    /// The number of connections that [are players](ConnectionState::is_player).
+    players: usize,
     /// Connections that were detached from their player, with their former state.
     released: VecDeque<(ConnectionId, ConnectionState)>,
-    outbox: Outbox,
     timers: Timers<Timer>,
-    admission: Admission,
-    bans: BanList,
     change_quotas: NetworkLimits,
     stream_quotas: NetworkLimits,
     pacer: ProposalPacer,
     relay_batch: RelayBatch,
-    refusal_log: LogThrottle<(IpAddr, Refusal)>,
-    counters: Counters,
-    is_draining: bool,
-    is_stopping: bool,
     /// Whether watching clients need a leader update.
     has_leader_update: bool,
 }
 
+/// The access of a room or the lobby to its clients.
 #[derive(Debug)]
-struct Connection {
+pub(crate) struct Gateway<'a> {
+    port: &'a mut PlayerPort,
+    clients: &'a mut Clients,
+}
+
+/// The state of one client connection.
+#[derive(Debug)]
+pub(crate) struct Connection {
+    /// The time by which the client must have sent its first frame, and been answered.
+    handshake_until: Micros,
     remote: SocketAddr,
     network: NetworkHash,
     state: ConnectionState,
@@ -134,28 +159,20 @@ struct Counters {
     disconnects: Disconnects,
 }
 
-// Configuration and state.
-impl Gateway {
+impl PlayerPort {
     pub(crate) fn new(config: &ServerConfig, secret: Secret) -> Self {
         Self {
             limits: config.limits,
             handshake_timeout: config.handshake_timeout,
             secret: secret.inverted(),
-            connections: BTreeMap::new(),
-            released: VecDeque::new(),
+            routes: BTreeMap::new(),
             outbox: Outbox::default(),
-            timers: Timers::new(),
             admission: Admission::default(),
+            attempts: Attempts::default(),
             bans: BanList::default(),
-            change_quotas: NetworkLimits::new(NETWORK_CHANGES),
-            stream_quotas: NetworkLimits::new(NETWORK_STREAMS),
-            pacer: ProposalPacer::new(),
-            relay_batch: RelayBatch::default(),
             refusal_log: LogThrottle::new(REFUSALS_LOGGED_MAX),
             counters: Counters::default(),
-            is_draining: false,
             is_stopping: false,
-            has_leader_update: false,
         }
     }
 
@@ -165,6 +182,10 @@ impl Gateway {
 
     pub(crate) const fn admission_mut(&mut self) -> &mut Admission {
         &mut self.admission
+    }
+
+    pub(crate) const fn attempts_mut(&mut self) -> &mut Attempts {
+        &mut self.attempts
     }
 
     pub(crate) const fn bans(&self) -> &BanList {
@@ -180,44 +201,25 @@ impl Gateway {
         network_limits::network_hash(self.secret, address)
     }
 
-    pub(crate) fn state(&self, id: ConnectionId) -> Option<ConnectionState> {
-        self.connections.get(&id).map(|client| client.state)
+    /// Returns the hash under which a room's password is stored, or `None` for an empty password.
+    pub(crate) fn password_hash(&self, password: &str) -> Option<[u8; 32]> {
+        (!password.is_empty()).then(|| self.secret.hash("password", password.as_bytes()))
     }
 
-    pub(crate) fn set_state(&mut self, id: ConnectionId, state: ConnectionState) {
-        if let Some(client) = self.connections.get_mut(&id) {
-            client.state = state;
-            client.has_watched |= state == ConnectionState::Watching;
-        }
+    /// Returns the code for the room that a request creates. Only servers can predict it.
+    pub(crate) fn room_code(&self, request: JoinKeyHash) -> RoomCode {
+        let [b0, b1, b2, b3, ..] = self.secret.hash("code", &request.0);
+        u32::from_le_bytes([b0, b1, b2, b3]).into()
     }
 
-    pub(crate) fn address(&self, id: ConnectionId) -> Option<(SocketAddr, NetworkHash)> {
-        let client = self.connections.get(&id)?;
-        Some((client.remote, client.network))
+    /// Returns the room of a connection, or `None` if it is in the lobby or closed.
+    pub(crate) fn room_of(&self, id: ConnectionId) -> Option<GroupId> {
+        self.routes.get(&id).copied()
     }
 
-    pub(crate) fn connections(
-        &self,
-    ) -> impl ExactSizeIterator<Item = (ConnectionId, ConnectionState)> {
-        self.connections
-            .iter()
-            .map(|(id, client)| (*id, client.state))
-    }
-
-    pub(crate) fn player_count(&self) -> usize {
-        self.connections()
-            .filter(|(_, state)| state.is_player())
-            .count()
-    }
-
-    /// Stops accepting players until the process is restarted.
-    pub(crate) const fn begin_drain(&mut self) {
-        self.is_draining = true;
-        self.has_leader_update = true;
-    }
-
-    pub(crate) const fn is_draining(&self) -> bool {
-        self.is_draining
+    /// Returns the number of connections in all rooms.
+    pub(crate) fn connection_count(&self) -> usize {
+        self.routes.len()
     }
 
     pub(crate) const fn begin_stop(&mut self) {
@@ -226,6 +228,10 @@ impl Gateway {
 
     pub(crate) const fn is_stopping(&self) -> bool {
         self.is_stopping
+    }
+
+    pub(crate) fn poll_output(&mut self) -> Option<Output> {
+        self.outbox.outputs.pop_front()
     }
 
     pub(crate) fn add_stats(&self, stats: &mut ServerStats) {
@@ -239,26 +245,116 @@ impl Gateway {
         all.datagrams_throttled += own.datagrams_throttled;
         stats.cut_offs = own.disconnects;
         stats.sent = self.outbox.sent;
-        stats.served = self.player_count();
+    }
+}
+
+impl Clients {
+    pub(crate) fn new() -> Self {
+        Self {
+            connections: BTreeMap::new(),
+            players: 0,
+            released: VecDeque::new(),
+            timers: Timers::new(),
+            change_quotas: NetworkLimits::new(NETWORK_CHANGES),
+            stream_quotas: NetworkLimits::new(NETWORK_STREAMS),
+            pacer: ProposalPacer::new(),
+            relay_batch: RelayBatch::default(),
+            has_leader_update: false,
+        }
+    }
+
+    pub(crate) fn connection_count(&self) -> usize {
+        self.connections.len()
+    }
+
+    pub(crate) const fn player_count(&self) -> usize {
+        self.players
+    }
+
+    pub(crate) fn deadline(&self) -> Option<Micros> {
+        earliest([self.timers.deadline(), self.relay_batch.flush_at()])
+    }
+}
+
+// State.
+impl<'a> Gateway<'a> {
+    pub(crate) const fn new(port: &'a mut PlayerPort, clients: &'a mut Clients) -> Self {
+        Self { port, clients }
+    }
+
+    pub(crate) const fn port(&self) -> &PlayerPort {
+        self.port
+    }
+
+    pub(crate) const fn port_mut(&mut self) -> &mut PlayerPort {
+        self.port
+    }
+
+    pub(crate) fn state(&self, id: ConnectionId) -> Option<ConnectionState> {
+        self.clients.connections.get(&id).map(|client| client.state)
+    }
+
+    pub(crate) fn set_state(&mut self, id: ConnectionId, state: ConnectionState) {
+        if let Some(client) = self.clients.connections.get_mut(&id) {
+            self.clients.players += usize::from(state.is_player());
+            self.clients.players -= usize::from(client.state.is_player());
+            client.state = state;
+            client.has_watched |= state == ConnectionState::Watching;
+        }
+    }
+
+    pub(crate) fn address(&self, id: ConnectionId) -> Option<(SocketAddr, NetworkHash)> {
+        let client = self.clients.connections.get(&id)?;
+        Some((client.remote, client.network))
+    }
+
+    pub(crate) fn connections(
+        &self,
+    ) -> impl ExactSizeIterator<Item = (ConnectionId, ConnectionState)> {
+        self.clients
+            .connections
+            .iter()
+            .map(|(id, client)| (*id, client.state))
+    }
+
+    pub(crate) const fn player_count(&self) -> usize {
+        self.clients.players
     }
 }
 
 // Opening and closing connections.
-impl Gateway {
+impl Gateway<'_> {
     pub(crate) fn on_connected(&mut self, now: Micros, id: ConnectionId, remote: SocketAddr) {
         tracing::debug!(connection = id.0, %remote, "connected");
-        self.counters.connections += 1;
-        let client = Connection::new(now, remote, self.network_hash(remote.ip()), &self.limits);
-        self.connections.insert(id, client);
-        self.timers
-            .set(now + self.handshake_timeout, Timer::Handshake(id));
+        self.port.counters.connections += 1;
+        let client = Connection::new(now, remote, self.port);
+        self.adopt(id, client, None);
+    }
+
+    /// Removes a connection that has no player, so that a room or the lobby can adopt it.
+    pub(crate) fn take(&mut self, id: ConnectionId) -> Option<Connection> {
+        self.port.routes.remove(&id);
+        let client = self.clients.connections.remove(&id)?;
+        self.clients.players -= usize::from(client.state.is_player());
+        Some(client)
+    }
+
+    /// Adds a connection to these clients, which belong to `room` or to the lobby.
+    pub(crate) fn adopt(&mut self, id: ConnectionId, client: Connection, room: Option<GroupId>) {
+        if client.state == ConnectionState::AwaitingHello {
+            self.clients
+                .timers
+                .set(client.handshake_until, Timer::Handshake(id));
+        }
+        self.port.routes.extend(room.map(|room| (id, room)));
+        self.clients.connections.insert(id, client);
     }
 
     pub(crate) fn on_closed(&mut self, id: ConnectionId, reason: &CloseReason) {
         if self.remove(id) {
             tracing::info!(connection = id.0, "connection lost: {reason}");
             if let CloseReason::ByUs(code) = reason {
-                self.counters.count_disconnect(*code);
+                self.port.counters.count_disconnect(*code);
             }
         }
     }
@@ -267,8 +363,9 @@ impl Gateway {
     pub(crate) fn close(&mut self, connection: ConnectionId, code: CloseCode) {
         if self.remove(connection) {
             tracing::info!(connection = connection.0, "connection closed: {code}");
-            self.counters.count_disconnect(code);
-            self.outbox
+            self.port.counters.count_disconnect(code);
+            self.port
+                .outbox
                 .outputs
                 .push_back(Output::Close { connection, code });
         }
@@ -276,17 +373,24 @@ impl Gateway {
 
     pub(crate) fn close_all(&mut self) {
         let code = CloseCode::ServerStopping;
-        let all = mem::take(&mut self.connections).into_keys();
-        self.outbox
-            .outputs
-            .extend(all.map(|connection| Output::Close { connection, code }));
+        for connection in mem::take(&mut self.clients.connections).into_keys() {
+            self.port.routes.remove(&connection);
+            self.port
+                .outbox
+                .outputs
+                .push_back(Output::Close { connection, code });
+        }
+        self.clients.players = 0;
     }
 
     /// Sends a client the reason for its refusal and closes the connection. `detail` is only
     /// logged.
     pub(crate) fn refuse(&mut self, now: Micros, id: ConnectionId, refusal: Refusal, detail: &str) {
         if let Some((remote, _)) = self.address(id)
-            && let Some(suppressed) = self.refusal_log.check(now, (remote.ip(), refusal.clone()))
+            && let Some(suppressed) = self
+                .port
+                .refusal_log
+                .check(now, (remote.ip(), refusal.clone()))
         {
             tracing::info!(connection = id.0, %remote, suppressed, detail, "refused: {refusal}");
         }
@@ -296,26 +400,26 @@ impl Gateway {
 
     /// Detaches a connection from its player, but keeps the connection open.
     pub(crate) fn release(&mut self, id: ConnectionId) {
-        if let Some(client) = self.connections.get_mut(&id) {
+        if let Some(client) = self.clients.connections.get_mut(&id) {
             client.backlog.clear();
-            self.released.push_back((id, client.state));
-            self.pacer.release(id);
+            self.clients.released.push_back((id, client.state));
+            self.clients.pacer.release(id);
         }
     }
 
     /// Returns the next connection that was closed or released, with its former state.
     pub(crate) fn poll_released(&mut self) -> Option<(ConnectionId, ConnectionState)> {
-        self.released.pop_front()
+        self.clients.released.pop_front()
     }
 
     fn remove(&mut self, id: ConnectionId) -> bool {
         self.release(id);
-        self.connections.remove(&id).is_some()
+        self.take(id).is_some()
     }
 }
 
 // Input.
-impl Gateway {
+impl Gateway<'_> {
     /// Decodes a frame and applies the rate limits. A violation closes the connection.
     pub(crate) fn on_frame(
         &mut self,
@@ -337,11 +441,11 @@ impl Gateway {
     ) -> Result<Option<ClientEvent>, CloseCode> {
         use ConnectionState::{AwaitingHello, Joined, Watching};
 
-        let Some(client) = self.connections.get_mut(&id) else {
+        let Some(client) = self.clients.connections.get_mut(&id) else {
             return Ok(None);
         };
-        self.counters.frames += 1;
-        self.counters.frame_bytes += frame.len() as u64;
+        self.port.counters.frames += 1;
+        self.port.counters.frame_bytes += frame.len() as u64;
         charge(&mut client.bytes, now, frame.len())?;
         if client.state == AwaitingHello {
             return self.read_first_frame(now, id, &frame);
@@ -360,9 +464,9 @@ impl Gateway {
                 client.unsubscribed.set(node, !wanted);
                 Ok(None)
             }
-            (Watching, ClientMessage::Watch { .. }) => {
+            (Watching, ClientMessage::Watch { room }) => {
                 charge(&mut client.leader_queries, now, 1)?;
-                Ok(Some(ClientEvent::LeaderQuery(id)))
+                Ok(Some(ClientEvent::Watch(id, room)))
             }
             (Watching, ClientMessage::Leave) => Err(CloseCode::Done),
             // The client has just been redirected. It will resend these messages on its next
@@ -398,9 +502,12 @@ impl Gateway {
             FirstFrame::SameVersion(ClientMessage::Hello(hello)) => {
                 Ok(Some(ClientEvent::Hello(id, Box::new(hello))))
             }
-            FirstFrame::SameVersion(ClientMessage::Watch { .. }) => {
+            FirstFrame::SameVersion(ClientMessage::Watch { room }) => {
                 self.set_state(id, ConnectionState::Watching);
-                Ok(Some(ClientEvent::LeaderQuery(id)))
+                Ok(Some(ClientEvent::Watch(id, room)))
+            }
+            FirstFrame::SameVersion(ClientMessage::ListRooms(query)) => {
+                Ok(Some(ClientEvent::ListRooms(id, Box::new(query))))
             }
             FirstFrame::SameVersion(_) => Err(CloseCode::Malformed),
             FirstFrame::OtherVersion(client) => {
@@ -421,13 +528,13 @@ impl Gateway {
         transaction: Transaction,
         frame: Bytes,
     ) -> Result<Option<ClientEvent>, CloseCode> {
-        let Some(client) = self.connections.get_mut(&connection) else {
+        let Some(client) = self.clients.connections.get_mut(&connection) else {
             return Ok(None);
         };
         let cost = frame.len().max(STEP_BYTES_MIN * transaction.steps.len());
         let cost = cost.max(transaction.memory_bytes() / MEMORY_PER_CHANGE_BYTE);
         let rate = client.proposals.check(now);
-        let quota = self.change_quotas.take(now, client.network, cost);
+        let quota = self.clients.change_quotas.take(now, client.network, cost);
         if quota == (QuotaVerdict::Exceeded { should_log: true }) {
             let (player, address) = (player.0, client.remote.ip());
             tracing::warn!(player, %address, "this address exceeds its quota of changes; further proposals are rejected");
@@ -437,7 +544,7 @@ impl Gateway {
         }
         let is_allowed = rate == RateVerdict::Allowed && quota == QuotaVerdict::Taken;
         let (site, cost) = (client.network.site(), cost.min(NETWORK_PACE.burst as usize));
-        let content = if is_allowed && self.pacer.try_pass(now, site, cost) {
+        let content = if is_allowed && self.clients.pacer.try_pass(now, site, cost) {
             Some((transaction, frame))
         } else {
             let frame = is_allowed.then_some(frame);
@@ -448,10 +555,10 @@ impl Gateway {
                 cost,
                 frame,
             };
-            match self.pacer.enqueue(now, site, waiting) {
+            match self.clients.pacer.enqueue(now, site, waiting) {
                 Paced::Rejected => None,
                 Paced::Waits(due) => {
-                    self.timers.set(due, Timer::Pace(site));
+                    self.clients.timers.set(due, Timer::Pace(site));
                     return Ok(None);
                 }
                 Paced::Flooding => return Err(CloseCode::Flooding),
@@ -484,17 +591,17 @@ impl Gateway {
         id: ConnectionId,
         bytes: &'a [u8],
     ) -> Result<Option<ClientDatagram<'a>>, CloseCode> {
-        let Some(client) = self.connections.get_mut(&id) else {
+        let Some(client) = self.clients.connections.get_mut(&id) else {
             return Ok(None);
         };
-        self.counters.datagrams += 1;
-        self.counters.datagram_bytes += bytes.len() as u64;
+        self.port.counters.datagrams += 1;
+        self.port.counters.datagram_bytes += bytes.len() as u64;
         charge(&mut client.bytes, now, bytes.len())?;
         match client.datagrams.check(now) {
             RateVerdict::Allowed => {}
             RateVerdict::Flooding => return Err(CloseCode::Flooding),
             RateVerdict::Throttled => {
-                self.counters.datagrams_throttled += 1;
+                self.port.counters.datagrams_throttled += 1;
                 return Ok(None);
             }
         }
@@ -514,9 +621,9 @@ impl Gateway {
         client.uplink_loss.on_arrival(now, live.sequence);
         let cost = bytes.len().max(NETWORK_STREAMS_DATAGRAM_BYTES_MIN);
         if let QuotaVerdict::Exceeded { should_log } =
-            self.stream_quotas.take(now, client.network, cost)
+            self.clients.stream_quotas.take(now, client.network, cost)
         {
-            self.counters.datagrams_throttled += 1;
+            self.port.counters.datagrams_throttled += 1;
             if should_log {
                 let (player, address) = (player.0, client.remote.ip());
                 tracing::warn!(player, %address, "this address exceeds its quota of live data; further datagrams are dropped");
@@ -528,14 +635,16 @@ impl Gateway {
 
     /// Retries a hello after [`TOKEN_RETRY`], because its token could not be verified yet.
     pub(crate) fn retry_hello(&mut self, now: Micros, id: ConnectionId, hello: Hello) {
-        self.admission.defer(id, hello);
-        self.timers.set(now + TOKEN_RETRY, Timer::TokenRetry(id));
+        self.port.admission.defer(id, hello);
+        self.clients
+            .timers
+            .set(now + TOKEN_RETRY, Timer::TokenRetry(id));
     }
 
     /// Runs due timers until one of them yields an event for the room.
     pub(crate) fn poll_timers(&mut self, now: Micros) -> Option<ClientEvent> {
         loop {
-            match self.timers.pop_due(now)? {
+            match self.clients.timers.pop_due(now)? {
                 Timer::Handshake(id) => {
                     if self.state(id) == Some(ConnectionState::AwaitingHello) {
                         self.close(id, CloseCode::HandshakeTimeout);
@@ -544,16 +653,16 @@ impl Gateway {
                 Timer::Backlog(id) => self.send_backlog(now, id),
                 Timer::LeaderUpdate(id) => return Some(ClientEvent::LeaderQuery(id)),
                 Timer::TokenRetry(id) => {
-                    if let Some(hello) = self.admission.take_deferred(id)
+                    if let Some(hello) = self.port.admission.take_deferred(id)
                         && self.state(id).is_some_and(|state| !state.is_player())
                     {
                         return Some(ClientEvent::Hello(id, Box::new(hello)));
                     }
                 }
                 Timer::Pace(site) => {
-                    let due = self.pacer.pop_due(now, site);
-                    if let Some(at) = self.pacer.next_at(now, site) {
-                        self.timers.set(at, Timer::Pace(site));
+                    let due = self.clients.pacer.pop_due(now, site);
+                    if let Some(at) = self.clients.pacer.next_at(now, site) {
+                        self.clients.timers.set(at, Timer::Pace(site));
                     }
                     if let Some(proposal) = due {
                         return Some(ClientEvent::Proposal(proposal));
@@ -562,25 +671,17 @@ impl Gateway {
             }
         }
     }
-
-    pub(crate) fn deadline(&self) -> Option<Micros> {
-        earliest([self.timers.deadline(), self.relay_batch.flush_at()])
-    }
 }
 
 // Output on the confirmed lane.
-impl Gateway {
-    pub(crate) fn poll_output(&mut self) -> Option<Output> {
-        self.outbox.outputs.pop_front()
-    }
-
+impl Gateway<'_> {
     /// Sends a frame to one client, behind its backlog.
     pub(crate) fn send(&mut self, id: ConnectionId, frame: Bytes) {
-        let Some(client) = self.connections.get_mut(&id) else {
+        let Some(client) = self.clients.connections.get_mut(&id) else {
             return;
         };
         if client.backlog.is_empty() {
-            self.outbox.frame(id, frame);
+            self.port.outbox.frame(id, frame);
         } else if client.backlog.push(frame).is_err() {
             self.close(id, CloseCode::TooSlow);
         }
@@ -589,12 +690,12 @@ impl Gateway {
     /// Sends a frame to all joined clients.
     pub(crate) fn broadcast(&mut self, frame: &Bytes) {
         let mut overflowed = Vec::new();
-        for (&id, client) in &mut self.connections {
+        for (&id, client) in &mut self.clients.connections {
             if !client.state.is_joined() {
                 continue;
             }
             if client.backlog.is_empty() {
-                self.outbox.frame(id, frame.clone());
+                self.port.outbox.frame(id, frame.clone());
             } else if client.backlog.push(frame.clone()).is_err() {
                 overflowed.push(id);
             }
@@ -606,7 +707,7 @@ impl Gateway {
 
     /// Encodes and sends a message that is not part of the log.
     pub(crate) fn send_message(&mut self, id: ConnectionId, message: &ServerMessage) {
-        let Some(client) = self.connections.get_mut(&id) else {
+        let Some(client) = self.clients.connections.get_mut(&id) else {
             return;
         };
         let frame = if mem::replace(&mut client.has_sent_first_frame, true) {
@@ -621,13 +722,14 @@ impl Gateway {
 
     /// Holds back published frames for a client until its snapshot is complete.
     pub(crate) fn begin_snapshot(&mut self, id: ConnectionId) {
-        if let Some(client) = self.connections.get_mut(&id) {
+        if let Some(client) = self.clients.connections.get_mut(&id) {
             client.backlog.begin_snapshot();
         }
     }
 
     pub(crate) fn awaits_snapshot(&self, id: ConnectionId) -> bool {
-        self.connections
+        self.clients
+            .connections
             .get(&id)
             .is_some_and(|client| client.backlog.awaits_snapshot())
     }
@@ -640,7 +742,7 @@ impl Gateway {
         frames: impl IntoIterator<Item = Bytes>,
         is_last: bool,
     ) {
-        let Some(Connection { backlog, .. }) = self.connections.get_mut(&id) else {
+        let Some(Connection { backlog, .. }) = self.clients.connections.get_mut(&id) else {
             return;
         };
         if frames
@@ -658,19 +760,19 @@ impl Gateway {
     /// Sends the frames of a backlog that are due. Clients take turns, so that many simultaneous
     /// joins do not delay other players.
     fn send_backlog(&mut self, now: Micros, id: ConnectionId) {
-        let Some(Connection { backlog, .. }) = self.connections.get_mut(&id) else {
+        let Some(Connection { backlog, .. }) = self.clients.connections.get_mut(&id) else {
             return;
         };
         for frame in backlog.take_due(now) {
-            self.outbox.frame(id, frame);
+            self.port.outbox.frame(id, frame);
         }
-        if let Some(at) = backlog.schedule_turn(now, || self.outbox.next_turn(now)) {
-            self.timers.set(at, Timer::Backlog(id));
+        if let Some(at) = backlog.schedule_turn(now, || self.port.outbox.next_turn(now)) {
+            self.clients.timers.set(at, Timer::Backlog(id));
         }
     }
 
     pub(crate) fn clear_backlog(&mut self, id: ConnectionId) {
-        if let Some(client) = self.connections.get_mut(&id) {
+        if let Some(client) = self.clients.connections.get_mut(&id) {
             client.backlog.clear();
         }
     }
@@ -678,7 +780,7 @@ impl Gateway {
     /// Turns a client into a watcher, and sends it a leader update that names the server to connect
     /// to.
     pub(crate) fn redirect(&mut self, id: ConnectionId, update: Leader) {
-        self.counters.redirects += 1;
+        self.port.counters.redirects += 1;
         self.set_state(id, ConnectionState::Watching);
         self.send_leader_update(id, update);
     }
@@ -691,20 +793,20 @@ impl Gateway {
     }
 
     pub(crate) fn schedule_leader_update(&mut self, at: Micros, id: ConnectionId) {
-        self.timers.set(at, Timer::LeaderUpdate(id));
+        self.clients.timers.set(at, Timer::LeaderUpdate(id));
     }
 
     /// Marks the last leader update of all watching clients as outdated.
     pub(crate) const fn invalidate_leader(&mut self) {
-        self.has_leader_update = true;
+        self.clients.has_leader_update = true;
     }
 
     pub(crate) const fn has_leader_update(&self) -> bool {
-        self.has_leader_update
+        self.clients.has_leader_update
     }
 
     pub(crate) fn update_watchers(&mut self, update: &Leader) {
-        self.has_leader_update = false;
+        self.clients.has_leader_update = false;
         let watchers = self
             .connections()
             .filter(|(_, state)| *state == ConnectionState::Watching);
@@ -715,7 +817,7 @@ impl Gateway {
 }
 
 // Output on the live lane.
-impl Gateway {
+impl Gateway<'_> {
     /// Answers a ping. `remote_loss` is the highest loss that players of other servers reported.
     pub(crate) fn pong(
         &mut self,
@@ -725,7 +827,7 @@ impl Gateway {
         session_time: Micros,
         remote_loss: Loss,
     ) {
-        let Some(client) = self.connections.get(&id) else {
+        let Some(client) = self.clients.connections.get(&id) else {
             return;
         };
         let pong = Pong {
@@ -735,13 +837,15 @@ impl Gateway {
             up_loss: client.uplink_loss.loss(now),
             peers_loss: self.highest_loss(now, Some(id)).max(remote_loss),
         };
-        self.outbox
+        self.port
+            .outbox
             .datagram(id, Bytes::copy_from_slice(&encode_pong(&pong)));
     }
 
     /// Returns the highest downlink loss that a player of this server reported recently.
     pub(crate) fn highest_loss(&self, now: Micros, except: Option<ConnectionId>) -> Loss {
         let others = self
+            .clients
             .connections
             .iter()
             .filter(|(id, _)| Some(**id) != except);
@@ -759,21 +863,23 @@ impl Gateway {
         bytes: usize,
         mut filter: impl FnMut(&UnsubscribedNodes) -> Option<Bytes>,
     ) {
-        let is_immediate = self.relay_batch.is_idle(now);
-        for (&id, client) in &mut self.connections {
+        let is_immediate = self.clients.relay_batch.is_idle(now);
+        for (&id, client) in &mut self.clients.connections {
             if Some(id) == sender || !client.state.is_joined() {
                 continue;
             }
             match filter(&client.unsubscribed) {
-                Some(datagram) if is_immediate => self.outbox.datagram(id, datagram),
+                Some(datagram) if is_immediate => self.port.outbox.datagram(id, datagram),
                 Some(datagram) => client.batched.push(datagram),
                 None => {}
             }
         }
         if is_immediate {
-            self.relay_batch.restart(now, self.connections.len());
+            self.clients
+                .relay_batch
+                .restart(now, self.clients.connections.len());
         } else {
-            self.relay_batch.add(bytes);
+            self.clients.relay_batch.add(bytes);
             self.flush_relay_batch(now);
         }
     }
@@ -781,20 +887,27 @@ impl Gateway {
     /// Sends the current batch if it is due. Sending client by client keeps each connection in the
     /// processor's cache.
     pub(crate) fn flush_relay_batch(&mut self, now: Micros) {
-        if self.relay_batch.flush_at().is_none_or(|at| now < at) {
+        if self
+            .clients
+            .relay_batch
+            .flush_at()
+            .is_none_or(|at| now < at)
+        {
             return;
         }
-        for (&id, client) in &mut self.connections {
+        for (&id, client) in &mut self.clients.connections {
             for datagram in client.batched.drain(..) {
-                self.outbox.datagram(id, datagram);
+                self.port.outbox.datagram(id, datagram);
             }
         }
-        self.relay_batch.restart(now, self.connections.len());
+        self.clients
+            .relay_batch
+            .restart(now, self.clients.connections.len());
     }
 
     /// Removes a despawned node from all subscriptions.
     pub(crate) fn forget_node(&mut self, node: NodeId) {
-        for client in self.connections.values_mut() {
+        for client in self.clients.connections.values_mut() {
             client.unsubscribed.set(node, false);
         }
     }
@@ -808,10 +921,12 @@ fn charge(bucket: &mut TokenBucket, now: Micros, cost: usize) -> Result<(), Clos
 }
 
 impl Connection {
-    fn new(now: Micros, remote: SocketAddr, network: NetworkHash, limits: &Limits) -> Self {
+    fn new(now: Micros, remote: SocketAddr, port: &PlayerPort) -> Self {
+        let limits = &port.limits;
         Self {
+            handshake_until: now + port.handshake_timeout,
             remote,
-            network,
+            network: port.network_hash(remote.ip()),
             state: ConnectionState::AwaitingHello,
             has_watched: false,
             has_sent_first_frame: false,
@@ -888,20 +1003,25 @@ mod tests {
     const ID: ConnectionId = ConnectionId(1);
     const JOINED: ConnectionState = ConnectionState::Joined(PlayerId(1));
 
-    fn with_client(state: ConnectionState) -> Gateway {
+    fn with_client(state: ConnectionState) -> (PlayerPort, Clients) {
         let game = Game {
             name: "test".to_owned(),
             version: "1".to_owned(),
         };
-        let mut gateway = Gateway::new(&ServerConfig::new(game), Secret::new([1; 32]));
+        let (mut port, mut clients) = (
+            PlayerPort::new(&ServerConfig::new(game), Secret::new([1; 32])),
+            Clients::new(),
+        );
+        let mut gateway = Gateway::new(&mut port, &mut clients);
         gateway.on_connected(NOW, ID, ([192, 0, 2, 1], 4000).into());
         gateway.set_state(ID, state);
-        gateway
+        (port, clients)
     }
 
     #[test]
     fn a_malformed_frame_closes_and_releases_the_connection_once() {
-        let mut gateway = with_client(JOINED);
+        let (mut port, mut clients) = with_client(JOINED);
+        let mut gateway = Gateway::new(&mut port, &mut clients);
         for _ in 0..2 {
             assert!(
                 gateway
@@ -909,7 +1029,7 @@ mod tests {
                     .is_none()
             );
         }
-        let closed = gateway.poll_output();
+        let closed = gateway.port_mut().poll_output();
         assert!(matches!(
             closed,
             Some(Output::Close {
@@ -932,7 +1052,8 @@ mod tests {
             (ConnectionState::Watching, false, true),
             (ConnectionState::Joining(PlayerId(1)), false, false),
         ] {
-            let mut gateway = with_client(state);
+            let (mut port, mut clients) = with_client(state);
+            let mut gateway = Gateway::new(&mut port, &mut clients);
             let event = gateway.on_frame(NOW, ID, frame.clone());
             assert_eq!(
                 (event.is_some(), gateway.state(ID).is_some()),

@@ -1,8 +1,11 @@
 //! The parts of the server that a room borrows while it handles an event.
 
-use synced_protocol::time::Micros;
+use synced_protocol::{latency::LatencyHistogram, message::Game, room::RoomInfo, time::Micros};
 
-use crate::{cluster::Cluster, config::ServerConfig, gateway::Gateway};
+use crate::{
+    cluster::room_group::RoomCluster, config::ServerConfig, directory::record::RoomSettings,
+    gateway::Gateway,
+};
 
 /// A room's access to its clients, the other servers, Raft and the clock.
 #[derive(Debug)]
@@ -10,6 +13,34 @@ pub(crate) struct RoomIo<'a> {
     /// The local time of the event.
     pub(crate) now: Micros,
     pub(crate) config: &'a ServerConfig,
-    pub(crate) gateway: &'a mut Gateway,
-    pub(crate) cluster: &'a mut Cluster,
+    /// `None` for the default room.
+    pub(crate) settings: Option<&'a RoomSettings>,
+    pub(crate) gateway: &'a mut Gateway<'a>,
+    pub(crate) cluster: &'a mut RoomCluster<'a>,
+    pub(crate) latencies: &'a mut Latencies,
+}
+
+/// The latencies of all rooms. A histogram per room would be larger than an empty room.
+#[derive(Debug, Default)]
+pub(crate) struct Latencies {
+    /// From a client's sending of a datagram to its arrival.
+    pub(crate) propagation: LatencyHistogram,
+    /// From appending a log entry to its commit.
+    pub(crate) replication: LatencyHistogram,
+}
+
+impl<'a> RoomIo<'a> {
+    pub(crate) fn game(&self) -> &'a Game {
+        self.settings
+            .map_or(&self.config.game, |settings| &settings.game)
+    }
+
+    pub(crate) fn info(&self) -> Option<&'a RoomInfo> {
+        self.settings.map(|settings| &settings.info)
+    }
+
+    pub(crate) fn players_max(&self) -> u32 {
+        self.info()
+            .map_or(self.config.players_max, |info| info.players_max)
+    }
 }

@@ -10,9 +10,10 @@ use synced_protocol::{
 };
 
 use super::io::RoomIo;
-use crate::{
-    cluster::{Cluster, config::LEADERLESS_MAX},
-    gateway::Gateway,
+use crate::cluster::{
+    Cluster,
+    config::LEADERLESS_MAX,
+    room_group::{RoomCluster, RoomGroup},
 };
 
 /// The leader that receives this server's requests.
@@ -24,6 +25,8 @@ pub(super) struct LeaderLink {
     /// The deadline for finding a leader. Players are served until then, so that an election does
     /// not disturb them.
     grace_until: Option<Micros>,
+    /// Whether a leader has been asked to repeat its announcement.
+    has_asked: bool,
 }
 
 impl LeaderLink {
@@ -48,7 +51,7 @@ impl LeaderLink {
 
     /// Links to the leader of the current term once that leader is ready. Returns `true` if the
     /// link is new, in which case all undecided requests must be resent.
-    pub(super) fn update(&mut self, now: Micros, cluster: &Cluster) -> bool {
+    pub(super) fn update(&mut self, now: Micros, cluster: &RoomCluster<'_>) -> bool {
         let membership = cluster.membership();
         if membership.is_leader() {
             self.leader = membership.leader();
@@ -65,6 +68,12 @@ impl LeaderLink {
         next.is_some() && next != before
     }
 
+    /// Returns `true` once, if no leader has announced itself yet. The announcement may have
+    /// arrived before this server opened the room.
+    pub(super) fn should_ask(&mut self) -> bool {
+        self.ready.is_none() && !mem::replace(&mut self.has_asked, true)
+    }
+
     pub(super) const fn deadline(&self) -> Option<Micros> {
         self.grace_until
     }
@@ -76,11 +85,11 @@ impl LeaderLink {
 
     /// Whether this server accepts players: it is not drained, and it is the leader or can reach
     /// the leader.
-    pub(super) fn serves(&self, now: Micros, gateway: &Gateway, cluster: &Cluster) -> bool {
-        if gateway.is_draining() {
+    pub(super) fn serves(&self, now: Micros, group: &RoomGroup, cluster: &Cluster) -> bool {
+        if group.is_vacating(cluster) {
             false
-        } else if cluster.is_leader() {
-            cluster.leads(now)
+        } else if group.membership().is_leader() {
+            group.leads(now, cluster)
         } else {
             cluster.is_synced()
                 && (self.leader.is_some() || self.grace_until.is_some_and(|until| now < until))
@@ -93,7 +102,8 @@ impl LeaderLink {
         let is_certain = update.leader != Some(update.from) || io.cluster.leads(io.now);
         Leader {
             leader: update.leader.filter(|_| is_certain),
-            serves: self.serves(io.now, io.gateway, io.cluster) && !io.gateway.is_stopping(),
+            serves: self.serves(io.now, io.cluster.group(), io.cluster)
+                && !io.gateway.port().is_stopping(),
             ..update
         }
     }
@@ -113,7 +123,7 @@ impl LeaderLink {
 
     /// Redirects a client that this server cannot serve now.
     pub(super) fn redirect(&self, id: ConnectionId, io: &mut RoomIo<'_>) {
-        if io.cluster.is_leader() && !io.gateway.is_draining() {
+        if io.cluster.is_leader() && !io.cluster.group().is_vacating(io.cluster) {
             // The client needs another update as soon as the lease is valid.
             io.gateway.invalidate_leader();
         }

@@ -26,12 +26,17 @@ use synced_protocol::{
 };
 use synced_world::{ApplyOutcome, Effect, Player, World};
 
+pub(crate) use self::players::resume_tokens::{hash_join_key, is_resume_token};
 use self::{
     io::RoomIo,
     leader::{LeaderContext, LeaderState},
     leader_link::LeaderLink,
     live::LiveLane,
-    log::{RoomLog, restore},
+    log::{
+        RoomLog,
+        backup_parts::{BackupParts, RestoreProgress},
+        restore,
+    },
     players::{PlayerEvent, Players},
     proposals::Proposals,
     replication::{join_snapshot::JoinSnapshots, publisher::Publisher},
@@ -42,12 +47,9 @@ use self::{
     },
 };
 use crate::{
-    cluster::{Cluster, PeerMessage},
+    cluster::{Cluster, RoomMessage, load::Presence, room_group::RoomGroup},
     config::Limits,
-    gateway::{
-        Gateway,
-        event::{ClientEvent, ConnectionState, Proposal},
-    },
+    gateway::event::{ClientEvent, ConnectionState, Proposal},
     secret::Secret,
     stats::ServerStats,
     timers::earliest,
@@ -66,6 +68,9 @@ pub(crate) struct Room {
     leader: Option<LeaderState>,
     rules: ActiveRules,
     log: RoomLog,
+    backup: BackupParts,
+    /// Whether a snapshot was requested while a backup was being restored.
+    is_snapshot_deferred: bool,
     publisher: Publisher,
     join_snapshots: JoinSnapshots,
     live: LiveLane,
@@ -85,6 +90,8 @@ impl Room {
             leader: None,
             rules: ActiveRules::default(),
             log: RoomLog::default(),
+            backup: BackupParts::default(),
+            is_snapshot_deferred: false,
             publisher: Publisher::new(limits),
             join_snapshots: JoinSnapshots::default(),
             live: LiveLane::new(),
@@ -100,8 +107,29 @@ impl Room {
         self.has_failed
     }
 
-    pub(crate) fn serves(&self, now: Micros, gateway: &Gateway, cluster: &Cluster) -> bool {
-        self.link.serves(now, gateway, cluster)
+    pub(crate) fn serves(&self, now: Micros, group: &RoomGroup, cluster: &Cluster) -> bool {
+        self.link.serves(now, group, cluster)
+    }
+
+    /// Returns a number that changes with each commit, and with each live value from a local player.
+    pub(crate) const fn activity(&self) -> u64 {
+        self.world
+            .log_index()
+            .0
+            .wrapping_add(self.live.blocks_relayed())
+    }
+
+    /// Whether the room waits for something that raises no event: a lease, or space in the log.
+    pub(crate) fn is_waiting(&self, io: &RoomIo<'_>) -> bool {
+        self.log.queued() > 0
+            || io.gateway.has_leader_update()
+                && io.gateway.connections().len() > io.gateway.player_count()
+    }
+
+    /// Frees the memory that only a room with players needs.
+    pub(crate) fn release_buffers(&mut self) {
+        self.publisher.restart_at(self.world.log_index());
+        self.live.release_buffers();
     }
 
     pub(crate) const fn scene_rules(&self) -> Option<&SceneRules> {
@@ -127,11 +155,6 @@ impl Room {
     }
 
     pub(crate) fn add_stats(&self, stats: &mut ServerStats) {
-        stats.players = self.world.players().len();
-        stats.nodes = self.world.nodes().len();
-        stats.despawned = self.world.count_despawned();
-        stats.log_index = self.world.log_index().0;
-        stats.digest = format!("{:016x}", self.world.digest());
         self.players.add_stats(stats);
         self.proposals.add_stats(stats);
         self.log.add_stats(stats);
@@ -143,13 +166,14 @@ impl Room {
 
 // Timers, and the work that follows each event.
 impl Room {
-    pub(crate) fn deadline(&self, last_event_at: Micros) -> Option<Micros> {
+    pub(crate) fn deadline(&self) -> Option<Micros> {
+        let is_ticking = self.leader.is_some() && self.world.players().len() > 0;
         earliest([
             self.players.deadline(),
             self.link.deadline(),
             self.leader.as_ref().and_then(LeaderState::deadline),
-            self.rules.deadline(),
-            self.log.deadline(last_event_at),
+            self.rules.deadline().filter(|_| is_ticking),
+            self.log.deadline(),
             self.join_snapshots.deadline(),
             self.live.deadline(),
         ])
@@ -181,22 +205,25 @@ impl Room {
         self.handle_released(io);
     }
 
-    /// Does the next step of incremental work, such as snapshots. Runs on each wake-up.
+    /// Does the next step of incremental work, such as snapshots. Runs when the deadline has
+    /// passed.
     pub(crate) fn tick(&mut self, io: &mut RoomIo<'_>) {
-        self.live.replicate(io);
-        self.log.continue_snapshot(io.cluster);
+        if self.live.deadline().is_some_and(|at| at <= io.now) {
+            self.live.replicate(io);
+            announce_presence(io);
+        }
+        self.log.continue_snapshot(io);
         self.join_snapshots.send_next_part(&self.live, io);
-    }
-
-    /// Handles released connections and appends queued changes. Runs after an event, before the log
-    /// is polled.
-    pub(crate) fn flush(&mut self, io: &mut RoomIo<'_>) {
-        self.handle_released(io);
-        self.log.flush_queue(&self.world, io);
     }
 
     /// Continues the work that was waiting for the log. Runs after the log is polled.
     pub(crate) fn resume_waiting_work(&mut self, io: &mut RoomIo<'_>) {
+        self.handle_released(io);
+        self.log.flush_queue(&self.world, io);
+        if self.is_snapshot_deferred && !self.backup.is_incomplete() {
+            self.is_snapshot_deferred = false;
+            self.log.start_snapshot(&self.world, io);
+        }
         if self
             .leader
             .as_ref()
@@ -210,9 +237,9 @@ impl Room {
         self.start_join_snapshot(io);
         self.link.update_watchers(io);
         self.handle_released(io);
-        if self.leader.is_some() {
-            let is_idle = io.gateway.connections().len() == 0 && self.world.players().len() == 0;
-            io.cluster.set_idle(io.now, is_idle);
+        if io.gateway.player_count() != io.cluster.announced_players() as usize {
+            announce_presence(io);
+            self.live.wake(io.now);
         }
     }
 }
@@ -231,7 +258,8 @@ impl Room {
                     self.on_player_event(event, io);
                 }
             }
-            ClientEvent::LeaderQuery(id) => {
+            ClientEvent::ListRooms(id, _) => io.gateway.close(id, CloseCode::Malformed),
+            ClientEvent::LeaderQuery(id) | ClientEvent::Watch(id, _) => {
                 let update = self.link.leader_update(io);
                 io.gateway.send_leader_update(id, update);
             }
@@ -294,7 +322,7 @@ impl Room {
     }
 
     fn redirect_unless_serving(&mut self, io: &mut RoomIo<'_>) {
-        if self.leader.is_none() && !self.serves(io.now, io.gateway, io.cluster) {
+        if self.leader.is_none() && !self.serves(io.now, io.cluster.group(), io.cluster) {
             self.redirect_all(io);
         }
     }
@@ -414,12 +442,15 @@ impl Room {
 // The leader and the other servers.
 impl Room {
     pub(crate) fn on_peer_up(&mut self, server: ServerId, io: &mut RoomIo<'_>) {
-        self.live.add_peer(server);
-        self.announce_leadership(&[server], io);
+        if io.cluster.membership().contains(server) {
+            self.live.add_peer(server);
+            self.greet(server, io);
+        }
     }
 
     pub(crate) fn on_peer_down(&mut self, server: ServerId, io: &mut RoomIo<'_>) {
         self.live.remove_peer(server);
+        io.cluster.set_presence(server, Presence::default());
         self.link.on_peer_down(server);
         self.update_link(io);
         self.as_leader(io, |leader, context| leader.on_server_lost(server, context));
@@ -428,16 +459,24 @@ impl Room {
     pub(crate) fn on_peer_message(
         &mut self,
         from: ServerId,
-        message: PeerMessage<'_>,
+        message: RoomMessage<'_>,
         io: &mut RoomIo<'_>,
     ) {
         let result = match message {
-            PeerMessage::Request(request) => {
+            // A player who joined now would get an id that the restored world may use.
+            RoomMessage::Request(LeaderRequest::Join { .. }) if self.is_restoring(io.now) => return,
+            RoomMessage::Request(request) => {
                 return self.as_leader(io, |leader, context| leader.handle(from, request, context));
             }
-            PeerMessage::Reply(reply) => return self.on_leader_reply(from, reply, io),
-            PeerMessage::LiveValues(values) => self.live.store_replicated(values, io),
-            PeerMessage::Relayed { player, hlc, live } => {
+            RoomMessage::Reply(reply) => return self.on_leader_reply(from, reply, io),
+            RoomMessage::Presence(presence) => return io.cluster.set_presence(from, presence),
+            RoomMessage::Opened => {
+                self.live.add_peer(from);
+                return self.greet(from, io);
+            }
+            RoomMessage::Unload => return,
+            RoomMessage::LiveValues(values) => self.live.store_replicated(values, io),
+            RoomMessage::Relayed { player, hlc, live } => {
                 self.live.on_relayed(player, hlc, &live, &self.world, io)
             }
         };
@@ -480,6 +519,9 @@ impl Room {
     /// Sends a request to the leader, which may be this server. If there is no leader, the request
     /// is dropped, and [`Self::repeat_requests`] resends it later.
     fn ask_leader(&mut self, request: LeaderRequest, io: &mut RoomIo<'_>) {
+        if matches!(request, LeaderRequest::Join { .. }) && self.is_restoring(io.now) {
+            return;
+        }
         if self.leader.is_some() {
             let from = io.cluster.membership().own_id();
             self.as_leader(io, |leader, context| leader.handle(from, request, context));
@@ -574,6 +616,15 @@ impl Room {
         }
     }
 
+    /// Sends a replica what it has missed while it was not connected or not loaded.
+    fn greet(&mut self, server: ServerId, io: &mut RoomIo<'_>) {
+        self.announce_leadership(&[server], io);
+        if io.cluster.announced_players() > 0 {
+            io.cluster.announce_to(io.now, server);
+        }
+        self.live.wake(io.now);
+    }
+
     /// If this server is the leader, asks `servers` to send their requests.
     fn announce_leadership(&self, servers: &[ServerId], io: &mut RoomIo<'_>) {
         if self.leader.is_some() {
@@ -607,20 +658,14 @@ impl Room {
                     self.has_failed = true;
                 }
             },
-            RaftEvent::Leading { .. } => {
-                self.log.forget_uncommitted();
-                self.leader = Some(LeaderState::new(
-                    &self.world,
-                    io.now,
-                    io.config.resume_grace,
-                ));
-                self.rules.begin_term();
-                self.update_world(io);
-                self.repeat_requests(io);
-                self.live.retain_existing(&self.world);
-                self.on_members_changed(io);
-            }
-            RaftEvent::Following { .. } => {
+            RaftEvent::Leading { .. } => self.start_leading(io),
+            RaftEvent::Following { leader, .. } => {
+                if let Some(leader) = leader
+                    && io.settings.is_some()
+                    && self.link.should_ask()
+                {
+                    io.cluster.send_opened(io.now, leader);
+                }
                 if self.leader.take().is_some() {
                     self.log.forget_uncommitted();
                 }
@@ -629,13 +674,34 @@ impl Room {
             }
             RaftEvent::MembersChanged(_) => self.on_members_changed(io),
             RaftEvent::Restored { parts, .. } => self.restore(&parts, io),
+            RaftEvent::SnapshotWanted if self.backup.is_incomplete() => {
+                self.is_snapshot_deferred = true
+            }
             RaftEvent::SnapshotWanted => self.log.start_snapshot(&self.world, io),
         }
         self.handle_released(io);
     }
 
+    fn start_leading(&mut self, io: &mut RoomIo<'_>) {
+        self.log.forget_uncommitted();
+        self.leader = Some(LeaderState::new(
+            &self.world,
+            io.now,
+            io.config.resume_grace,
+        ));
+        self.rules.begin_term();
+        self.update_world(io);
+        self.repeat_requests(io);
+        self.live.retain_existing(&self.world);
+        self.on_members_changed(io);
+    }
+
     fn on_members_changed(&mut self, io: &mut RoomIo<'_>) {
-        self.announce_leadership(&io.cluster.peer_ids(), io);
+        let peers = io.cluster.peer_ids();
+        self.live.set_peers(&peers);
+        for server in peers {
+            self.greet(server, io);
+        }
         self.update_link(io);
     }
 
@@ -651,13 +717,63 @@ impl Room {
             }
         };
         io.cluster.adopt_stamp(hlc);
+        self.backup.abandon();
         self.redirect_all(io);
+        self.replace_world(world);
+    }
+
+    fn replace_world(&mut self, world: World) {
         self.world = world;
         self.log.restart_at(self.world.log_index());
         self.publisher.restart_at(self.world.log_index());
         self.players.reset(&self.world);
         self.proposals.close_all();
         self.live.retain_existing(&self.world);
+    }
+
+    /// Whether this leader is appending the parts of a backup.
+    pub(crate) fn is_restoring(&self, now: Micros) -> bool {
+        matches!(self.restore_progress(now), RestoreProgress::Appended { .. })
+    }
+
+    pub(crate) fn restore_progress(&self, now: Micros) -> RestoreProgress {
+        self.backup.progress(now)
+    }
+
+    /// Appends a part of a backup. Only the leader may call this.
+    pub(crate) fn append_backup_part(
+        &mut self,
+        number: u32,
+        part: Vec<u8>,
+        is_last: bool,
+        io: &mut RoomIo<'_>,
+    ) {
+        self.backup.on_appended(io.now, number);
+        self.log.append(
+            Change::Restore {
+                number,
+                part,
+                is_last,
+            },
+            &self.world,
+            io,
+        );
+    }
+
+    fn on_backup_part(&mut self, number: u32, part: Vec<u8>, is_last: bool, io: &mut RoomIo<'_>) {
+        match self.backup.on_committed(number, part, is_last, &self.world) {
+            Some(Ok(world)) => {
+                tracing::info!("the world was restored from a backup");
+                self.live = LiveLane::new();
+                self.live.set_peers(&io.cluster.peer_ids());
+                self.replace_world(world);
+                if self.leader.is_some() {
+                    self.start_leading(io);
+                }
+            }
+            Some(Err(error)) => tracing::error!("cannot restore the world from a backup: {error}"),
+            None => {}
+        }
     }
 
     fn on_committed(&mut self, commit: Commit, io: &mut RoomIo<'_>) {
@@ -669,6 +785,9 @@ impl Room {
         };
         if let Some((player, seq)) = proposal {
             self.reject_skipped(player, seq, io);
+        }
+        if !matches!(commit.entry.change, Change::Restore { .. }) {
+            self.backup.abandon();
         }
         self.effects.clear();
         match (
@@ -692,7 +811,7 @@ impl Room {
         if let Some((player, _)) = proposal {
             self.send_early_rejections(player, io);
         }
-        self.log.on_applied(hlc, io.cluster.session_time(io.now));
+        self.log.on_applied(hlc, io);
     }
 
     /// Sends rejections for a player's proposals before `seq` that are not in the log. Those
@@ -767,6 +886,11 @@ impl Room {
             Change::TokenUsed { player, number } => {
                 return self.players.on_token_used(*player, *number);
             }
+            Change::Restore {
+                number,
+                part,
+                is_last,
+            } => return self.on_backup_part(*number, std::mem::take(part), *is_last, io),
             Change::FinalValues { .. } | Change::HostChanged { .. } => {}
         }
         self.live
@@ -782,4 +906,13 @@ impl Room {
             self.on_player_event(event, io);
         }
     }
+}
+
+/// Tells the other replicas how many players this server has in the room.
+fn announce_presence(io: &mut RoomIo<'_>) {
+    let presence = Presence {
+        players: io.gateway.player_count() as u32,
+        loss: io.gateway.highest_loss(io.now, None),
+    };
+    io.cluster.announce(io.now, presence);
 }

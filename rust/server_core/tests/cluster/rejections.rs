@@ -7,10 +7,11 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
-use synced_server_core::{Limits, RateLimit, Rules};
+use synced_server_core::{Limits, RateLimit, Rules, copies_of};
 use synced_world::World;
 
 use crate::{
+    game,
     messages::{CONFIRMED, despawn, set},
     net::Net,
 };
@@ -137,7 +138,7 @@ fn early_rejections_of_a_partitioned_leader_are_decided_again() {
 }
 
 /// Rules that reject every change.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct HandsOff;
 
 fn hands_off() -> Rejection {
@@ -179,7 +180,7 @@ fn rules_hold_for_players_of_every_server_and_under_every_leader() {
     net.run(Micros::from_millis(20));
     for server in net.alive() {
         net.act(server, |server, _| {
-            server.core.set_rules(vec![Box::new(HandsOff)])
+            server.core.set_rules(&game(), copies_of(vec![HandsOff]))
         });
     }
     let mut refused = vec![net.propose(ann, set(cup, CONFIRMED, Value::Int(2)))];

@@ -7,7 +7,7 @@ use synced_protocol::{
     id::NodeId,
     limits::{MAX_DATAGRAM_BYTES, MAX_FRAME_BYTES, MAX_TRANSACTION_STEPS, MAX_UNSUBSCRIBED_NODES},
     link::CloseCode,
-    live::{Datagram, Loss, MAX_UP_DATAGRAM_BYTES, encode_ping},
+    live::{Datagram, Loss, MAX_UP_DATAGRAM_BYTES, ROOM_PREFIX_BYTES, encode_ping},
     message::ClientMessage,
     mutation::{Limit, Mutation, ParentRef, Rejection},
     time::Micros,
@@ -30,7 +30,10 @@ fn the_largest_datagram_of_a_player_fits_when_relayed() {
     let datagram = live(0, session.session_time(), &values);
     assert_eq!(datagram.len(), MAX_UP_DATAGRAM_BYTES);
     session.send_datagram(mal, datagram);
-    assert_eq!(session.client(ann).datagrams[0].len(), MAX_DATAGRAM_BYTES);
+    assert_eq!(
+        session.client(ann).datagrams[0].len() + ROOM_PREFIX_BYTES,
+        MAX_DATAGRAM_BYTES
+    );
 }
 
 #[test]

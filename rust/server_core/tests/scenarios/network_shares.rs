@@ -4,9 +4,9 @@ use std::net::IpAddr;
 
 use synced_mods::Mod;
 use synced_protocol::{link::ConnectionId, message::Refusal, mutation::Rejection, value::Value};
-use synced_server_core::{ModRules, config::PLAYERS_MAX};
+use synced_server_core::{ModRules, config::PLAYERS_MAX, copies_of};
 
-use crate::common::{TestSession, messages::*};
+use crate::common::{TestSession, game, messages::*};
 
 #[allow(dead_code, reason = "the tests of the sandbox use more")]
 #[path = "../../../mods/tests/sandbox/guests.rs"]
@@ -45,7 +45,7 @@ fn players_of_one_site_share_mod_fuel_even_after_rejoining() {
     let cup = session.spawn(ann, 1);
     let endless = Mod::load(&guests::elf(&[guests::jal(guests::ZERO, 0)])).unwrap();
     let rules = ModRules::new("endless".to_owned(), endless);
-    session.server.set_rules(vec![Box::new(rules)]);
+    session.server.set_rules(&game(), copies_of(vec![rules]));
     let runs_mod = |session: &mut TestSession, id: ConnectionId| {
         session.propose(id, set(cup, CONFIRMED, Value::Int(1)));
         let reason = session.client(id).rejected[0].2;

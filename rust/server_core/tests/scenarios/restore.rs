@@ -225,6 +225,7 @@ fn an_idle_standalone_server_sleeps() {
     session.send(ann, &ClientMessage::Leave);
     session.advance(Micros::from_secs(60));
     assert_eq!(session.server.poll_deadline(), None);
-    let stored = TestSession::with_slow_disk(config(), raft_config());
+    let mut stored = TestSession::with_slow_disk(config(), raft_config());
+    stored.advance(Micros::from_secs(1));
     assert_eq!(stored.server.poll_deadline(), None);
 }

@@ -1,6 +1,7 @@
 //! Tests of game rules, which reject and change proposals and make changes of their own.
 
-use crate::common::{TestSession, config, messages::*, raft_config, setups::*};
+use crate::common::{TestSession, config, game, messages::*, raft_config, setups::*};
+
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
     mutation::{Mutation, Rejection, Transaction},
@@ -8,13 +9,13 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
-use synced_server_core::Rules;
+use synced_server_core::{Rules, copies_of};
 use synced_testbed::builders::call;
 use synced_world::World;
 
 /// Rules that cap a number at 10 and reject negative numbers. The server calls a method on the node
 /// after each write, and once per second.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct AtMostTen(NodeId);
 
 fn too_large() -> Rejection {
@@ -64,7 +65,9 @@ impl Rules for AtMostTen {
 fn rules_can_reject_proposals_modify_them_and_make_their_own_changes() {
     let (mut session, ann, bob, cup) = two_players_and_a_cup();
     session.propose(bob, give(cup, session.player(bob)));
-    session.server.set_rules(vec![Box::new(AtMostTen(cup))]);
+    session
+        .server
+        .set_rules(&game(), copies_of(vec![AtMostTen(cup)]));
     let before = session.client(ann).commits.len();
 
     let seq = session.propose(bob, set(cup, CONFIRMED, Value::Int(11)));
@@ -80,7 +83,9 @@ fn rules_can_reject_proposals_modify_them_and_make_their_own_changes() {
 
     session.advance(Micros::from_secs(3));
     assert_eq!(session.client(ann).commits.len(), before + 5);
-    session.server.set_rules(Vec::new());
+    session
+        .server
+        .set_rules(&game(), std::sync::Arc::new(Vec::new));
     session.advance(Micros::from_secs(3));
     assert_eq!(session.client(ann).commits.len(), before + 5);
     session.assert_same_world(&[ann, bob]);
@@ -92,7 +97,9 @@ fn a_rejected_proposal_is_decided_again_after_a_reconnect() {
     let mut session = TestSession::with(config());
     let ann = session.join("Ann");
     let cup = session.spawn(ann, 1);
-    session.server.set_rules(vec![Box::new(AtMostTen(cup))]);
+    session
+        .server
+        .set_rules(&game(), copies_of(vec![AtMostTen(cup)]));
     session.propose(ann, set(cup, CONFIRMED, Value::Int(11)));
     session.disconnect(ann);
     let again = session.reconnect(ann);
@@ -102,7 +109,7 @@ fn a_rejected_proposal_is_decided_again_after_a_reconnect() {
 }
 
 /// Rules that allow a number to increase by one, and count the increases in another property.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct OneByOne;
 
 fn number(world: &World, node: NodeId, property: PropertyId) -> i64 {
@@ -162,7 +169,7 @@ fn rules_see_uncommitted_entries() {
     session.commit(1);
     let cup = session.spawn(ann, 1);
     session.commit(1);
-    session.server.set_rules(vec![Box::new(OneByOne)]);
+    session.server.set_rules(&game(), copies_of(vec![OneByOne]));
     for value in [1, 2, 2, 3, 5] {
         session.propose(ann, set(cup, CONFIRMED, Value::Int(value)));
     }

@@ -86,7 +86,9 @@ fn a_saved_world_is_updated_before_the_first_player_joins() {
     );
     assert_eq!(update.unknown_nodes(), 1);
 
-    session.server.follow_scenes(rules(false));
+    session
+        .server
+        .follow_scenes(&crate::common::game(), rules(false));
     let bob = session.join("Bob");
     session.advance(Micros::from_secs(1));
     session.assert_same_world(&[bob]);
@@ -112,7 +114,9 @@ fn a_saved_world_is_updated_before_the_first_player_joins() {
 #[test]
 fn scene_rules_refuse_a_reshape_even_from_the_host() {
     let mut session = load_older_world();
-    session.server.follow_scenes(rules(false));
+    session
+        .server
+        .follow_scenes(&crate::common::game(), rules(false));
     let host = session.connect();
     let resume = Some(Resume {
         token: HOST_TOKEN,

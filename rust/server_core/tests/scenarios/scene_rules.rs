@@ -35,7 +35,9 @@ pub(crate) fn session() -> TestSession {
 /// Like [`session`], but selects whether players may despawn the nodes of the scene.
 pub(crate) fn session_with(players_can_despawn: bool) -> TestSession {
     let mut session = TestSession::new();
-    session.server.follow_scenes(rules(players_can_despawn));
+    session
+        .server
+        .follow_scenes(&crate::common::game(), rules(players_can_despawn));
     session
 }
 

@@ -133,7 +133,7 @@ impl CheckerState {
             .get_mut(&host)
             .map(SimulatedDisk::open)
             .unwrap_or_default();
-        for group in &groups {
+        for group in groups.iter().filter(|group| group.group == GROUP) {
             self.committed_log.stored(replica(host), &group.entries);
         }
         groups
@@ -155,7 +155,9 @@ impl CheckerState {
     /// # Errors
     /// Returns the disk's error as text.
     pub fn write(&mut self, host: u16, write: StoreWrite) -> Result<(), String> {
-        self.committed_log.stored(replica(host), &write.entries);
+        if write.group == GROUP {
+            self.committed_log.stored(replica(host), &write.entries);
+        }
         let disk = self.disks.get_mut(&host).ok_or("no disk")?;
         disk.write(write).map_err(|error| {
             if let WriteError::Invalid(what) = &error {

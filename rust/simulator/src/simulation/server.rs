@@ -196,7 +196,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
         }
         let groups = self.disk.open();
         // The disk may have stored more than it had acknowledged before the crash.
-        for group in &groups {
+        for group in groups.iter().filter(|group| group.group == GROUP) {
             env.log.stored(self.replica, &group.entries);
         }
         let wall_offset = (EPOCH + env.now()).shifted(self.wall_error_us) - now;
@@ -335,7 +335,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
         self.is_syncing = false;
         let is_on_disk = env.config.plan.is_on_disk();
         self.disk.sync_with(write, |write| {
-            if is_on_disk {
+            if is_on_disk && write.group == GROUP {
                 env.log.stored(self.replica, &write.entries);
             }
         });
@@ -412,18 +412,9 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
     }
 
     fn store(&mut self, env: &mut Environment<S>, write: StoreWrite) -> Result<(), Violation> {
-        self.crash_point = self.choose_crash_point(env, &write).or(self.crash_point);
         let (id, is_memory) = (write.id, write.durability == Durability::Memory);
-        if is_memory {
-            env.log.stored(self.replica, &write.entries);
-        }
-        let last_term = self.disk.group(GROUP).map_or(0, GroupImage::last_term);
-        self.began_term |= write.entries.iter().any(|entry| entry.term.0 > last_term);
-        if self.votes_for_another(&write)
-            && env.random.faults.chance(env.config.plan.crashes.after_vote)
-        {
-            env.scheduler
-                .after(Micros(1), Recovery::CrashVoter(self.host));
+        if write.group == GROUP {
+            self.observe(env, &write);
         }
         let event = match self.disk.write(write) {
             Ok(()) => (is_memory || env.has_bug(InjectedBug::EarlyPublish))
@@ -443,6 +434,22 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
         }
         self.begin_sync(env);
         Ok(())
+    }
+
+    /// Records a write to the checked group, and chooses the crashes that it triggers.
+    fn observe(&mut self, env: &mut Environment<S>, write: &StoreWrite) {
+        self.crash_point = self.choose_crash_point(env, write).or(self.crash_point);
+        if write.durability == Durability::Memory {
+            env.log.stored(self.replica, &write.entries);
+        }
+        let last_term = self.disk.group(GROUP).map_or(0, GroupImage::last_term);
+        self.began_term |= write.entries.iter().any(|entry| entry.term.0 > last_term);
+        if self.votes_for_another(write)
+            && env.random.faults.chance(env.config.plan.crashes.after_vote)
+        {
+            env.scheduler
+                .after(Micros(1), Recovery::CrashVoter(self.host));
+        }
     }
 
     fn votes_for_another(&self, write: &StoreWrite) -> bool {

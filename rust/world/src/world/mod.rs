@@ -259,6 +259,7 @@ impl World {
                 self.set_final_values(*player, values, effects)
             }
             Change::TokenUsed { player, number } => self.use_token(*player, *number),
+            Change::Restore { .. } => Ok(ApplyOutcome::Applied),
         }
     }
 

@@ -2,13 +2,21 @@
 //! enforces rate limits.
 
 use synced_protocol::{
+    hlc::HlcTimestamp,
     id::{LogIndex, NodeId, PlayerId},
+    limits::MAX_FRAME_BYTES,
     message::NetworkHash,
     replica::PlayerRecord,
+    simulation::Simulator,
     time::Micros,
 };
 
-use crate::{digest, leaky_bucket::TouchBucket, world::World};
+use crate::{
+    digest,
+    leaky_bucket::TouchBucket,
+    snapshot_writer::SnapshotWriter,
+    world::{SnapshotError, SnapshotReader, World},
+};
 
 impl World {
     /// Returns the server-only record of each player, ordered by id.
@@ -93,6 +101,39 @@ impl World {
                 found,
             })
         }
+    }
+
+    /// Returns the nodes of this world as the continuation of `previous`, another room's world or
+    /// an earlier state. The players leave, and every value gets the version of `previous`'s last
+    /// entry.
+    ///
+    /// # Errors
+    /// Returns a [`SnapshotError`] if the world exceeds a limit.
+    pub fn continuing(mut self, previous: &Self) -> Result<Self, SnapshotError> {
+        for player in self.players.keys().copied().collect::<Vec<_>>() {
+            // This fails only for a player who is not in the world.
+            let _ = self.leave(player, &mut Vec::new());
+        }
+        let (last_player, log_index) = (
+            self.last_player.max(previous.last_player),
+            previous.log_index,
+        );
+        let creators = self.creators(NodeId::ROOT, usize::MAX);
+        let mut reader = SnapshotReader::default();
+        for mut part in SnapshotWriter::new(self, HlcTimestamp::default(), MAX_FRAME_BYTES / 2) {
+            part.log_index = log_index;
+            for node in &mut part.nodes {
+                node.versions.fill(log_index);
+                node.simulator = Simulator::default();
+            }
+            reader.add(part)?;
+        }
+        let mut world = reader.finish()?;
+        for (node, creator) in creators {
+            world.tree.restore_creator(node, creator);
+        }
+        world.last_player = last_player;
+        Ok(world)
     }
 
     /// Advances the log index, so that new entries do not reuse indexes that clients may have seen.

@@ -218,7 +218,7 @@ impl LeaderState {
         context: &mut LeaderContext<'_, '_>,
     ) {
         let client = applicant.client;
-        let seats = MAX_PLAYERS.min(context.io.config.players_max as usize);
+        let seats = MAX_PLAYERS.min(context.io.players_max() as usize);
         let key_hash = client.key_hash;
         let full = |for_network| LeaderReply::Full {
             key_hash,

@@ -13,7 +13,6 @@ use synced_protocol::{
     error::DecodeError,
     hlc::HlcTimestamp,
     id::{LogIndex, NodeId, PlayerId, ServerId},
-    latency::LatencyHistogram,
     limits::{MAX_LIVE_VALUE_BYTES, MAX_LIVE_VALUE_MEMORY_BYTES, MAX_PLAYERS},
     link::ConnectionId,
     live::{Block, BlockKind, LiveDatagram},
@@ -46,7 +45,7 @@ pub(super) struct LiveLane {
     writer: RelayWriter,
     replication: LiveReplication,
     log_throttle: LogThrottle<PlayerId>,
-    propagation: LatencyHistogram,
+
     rejections: BlockRejections,
     blocks_relayed: u64,
     datagrams_ahead: u64,
@@ -60,7 +59,7 @@ impl LiveLane {
             writer: RelayWriter::default(),
             replication: LiveReplication::default(),
             log_throttle: LogThrottle::new(MAX_PLAYERS),
-            propagation: LatencyHistogram::default(),
+
             rejections: BlockRejections::default(),
             blocks_relayed: 0,
             datagrams_ahead: 0,
@@ -81,7 +80,9 @@ impl LiveLane {
             self.datagrams_ahead += 1;
             return Ok(());
         }
-        self.propagation.record(session_time.since(live.sent_at));
+        io.latencies
+            .propagation
+            .record(session_time.since(live.sent_at));
         self.writer.begin(player, io.cluster.stamp(io.now), live);
         for block in live.blocks() {
             let block = block?;
@@ -100,7 +101,7 @@ impl LiveLane {
             }
         }
         if let Some(datagram) = self.writer.finish() {
-            io.cluster.relay(io.now, &datagram);
+            io.cluster.relay(&datagram);
             io.gateway
                 .relay(io.now, Some(sender), datagram.len(), |unsubscribed| {
                     self.writer.filter(&datagram, unsubscribed)
@@ -267,6 +268,25 @@ impl LiveLane {
         self.replication.add_peer(server);
     }
 
+    /// Makes sure that an update is scheduled, because values may change or a server may lack them.
+    pub(super) fn wake(&mut self, now: Micros) {
+        self.replication.wake(now);
+    }
+
+    /// Sets the servers that receive the values, and keeps the progress of those that already do.
+    pub(super) fn set_peers(&mut self, servers: &[ServerId]) {
+        self.replication.set_peers(servers);
+    }
+
+    pub(super) const fn blocks_relayed(&self) -> u64 {
+        self.blocks_relayed
+    }
+
+    /// Frees the buffer for relayed datagrams.
+    pub(super) fn release_buffers(&mut self) {
+        self.writer = RelayWriter::default();
+    }
+
     pub(super) fn remove_peer(&mut self, server: ServerId) {
         self.replication.remove_peer(server);
     }
@@ -315,8 +335,13 @@ impl LiveLane {
             age,
             samples,
         } = self.rejections;
-        stats.propagation = self.propagation.summary();
-        stats.refused = self.rejections;
+        let all = &mut stats.refused;
+        all.authority += authority;
+        all.speed += speed;
+        all.angular_speed += angular_speed;
+        all.area += area;
+        all.age += age;
+        all.samples += samples;
         stats.counters.blocks_refused += authority + speed + angular_speed + area + age + samples;
         stats.counters.blocks_relayed += self.blocks_relayed;
         stats.counters.datagrams_ahead += self.datagrams_ahead;

@@ -30,6 +30,19 @@ impl LiveReplication {
         self.peers.remove(&server);
     }
 
+    pub(super) fn set_peers(&mut self, servers: &[ServerId]) {
+        self.peers.retain(|server, _| servers.contains(server));
+        for &server in servers {
+            self.peers.entry(server).or_default();
+        }
+    }
+
+    pub(super) fn wake(&mut self, now: Micros) {
+        if !self.peers.is_empty() {
+            self.next_update_at.get_or_insert(now);
+        }
+    }
+
     pub(super) const fn deadline(&self) -> Option<Micros> {
         self.next_update_at
     }
@@ -46,7 +59,7 @@ impl LiveReplication {
         if self.next_update_at.is_some_and(|at| at > now) {
             return outgoing;
         }
-        if !has_clients && self.peers.values().all(|peer| peer.has_all) {
+        if self.peers.is_empty() || !has_clients && self.peers.values().all(|peer| peer.has_all) {
             self.next_update_at = None;
             return outgoing;
         }

@@ -1,5 +1,6 @@
 //! The room's interface to the Raft log: appends changes, decodes commits and takes snapshots.
 
+pub(crate) mod backup_parts;
 mod change_queue;
 mod in_flight;
 pub(crate) mod restore;
@@ -9,7 +10,6 @@ use synced_consensus::ProposeError;
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::LogIndex,
-    latency::LatencyHistogram,
     message::{Change, Commit, LogEntry},
     replica::{self, ReplicaError},
     time::Micros,
@@ -19,7 +19,6 @@ use synced_world::World;
 use self::{change_queue::ChangeQueue, in_flight::InFlight, snapshot::LogSnapshotWriter};
 use super::io::RoomIo;
 use crate::{
-    cluster::Cluster,
     config::{APPEND_QUEUE_MAX, LOG_SNAPSHOT_PART_INTERVAL},
     stats::ServerStats,
 };
@@ -35,9 +34,9 @@ pub(super) struct RoomLog {
     speculative_world: Option<World>,
     /// The last entry that was returned as committed.
     applied: LogIndex,
-    /// The snapshot that is being encoded, and its last entry.
-    snapshot: Option<(LogSnapshotWriter, LogIndex)>,
-    commit_latency: LatencyHistogram,
+    /// The snapshot that is being encoded, its last entry, and the time of its next part.
+    snapshot: Option<(LogSnapshotWriter, LogIndex, Micros)>,
+
     commits: u64,
     duplicates: u64,
 }
@@ -150,9 +149,12 @@ impl RoomLog {
     }
 
     /// Records that the entry with this timestamp was applied.
-    pub(super) fn on_applied(&mut self, hlc: HlcTimestamp, session_time: Micros) {
+    pub(super) fn on_applied(&mut self, hlc: HlcTimestamp, io: &mut RoomIo<'_>) {
+        let session_time = io.cluster.session_time(io.now);
         self.in_flight.committed(hlc, |appended_at| {
-            self.commit_latency.record(session_time.since(appended_at))
+            io.latencies
+                .replication
+                .record(session_time.since(appended_at))
         });
     }
 
@@ -168,27 +170,28 @@ impl RoomLog {
             io.cluster.store_snapshot(self.applied, Vec::new());
         } else if self.snapshot.is_none() {
             let writer = LogSnapshotWriter::new(world.clone(), io.cluster.stamp(io.now));
-            self.snapshot = Some((writer, self.applied));
+            self.snapshot = Some((writer, self.applied, io.now + LOG_SNAPSHOT_PART_INTERVAL));
         }
     }
 
     /// Encodes the next part of the snapshot, and stores the snapshot after the last part.
-    pub(super) fn continue_snapshot(&mut self, cluster: &mut Cluster) {
-        let Some((writer, index)) = &mut self.snapshot else {
+    pub(super) fn continue_snapshot(&mut self, io: &mut RoomIo<'_>) {
+        let Some((writer, index, next_part_at)) = &mut self.snapshot else {
             return;
         };
+        *next_part_at = io.now + LOG_SNAPSHOT_PART_INTERVAL;
         match writer.encode_next() {
             Ok(None) => return,
-            Ok(Some(parts)) => cluster.store_snapshot(*index, parts),
+            Ok(Some(parts)) => io.cluster.store_snapshot(*index, parts),
             Err(error) => tracing::error!("cannot encode a snapshot of the world: {error}"),
         }
         self.snapshot = None;
     }
 
-    pub(super) fn deadline(&self, last_event_at: Micros) -> Option<Micros> {
+    pub(super) fn deadline(&self) -> Option<Micros> {
         self.snapshot
             .as_ref()
-            .map(|_| last_event_at + LOG_SNAPSHOT_PART_INTERVAL)
+            .map(|(.., next_part_at)| *next_part_at)
     }
 
     pub(super) const fn count_commit(&mut self) {
@@ -199,8 +202,7 @@ impl RoomLog {
         self.duplicates += 1;
     }
 
-    pub(super) fn add_stats(&self, stats: &mut ServerStats) {
-        stats.replication = self.commit_latency.summary();
+    pub(super) const fn add_stats(&self, stats: &mut ServerStats) {
         stats.counters.commits += self.commits;
         stats.counters.duplicates += self.duplicates;
     }

@@ -1,8 +1,9 @@
 //! The players of a room as one server sees them: joining, resuming and leaving.
 
+mod access;
 mod identity;
 mod recent_redirects;
-mod resume_tokens;
+pub(super) mod resume_tokens;
 mod sessions;
 
 use std::collections::VecDeque;
@@ -14,6 +15,7 @@ use synced_protocol::{
     link::{CloseCode, ConnectionId},
     message::{Game, Hello, JoinKeyHash, Leader, Refusal, Resume, ServerMessage, Welcome},
     replica::LeaderRequest,
+    room::RoomInfo,
     time::Micros,
 };
 use synced_world::{Player, World};
@@ -110,11 +112,11 @@ impl Players {
         link: &LeaderLink,
         io: &mut RoomIo<'_>,
     ) -> Option<PlayerEvent> {
-        if let Err(refusal) = check_game(&hello, &io.config.game) {
+        if let Err(refusal) = check_game(&hello, io.game()) {
             io.gateway.refuse(io.now, id, refusal, "");
             return None;
         }
-        if !link.serves(io.now, io.gateway, io.cluster) {
+        if !link.serves(io.now, io.cluster.group(), io.cluster) {
             link.redirect(id, io);
             return None;
         }
@@ -207,7 +209,12 @@ impl Players {
         let grant = if known.is_some() && expiry.is_none() {
             Grant::default()
         } else {
-            match io.gateway.admission_mut().verify(&hello.token.0, expiry) {
+            match io
+                .gateway
+                .port_mut()
+                .admission_mut()
+                .verify(&hello.token.0, expiry)
+            {
                 TokenVerdict::Valid(grant) => *grant,
                 TokenVerdict::Refused { fault, detail } => {
                     io.gateway
@@ -225,9 +232,21 @@ impl Players {
             .or(admission)
             .map(|admission| admission.account);
         let (_, network) = io.gateway.address(id)?;
-        if let Some(ban) = io.gateway.bans().find(session_time, account, network) {
+        if let Some(ban) = io
+            .gateway
+            .port()
+            .bans()
+            .find(session_time, account, network)
+        {
             let refusal = ban.refusal(session_time);
             io.gateway.refuse(io.now, id, refusal, "");
+            return None;
+        }
+        if known.is_none()
+            && let Err(refusal) =
+                access::check(hello, hash_join_key(hello.key), &grant, network, io)
+        {
+            io.gateway.refuse(io.now, id, Refusal::Room(refusal), "");
             return None;
         }
         Some(grant)
@@ -258,7 +277,7 @@ impl Players {
             io.cluster.membership().leader()
         } else {
             io.cluster
-                .reserve_less_loaded(io.now, io.gateway.player_count())
+                .reserve_better_server(io.now, io.gateway.player_count())
         };
         server.inspect(|_| self.redirects.add(io.now, key_hash))
     }
@@ -272,7 +291,7 @@ impl Players {
         world: &World,
         io: &mut RoomIo<'_>,
     ) -> Option<PlayerEvent> {
-        let (key_hash, players_max) = (hash_join_key(hello.key), io.config.players_max);
+        let (key_hash, players_max) = (hash_join_key(hello.key), io.players_max());
         let token = hello.resume.map(|resume| resume.token);
         let hosts = token.is_some() && token == io.config.host_token;
         let identity = identity::of_client(&hello, &grant, hosts);
@@ -324,7 +343,7 @@ impl Players {
             .cancel_join(key_hash)
             .and_then(|join| join.connection)
         {
-            let players_max = io.config.players_max;
+            let players_max = io.players_max();
             let refusal = if for_network {
                 Refusal::NetworkFull
             } else {
@@ -446,7 +465,12 @@ impl Players {
                 serves: true,
                 ..io.cluster.leader_update()
             },
-            room: None,
+            room: io.info().map(|info| {
+                Box::new(RoomInfo {
+                    players: world.players().len() as u32,
+                    ..info.clone()
+                })
+            }),
         };
         self.resumed += u64::from(resumed);
         io.gateway.set_state(id, ConnectionState::Joined(player));

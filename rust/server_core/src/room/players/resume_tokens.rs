@@ -66,6 +66,11 @@ impl TokenGenerator {
     }
 }
 
+/// Whether a token was issued for the room with this secret.
+pub(crate) fn is_resume_token(secret: Secret, token: ResumeToken) -> bool {
+    TokenGenerator::new(secret).read(token).is_some()
+}
+
 /// Hashes a join key, because the log must not contain the key itself. The hash is a ChaCha20
 /// keystream, keyed with two copies of the join key.
 pub(crate) fn hash_join_key(JoinKey(key): JoinKey) -> JoinKeyHash {

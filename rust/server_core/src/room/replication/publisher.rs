@@ -123,7 +123,7 @@ impl Publisher {
         Some(frames)
     }
 
-    /// Empties the buffer after a restored snapshot.
+    /// Empties the buffer. Players with a cursor before `log_index` then need a snapshot.
     pub(crate) fn restart_at(&mut self, log_index: LogIndex) {
         self.buffer.restart_at(log_index);
     }
@@ -231,7 +231,7 @@ impl ResumeBuffer {
 
     /// Empties the buffer. Players with a cursor before `complete_from` then need a snapshot.
     fn restart_at(&mut self, complete_from: LogIndex) {
-        self.frames.clear();
+        self.frames = VecDeque::new();
         self.bytes = 0;
         self.complete_from = complete_from;
     }

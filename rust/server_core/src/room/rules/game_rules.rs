@@ -1,6 +1,6 @@
 //! The interface of a game's own server-side rules.
 
-use std::fmt;
+use std::{fmt, sync::Arc};
 
 use synced_protocol::{
     id::PlayerId,
@@ -48,3 +48,17 @@ pub trait Rules: fmt::Debug + Send {
 
 /// Rules in the order in which they run. Each sees the values as modified by the previous rules.
 pub type RuleSet = Vec<Box<dyn Rules>>;
+
+/// Creates the rules for one room. Each room has its own instance, so that limits apply per room.
+pub type RuleFactory = Arc<dyn Fn() -> RuleSet + Send + Sync>;
+
+/// Returns a factory that gives each room its own copy of `rules`.
+#[must_use]
+pub fn copies_of<R: Rules + Clone + Sync + 'static>(rules: Vec<R>) -> RuleFactory {
+    Arc::new(move || {
+        rules
+            .iter()
+            .map(|rules| Box::new(rules.clone()) as _)
+            .collect()
+    })
+}

@@ -1,5 +1,7 @@
 //! Runs a mod as the game's rules.
 
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
 use synced_mods::{Fault, Mod, Used, Verdict};
 use synced_protocol::{
     id::PlayerId,
@@ -21,7 +23,8 @@ const TICK_INTERVAL: Micros = Micros::from_millis(100);
 pub struct ModRules {
     /// The mod's name in the server's log.
     name: String,
-    game_mod: Mod,
+    /// A mod keeps no state between calls, so all rooms share one. Only one thread locks it.
+    game_mod: Arc<Mutex<Mod>>,
     fuel: ModFuel,
     /// The fault of the last `tick`, if it failed.
     tick_fault: Option<Fault>,
@@ -33,16 +36,32 @@ impl ModRules {
     pub fn new(name: String, game_mod: Mod) -> Self {
         Self {
             name,
-            game_mod,
+            game_mod: Arc::new(Mutex::new(game_mod)),
             fuel: ModFuel::default(),
             tick_fault: None,
         }
+    }
+
+    fn game_mod(&self) -> MutexGuard<'_, Mod> {
+        self.game_mod.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Logs the output of one call of the mod.
     fn log(&self, used: &Used, player: PlayerId) {
         for line in used.printed.lines() {
             tracing::info!(target: "mod", player = player.0, "{}: {line}", self.name);
+        }
+    }
+}
+
+/// The clone shares the program, and has its own fuel.
+impl Clone for ModRules {
+    fn clone(&self) -> Self {
+        Self {
+            name: self.name.clone(),
+            game_mod: Arc::clone(&self.game_mod),
+            fuel: ModFuel::default(),
+            tick_fault: None,
         }
     }
 }
@@ -65,7 +84,7 @@ impl Rules for ModRules {
         if !self.fuel.allows(now, player, network) {
             return Err(Rejection::TooMany);
         }
-        let decision = self.game_mod.decide(world, player, transaction);
+        let decision = self.game_mod().decide(world, player, transaction);
         self.fuel
             .charge(now, player, network, decision.used.instructions);
         self.log(&decision.used, player);
@@ -82,7 +101,7 @@ impl Rules for ModRules {
         player: PlayerId,
         transaction: &Transaction,
     ) -> Transaction {
-        let Some(reaction) = self.game_mod.react(world, player, transaction) else {
+        let Some(reaction) = self.game_mod().react(world, player, transaction) else {
             return Transaction::default();
         };
         let network = network_of(world, player);
@@ -96,11 +115,11 @@ impl Rules for ModRules {
     }
 
     fn tick_interval(&self) -> Option<Micros> {
-        self.game_mod.has_tick().then_some(TICK_INTERVAL)
+        self.game_mod().has_tick().then_some(TICK_INTERVAL)
     }
 
     fn tick(&mut self, world: &World, session_time: Micros) -> Transaction {
-        let Some(action) = self.game_mod.tick(world, session_time) else {
+        let Some(action) = self.game_mod().tick(world, session_time) else {
             return Transaction::default();
         };
         self.log(&action.used, PlayerId::SERVER);

@@ -39,6 +39,8 @@ impl TokenVerifier for Letters {
             subject: token.to_owned(),
             name: Some(token.to_uppercase()),
             roles: vec![Role::new("guest")],
+            rooms: None,
+            may_create_rooms: true,
             admission: Some(Admission {
                 account,
                 resumes_until: self.resumes_until,

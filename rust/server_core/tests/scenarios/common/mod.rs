@@ -19,7 +19,7 @@ use bytes::Bytes;
 use synced_consensus::RaftConfig;
 use synced_protocol::{
     control,
-    id::{LogIndex, ReplicaId, ServerId},
+    id::{GroupId, LogIndex, ReplicaId, ServerId},
     link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Output},
     message::{ClientMessage, Game, ResumeToken},
     peer::{PeerEvent, PeerLogic, PeerOutput},
@@ -184,15 +184,19 @@ impl TestSession {
         self.deliver();
     }
 
-    /// Completes up to `writes` pending disk writes. Proposals that arrived in the meantime are
-    /// written as one batch.
-    pub fn commit(&mut self, writes: u64) {
-        for _ in 0..writes {
-            let Some(write) = self.writes.pop_front() else {
-                return;
-            };
+    /// Completes up to `writes` pending disk writes of the room, and those of the directory before
+    /// them. Proposals that arrived in the meantime are written as one batch.
+    pub fn commit(&mut self, mut writes: u64) {
+        let is_for_room = |write: &StoreWrite| write.group == GroupId::DEFAULT_ROOM;
+        while let Some(write) = self
+            .writes
+            .pop_front_if(|write| writes > 0 || !is_for_room(write))
+        {
             let stored = PeerEvent::Stored { write: write.id };
-            self.stored.apply(&write).unwrap();
+            if is_for_room(&write) {
+                writes -= 1;
+                self.stored.apply(&write).unwrap();
+            }
             self.server.handle_peer(self.now, stored);
             self.deliver();
         }

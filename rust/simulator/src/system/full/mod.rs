@@ -11,7 +11,7 @@ use synced_protocol::{
     message::{Game, JoinKey},
     time::Micros,
 };
-use synced_server_core::{ClusterConfig, ServerConfig};
+use synced_server_core::{ClusterConfig, RoomsConfig, ServerConfig};
 
 use crate::bug::InjectedBug;
 
@@ -42,6 +42,11 @@ impl SystemUnderTest for FullSystem {
         let config = ServerConfig {
             epoch_offset: boot.wall_offset,
             resume_grace: RESUME_GRACE,
+            // The fault plans choose the members of the default room, up to all servers.
+            rooms: RoomsConfig {
+                replicas: u8::MAX,
+                ..RoomsConfig::DEFAULT
+            },
             ..ServerConfig::new(game())
         };
         let cluster = ClusterConfig::new("simulated", boot.consensus);

@@ -71,7 +71,8 @@ fn fit(change: &mut Change, index: u32, known: &mut Vec<NodeId>) {
         | Change::PlayerLeft { .. }
         | Change::TokenUsed { .. }
         | Change::PlayerReturned { .. }
-        | Change::HostChanged { .. } => {}
+        | Change::HostChanged { .. }
+        | Change::Restore { .. } => {}
     }
 }
 

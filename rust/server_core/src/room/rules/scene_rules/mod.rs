@@ -39,21 +39,33 @@ const COMPARISONS_MAX: usize = 2 * MAX_TRANSACTION_STEPS;
 /// The rules of a game's scenes, indexed by node id.
 #[derive(Debug, Default)]
 pub struct SceneRules {
-    declared: HashMap<NodeId, DeclaredNode>,
+    declared: Arc<HashMap<NodeId, DeclaredNode>>,
     /// The spawnable scenes of each spawner. A spawner inside a spawned scene has one entry for all
     /// instances.
-    spawners: HashMap<NodeId, Vec<SpawnableScene>>,
+    spawners: Arc<HashMap<NodeId, Vec<SpawnableScene>>>,
     spawn_access: SpawnAccess,
     corrected: LogThrottle,
     refused: LogThrottle,
     unknown: LogThrottle,
 }
 
+/// The clone shares the index, and throttles its own log lines.
+impl Clone for SceneRules {
+    fn clone(&self) -> Self {
+        Self {
+            declared: Arc::clone(&self.declared),
+            spawners: Arc::clone(&self.spawners),
+            spawn_access: self.spawn_access.clone(),
+            ..Self::default()
+        }
+    }
+}
+
 /// `None` for a scene that is not in the file.
 type SpawnableScene = Option<Arc<[NodeRules]>>;
 
 /// A node of a scene that players open.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct DeclaredNode {
     rules: NodeRules,
     /// The path of the replicated node, relative to `/root`.
@@ -88,10 +100,12 @@ impl SceneRules {
             };
             for node in &entry.nodes {
                 let id = NodeId::derived(NodeId::ROOT, &join(&path, &node.path));
-                rules.declared.entry(id).or_insert_with(|| DeclaredNode {
-                    rules: node.clone(),
-                    root: join(&path, &node.root),
-                });
+                Arc::make_mut(&mut rules.declared)
+                    .entry(id)
+                    .or_insert_with(|| DeclaredNode {
+                        rules: node.clone(),
+                        root: join(&path, &node.root),
+                    });
             }
             for spawner in &entry.spawners {
                 let id = SpawnerId::opened(&join(&path, &spawner.path));
@@ -107,7 +121,7 @@ impl SceneRules {
         rules: &SpawnerRules,
         spawnable: &HashMap<String, Arc<[NodeRules]>>,
     ) {
-        if let Entry::Vacant(entry) = self.spawners.entry(id) {
+        if let Entry::Vacant(entry) = Arc::make_mut(&mut self.spawners).entry(id) {
             let scenes = rules.scenes.iter();
             let scenes = scenes.map(|scene| spawnable.get(scene).cloned());
             entry.insert(scenes.collect());

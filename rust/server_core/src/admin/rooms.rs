@@ -1,0 +1,233 @@
+//! Lists, creates, moves and closes rooms. A request that changes the directory gets a temporary
+//! error until this server sees the change, so the operator's command repeats it.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Map, Value, json};
+use synced_protocol::{
+    hexadecimal,
+    id::{GroupId, ServerId},
+    message::{Game, JoinKeyHash},
+    room::{Password, RoomCode, RoomOptions, RoomProperty, RoomValue},
+};
+
+use super::request::{NewRoom, RequestError};
+use crate::{
+    directory::{
+        self,
+        change::{DirectoryChange, RoomSearch},
+        record::RoomRecord,
+    },
+    lobby::open_request::open_request,
+    rooms::io::ServerIo,
+};
+
+/// The number of rooms per response.
+const PAGE_ROOMS: usize = 500;
+/// The largest number of servers that an operator can move a room to.
+const REPLICAS_MAX: usize = 5;
+
+/// Returns the room with a code, or the default room for `None`.
+pub(super) fn find<'a>(code: Option<&str>, io: &ServerIo<'a>) -> Result<&'a RoomRecord, String> {
+    let state = io.directory.state();
+    let Some(text) = code else {
+        return state
+            .room(GroupId::DEFAULT_ROOM)
+            .ok_or_else(|| "the default room is missing".to_owned());
+    };
+    let code = parse_code(text)?;
+    state.by_code(code).ok_or_else(|| {
+        if state.was_closed(code) {
+            format!("room {code} has been closed")
+        } else {
+            format!("no room has the code {code}: see `synced rooms`")
+        }
+    })
+}
+
+fn parse_code(text: &str) -> Result<RoomCode, String> {
+    text.parse()
+        .map_err(|error| format!("{text:?} is not a room code: {error}"))
+}
+
+pub(super) fn list(from: u32, io: &ServerIo<'_>) -> Value {
+    let mut rooms = io
+        .directory
+        .state()
+        .rooms_from(GroupId(from).max(GroupId::FIRST_ROOM));
+    let page: Value = rooms.by_ref().take(PAGE_ROOMS).map(describe).collect();
+    json!({"rooms": page, "next": rooms.next().map(|room| room.id.0)})
+}
+
+/// Returns a room's entry in the list, or null for the default room.
+pub(super) fn describe(room: &RoomRecord) -> Value {
+    let Some(settings) = &room.settings else {
+        return Value::Null;
+    };
+    let info = &settings.info;
+    let property = |property: &RoomProperty| {
+        let value = match &property.value {
+            RoomValue::Bool(value) => json!(value),
+            RoomValue::Int(value) => json!(value),
+            RoomValue::Float(value) => json!(value),
+            RoomValue::Text(value) => json!(value),
+        };
+        (property.key.clone(), value)
+    };
+    json!({
+        "code": info.code.to_string(),
+        "name": info.name,
+        "game": settings.game.name,
+        "version": settings.game.version,
+        "public": info.is_public,
+        "password": info.has_password,
+        "persistent": info.is_persistent,
+        "players": room.status.players,
+        "players_max": info.players_max,
+        "region": info.region,
+        "replicas": settings.replicas,
+        "servers": room.members().collect::<Vec<_>>(),
+        "target": room.target,
+        "properties": info.properties.iter().map(property).collect::<Map<_, _>>(),
+    })
+}
+
+/// `refused` is the key of the last request that the directory has refused.
+pub(super) fn create(
+    new: NewRoom,
+    refused: Option<JoinKeyHash>,
+    io: &mut ServerIo<'_>,
+) -> Result<Value, RequestError> {
+    let key = hexadecimal::decode(&new.key)
+        .and_then(|key| key.try_into().ok())
+        .map(JoinKeyHash);
+    let key = key.ok_or_else(|| "the key must have 32 hexadecimal digits".to_owned())?;
+    let state = io.directory.state();
+    if let Some(info) = state.by_request(key).and_then(RoomRecord::info) {
+        return Ok(json!({"code": info.code.to_string()}));
+    }
+    if !io.config.rooms.is_enabled || refused == Some(key) {
+        return Err(
+            "no room can be created: check the settings rooms.enabled and rooms.rooms_max"
+                .to_owned()
+                .into(),
+        );
+    }
+    let code = new.code.as_deref().map(parse_code).transpose()?;
+    if let Some(code) = code.filter(|code| state.by_code(*code).is_some()) {
+        return Err(format!("room {code} exists: choose another code, or close that room").into());
+    }
+    let options = RoomOptions {
+        name: new.name.unwrap_or_default(),
+        is_public: new.public.unwrap_or_default(),
+        password: Password(new.password.unwrap_or_default()),
+        players_max: new.players_max.unwrap_or_default(),
+        is_persistent: new.persistent.unwrap_or_default(),
+        region: new.region.unwrap_or_default(),
+        replicas: new.replicas.unwrap_or_default(),
+        properties: new
+            .properties
+            .into_iter()
+            .flatten()
+            .map(property)
+            .collect::<Result<_, _>>()?,
+    };
+    let game = carried_game(new.game.as_deref(), new.version.as_deref(), io)?;
+    let mut request = open_request(key, game, RoomSearch::None, options, io)
+        .map_err(|error| error.to_string())?;
+    let settings = &mut request.settings;
+    settings.is_named = !settings.info.name.is_empty();
+    settings.info.code = code.unwrap_or(settings.info.code);
+    if request.servers.is_empty() {
+        return Err(RequestError::temporary(
+            "this server has not joined its cluster yet",
+        ));
+    }
+    Err(submit(DirectoryChange::Open(Box::new(request)), io))
+}
+
+/// Returns the game that the server carries under a name. A version that it no longer carries, as in
+/// an old backup, selects the last one that is configured.
+fn carried_game<'a>(
+    name: Option<&str>,
+    version: Option<&str>,
+    io: &ServerIo<'a>,
+) -> Result<&'a Game, String> {
+    let name = name.unwrap_or(&io.config.game.name);
+    let named = || io.config.games().filter(|game| game.name == name);
+    let exact = named().find(|game| version.is_none_or(|version| game.version == version));
+    exact.or_else(|| named().last()).ok_or_else(|| {
+        format!("this server does not carry the game {name:?}: add it to the configuration")
+    })
+}
+
+fn property((key, value): (String, Value)) -> Result<RoomProperty, String> {
+    let value = match value {
+        Value::Bool(value) => RoomValue::Bool(value),
+        Value::String(text) => RoomValue::Text(text),
+        Value::Number(number) => number.as_i64().map_or(
+            RoomValue::Float(number.as_f64().unwrap_or_default()),
+            RoomValue::Int,
+        ),
+        _ => {
+            return Err(format!(
+                "the property {key:?} must be a boolean, a number or a string"
+            ));
+        }
+    };
+    Ok(RoomProperty { key, value })
+}
+
+pub(super) fn close(code: &str, io: &mut ServerIo<'_>) -> Result<Value, RequestError> {
+    match find(Some(code), io) {
+        Ok(room) => Err(submit(DirectoryChange::Close(room.id), io)),
+        Err(_) if io.directory.state().was_closed(parse_code(code)?) => Ok(json!({})),
+        Err(error) => Err(error.into()),
+    }
+}
+
+pub(super) fn move_to(
+    code: &str,
+    to: &[u16],
+    io: &mut ServerIo<'_>,
+) -> Result<Value, RequestError> {
+    let room = find(Some(code), io)?;
+    let target: Vec<_> = to.iter().copied().map(ServerId).collect();
+    if !(1..=REPLICAS_MAX).contains(&target.len()) || BTreeSet::from_iter(to).len() != to.len() {
+        return Err(format!("name 1 to {REPLICAS_MAX} different servers").into());
+    }
+    if room.target == target && room.is_pinned {
+        return if room.has_arrived() {
+            Ok(describe(room))
+        } else {
+            Err(RequestError::temporary("the room is still moving"))
+        };
+    }
+    let is_fit = |server: &ServerId| {
+        io.directory
+            .state()
+            .server(*server)
+            .is_some_and(|record| !record.is_leaving)
+            && io.cluster.is_up(*server)
+            && !io.cluster.is_drained(*server)
+    };
+    if let Some(server) = target.iter().find(|server| !is_fit(server)) {
+        return Err(format!(
+            "{server} is not in the cluster, is down or is drained: see `synced status`"
+        )
+        .into());
+    }
+    Err(submit(
+        DirectoryChange::Place {
+            room: room.id,
+            target,
+            is_pinned: true,
+        },
+        io,
+    ))
+}
+
+fn submit(change: DirectoryChange, io: &mut ServerIo<'_>) -> RequestError {
+    directory::submit(io.now, change, io.cluster);
+    RequestError::temporary("the directory has not confirmed the change: check `synced status`")
+}

@@ -1,0 +1,98 @@
+//! Adds servers to the cluster and removes them. The directory's leader then moves the rooms.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+use synced_protocol::{id::ServerId, limits::MAX_SERVERS, peer::PeerAddress, store::MemberAddress};
+
+use super::request::{NewServer, RequestError};
+use crate::{
+    directory::{self, change::DirectoryChange, record::ServerRecord},
+    rooms::io::ServerIo,
+};
+
+pub(super) fn add(servers: Vec<NewServer>, io: &mut ServerIo<'_>) -> Result<Value, RequestError> {
+    let ids: BTreeSet<_> = servers.iter().map(|new| new.server).collect();
+    if ids.len() != servers.len() {
+        return Err("a server is listed twice: remove the duplicate"
+            .to_owned()
+            .into());
+    }
+    if ids.contains(&0) {
+        return Err("server ids must be at least 1".to_owned().into());
+    }
+    let records = servers.into_iter().map(|new| {
+        let server = ServerId(new.server);
+        let address = MemberAddress {
+            peer: PeerAddress {
+                server,
+                address: new.peer,
+            },
+            players: new.players,
+        };
+        let region = io
+            .directory
+            .state()
+            .server(server)
+            .map(|known| known.region.clone());
+        ServerRecord {
+            address,
+            region: region.unwrap_or_default(),
+            is_leaving: false,
+        }
+    });
+    set_servers(records.collect(), io)
+}
+
+pub(super) fn remove(servers: &[u16], io: &mut ServerIo<'_>) -> Result<Value, RequestError> {
+    let known = servers
+        .iter()
+        .filter_map(|server| io.directory.state().server(ServerId(*server)));
+    set_servers(
+        known
+            .map(|known| ServerRecord {
+                is_leaving: true,
+                ..known.clone()
+            })
+            .collect(),
+        io,
+    )
+}
+
+fn set_servers(records: Vec<ServerRecord>, io: &mut ServerIo<'_>) -> Result<Value, RequestError> {
+    if !io.cluster.is_clustered() {
+        return Err(
+            "a standalone server has no peers: create a cluster with `synced cluster init`"
+                .to_owned()
+                .into(),
+        );
+    }
+    let state = io.directory.state();
+    if io.cluster.directory().leader().is_none() || state.servers().next().is_none() {
+        return Err(RequestError::temporary("no leader is available: try again"));
+    }
+    let is_replaced = |id| {
+        records
+            .iter()
+            .any(|record| record.address.peer.server == id)
+    };
+    let all = state
+        .servers()
+        .filter(|(id, _)| !is_replaced(*id))
+        .map(|(_, record)| record)
+        .chain(&records)
+        .collect::<Vec<_>>();
+    let staying: BTreeSet<_> = all
+        .iter()
+        .filter(|record| !record.is_leaving)
+        .map(|record| record.address.peer.server.0)
+        .collect();
+    match staying.len() {
+        _ if all.len() > MAX_SERVERS => Err(format!("a cluster has at most {MAX_SERVERS} servers").into()),
+        count @ (0 | 2 | 4) => Err(format!("cannot use {count} servers: choose an odd number or more than five, because an even number adds no fault tolerance").into()),
+        _ => {
+            directory::submit(io.now, DirectoryChange::SetServers(records), io.cluster);
+            Ok(json!({ "servers": staying }))
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! The entries of the directory's log, and the parts of its snapshots.
+
+use serde::{Deserialize, Serialize};
+use synced_protocol::{
+    control::Message,
+    id::{GroupId, ReplicaId, ServerId},
+    room::{RoomCode, RoomFilter},
+    time::Micros,
+};
+
+use super::record::{RoomRecord, RoomSettings, RoomStatus, ServerRecord};
+
+/// A change to the directory. Any server can submit one, and repeats it until it takes effect.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) enum DirectoryChange {
+    /// Adds or updates servers.
+    SetServers(Vec<ServerRecord>),
+    ForgetServer(ServerId),
+    Open(Box<OpenRequest>),
+    Report(GroupId, RoomStatus),
+    /// Sets a room's target servers.
+    Place {
+        room: GroupId,
+        target: Vec<ServerId>,
+        is_pinned: bool,
+    },
+    /// Records that a server's copy of a room is unusable, or that the server has deleted it.
+    SetDamaged {
+        room: GroupId,
+        server: ServerId,
+        is_damaged: bool,
+    },
+    /// Hands a saved room to another version of its game.
+    Upgrade {
+        room: GroupId,
+        version: String,
+    },
+    Close(GroupId),
+}
+
+/// A request to find or create a room. It contains all that the decision depends on, so every
+/// server reaches the same result.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct OpenRequest {
+    pub(crate) search: RoomSearch,
+    /// The room to create if the search finds none. A code that is taken is replaced.
+    pub(crate) settings: RoomSettings,
+    /// The servers that can take a new room. An empty list forbids creating one.
+    pub(crate) servers: Vec<ReplicaId>,
+    pub(crate) rooms_max: u32,
+    pub(crate) rooms_per_creator_max: u32,
+}
+
+/// The existing room that satisfies an [`OpenRequest`].
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) enum RoomSearch {
+    None,
+    ByName,
+    ByFilter(RoomFilter),
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct DirectoryEntry {
+    /// The session time at which the leader appended the entry.
+    pub(super) at: Micros,
+    pub(super) change: DirectoryChange,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum DirectoryPart {
+    Head {
+        next_room: GroupId,
+        servers: Vec<ServerRecord>,
+        closed: Vec<RoomCode>,
+    },
+    Rooms(Vec<RoomRecord>),
+}
+
+impl Message for DirectoryChange {}
+impl Message for DirectoryEntry {}
+impl Message for DirectoryPart {}

@@ -1,0 +1,152 @@
+//! The directory's records of servers and rooms.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use synced_protocol::{
+    id::{GroupId, LogIndex, ReplicaId, ServerId, Term},
+    message::{Game, JoinKeyHash},
+    room::RoomInfo,
+    store::MemberAddress,
+    time::Micros,
+};
+
+use crate::gateway::attempts::Requester;
+
+/// How much more a room with players weighs in a server's load than an empty room.
+const IN_PLAY_WEIGHT: u32 = 5;
+/// How long quick match counts a player who has not arrived in the room yet.
+const RESERVATION_TIME: Micros = Micros::from_secs(3);
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ServerRecord {
+    pub(crate) address: MemberAddress,
+    pub(crate) region: String,
+    /// Whether an operator has removed the server. It stays a member until its rooms have moved.
+    pub(crate) is_leaving: bool,
+}
+
+/// The settings that a room was created with.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct RoomSettings {
+    /// The description for players. Its number of players is always 0.
+    pub(crate) info: RoomInfo,
+    pub(crate) game: Game,
+    /// Whether join-or-create finds the room by its name.
+    pub(crate) is_named: bool,
+    /// The keyed hash of the password.
+    pub(crate) password: Option<[u8; 32]>,
+    pub(crate) replicas: u8,
+    /// Identifies the request that created the room.
+    pub(crate) request: JoinKeyHash,
+    /// `None` for an operator, and for a player on a server's own machine.
+    pub(crate) creator: Option<Requester>,
+}
+
+/// The state of a room, as its leader reports it.
+#[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct RoomStatus {
+    /// The voters. A leader reports only while no membership change is in progress.
+    pub(crate) members: Vec<ReplicaId>,
+    pub(crate) term: Term,
+    /// The last index of the leader's log.
+    pub(crate) index: LogIndex,
+    pub(crate) players: u32,
+}
+
+/// A room in the directory.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct RoomRecord {
+    pub(crate) id: GroupId,
+    /// `None` for the default room.
+    pub(crate) settings: Option<Arc<RoomSettings>>,
+    /// The servers that should hold the room, the preferred leader first. The list of the default
+    /// room is empty until its first report.
+    pub(crate) target: Vec<ServerId>,
+    pub(crate) status: RoomStatus,
+    /// Whether the room has reported since its target last changed.
+    pub(crate) is_reported: bool,
+    /// Whether the status still lists the members with which the room's log began.
+    pub(crate) is_original: bool,
+    /// Whether an operator chose the target, which balancing must then keep.
+    pub(crate) is_pinned: bool,
+    /// The servers whose copy of the room is unusable.
+    pub(crate) damaged: Vec<ServerId>,
+    /// The number of players that quick match expects, and the session time of its last choice.
+    pub(crate) reserved: (u32, Micros),
+}
+
+impl RoomRecord {
+    pub(super) fn new(
+        id: GroupId,
+        settings: Option<Arc<RoomSettings>>,
+        members: Vec<ReplicaId>,
+    ) -> Self {
+        Self {
+            id,
+            is_original: settings.is_some(),
+            is_reported: settings.is_some(),
+            settings,
+            target: members.iter().map(|member| member.server()).collect(),
+            status: RoomStatus {
+                members,
+                ..RoomStatus::default()
+            },
+            is_pinned: false,
+            damaged: Vec::new(),
+            reserved: (0, Micros::ZERO),
+        }
+    }
+
+    /// Returns the room's description with its current number of players.
+    pub(crate) fn info(&self) -> Option<RoomInfo> {
+        let info = self.settings.as_ref()?.info.clone();
+        Some(RoomInfo {
+            players: self.status.players,
+            ..info
+        })
+    }
+
+    pub(crate) fn is_persistent(&self) -> bool {
+        self.settings
+            .as_ref()
+            .is_none_or(|settings| settings.info.is_persistent)
+    }
+
+    pub(crate) fn members(&self) -> impl Iterator<Item = ServerId> {
+        self.status.members.iter().map(|member| member.server())
+    }
+
+    /// Whether a server holds the room or is about to.
+    pub(crate) fn involves(&self, server: ServerId) -> bool {
+        self.target.is_empty()
+            || self.target.contains(&server)
+            || self.members().any(|member| member == server)
+    }
+
+    /// Whether the room has reported that it is on its target servers.
+    pub(crate) fn has_arrived(&self) -> bool {
+        self.is_reported
+            && self.status.members.len() == self.target.len()
+            && self.members().all(|member| self.target.contains(&member))
+    }
+
+    /// Returns the number of players at a session time, with those that quick match has just sent.
+    pub(super) fn expected_players(&self, now: Micros) -> u32 {
+        let (reserved, at) = self.reserved;
+        self.status.players.max(if now < at + RESERVATION_TIME {
+            reserved
+        } else {
+            0
+        })
+    }
+
+    /// Returns the room's share of a server's load.
+    pub(super) const fn weight(&self) -> u32 {
+        if self.status.players > 0 {
+            IN_PLAY_WEIGHT
+        } else {
+            1
+        }
+    }
+}

@@ -1,0 +1,414 @@
+//! The replicated state of the directory. Every server applies the same changes to its own copy.
+
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    sync::Arc,
+};
+
+use synced_protocol::{
+    id::{GroupId, ServerId, mix},
+    limits::MAX_LISTED_ROOMS,
+    message::{Game, JoinKeyHash},
+    room::{RoomCode, RoomFilter, RoomInfo},
+    time::Micros,
+};
+
+use super::{
+    change::{DirectoryChange, DirectoryPart, OpenRequest, RoomSearch},
+    record::{RoomRecord, RoomSettings, RoomStatus, ServerRecord},
+};
+use crate::gateway::attempts::Requester;
+
+/// The number of closed rooms whose codes are remembered, to tell them from mistyped codes.
+const CLOSED_CODES_MAX: usize = 4_096;
+/// The number of rooms per part of a snapshot. A record has at most about 1,500 bytes.
+const PART_ROOMS: usize = 32;
+
+/// The result of an [`OpenRequest`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Opened {
+    Created(GroupId),
+    Found(GroupId),
+    /// No room was found, and the request or a limit forbids creating one.
+    Nothing,
+}
+
+/// The part of the directory that a change has affected.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Applied {
+    Servers,
+    Room(GroupId),
+    Open(JoinKeyHash, Opened),
+}
+
+/// The summed weights of the rooms that a server should hold, and of those that it should lead.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+pub(super) struct RoomLoad {
+    pub(super) replicas: u32,
+    pub(super) leaders: u32,
+}
+
+#[derive(Debug)]
+pub(crate) struct DirectoryState {
+    servers: BTreeMap<ServerId, ServerRecord>,
+    rooms: BTreeMap<GroupId, Arc<RoomRecord>>,
+    next_room: GroupId,
+    closed: VecDeque<RoomCode>,
+    index: RoomIndex,
+    loads: BTreeMap<ServerId, RoomLoad>,
+}
+
+/// Finds rooms by their settings.
+#[derive(Debug, Default)]
+struct RoomIndex {
+    by_code: BTreeMap<RoomCode, GroupId>,
+    by_request: BTreeMap<JoinKeyHash, GroupId>,
+    by_name: BTreeSet<(String, GroupId)>,
+    by_creator: BTreeSet<(Requester, GroupId)>,
+    public: BTreeSet<GroupId>,
+}
+
+impl RoomIndex {
+    fn insert(&mut self, id: GroupId, settings: &RoomSettings) {
+        self.by_code.insert(settings.info.code, id);
+        self.by_request.insert(settings.request, id);
+        self.by_name
+            .extend(settings.is_named.then(|| (settings.info.name.clone(), id)));
+        self.by_creator
+            .extend(settings.creator.map(|creator| (creator, id)));
+        self.public.extend(settings.info.is_public.then_some(id));
+    }
+
+    fn remove(&mut self, id: GroupId, settings: &RoomSettings) {
+        self.by_code.remove(&settings.info.code);
+        self.by_request.remove(&settings.request);
+        self.by_name.remove(&(settings.info.name.clone(), id));
+        if let Some(creator) = settings.creator {
+            self.by_creator.remove(&(creator, id));
+        }
+        self.public.remove(&id);
+    }
+}
+
+// Queries.
+impl DirectoryState {
+    pub(crate) fn servers(&self) -> impl Iterator<Item = (ServerId, &ServerRecord)> {
+        self.servers.iter().map(|(id, server)| (*id, server))
+    }
+
+    pub(crate) fn server(&self, id: ServerId) -> Option<&ServerRecord> {
+        self.servers.get(&id)
+    }
+
+    pub(crate) fn room(&self, id: GroupId) -> Option<&RoomRecord> {
+        self.rooms.get(&id).map(Arc::as_ref)
+    }
+
+    /// Returns the rooms with ids from `first`, in order.
+    pub(crate) fn rooms_from(&self, first: GroupId) -> impl Iterator<Item = &RoomRecord> {
+        self.rooms.range(first..).map(|(_, room)| room.as_ref())
+    }
+
+    /// Returns the number of rooms other than the default room.
+    pub(crate) fn room_count(&self) -> usize {
+        self.index.by_code.len()
+    }
+
+    pub(crate) fn by_code(&self, code: RoomCode) -> Option<&RoomRecord> {
+        self.room(*self.index.by_code.get(&code)?)
+    }
+
+    pub(crate) fn by_request(&self, request: JoinKeyHash) -> Option<&RoomRecord> {
+        self.room(*self.index.by_request.get(&request)?)
+    }
+
+    /// Returns the rooms of all games that can be found by this name, the oldest first.
+    pub(crate) fn by_name(&self, name: &str) -> impl Iterator<Item = (GroupId, &RoomSettings)> {
+        let ids = (name.to_owned(), GroupId(0))..=(name.to_owned(), GroupId(u32::MAX));
+        let rooms = self.index.by_name.range(ids);
+        rooms.filter_map(|(_, id)| Some((*id, self.room(*id)?.settings.as_deref()?)))
+    }
+
+    pub(crate) fn was_closed(&self, code: RoomCode) -> bool {
+        self.closed.contains(&code)
+    }
+
+    /// Returns the fullest public rooms of a game that match a filter.
+    pub(crate) fn list(&self, game: &Game, filter: &RoomFilter) -> Vec<RoomInfo> {
+        let mut rooms: Vec<_> = self
+            .public(game, filter)
+            .filter(|(room, info)| !filter.has_space || room.status.players < info.players_max)
+            .map(|(room, _)| room)
+            .collect();
+        rooms.sort_by_key(|room| Reverse(room.status.players));
+        rooms
+            .into_iter()
+            .take(MAX_LISTED_ROOMS)
+            .filter_map(RoomRecord::info)
+            .collect()
+    }
+
+    fn public(
+        &self,
+        game: &Game,
+        filter: &RoomFilter,
+    ) -> impl Iterator<Item = (&RoomRecord, &RoomInfo)> {
+        self.index.public.iter().filter_map(move |id| {
+            let room = self.room(*id)?;
+            let settings = room.settings.as_ref()?;
+            (settings.game == *game && filter.matches(&settings.info))
+                .then_some((room, &settings.info))
+        })
+    }
+
+    pub(super) fn load(&self, server: ServerId) -> RoomLoad {
+        self.loads.get(&server).copied().unwrap_or_default()
+    }
+
+    pub(super) fn is_in_region(&self, server: ServerId, region: &str) -> bool {
+        self.server(server)
+            .is_some_and(|server| server.region == region)
+    }
+}
+
+// Changes.
+impl DirectoryState {
+    /// Creates a directory with only the default room.
+    pub(super) fn new() -> Self {
+        let mut state = Self {
+            servers: BTreeMap::new(),
+            rooms: BTreeMap::new(),
+            next_room: GroupId::FIRST_ROOM,
+            closed: VecDeque::new(),
+            index: RoomIndex::default(),
+            loads: BTreeMap::new(),
+        };
+        state.insert(RoomRecord::new(GroupId::DEFAULT_ROOM, None, Vec::new()));
+        state
+    }
+
+    /// Applies a change that was appended at session time `now`.
+    pub(super) fn apply(&mut self, now: Micros, change: DirectoryChange) -> Applied {
+        match change {
+            DirectoryChange::SetServers(servers) => {
+                self.set_servers(servers);
+                Applied::Servers
+            }
+            DirectoryChange::ForgetServer(server) => {
+                self.servers.remove(&server);
+                Applied::Servers
+            }
+            DirectoryChange::Open(request) => {
+                Applied::Open(request.settings.request, self.open(now, *request))
+            }
+            DirectoryChange::Report(room, status) => self.update(room, |room| report(room, status)),
+            DirectoryChange::Place {
+                room,
+                target,
+                is_pinned,
+            } => self.update(room, |room| {
+                if !target.is_empty() {
+                    (room.target, room.is_pinned) = (target, is_pinned);
+                    (room.is_reported, room.is_original) = (false, false);
+                }
+            }),
+            DirectoryChange::SetDamaged {
+                room,
+                server,
+                is_damaged,
+            } => self.update(room, |room| {
+                room.damaged.retain(|damaged| *damaged != server);
+                room.damaged.extend(is_damaged.then_some(server));
+            }),
+            DirectoryChange::Upgrade { room, version } => self.update(room, |room| {
+                if let Some(settings) = room.settings.as_mut().filter(|_| room.status.players == 0)
+                {
+                    Arc::make_mut(settings).game.version = version;
+                }
+            }),
+            DirectoryChange::Close(room) => {
+                self.close(room);
+                Applied::Room(room)
+            }
+        }
+    }
+
+    fn set_servers(&mut self, servers: Vec<ServerRecord>) {
+        self.servers.extend(
+            servers
+                .into_iter()
+                .map(|server| (server.address.peer.server, server)),
+        );
+    }
+
+    fn open(&mut self, now: Micros, request: OpenRequest) -> Opened {
+        let settings = &request.settings;
+        if let Some(room) = self.by_request(settings.request) {
+            return Opened::Found(room.id);
+        }
+        let found = match &request.search {
+            RoomSearch::None => None,
+            RoomSearch::ByName => self
+                .by_name(&settings.info.name)
+                .find(|(_, other)| other.game == settings.game)
+                .map(|(id, _)| id),
+            RoomSearch::ByFilter(filter) => self
+                .public(&settings.game, filter)
+                .filter(|(room, info)| {
+                    !info.has_password && room.expected_players(now) < info.players_max
+                })
+                .max_by_key(|(room, _)| (room.expected_players(now), Reverse(room.id)))
+                .map(|(room, _)| room.id),
+        };
+        let opened = found.map_or_else(|| self.create(request), Opened::Found);
+        if let Opened::Created(id) | Opened::Found(id) = opened {
+            self.update(id, |room| {
+                room.reserved = (room.expected_players(now).saturating_add(1), now)
+            });
+        }
+        opened
+    }
+
+    fn create(&mut self, request: OpenRequest) -> Opened {
+        let OpenRequest {
+            mut settings,
+            mut servers,
+            ..
+        } = request;
+        let owned = settings.creator.map(|creator| {
+            self.index
+                .by_creator
+                .range((creator, GroupId(0))..=(creator, GroupId(u32::MAX)))
+                .count()
+        });
+        if servers.is_empty()
+            || self.room_count() >= request.rooms_max as usize
+            || owned.is_some_and(|owned| owned >= request.rooms_per_creator_max as usize)
+            || self.next_room.0 == u32::MAX
+        {
+            return Opened::Nothing;
+        }
+        let id = self.next_room;
+        self.next_room.0 += 1;
+        // The request's hash makes the replacement as unpredictable as the original.
+        let mut seed = u128::from_le_bytes(settings.request.0) as u64;
+        while self.by_code(settings.info.code).is_some() {
+            seed = mix(seed.wrapping_add(1));
+            settings.info.code = RoomCode::from(seed as u32);
+        }
+        let is_remote = |server| !self.is_in_region(server, &settings.info.region);
+        // Ties are broken differently for each room, so that servers do not form fixed teams.
+        let shuffled = |server: ServerId| mix(u64::from(id.0) << 16 | u64::from(server.0));
+        servers.sort_by_cached_key(|replica| {
+            let server = replica.server();
+            (
+                is_remote(server),
+                self.load(server).replicas,
+                shuffled(server),
+            )
+        });
+        servers.truncate(settings.replicas.max(1).into());
+        servers.sort_by_key(|replica| {
+            (
+                is_remote(replica.server()),
+                self.load(replica.server()).leaders,
+            )
+        });
+        self.insert(RoomRecord::new(id, Some(Arc::new(settings)), servers));
+        Opened::Created(id)
+    }
+
+    fn close(&mut self, id: GroupId) {
+        let Some(settings) = self.room(id).and_then(|room| room.settings.clone()) else {
+            return;
+        };
+        if let Some(room) = self.rooms.remove(&id) {
+            count(&mut self.loads, &room, u32::wrapping_sub);
+        }
+        self.index.remove(id, &settings);
+        if self.closed.len() == CLOSED_CODES_MAX {
+            self.closed.pop_front();
+        }
+        self.closed.push_back(settings.info.code);
+    }
+
+    fn insert(&mut self, room: RoomRecord) {
+        if let Some(settings) = &room.settings {
+            self.index.insert(room.id, settings);
+        }
+        count(&mut self.loads, &room, u32::wrapping_add);
+        self.rooms.insert(room.id, Arc::new(room));
+    }
+
+    /// Changes a room in a way that does not affect the index.
+    fn update(&mut self, id: GroupId, change: impl FnOnce(&mut RoomRecord)) -> Applied {
+        if let Some(room) = self.rooms.get_mut(&id) {
+            count(&mut self.loads, room, u32::wrapping_sub);
+            change(Arc::make_mut(room));
+            count(&mut self.loads, room, u32::wrapping_add);
+        }
+        Applied::Room(id)
+    }
+}
+
+// Snapshots.
+impl DirectoryState {
+    /// Returns the parts of a snapshot. Later changes do not affect them.
+    pub(super) fn parts(&self) -> impl Iterator<Item = DirectoryPart> + Send + use<> {
+        let head = DirectoryPart::Head {
+            next_room: self.next_room,
+            servers: self.servers.values().cloned().collect(),
+            closed: self.closed.iter().copied().collect(),
+        };
+        let mut rooms = self.rooms.values().cloned().collect::<Vec<_>>().into_iter();
+        let rooms = std::iter::from_fn(move || {
+            let part: Vec<_> = rooms
+                .by_ref()
+                .take(PART_ROOMS)
+                .map(Arc::unwrap_or_clone)
+                .collect();
+            (!part.is_empty()).then_some(DirectoryPart::Rooms(part))
+        });
+        std::iter::once(head).chain(rooms)
+    }
+
+    /// Adds a part of a snapshot to a new directory.
+    pub(super) fn restore(&mut self, part: DirectoryPart) {
+        match part {
+            DirectoryPart::Head {
+                next_room,
+                servers,
+                closed,
+            } => {
+                (self.next_room, self.closed) = (next_room, closed.into());
+                self.set_servers(servers);
+            }
+            DirectoryPart::Rooms(rooms) => rooms.into_iter().for_each(|room| self.insert(room)),
+        }
+    }
+}
+
+fn count(loads: &mut BTreeMap<ServerId, RoomLoad>, room: &RoomRecord, add: fn(u32, u32) -> u32) {
+    for (position, server) in room.target.iter().enumerate() {
+        let load = loads.entry(*server).or_default();
+        load.replicas = add(load.replicas, room.weight());
+        if position == 0 {
+            load.leaders = add(load.leaders, room.weight());
+        }
+    }
+}
+
+/// Ignores a report that a later one has overtaken.
+fn report(room: &mut RoomRecord, status: RoomStatus) {
+    if (status.term, status.index) < (room.status.term, room.status.index) {
+        return;
+    }
+    let before = &room.status.members;
+    room.is_original &= status.members.len() == before.len()
+        && status.members.iter().all(|member| before.contains(member));
+    (room.status, room.is_reported) = (status, true);
+    if room.target.is_empty() {
+        room.target = room.members().collect();
+    }
+}

@@ -1,0 +1,371 @@
+//! Finds the room that a client asks for, in steps, because it may have to wait for the directory.
+
+use synced_protocol::{
+    id::GroupId,
+    limits::MAX_GAME_BYTES,
+    message::{Game, Hello, JoinKeyHash, NetworkHash, Refusal, RoomQuery, SignedToken},
+    room::{RoomCode, RoomInfo, RoomRefusal, RoomRequest},
+    time::Micros,
+};
+
+use super::open_request::{open_request, search_and_options};
+use crate::{
+    directory::{
+        self,
+        change::{DirectoryChange, RoomSearch},
+        record::RoomRecord,
+        state::Opened,
+    },
+    gateway::{
+        admission::{Grant, TokenVerdict},
+        attempts::{Attempt, Requesters},
+        event::ClientEvent,
+    },
+    room::{hash_join_key, is_resume_token},
+    rooms::io::ServerIo,
+};
+
+/// How long a server waits for a code to appear in its copy of the directory, which may lag.
+const UNKNOWN_CODE_WAIT: Micros = Micros::from_millis(200);
+/// The time after which a request to the directory is repeated.
+const RESUBMIT_INTERVAL: Micros = Micros::from_millis(200);
+
+/// The answer to an inquiry.
+#[derive(Debug)]
+pub(super) enum Answer {
+    Room(GroupId),
+    List(Vec<RoomInfo>),
+}
+
+/// Why an inquiry has no answer.
+#[derive(Debug)]
+pub(super) enum Obstacle {
+    /// The inquiry must be repeated later.
+    Pending,
+    /// The refusal, and details for the log.
+    Refused(Refusal, String),
+}
+
+impl From<RoomRefusal> for Obstacle {
+    fn from(refusal: RoomRefusal) -> Self {
+        Refusal::Room(refusal).into()
+    }
+}
+
+impl From<Refusal> for Obstacle {
+    fn from(refusal: Refusal) -> Self {
+        Self::Refused(refusal, String::new())
+    }
+}
+
+/// The progress of one client's request.
+#[derive(Debug)]
+pub(super) struct Inquiry {
+    network: NetworkHash,
+    started_at: Micros,
+    /// The claims of the client's token, once it is verified.
+    grant: Option<Grant>,
+    has_paid_for_guess: bool,
+    opening: Option<Opening>,
+    resubmit_at: Micros,
+}
+
+/// A request that the directory's log must decide.
+#[derive(Debug)]
+struct Opening {
+    key: JoinKeyHash,
+    change: DirectoryChange,
+    /// The reason why no room may be created, if there is one.
+    forbidden: Option<RoomRefusal>,
+    result: Option<Opened>,
+}
+
+impl Inquiry {
+    pub(super) const fn new(now: Micros, network: NetworkHash) -> Self {
+        Self {
+            network,
+            started_at: now,
+            grant: None,
+            has_paid_for_guess: false,
+            opening: None,
+            resubmit_at: now,
+        }
+    }
+
+    pub(super) const fn started_at(&self) -> Micros {
+        self.started_at
+    }
+
+    /// Takes note of a decision of the directory, if it concerns this inquiry.
+    pub(super) fn on_decided(&mut self, key: JoinKeyHash, opened: Opened, io: &mut ServerIo<'_>) {
+        let who = self.requesters();
+        if let Some(opening) = self
+            .opening
+            .as_mut()
+            .filter(|opening| opening.key == key && opening.result.is_none())
+        {
+            opening.result = Some(opened);
+            if opening.forbidden.is_none() && matches!(opened, Opened::Found(_)) {
+                io.port.attempts_mut().refund(who, Attempt::Create);
+            }
+        }
+    }
+
+    /// Advances the inquiry as far as possible. It can be called any number of times.
+    pub(super) fn advance(
+        &mut self,
+        event: &ClientEvent,
+        io: &mut ServerIo<'_>,
+    ) -> Result<Answer, Obstacle> {
+        let is_default = match event {
+            ClientEvent::Hello(_, hello) => hello.room == RoomRequest::Default,
+            event => matches!(event, ClientEvent::Watch(_, None)),
+        };
+        match event {
+            _ if is_default => Ok(Answer::Room(GroupId::DEFAULT_ROOM)),
+            _ if !io.config.rooms.is_enabled => Err(RoomRefusal::Disabled.into()),
+            ClientEvent::Hello(_, hello) => self.find_room(hello, io).map(Answer::Room),
+            ClientEvent::Watch(_, Some(code)) => {
+                Ok(Answer::Room(self.look_up(*code, None, io)?.id))
+            }
+            ClientEvent::ListRooms(_, query) => self.list(query, io).map(Answer::List),
+            _ => Err(RoomRefusal::Unavailable.into()),
+        }
+    }
+
+    fn list(
+        &mut self,
+        query: &RoomQuery,
+        io: &mut ServerIo<'_>,
+    ) -> Result<Vec<RoomInfo>, Obstacle> {
+        check_game(&query.game, io)?;
+        query.filter.check().map_err(RoomRefusal::Invalid)?;
+        self.verify(&query.token, io)?;
+        self.charge(Attempt::Search, io)?;
+        Ok(io.directory.state().list(&query.game, &query.filter))
+    }
+
+    fn find_room(&mut self, hello: &Hello, io: &mut ServerIo<'_>) -> Result<GroupId, Obstacle> {
+        let state = io.directory.state();
+        if let (RoomRequest::Code { code, .. }, Some(resume)) = (&hello.room, hello.resume) {
+            // A player of the room is no guesser, whatever its neighbors on the network have done.
+            if let Some(room) = state
+                .by_code(*code)
+                .filter(|room| is_resume_token(io.secret.for_room(room.id), resume.token))
+            {
+                return Ok(room.id);
+            }
+        } else {
+            check_game(&hello.game, io)?;
+            self.verify(&hello.token, io)?;
+        }
+        let room = match &hello.room {
+            RoomRequest::Code { code, .. } => self.look_up(*code, Some(&hello.game), io)?,
+            _ => self.find_or_create(hello, io)?,
+        };
+        self.upgrade(room, &hello.game, io)?;
+        Ok(room.id)
+    }
+
+    /// Finds a room by its code. The guess is charged in advance, so that guesses cannot be made in
+    /// parallel.
+    fn look_up<'a>(
+        &mut self,
+        code: RoomCode,
+        game: Option<&Game>,
+        io: &mut ServerIo<'a>,
+    ) -> Result<&'a RoomRecord, Obstacle> {
+        if !self.has_paid_for_guess {
+            self.charge(Attempt::Guess, io)?;
+            self.has_paid_for_guess = true;
+        }
+        let state = io.directory.state();
+        let is_visible = |room: &&RoomRecord| {
+            game.zip(room.settings.as_ref())
+                .is_none_or(|(game, room)| game.name == room.game.name)
+        };
+        if let Some(room) = state.by_code(code).filter(is_visible) {
+            self.has_paid_for_guess = false;
+            io.port
+                .attempts_mut()
+                .refund(self.requesters(), Attempt::Guess);
+            return Ok(room);
+        }
+        let may_lag = io.now < self.started_at + UNKNOWN_CODE_WAIT
+            || io.cluster.directory().leader().is_none();
+        if state.was_closed(code) {
+            Err(RoomRefusal::Closed.into())
+        } else if io.cluster.is_clustered() && may_lag {
+            Err(Obstacle::Pending)
+        } else {
+            Err(RoomRefusal::UnknownCode.into())
+        }
+    }
+
+    fn find_or_create<'a>(
+        &mut self,
+        hello: &Hello,
+        io: &mut ServerIo<'a>,
+    ) -> Result<&'a RoomRecord, Obstacle> {
+        let (state, key) = (io.directory.state(), hash_join_key(hello.key));
+        if let Some(room) = state.by_request(key) {
+            return Ok(room);
+        }
+        if let RoomRequest::JoinOrCreate(options) = &hello.room {
+            let is_reachable =
+                |game: &Game| *game == hello.game || is_outdated(game, &hello.game, io);
+            if let Some(room) = state
+                .by_name(&options.name)
+                .find(|(_, room)| is_reachable(&room.game))
+                .and_then(|(id, _)| state.room(id))
+            {
+                return Ok(room);
+            }
+        }
+        let opening = match self.opening.take() {
+            Some(opening) => opening,
+            None => self.begin_opening(hello, key, io)?,
+        };
+        let (result, forbidden, change) =
+            (opening.result, opening.forbidden, opening.change.clone());
+        self.opening = Some(opening);
+        match result {
+            Some(Opened::Created(id) | Opened::Found(id)) => {
+                Ok(state.room(id).ok_or(RoomRefusal::Closed)?)
+            }
+            Some(Opened::Nothing) => Err(forbidden.unwrap_or(RoomRefusal::TooManyRooms).into()),
+            None => Err(self.submit(change, io)),
+        }
+    }
+
+    fn begin_opening(
+        &self,
+        hello: &Hello,
+        key: JoinKeyHash,
+        io: &mut ServerIo<'_>,
+    ) -> Result<Opening, Obstacle> {
+        let (search, options) = search_and_options(&hello.room)
+            .ok_or(RoomRefusal::UnknownCode)?
+            .map_err(RoomRefusal::Invalid)?;
+        let mut request =
+            open_request(key, &hello.game, search, options, io).map_err(RoomRefusal::Invalid)?;
+        // A server that has not joined its cluster yet knows no servers.
+        if request.servers.is_empty() {
+            return Err(Obstacle::Pending);
+        }
+        self.charge(Attempt::Search, io)?;
+        let may_create = self
+            .grant
+            .as_ref()
+            .is_some_and(|grant| grant.may_create_rooms);
+        let forbidden = if may_create {
+            self.charge(Attempt::Create, io).err()
+        } else {
+            Some(RoomRefusal::NotAllowed)
+        };
+        if let Some(refusal) = forbidden {
+            if !matches!(request.search, RoomSearch::ByFilter(_)) {
+                return Err(refusal.into());
+            }
+            request.servers.clear();
+        }
+        request.settings.creator = self.requesters().first();
+        Ok(Opening {
+            key,
+            change: DirectoryChange::Open(Box::new(request)),
+            forbidden,
+            result: None,
+        })
+    }
+
+    /// Hands an empty saved room to the client's version, if the server no longer carries the room's.
+    fn upgrade(
+        &mut self,
+        room: &RoomRecord,
+        game: &Game,
+        io: &mut ServerIo<'_>,
+    ) -> Result<(), Obstacle> {
+        let is_outdated = room
+            .settings
+            .as_ref()
+            .is_some_and(|settings| is_outdated(&settings.game, game, io));
+        if is_outdated && room.status.players == 0 && self.grant.is_some() {
+            return Err(self.submit(
+                DirectoryChange::Upgrade {
+                    room: room.id,
+                    version: game.version.clone(),
+                },
+                io,
+            ));
+        }
+        Ok(())
+    }
+
+    fn submit(&mut self, change: DirectoryChange, io: &mut ServerIo<'_>) -> Obstacle {
+        if self.resubmit_at <= io.now && io.cluster.directory().leader().is_some() {
+            self.resubmit_at = io.now + RESUBMIT_INTERVAL;
+            directory::submit(io.now, change, io.cluster);
+        }
+        Obstacle::Pending
+    }
+
+    /// Verifies the token and the bans, once.
+    fn verify(&mut self, token: &SignedToken, io: &mut ServerIo<'_>) -> Result<(), Obstacle> {
+        if self.grant.is_some() {
+            return Ok(());
+        }
+        let grant = match io.port.admission_mut().verify(&token.0, None) {
+            TokenVerdict::Valid(grant) => grant,
+            TokenVerdict::Refused { fault, detail } => {
+                return Err(Obstacle::Refused(Refusal::Token(fault), detail));
+            }
+            TokenVerdict::Undecided => return Err(Obstacle::Pending),
+        };
+        let (now, account) = (
+            io.cluster.session_time(io.now),
+            grant.admission.map(|admission| admission.account),
+        );
+        if let Some(ban) = io.port.bans().find(now, account, self.network) {
+            return Err(ban.refusal(now).into());
+        }
+        self.grant = Some(*grant);
+        Ok(())
+    }
+
+    fn requesters(&self) -> Requesters {
+        let admission = self.grant.as_ref().and_then(|grant| grant.admission);
+        Requesters::new(admission.map(|admission| admission.account), self.network)
+    }
+
+    fn charge(&self, attempt: Attempt, io: &mut ServerIo<'_>) -> Result<(), RoomRefusal> {
+        let is_allowed = io
+            .port
+            .attempts_mut()
+            .take(io.now, self.requesters(), attempt);
+        is_allowed.then_some(()).ok_or(RoomRefusal::TooManyAttempts)
+    }
+}
+
+/// Checks that the server carries a client's game in the client's version.
+fn check_game(game: &Game, io: &ServerIo<'_>) -> Result<(), Refusal> {
+    if game.name.len().max(game.version.len()) > MAX_GAME_BYTES {
+        return Err(Refusal::NameTooLong);
+    }
+    if io.config.games().any(|carried| carried == game) {
+        return Ok(());
+    }
+    let nearest = io
+        .config
+        .games()
+        .filter(|carried| carried.name == game.name)
+        .last();
+    Err(Refusal::Game {
+        server: nearest.unwrap_or(&io.config.game).clone(),
+        client: game.clone(),
+    })
+}
+
+/// Whether `old` is a version of the game `new` that the server no longer carries.
+fn is_outdated(old: &Game, new: &Game, io: &ServerIo<'_>) -> bool {
+    old.name == new.name && io.config.games().all(|carried| carried != old)
+}

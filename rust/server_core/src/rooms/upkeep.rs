@@ -1,0 +1,383 @@
+//! Keeps a loaded room in step with the directory: its members, its leader, its reports, and its
+//! end once it is empty.
+
+use synced_consensus::{Pace, TargetMembers};
+use synced_protocol::{
+    id::{GroupId, ServerId},
+    store::MemberAddress,
+    time::Micros,
+};
+
+use crate::{
+    directory::{
+        self,
+        change::DirectoryChange,
+        record::{RoomRecord, RoomStatus},
+    },
+    room::{Room, io::RoomIo},
+};
+
+/// The time after which a request to the directory, or a change of members or leader, is repeated.
+const RETRY_INTERVAL: Micros = Micros::from_millis(200);
+/// A room is in play until it has had no commit and no live data for this long.
+const ACTIVITY_WINDOW: Micros = Micros::from_secs(2);
+/// A room that was just opened expects a player, so it does not become dormant for this long.
+const OPENING_TIME: Micros = Micros::from_secs(1);
+/// An empty persistent room is compacted after this time, so that it is ready to be unloaded.
+const COMPACTION_DELAY: Micros = Micros::from_secs(1);
+/// A persistent room that was loaded for a move or a backup is unloaded after this time.
+const UNVISITED_TIME: Micros = Micros::from_secs(2);
+/// A follower waits this long with unloading, until the leader has released it in Raft.
+const UNLOAD_DELAY: Micros = Micros::from_millis(20);
+/// Leadership returns to a server once that has been connected for this long.
+const STABLE_TIME: Micros = Micros::from_secs(5);
+
+/// Whether a room stays in memory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[must_use]
+pub(super) enum Residence {
+    Loaded,
+    Unloaded,
+}
+
+/// The counts whose change makes a check due.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+struct Occupancy {
+    /// The players in the world.
+    players: usize,
+    has_local_players: bool,
+    has_connections: bool,
+}
+
+#[derive(Debug)]
+pub(super) struct Upkeep {
+    opened_at: Micros,
+    check_at: Option<Micros>,
+    occupancy: Occupancy,
+    /// The room's activity counter at the start of the current window.
+    activity: u64,
+    /// The end of the current window, while the room is in play.
+    active_until: Option<Micros>,
+    empty_since: Option<Micros>,
+    was_visited: bool,
+    /// The time from which this follower tries to unload the room, as its leader did.
+    unload_at: Option<Micros>,
+    /// The last report, and the time at which it is repeated.
+    reported: Option<(RoomStatus, Micros)>,
+}
+
+impl Upkeep {
+    pub(super) fn new(now: Micros) -> Self {
+        Self {
+            opened_at: now,
+            check_at: Some(now),
+            occupancy: Occupancy::default(),
+            activity: 0,
+            active_until: None,
+            empty_since: None,
+            was_visited: false,
+            unload_at: None,
+            reported: None,
+        }
+    }
+
+    pub(super) const fn deadline(&self) -> Option<Micros> {
+        self.check_at
+    }
+
+    pub(super) const fn is_active(&self) -> bool {
+        self.active_until.is_some()
+    }
+
+    /// Makes a check due at `at`, or earlier.
+    pub(super) fn check_by(&mut self, at: Micros) {
+        self.check_at = Some(self.check_at.map_or(at, |known| known.min(at)));
+    }
+
+    /// Handles a change of the room's leader or members.
+    pub(super) fn on_group_changed(&mut self, now: Micros) {
+        self.unload_at = None;
+        self.check_by(now);
+    }
+
+    /// Treats the room as if it had just been opened.
+    pub(super) fn keep_awake(&mut self, now: Micros) {
+        self.opened_at = now;
+        self.check_by(now);
+    }
+
+    pub(super) fn on_leader_unloaded(&mut self, now: Micros) {
+        self.unload_at = Some(now + UNLOAD_DELAY);
+        self.check_by(now);
+    }
+
+    /// Returns whether a check is due. This runs after each event of the room.
+    pub(super) fn is_due(&mut self, room: &Room, io: &RoomIo<'_>) -> bool {
+        let occupancy = Occupancy {
+            players: room.world().players().len(),
+            has_local_players: io.gateway.player_count() > 0,
+            has_connections: io.gateway.connections().len() > 0,
+        };
+        std::mem::replace(&mut self.occupancy, occupancy) != occupancy
+            || self.check_at.is_some_and(|at| at <= io.now)
+            || !self.is_active() && room.activity() != self.activity && io.cluster.is_clustered()
+    }
+
+    /// Does the work that is due. `others_active` tells whether other rooms on this server are in
+    /// play.
+    pub(super) fn check(
+        &mut self,
+        room: &mut Room,
+        record: &RoomRecord,
+        others_active: bool,
+        io: &mut RoomIo<'_>,
+    ) -> Residence {
+        self.check_at = None;
+        if io.cluster.is_clustered() {
+            self.set_pace(room, record, others_active, io);
+            vacate_if_leaving(room, record, io);
+        }
+        let is_settled = io.cluster.is_leader() && self.lead(record, io);
+        if self.occupancy.players > 0
+            || self.occupancy.has_local_players
+            || room.is_restoring(io.now)
+        {
+            (self.empty_since, self.unload_at, self.was_visited) = (None, None, true);
+            if room.is_restoring(io.now) {
+                self.retry(io);
+            }
+            return Residence::Loaded;
+        }
+        if record.id == GroupId::DEFAULT_ROOM {
+            return Residence::Loaded;
+        }
+        let empty_since = *self.empty_since.get_or_insert_with(|| {
+            room.release_buffers();
+            io.now
+        });
+        if record.is_persistent() {
+            return self.unload(empty_since, is_settled, io);
+        }
+        if io.cluster.is_leader() && self.has_reached(empty_since + io.config.rooms.close_after, io)
+        {
+            directory::submit(io.now, DirectoryChange::Close(record.id), io.cluster);
+            self.retry(io);
+        }
+        Residence::Loaded
+    }
+
+    /// Returns whether a time has come. If not, a check is scheduled for it.
+    fn has_reached(&mut self, at: Micros, io: &RoomIo<'_>) -> bool {
+        if io.now < at {
+            self.check_by(at);
+        }
+        io.now >= at
+    }
+
+    /// Schedules another check. The delay varies by room, so that rooms do not act all at once.
+    fn retry(&mut self, io: &RoomIo<'_>) {
+        self.check_by(
+            io.now + RETRY_INTERVAL + Micros::from_millis((io.cluster.id().0 % 200).into()),
+        );
+    }
+
+    /// Chooses how closely the replicas watch the room's leader. The fastest pace costs a packet
+    /// per tick and pair of servers, which is affordable only while few servers lead.
+    fn set_pace(
+        &mut self,
+        room: &Room,
+        record: &RoomRecord,
+        others_active: bool,
+        io: &mut RoomIo<'_>,
+    ) {
+        if self.active_until.is_none_or(|until| until <= io.now) {
+            let is_active = std::mem::replace(&mut self.activity, room.activity()) != self.activity;
+            self.active_until = is_active.then_some(io.now + ACTIVITY_WINDOW);
+        }
+        if let Some(until) = self.active_until {
+            self.check_by(until);
+        }
+        let is_used = self.occupancy.players > 0 || self.occupancy.has_connections;
+        let pace = if is_used && self.is_active() {
+            if others_active {
+                Pace::Active
+            } else {
+                Pace::Fast
+            }
+        } else if is_used
+            || record.id == GroupId::DEFAULT_ROOM
+            || !record.has_arrived()
+            || !self.has_reached(self.opened_at + OPENING_TIME, io)
+        {
+            Pace::Idle
+        } else {
+            Pace::Dormant
+        };
+        io.cluster.consensus_mut().set_pace(record.id, io.now, pace);
+    }
+
+    /// Does the leader's work. Returns whether the room is where the directory wants it, and the
+    /// directory knows that.
+    fn lead(&mut self, record: &RoomRecord, io: &mut RoomIo<'_>) -> bool {
+        let membership = io.cluster.membership();
+        let is_stable = membership.members().are_settled();
+        let is_placed = record.target.is_empty()
+            || is_stable && membership.has_voters(&record.target) && has_current_addresses(io);
+        if !is_placed {
+            let target = TargetMembers {
+                voters: record.target.clone(),
+                learners: Vec::new(),
+                addresses: addresses(record, io),
+            };
+            io.cluster.change_members(record.id, target);
+        }
+        let is_reported = is_stable && self.report(record, io);
+        if !(is_placed && is_reported) || hand_over(record, self.occupancy.players, io) {
+            self.retry(io);
+        }
+        is_placed && is_reported
+    }
+
+    /// Returns whether the directory has the room's status. If not, the status is reported.
+    fn report(&mut self, record: &RoomRecord, io: &mut RoomIo<'_>) -> bool {
+        let members = &io.cluster.membership().members().voters;
+        // Nothing lists the default room, so its players need no log entries in the directory.
+        let players = if record.settings.is_some() {
+            self.occupancy.players as u32
+        } else {
+            0
+        };
+        let is_current = |status: &RoomStatus| {
+            status.players == players
+                && status.members.len() == members.len()
+                && members.iter().all(|member| status.members.contains(member))
+        };
+        if record.is_reported && is_current(&record.status) {
+            self.reported = None;
+            return true;
+        }
+        let is_on_its_way = self
+            .reported
+            .as_ref()
+            .is_some_and(|(status, until)| io.now < *until && is_current(status));
+        if let Some(position) = io
+            .cluster
+            .consensus()
+            .position(record.id)
+            .filter(|_| !is_on_its_way)
+        {
+            let index = position.last_led.unwrap_or(position.applied);
+            let status = RoomStatus {
+                members: members.clone(),
+                term: position.term,
+                index,
+                players,
+            };
+            directory::submit(
+                io.now,
+                DirectoryChange::Report(record.id, status.clone()),
+                io.cluster,
+            );
+            self.reported = Some((status, io.now + RETRY_INTERVAL));
+        }
+        false
+    }
+
+    /// Compacts an empty persistent room, and unloads it when its time has come.
+    fn unload(&mut self, empty_since: Micros, is_settled: bool, io: &mut RoomIo<'_>) -> Residence {
+        let (id, delay) = (io.cluster.id(), io.config.rooms.unload_after);
+        let delay = if self.was_visited {
+            delay
+        } else {
+            delay.min(UNVISITED_TIME)
+        };
+        if self.unload_at.is_some()
+            || self.has_reached(empty_since + COMPACTION_DELAY.min(Micros(delay.0 / 2)), io)
+        {
+            if io.cluster.is_in_memory() {
+                return Residence::Loaded;
+            }
+            io.cluster.consensus_mut().compact(id);
+        }
+        let unload_at = self
+            .unload_at
+            .or(is_settled.then_some((empty_since + delay).max(self.opened_at + OPENING_TIME)));
+        if !unload_at.is_some_and(|at| self.has_reached(at, io)) {
+            return Residence::Loaded;
+        }
+        if !io.cluster.consensus_mut().unload_group(id) {
+            self.check_by(
+                io.now
+                    + if is_settled {
+                        RETRY_INTERVAL
+                    } else {
+                        UNLOAD_DELAY
+                    },
+            );
+            return Residence::Loaded;
+        }
+        if is_settled {
+            io.cluster.send_unload(io.now);
+        }
+        Residence::Unloaded
+    }
+}
+
+/// Sends the players to the replicas that stay, before this one stops receiving commits.
+fn vacate_if_leaving(room: &mut Room, record: &RoomRecord, io: &mut RoomIo<'_>) {
+    let membership = io.cluster.membership();
+    let stays = |server| record.target.contains(&server);
+    let is_leaving = !stays(membership.own_id())
+        && membership
+            .voters()
+            .any(|voter| stays(voter) && io.cluster.is_up(voter));
+    io.cluster.set_leaving(is_leaving);
+    if io.gateway.player_count() > 0 && io.cluster.group().is_vacating(io.cluster) {
+        room.redirect_all(io);
+    }
+}
+
+/// Transfers leadership from a drained server, or to the preferred leader of a room in play. Returns
+/// whether a transfer is still outstanding.
+fn hand_over(record: &RoomRecord, players: usize, io: &mut RoomIo<'_>) -> bool {
+    let own_id = io.cluster.membership().own_id();
+    let mut fit = record
+        .target
+        .iter()
+        .copied()
+        .filter(|server| io.cluster.is_up(*server) && !io.cluster.is_drained(*server));
+    let is_drained = io.cluster.is_drained(own_id);
+    let preferred = fit.next().filter(|server| {
+        is_drained || players > 0 && record.settings.is_some() && record.target[0] == *server
+    });
+    let Some((server, up_since)) =
+        preferred.and_then(|server| Some((server, io.cluster.up_since(server)?)))
+    else {
+        return false;
+    };
+    if is_drained || io.now >= up_since + STABLE_TIME {
+        // A failed transfer is repeated at the next check.
+        let _ = io.cluster.consensus_mut().transfer(record.id, Some(server));
+    }
+    true
+}
+
+/// Only the default room stores its members' addresses, because a directory is created from them
+/// after a restore.
+fn addresses(record: &RoomRecord, io: &RoomIo<'_>) -> Vec<MemberAddress> {
+    let of = |server: &ServerId| io.cluster.address_of(*server).cloned();
+    record
+        .target
+        .iter()
+        .filter(|_| record.id == GroupId::DEFAULT_ROOM)
+        .filter_map(of)
+        .collect()
+}
+
+fn has_current_addresses(io: &RoomIo<'_>) -> bool {
+    let is_current = |address: &MemberAddress| {
+        io.cluster.directory().addresses().contains(address)
+            || io.cluster.address_of(address.peer.server).is_none()
+    };
+    io.cluster.membership().addresses().iter().all(is_current)
+}
