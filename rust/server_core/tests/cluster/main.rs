@@ -30,6 +30,7 @@ mod members;
 mod rejections;
 mod requests;
 mod restart;
+mod rooms;
 mod time;
 mod tokens;
 mod wall_clock;

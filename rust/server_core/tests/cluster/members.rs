@@ -15,6 +15,7 @@ fn three_and_two_more() -> (Net, ServerId) {
     (1..=3).for_each(|id| net.start(server(id)));
     let leader = net.wait_for_leader();
     (4..=5).for_each(|id| net.start(server(id)));
+    net.run(Micros::from_millis(50));
     (net, leader)
 }
 
@@ -24,7 +25,7 @@ fn add_two(net: &mut Net, leader: ServerId) {
         { "server": 5, "peer": "peer5:1", "players": "play5:1" },
     ]});
     let answer = net.request(leader, &add.to_string());
-    assert_eq!(answer["ok"]["voters"], json!([1, 2, 3, 4, 5]), "{answer}");
+    assert_eq!(answer["ok"]["servers"], json!([1, 2, 3, 4, 5]), "{answer}");
 }
 
 #[test]
@@ -42,7 +43,7 @@ fn a_cluster_grows_and_shrinks_while_players_play() {
     let remove = r#"{"do":"remove","servers":[1,2]}"#;
     let leader = net.leader().unwrap();
     let answer = net.request(leader, remove);
-    assert_eq!(answer["ok"]["voters"], json!([3, 4, 5]), "{answer}");
+    assert_eq!(answer["ok"]["servers"], json!([3, 4, 5]), "{answer}");
     for number in 0..300 {
         net.propose(ann, set(cup, CONFIRMED, Value::Int(number)));
         net.run(Micros::from_millis(1));

@@ -55,6 +55,8 @@ pub struct Net {
     pub regions: BTreeMap<ServerId, RegionName>,
     /// Whether players connect from localhost, which is exempt from the per-IP limits.
     pub are_players_local: bool,
+    /// The address of all further players, if they share one.
+    pub player_address: Option<[u8; 4]>,
     incarnations: BTreeMap<ServerId, u32>,
     digests: Digests,
 }
@@ -135,6 +137,7 @@ impl Net {
             cluster: ClusterConfig::new("test", RaftConfig::new(ReplicaId(0))),
             regions: BTreeMap::new(),
             are_players_local: false,
+            player_address: None,
             incarnations: BTreeMap::new(),
             digests: Digests::default(),
         }
@@ -255,7 +258,9 @@ impl Net {
     pub fn begin_with(&mut self, config: SessionConfig, entry: Option<ServerId>) -> usize {
         let (name, index) = (config.player_name.clone(), self.clients().len());
         let session = Session::new(config, messages::key(&name), index as u64);
-        let address = if self.are_players_local {
+        let address = if let Some(address) = self.player_address {
+            address
+        } else if self.are_players_local {
             [127, 0, 0, 1]
         } else {
             [192, 0, 2, index as u8]

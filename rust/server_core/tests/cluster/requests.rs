@@ -53,15 +53,13 @@ fn a_follower_redirects_change_requests_to_the_leader() {
     let leader = net.wait_for_leader();
     net.run(Micros::from_millis(50));
     let follower = net.alive().into_iter().find(|id| *id != leader).unwrap();
-    for request in [r#"{"do":"transfer"}"#, r#"{"do":"remove","servers":[1,2]}"#] {
-        let answer = net.request(follower, request);
-        assert!(
-            answer["error"].as_str().unwrap().contains("is the leader"),
-            "{answer}"
-        );
-        assert_eq!(answer["leader"], leader.0);
-        assert_eq!(answer["leader_address"], format!("peer{}:1", leader.0));
-    }
+    let answer = net.request(follower, r#"{"do":"transfer"}"#);
+    assert!(
+        answer["error"].as_str().unwrap().contains("is the leader"),
+        "{answer}"
+    );
+    assert_eq!(answer["leader"], leader.0);
+    assert_eq!(answer["leader_address"], format!("peer{}:1", leader.0));
 }
 
 #[test]

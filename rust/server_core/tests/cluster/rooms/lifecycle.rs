@@ -1,0 +1,144 @@
+//! Closing, unloading, backing up and restoring rooms.
+
+use serde_json::json;
+use synced_client::{SessionConfig, event::EndReason};
+use synced_protocol::{
+    message::{Game, Refusal},
+    room::{RoomOptions, RoomRefusal},
+    time::Micros,
+    value::Value,
+};
+
+use super::{SECOND, by_code, cluster, in_room, persistent};
+use crate::{game, net::Net};
+
+const CLOSED: Refusal = Refusal::Room(RoomRefusal::Closed);
+
+fn with_short_delays(servers: u16) -> Net {
+    cluster(servers, |net| {
+        (net.config.rooms.close_after, net.config.rooms.unload_after) = (SECOND, SECOND)
+    })
+}
+
+fn restart(net: &mut Net) {
+    net.alive().into_iter().for_each(|id| net.kill(id));
+    net.start_all();
+    net.run(Micros::from_millis(500));
+}
+
+#[test]
+fn an_empty_room_closes_after_the_delay() {
+    let mut net = with_short_delays(3);
+    let (ann, _) = net.open_with_cup(RoomOptions::default());
+    let code = net.code(ann);
+    net.run(Micros::from_secs(2));
+    net.leave(ann);
+    net.run(Micros::from_millis(900));
+    assert_eq!(net.holders(code).len(), 3);
+    net.run(Micros::from_millis(300));
+    assert!(net.alive().into_iter().all(|id| net.stored_rooms(id) == 0));
+    assert_eq!(net.refusal(in_room("Bob", by_code(code))), CLOSED);
+}
+
+#[test]
+fn the_players_of_a_room_are_told_that_an_operator_closed_it() {
+    let mut net = cluster(3, |_| ());
+    let (ann, _) = net.open_with_cup(persistent());
+    net.operate(&json!({"do": "close_room", "room": net.code(ann).to_string()}));
+    net.run(Micros::from_millis(100));
+    assert_eq!(net.received(ann).ended, Some(EndReason::Refused(CLOSED)));
+}
+
+#[test]
+fn a_persistent_room_is_unloaded_and_returns_also_after_a_restart() {
+    for servers in [1, 3] {
+        let mut net = with_short_delays(servers);
+        let (mut player, cup) = net.open_with_cup(persistent());
+        let code = net.code(player);
+        for visit in 1..=2 {
+            net.leave(player);
+            net.run_until(Micros::from_secs(3), |net| net.holders(code).is_empty());
+            if visit == 2 {
+                restart(&mut net);
+                assert_eq!(net.holders(code), []);
+            }
+            player = net.enter(&format!("Visitor {visit}"), by_code(code));
+            assert_eq!(net.color(player, cup), Value::Int(visit));
+            net.take(player, cup);
+            net.paint(player, cup, visit + 1);
+        }
+    }
+}
+
+#[test]
+fn a_saved_room_passes_to_the_version_that_replaces_its_own() {
+    let mut net = with_short_delays(3);
+    let (ann, cup) = net.open_with_cup(persistent());
+    net.leave(ann);
+    net.run(Micros::from_millis(100));
+    let game = Game {
+        version: "2.0".to_owned(),
+        ..game()
+    };
+    net.config.game = game.clone();
+    restart(&mut net);
+    let bob = net.attempt(SessionConfig {
+        game,
+        ..in_room("Bob", by_code(net.code(ann)))
+    });
+    assert_eq!(net.received(bob).ended, None);
+    assert_eq!(net.color(bob, cup), Value::Int(1));
+}
+
+#[test]
+fn empty_rooms_cause_no_traffic() {
+    let mut net = cluster(3, |_| ());
+    let bytes_in_a_second = |net: &mut Net| {
+        let total = |net: &Net| -> usize {
+            net.running()
+                .flat_map(|(_, server, _)| &server.sent)
+                .map(|(_, bytes)| bytes.len())
+                .sum()
+        };
+        net.run(Micros::from_secs(2));
+        let before = total(net);
+        net.run(SECOND);
+        total(net) - before
+    };
+    let without = bytes_in_a_second(&mut net);
+    for number in 0..30 {
+        net.operate(&json!({"do": "create_room", "key": format!("{number:032x}")}));
+    }
+    let with = bytes_in_a_second(&mut net);
+    assert!(
+        net.running()
+            .all(|(_, server, _)| server.core.stats().rooms.loaded == 30)
+    );
+    assert!(
+        with < without + without / 4,
+        "{with} bytes with rooms, and {without} without"
+    );
+}
+
+#[test]
+fn a_backup_of_a_room_is_restored_into_a_new_room() {
+    let mut net = cluster(3, |_| ());
+    let (ann, cup) = net.open_with_cup(persistent());
+    let backup =
+        net.operate(&json!({"do": "backup", "from": 0, "room": net.code(ann).to_string()}));
+    net.paint(ann, cup, 2);
+    let room = net.operate(&json!({"do": "create_room", "key": "0".repeat(32)}))["code"].clone();
+    let parts = backup["parts"].as_array().unwrap();
+    for (from, part) in parts.iter().enumerate() {
+        let last = from + 1 == parts.len();
+        net.operate(
+            &json!({"do": "restore", "room": room, "from": from, "part": part, "last": last}),
+        );
+    }
+    let bob = net.enter("Bob", by_code(room.as_str().unwrap().parse().unwrap()));
+    assert_eq!(net.color(bob, cup), Value::Int(1));
+    assert_eq!(net.client(bob).world().players().len(), 1);
+    net.take(bob, cup);
+    net.paint(bob, cup, 3);
+    net.run_until(SECOND, |net| net.has_copies(bob, 3));
+}
