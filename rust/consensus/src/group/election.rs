@@ -111,6 +111,7 @@ impl Group {
     fn tick_leader(&mut self, io: &mut GroupIo<'_>) {
         self.end_leader_transfer();
         self.lease.tick(&self.members, self.own);
+        self.count_pongs(io);
         if self.lease.quorum_silence(&self.members, self.own) >= io.config.quorum_silence_ticks {
             self.step_down();
         }

@@ -301,6 +301,19 @@ impl Group {
         self.election.tick_now(io);
     }
 
+    /// Counts a supporter's pongs as answers. A leader that has just woken has no heartbeats in
+    /// flight, so it would otherwise step down whenever a round trip exceeds the quorum timeout.
+    pub(super) fn count_pongs(&mut self, io: &GroupIo<'_>) {
+        for replica in members::all(&self.members) {
+            if let Some(pinger) = self.fortification.supporter(io.liveness, replica)
+                && let Some(silence) = self.lease.silence(replica)
+            {
+                self.lease
+                    .set_silence(replica, silence.min(pinger.unanswered()));
+            }
+        }
+    }
+
     /// Returns the ticks or pings since a follower last answered.
     pub(super) fn silence(&self, io: &GroupIo<'_>, replica: ReplicaId) -> Option<u32> {
         if !io.peers.is_connected(replica.server()) {
