@@ -235,5 +235,13 @@ fn each_change_in_a_commit_matches_golden_bytes() {
         }),
         "03 05 06  06  07",
     );
-    assert_no_tag::<ServerMessage>("03 05 06 07");
+    assert_frame(
+        &commit(Change::Restore {
+            number: 2,
+            part: vec![0xaa, 0xbb],
+            is_last: true,
+        }),
+        "03 05 06  07  02  02 aabb  01",
+    );
+    assert_no_tag::<ServerMessage>("03 05 06 08");
 }
