@@ -191,8 +191,8 @@ impl Server {
         self.rooms.leads(GroupId::DEFAULT_ROOM, now, &self.cluster)
     }
 
-    /// Returns whether this server accepts players for the default room: it is not drained, and it is
-    /// the leader or can reach the leader.
+    /// Returns whether this server accepts players for the default room: it is not drained, and it
+    /// is the leader or can reach the leader.
     #[must_use]
     pub fn serves(&self, now: Micros) -> bool {
         self.rooms.serves(GroupId::DEFAULT_ROOM, now, &self.cluster)
@@ -305,8 +305,8 @@ impl Server {
         !self.is_finished
     }
 
-    /// Passes Raft's events to their groups, and lets the affected rooms finish their work. Runs after
-    /// every input event.
+    /// Passes Raft's events to their groups, and lets the affected rooms finish their work. Runs
+    /// after every input event.
     fn process_log(&mut self, now: Micros) {
         loop {
             let mut is_lobby_due = false;

@@ -72,8 +72,8 @@ impl Backups {
     }
 }
 
-/// Appends a part of a backup. The request for the last part succeeds only when it is repeated after
-/// the world has been replaced.
+/// Appends a part of a backup. The request for the last part succeeds only when it is repeated
+/// after the world has been replaced.
 pub(super) fn restore(
     number: u32,
     part: &str,

@@ -158,8 +158,8 @@ impl Admin {
     }
 }
 
-/// Returns the room with a code. Without a code, returns the default room or, if `may_be_all`, every
-/// room.
+/// Returns the room with a code. Without a code, returns the default room or, if `may_be_all`,
+/// every room.
 fn selected(
     code: Option<&str>,
     may_be_all: bool,
@@ -218,8 +218,8 @@ fn drain(held: &mut Rooms, io: &mut ServerIo<'_>) -> Result<Value, RequestError>
     Ok(json!({}))
 }
 
-/// Transfers the leadership of a room. That of the directory follows the default room's, so that one
-/// command takes both from a server.
+/// Transfers the leadership of a room. That of the directory follows the default room's, so that
+/// one command takes both from a server.
 fn transfer(to: Option<ServerId>, io: &mut RoomIo<'_>) -> Result<Value, RequestError> {
     let id = io.cluster.id();
     let to = io

@@ -146,8 +146,8 @@ pub(super) fn create(
     Err(submit(DirectoryChange::Open(Box::new(request)), io))
 }
 
-/// Returns the game that the server carries under a name. A version that it no longer carries, as in
-/// an old backup, selects the last one that is configured.
+/// Returns the game that the server carries under a name. A version that it no longer carries, as
+/// in an old backup, selects the last one that is configured.
 fn carried_game<'a>(
     name: Option<&str>,
     version: Option<&str>,

@@ -490,8 +490,8 @@ impl Cluster {
         }
     }
 
-    /// Returns the next Raft event. An event of the directory is first applied to the cluster's members
-    /// and the clock.
+    /// Returns the next Raft event. An event of the directory is first applied to the cluster's
+    /// members and the clock.
     pub(crate) fn poll_event(&mut self, now: Micros) -> Option<(GroupId, RaftEvent)> {
         let (group, event) = self.consensus.poll_event().or_else(|| {
             self.acknowledge_in_memory_writes(now);

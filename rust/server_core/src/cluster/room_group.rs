@@ -226,8 +226,8 @@ impl RoomCluster<'_> {
         self.group.announced.0.players
     }
 
-    /// Tells the other replicas about this server's players, if they have changed or the last report
-    /// is old. A replica misses the reports that arrive before it has opened the room.
+    /// Tells the other replicas about this server's players, if they have changed or the last
+    /// report is old. A replica misses the reports that arrive before it has opened the room.
     pub(crate) fn announce(&mut self, now: Micros, presence: Presence) {
         let (announced, repeat_at) = self.group.announced;
         if presence != announced || presence.players > 0 && repeat_at <= now {

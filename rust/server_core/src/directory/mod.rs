@@ -285,8 +285,8 @@ impl Directory {
     }
 }
 
-/// Passes a change to the directory's leader, which may be this server. Without a leader, the change
-/// is dropped.
+/// Passes a change to the directory's leader, which may be this server. Without a leader, the
+/// change is dropped.
 pub(crate) fn submit(now: Micros, change: DirectoryChange, cluster: &mut Cluster) {
     if cluster.directory().is_leader() {
         append(now, change, cluster);

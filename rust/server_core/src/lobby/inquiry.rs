@@ -278,7 +278,8 @@ impl Inquiry {
         })
     }
 
-    /// Hands an empty saved room to the client's version, if the server no longer carries the room's.
+    /// Hands an empty saved room to the client's version, if the server no longer carries the
+    /// room's.
     fn upgrade(
         &mut self,
         room: &RoomRecord,

@@ -26,7 +26,8 @@ use crate::{
     timers::earliest,
 };
 
-/// How long a client waits for the directory and the disk. It is below a client's handshake timeout.
+/// How long a client waits for the directory and the disk. It is below a client's handshake
+/// timeout.
 const WAIT_MAX: Micros = Micros::from_secs(3);
 /// The interval at which waiting clients are reconsidered while nothing changes.
 const RETRY_INTERVAL: Micros = Micros::from_millis(50);

@@ -111,7 +111,8 @@ impl Room {
         self.link.serves(now, group, cluster)
     }
 
-    /// Returns a number that changes with each commit, and with each live value from a local player.
+    /// Returns a number that changes with each commit, and with each live value from a local
+    /// player.
     pub(crate) const fn activity(&self) -> u64 {
         self.world
             .log_index()

@@ -337,8 +337,8 @@ fn vacate_if_leaving(room: &mut Room, record: &RoomRecord, io: &mut RoomIo<'_>) 
     }
 }
 
-/// Transfers leadership from a drained server, or to the preferred leader of a room in play. Returns
-/// whether a transfer is still outstanding.
+/// Transfers leadership from a drained server, or to the preferred leader of a room in play.
+/// Returns whether a transfer is still outstanding.
 fn hand_over(record: &RoomRecord, players: usize, io: &mut RoomIo<'_>) -> bool {
     let own_id = io.cluster.membership().own_id();
     let mut fit = record

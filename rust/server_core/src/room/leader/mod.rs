@@ -228,7 +228,8 @@ impl LeaderState {
             .identity
             .and_then(|identity| self.registry.find_identity(identity))
         {
-            // The server runs inside that game, so a second game with its identity is another player.
+            // The server runs inside that game, so a second game with its identity is another
+            // player.
             Some((_, before)) if before.hosts || client.hosts => applicant.client.identity = None,
             Some((player, before)) => {
                 let seats_left = seats.saturating_sub(self.registry.count());

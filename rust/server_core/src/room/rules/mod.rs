@@ -41,14 +41,14 @@ impl ActiveRules {
         self.is_world_checked = false;
     }
 
-    /// Makes the next [`Self::update_world`] check the world again. The previous leader may have had
-    /// other scene rules.
+    /// Makes the next [`Self::update_world`] check the world again. The previous leader may have
+    /// had other scene rules.
     pub(super) const fn begin_term(&mut self) {
         self.is_world_checked = false;
     }
 
-    /// Returns the transactions that update outdated nodes to the scene rules, once per term and set
-    /// of rules. Only the leader may call this.
+    /// Returns the transactions that update outdated nodes to the scene rules, once per term and
+    /// set of rules. Only the leader may call this.
     pub(super) fn update_world(&mut self, world: &World) -> Vec<Transaction> {
         let is_due = !std::mem::replace(&mut self.is_world_checked, true);
         let scenes = self.scenes.as_ref().filter(|_| is_due);
