@@ -43,7 +43,7 @@ pub(super) enum Obstacle {
     /// The inquiry must be repeated later.
     Pending,
     /// The refusal, and details for the log.
-    Refused(Refusal, String),
+    Refused(Box<Refusal>, String),
 }
 
 impl From<RoomRefusal> for Obstacle {
@@ -54,7 +54,7 @@ impl From<RoomRefusal> for Obstacle {
 
 impl From<Refusal> for Obstacle {
     fn from(refusal: Refusal) -> Self {
-        Self::Refused(refusal, String::new())
+        Self::Refused(Box::new(refusal), String::new())
     }
 }
 
@@ -318,7 +318,7 @@ impl Inquiry {
         let grant = match io.port.admission_mut().verify(&token.0, None) {
             TokenVerdict::Valid(grant) => grant,
             TokenVerdict::Refused { fault, detail } => {
-                return Err(Obstacle::Refused(Refusal::Token(fault), detail));
+                return Err(Obstacle::Refused(Box::new(Refusal::Token(fault)), detail));
             }
             TokenVerdict::Undecided => return Err(Obstacle::Pending),
         };

@@ -143,7 +143,7 @@ impl Lobby {
                 Availability::Elsewhere => return self.refer(id, room, io),
                 Availability::Loading => None,
             },
-            Err(Obstacle::Refused(refusal, detail)) => Some((refusal, detail)),
+            Err(Obstacle::Refused(refusal, detail)) => Some((*refusal, detail)),
             Err(Obstacle::Pending) => None,
         };
         let mut gateway = Gateway::new(io.port, &mut self.clients);

@@ -85,6 +85,10 @@ impl RoomLog {
         }
     }
 
+    #[expect(
+        clippy::result_large_err,
+        reason = "the caller queues the change, and a box would allocate"
+    )]
     fn try_append(
         &mut self,
         change: Change,
