@@ -15,7 +15,7 @@ use clap::Parser as _;
 
 use crate::{
     cli::{Cli, Command},
-    commands::{backup, check_update, cluster, mods, players, repair, serve, status, token},
+    commands::{backup, check_update, cluster, mods, players, repair, rooms, serve, status, token},
 };
 
 fn main() -> ExitCode {
@@ -25,6 +25,7 @@ fn main() -> ExitCode {
         Command::Serve(flags) => serve::run(&flags),
         Command::Cluster(command) => cluster::run(command),
         Command::Status(options) => status::show(&options),
+        Command::Rooms(options) => rooms::run(options),
         Command::Kick(options) => players::kick(&options),
         Command::Unban(options) => players::unban(&options),
         Command::Respawn(options) => repair::respawn(&options),

@@ -10,6 +10,7 @@ use synced_client::event::SessionEvent;
 use synced_protocol::{
     id::{LogIndex, NodeId},
     mutation::{Access, Mutation, OnOwnerLeft, Policy, Spawn, Transfer},
+    room::{Password, RoomRequest},
 };
 use synced_tests::{
     Outcome,
@@ -25,6 +26,10 @@ use ServerRole::{Follower, Leader};
 
 const PLAYERS: usize = 6;
 const PROPERTIES: u32 = 3;
+const ROOMS: usize = 3;
+const ROOM_PLAYERS: usize = 3;
+/// The default number of rounds with several rooms. Each has a move of every room, and one fault.
+const ROOM_ROUNDS: usize = 2;
 /// The faults to inject, in order. At most two of the five servers are affected at once.
 const FAULTS: [ServerFault; 7] = [
     ServerFault::Kill(&[Leader]),
@@ -48,78 +53,130 @@ const SPAWN_TIME_MAX: Duration = Duration::from_secs(30);
 #[test]
 fn writes_are_linearizable_while_servers_are_killed_and_frozen() -> Outcome {
     let mut cluster = start_five("linearizable")?;
-    let mut owner = join(&cluster, "owner")?;
-    let versions = spawn_all(&mut owner)?;
-    let origin = Instant::now();
-    let recorders: Outcome<Vec<_>> = (0..PLAYERS)
-        .map(|index| {
-            let player = join(&cluster, &format!("player {index}"))?;
-            let seed = 0x9E37_79B9_7F4A_7C15_u64.wrapping_mul(index as u64 + 1);
-            Ok(HistoryRecorder::start(
-                player,
-                versions.clone(),
-                origin,
-                seed,
-            ))
-        })
-        .collect();
+    let room = RoomHistory::begin(&cluster, &RoomRequest::Default, PLAYERS)?;
     let spawning = SpawnWorkload::begin(cluster.url())?;
-    for round in FAULTS.iter().cycle().take(rounds()) {
+    for round in FAULTS.iter().cycle().take(rounds(FAULTS.len())) {
         thread::sleep(PAUSE);
         println!("{round:?}");
         round.inject(&mut cluster)?;
     }
     thread::sleep(PAUSE);
-    let mut histories = Histories::new();
-    for recorder in recorders? {
-        for (node, mut operations) in recorder.end()? {
-            histories.entry(node).or_default().append(&mut operations);
-        }
-    }
-    for (node, operations) in &histories {
-        let answered = |response| {
-            operations
-                .iter()
-                .filter(|operation| {
-                    operation
-                        .response
-                        .map(|(_, known_versions)| known_versions == response)
-                        == Some(true)
-                })
-                .count()
-        };
-        let written = operations
-            .iter()
-            .filter(|operation| {
-                matches!(operation.response, Some((_, RegisterResponse::Written(_))))
-            })
-            .count();
-        let (refused, open) = (
-            answered(RegisterResponse::Refused),
-            operations
-                .iter()
-                .filter(|operation| operation.response.is_none())
-                .count(),
-        );
-        println!("{node}: {written} written, {refused} refused, {open} unanswered");
-        assert!(
-            written > 100 && refused > 10,
-            "too few operations completed"
-        );
-        let verdict = check(
-            &Register::of(versions[node], operations),
-            operations,
-            STEPS_MAX,
-        );
-        assert_eq!(verdict, Verdict::Linearizable, "{node}");
-    }
-    owner.leave()?;
+    room.check()?;
     spawning.check(cluster.url())?;
     assert_same_worlds(cluster)
 }
 
-fn join(cluster: &SyncedCluster, name: &str) -> Outcome<HeadlessPlayer> {
-    HeadlessPlayer::join(cluster.url(), HeadlessPlayer::config(GAME.0, GAME.1, name))
+#[test]
+fn rooms_stay_linearizable_while_they_move_and_servers_are_killed_and_frozen() -> Outcome {
+    let mut cluster = start_five("linearizable-rooms")?;
+    let mut rooms = Vec::new();
+    for _ in 0..ROOMS {
+        let code = cluster
+            .run_command(&["rooms", "create", "--replicas", "3"])?
+            .trim_end()
+            .to_owned();
+        let request = RoomRequest::Code {
+            code: code.parse().unwrap(),
+            password: Password::default(),
+        };
+        rooms.push((code, RoomHistory::begin(&cluster, &request, ROOM_PLAYERS)?));
+    }
+    for round in 0..rounds(ROOM_ROUNDS) {
+        let server = |offset: usize| ((round + offset) % 5 + 1) as u16;
+        // Each room gets other servers, and the fault hits the new leader of the first room.
+        for (index, (code, _)) in rooms.iter().enumerate() {
+            let to = [0, 2, 4]
+                .map(|offset| server(index + offset).to_string())
+                .join(",");
+            println!("moving {code} to {to}");
+            cluster.run_command(&["rooms", "move", code, "--to", &to])?;
+        }
+        let hit = [server(0)];
+        if round % 2 == 0 {
+            kill_and_restart(&mut cluster, &hit)?;
+        } else {
+            freeze(&mut cluster, &hit)?;
+            thread::sleep(FREEZE);
+            unfreeze(&mut cluster, &hit)?;
+        }
+        thread::sleep(PAUSE);
+    }
+    rooms.into_iter().try_for_each(|(_, room)| room.check())?;
+    cluster.end()
+}
+
+/// The players of one room, who write to the same properties and record the results.
+struct RoomHistory {
+    owner: HeadlessPlayer,
+    versions: BTreeMap<NodeId, u64>,
+    recorders: Vec<HistoryRecorder>,
+}
+
+impl RoomHistory {
+    fn begin(cluster: &SyncedCluster, room: &RoomRequest, players: usize) -> Outcome<Self> {
+        let mut owner = join(cluster, room, "owner")?;
+        let versions = spawn_all(&mut owner)?;
+        let origin = Instant::now();
+        let recorders: Outcome<Vec<_>> = (0..players)
+            .map(|index| {
+                let player = join(cluster, room, &format!("player {index}"))?;
+                let seed = 0x9E37_79B9_7F4A_7C15_u64.wrapping_mul(index as u64 + 1);
+                Ok(HistoryRecorder::start(
+                    player,
+                    versions.clone(),
+                    origin,
+                    seed,
+                ))
+            })
+            .collect();
+        Ok(Self {
+            recorders: recorders?,
+            owner,
+            versions,
+        })
+    }
+
+    /// Stops the players, and checks the history of each property.
+    fn check(self) -> Outcome {
+        let mut histories = Histories::new();
+        for recorder in self.recorders {
+            for (node, mut operations) in recorder.end()? {
+                histories.entry(node).or_default().append(&mut operations);
+            }
+        }
+        for (node, operations) in &histories {
+            let responses = || {
+                operations
+                    .iter()
+                    .filter_map(|operation| Some(operation.response?.1))
+            };
+            let written = responses()
+                .filter(|response| matches!(response, RegisterResponse::Written(_)))
+                .count();
+            let refused = responses()
+                .filter(|response| *response == RegisterResponse::Refused)
+                .count();
+            let open = operations.len() - responses().count();
+            println!("{node}: {written} written, {refused} refused, {open} unanswered");
+            assert!(
+                written > 100 && refused > 10,
+                "too few operations completed"
+            );
+            let verdict = check(
+                &Register::of(self.versions[node], operations),
+                operations,
+                STEPS_MAX,
+            );
+            assert_eq!(verdict, Verdict::Linearizable, "{node}");
+        }
+        self.owner.leave().map(drop)
+    }
+}
+
+fn join(cluster: &SyncedCluster, room: &RoomRequest, name: &str) -> Outcome<HeadlessPlayer> {
+    let mut config = HeadlessPlayer::config(GAME.0, GAME.1, name);
+    config.room = room.clone();
+    HeadlessPlayer::join(cluster.url(), config)
 }
 
 /// Spawns the nodes that all players write to, and returns the versions of their properties.
@@ -153,9 +210,9 @@ fn spawn(node: NodeId, owner: &HeadlessPlayer) -> Spawn {
     }
 }
 
-fn rounds() -> usize {
+fn rounds(default: usize) -> usize {
     let set = env::var(ROUNDS_VARIABLE).ok();
-    set.map_or(FAULTS.len(), |rounds| rounds.parse().unwrap())
+    set.map_or(default, |rounds| rounds.parse().unwrap())
 }
 
 /// The role of an affected server when the fault begins.

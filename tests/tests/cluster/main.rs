@@ -17,6 +17,7 @@ mod partition;
 mod recover;
 mod refusals;
 mod restarts;
+mod room_recovery;
 mod spawn_workload;
 
 use std::{collections::BTreeSet, time::Duration};

@@ -37,6 +37,9 @@ struct Claims {
     name: Option<String>,
     #[serde(default)]
     roles: Vec<String>,
+    /// The codes or names of the rooms that the player may join, or "default". Any room if absent.
+    rooms: Option<Vec<String>>,
+    create_rooms: Option<bool>,
 }
 
 /// Why a token is refused.
@@ -123,9 +126,9 @@ impl JwtVerifier {
         Ok(Grant {
             name: name.map(|name| name[..name.floor_char_boundary(MAX_NAME_BYTES)].to_owned()),
             subject: claims.sub,
+            may_create_rooms: claims.create_rooms.unwrap_or(claims.rooms.is_none()),
+            rooms: claims.rooms,
             roles,
-            rooms: None,
-            may_create_rooms: true,
             admission: Some(Admission {
                 account,
                 resumes_until: Micros((claims.exp * 1e6) as u64) + self.resume_max,

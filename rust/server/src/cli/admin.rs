@@ -3,7 +3,7 @@
 use std::{net::IpAddr, path::PathBuf};
 
 use clap::Args;
-use synced_protocol::limits::MAX_REASON_BYTES;
+use synced_protocol::{limits::MAX_REASON_BYTES, room::RoomCode};
 
 use crate::config::values::{HumanDuration, Text};
 
@@ -11,17 +11,27 @@ use crate::config::values::{HumanDuration, Text};
 pub(crate) struct TargetDirectory {
     /// The cluster's folder, or the data_dir of a standalone server; defaults to synced-data or
     /// synced-cluster
-    #[arg(long, value_name = "FOLDER")]
+    #[arg(long, value_name = "FOLDER", global = true)]
     pub(crate) directory: Option<PathBuf>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct RoomSelector {
+    /// The code of the room; defaults to the default room
+    #[arg(long, value_name = "CODE")]
+    pub(crate) room: Option<RoomCode>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Status {
     #[command(flatten)]
     pub(crate) target_dir: TargetDirectory,
-    /// Also list each player's id, name and address
+    /// Also list each player's id, name, address and room
     #[arg(long)]
     pub(crate) players: bool,
+    /// List only the players of the room with this code
+    #[arg(long, value_name = "CODE", requires = "players")]
+    pub(crate) room: Option<RoomCode>,
     /// Print the servers' full responses as JSON
     #[arg(long)]
     pub(crate) json: bool,
@@ -52,6 +62,10 @@ pub(crate) struct Kick {
     /// The message shown to the player
     #[arg(long, value_name = "TEXT", default_value = "")]
     pub(crate) reason: Text<MAX_REASON_BYTES>,
+    /// The code of the player's room. Without it, ids and names refer to the default room, and
+    /// --account and --address cover all rooms
+    #[arg(long, value_name = "CODE")]
+    pub(crate) room: Option<RoomCode>,
     #[command(flatten)]
     pub(crate) target_dir: TargetDirectory,
 }
@@ -72,6 +86,8 @@ pub(crate) struct Respawn {
     #[arg(value_name = "PATH")]
     pub(crate) path: Option<String>,
     #[command(flatten)]
+    pub(crate) room: RoomSelector,
+    #[command(flatten)]
     pub(crate) target_dir: TargetDirectory,
 }
 
@@ -79,6 +95,8 @@ pub(crate) struct Respawn {
 pub(crate) struct Despawn {
     #[command(flatten)]
     pub(crate) selector: PlayerSelector,
+    #[command(flatten)]
+    pub(crate) room: RoomSelector,
     #[command(flatten)]
     pub(crate) target_dir: TargetDirectory,
 }
@@ -88,6 +106,8 @@ pub(crate) struct Backup {
     /// The file to write
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
+    #[command(flatten)]
+    pub(crate) room: RoomSelector,
     #[command(flatten)]
     pub(crate) target_dir: TargetDirectory,
 }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use synced_protocol::limits::MAX_GAME_BYTES;
+use synced_protocol::{limits::MAX_GAME_BYTES, room::RoomCode};
 
 use crate::{
     config::{
@@ -38,11 +38,11 @@ pub(crate) enum ClusterCommand {
     /// Remove servers from the cluster. They can be stopped afterwards.
     #[command(after_help = exit::HELP)]
     Remove(Remove),
-    /// Transfer leadership to another server.
+    /// Transfer the leadership of a room to another server.
     #[command(after_help = exit::HELP)]
     Transfer(Transfer),
-    /// Move a server's players to the other servers before stopping it. The server accepts no new
-    /// players until it restarts.
+    /// Move a server's players and rooms to the other servers before stopping it. The server
+    /// accepts no new players or rooms until it restarts.
     #[command(after_help = exit::HELP)]
     Drain(Drain),
     /// Rebuild the cluster from the data on disk after a majority of the servers lost their state
@@ -50,7 +50,7 @@ pub(crate) enum ClusterCommand {
     ///
     /// With quorum-memory, a server whose machine crashed cannot rejoin with its old state. If a
     /// majority crashed together, no leader can be elected. Stop all servers, then run this command
-    /// on a machine that has their folders. It recreates every server from the most up-to-date
+    /// on a machine that has their folders. It recreates every room from its most up-to-date
     /// remaining log. The most recently confirmed changes may be lost. The old data is kept.
     #[command(after_help = exit::HELP)]
     Recover(Recover),
@@ -78,9 +78,13 @@ pub(crate) struct Init {
 
 #[derive(Debug, Args)]
 pub(crate) struct NewCluster {
-    /// The number of voting servers, which must be odd; defaults to 5
+    /// The number of servers: 1, 3, or 5 to 64; defaults to 5
     #[arg(long, value_name = "NUMBER")]
     pub(crate) servers: Option<u16>,
+    /// Use one server per CPU core of this machine, each with its own rooms. Selects one replica
+    /// per room and quorum-disk, and restarts servers that exit unexpectedly
+    #[arg(long, conflicts_with_all = ["servers", "durability"])]
+    pub(crate) all_cores: bool,
     /// The game name that clients must send
     #[arg(long, value_name = "NAME")]
     pub(crate) game: Option<Text<MAX_GAME_BYTES>>,
@@ -122,7 +126,8 @@ pub(crate) struct Up {
 pub(crate) struct Add {
     #[command(flatten)]
     pub(crate) directory: Directory,
-    /// The ids of the new servers; defaults to the next two, since the number of voters must be odd
+    /// The ids of the new servers; defaults to the next id, or the next two in a cluster of one or
+    /// three servers
     #[arg(long, value_name = "NUMBERS", value_delimiter = ',')]
     pub(crate) server: Vec<BoundedInt<1, 65_535>>,
     /// The peer address of each new server; defaults to the next ports on the host of server 1
@@ -159,6 +164,9 @@ pub(crate) struct Transfer {
     /// The id of the new leader; defaults to the server with the most up-to-date log
     #[arg(long, value_name = "NUMBER")]
     pub(crate) to: Option<BoundedInt<1, 65_535>>,
+    /// The code of the room; defaults to the default room
+    #[arg(long, value_name = "CODE")]
+    pub(crate) room: Option<RoomCode>,
 }
 
 #[derive(Debug, Args)]

@@ -2,18 +2,23 @@
 
 mod admin;
 mod cluster;
+mod rooms;
 mod serve;
 
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
-use synced_protocol::limits::{MAX_NAME_BYTES, MAX_ROLE_BYTES};
+use synced_protocol::{
+    limits::{MAX_NAME_BYTES, MAX_ROLE_BYTES, MAX_ROOM_NAME_BYTES},
+    room::RoomCode,
+};
 
 pub(crate) use self::{
     admin::{
         Backup, Despawn, Kick, PlayerSelector, Respawn, Restore, Status, TargetDirectory, Unban,
     },
     cluster::{Add, ClusterCommand, Drain, NewCluster, Recover, Remove, Transfer, Up},
+    rooms::{CreateRoom, MoveRoom, RestoreRoom, Rooms, RoomsCommand},
     serve::Serve,
 };
 use crate::{
@@ -51,6 +56,9 @@ pub(crate) enum Command {
     /// leader.
     #[command(after_help = exit::HELP)]
     Status(Status),
+    /// List, create, close, move, back up or restore rooms. Lists them if no command is given.
+    #[command(after_help = exit::HELP)]
+    Rooms(Rooms),
     /// Disconnect a player, and optionally ban the player.
     #[command(after_help = exit::HELP)]
     Kick(Kick),
@@ -117,6 +125,13 @@ pub(crate) struct TokenOptions {
     /// The player's role in the session, such as admin; may be repeated
     #[arg(long, value_name = "ROLES", value_delimiter = ',')]
     pub(crate) role: Vec<Text<MAX_ROLE_BYTES>>,
+    /// A room that the player may join: its code, its name, or "default"; may be repeated. Without
+    /// this flag, the player may join any room
+    #[arg(long, value_name = "ROOM")]
+    pub(crate) room: Vec<Text<MAX_ROOM_NAME_BYTES>>,
+    /// Whether the player may create rooms; defaults to true, unless --room is given
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
+    pub(crate) create_rooms: Option<bool>,
     /// The token's audience, if the server sets token_audience
     #[arg(long, value_name = "NAME")]
     pub(crate) audience: Option<Text<255>>,
@@ -180,6 +195,9 @@ pub(crate) enum ModCommand {
         /// The server's world folder
         #[arg(long, value_name = "FOLDER")]
         world_dir: PathBuf,
+        /// The code of the room to replay; defaults to the default room
+        #[arg(long, value_name = "CODE")]
+        room: Option<RoomCode>,
     },
     /// Compile a mod and run a server with it. When the source changes, the mod is recompiled and
     /// reloaded during play.

@@ -6,7 +6,7 @@ use std::{
 };
 
 use serde_json::{Value, json};
-use synced_protocol::{id::ServerId, peer::PeerAddress};
+use synced_protocol::{id::ServerId, peer::PeerAddress, room::RoomCode};
 use synced_transport::{cluster::Credentials, limits::OPERATOR_REQUEST_BYTES_MAX, operator};
 use tokio::{runtime, runtime::Runtime};
 
@@ -20,7 +20,10 @@ use crate::{
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(3);
 /// The timeout for finding a leader.
 const LEADER_TIME_MAX: Duration = Duration::from_secs(10);
-const RETRY_INTERVAL: Duration = Duration::from_millis(200);
+/// The delay before a request is repeated starts at the minimum and doubles. Redirects and pending
+/// requests are common, and resolve within milliseconds.
+const RETRY_INTERVAL_MIN: Duration = Duration::from_millis(5);
+const RETRY_INTERVAL_MAX: Duration = Duration::from_millis(200);
 
 /// A client that authenticates with the operator's certificate.
 pub(crate) struct AdminClient {
@@ -85,12 +88,22 @@ impl AdminClient {
     /// # Errors
     /// Fails if no leader responds in time, or if the leader rejects the request.
     pub(crate) fn ask_leader(&self, request: &Value) -> Result<Value, Failure> {
+        self.ask_leader_within(request, LEADER_TIME_MAX)
+    }
+
+    /// Like [`ask_leader`](Self::ask_leader), for a request that may be pending for `time_max`.
+    pub(crate) fn ask_leader_within(
+        &self,
+        request: &Value,
+        time_max: Duration,
+    ) -> Result<Value, Failure> {
         if request.to_string().len() > OPERATOR_REQUEST_BYTES_MAX {
             return Err(Failure::configuration(format_args!(
                 "the request is too long: the limit is {OPERATOR_REQUEST_BYTES_MAX} bytes"
             )));
         }
-        let deadline = Instant::now() + LEADER_TIME_MAX;
+        let deadline = Instant::now() + time_max;
+        let mut interval = RETRY_INTERVAL_MIN;
         let mut addresses = self.addresses().into_iter().cycle();
         // Prefer to report the error of the server that the others name as their leader.
         let (mut redirect, mut problem) = (None, None);
@@ -124,19 +137,30 @@ impl AdminClient {
                     ),
                 ));
             }
-            thread::sleep(RETRY_INTERVAL);
+            thread::sleep(interval);
+            interval = RETRY_INTERVAL_MAX.min(2 * interval);
         }
     }
 
-    /// Returns the leader and its status.
-    pub(crate) fn leader(&self) -> Option<(ServerId, ServerStatus)> {
+    /// Returns the status of each server that responds.
+    pub(crate) fn statuses(&self) -> Vec<(ServerId, ServerStatus)> {
         let answers = self.ask_all(&self.addresses(), &json!({"do": "status"}));
         let servers = self.servers.iter().map(|peer| peer.server);
         let parsed = servers.zip(answers).filter_map(|(server, answer)| {
-            let answer: ServerStatus = serde_json::from_value(answer.ok()?).ok()?;
-            answer.leads().then_some((server, answer))
+            Some((server, serde_json::from_value(answer.ok()?).ok()?))
         });
-        parsed.max_by_key(|(_, answer)| answer.term())
+        parsed.collect()
+    }
+
+    /// Returns the leader of the default room.
+    pub(crate) fn leader(&self) -> Option<ServerId> {
+        let leaders = self
+            .statuses()
+            .into_iter()
+            .filter(|(_, answer)| answer.leads());
+        leaders
+            .max_by_key(|(_, answer)| answer.term())
+            .map(|(server, _)| server)
     }
 
     /// Returns the addresses of the known servers.
@@ -233,6 +257,13 @@ fn text_of(answer: &Value) -> String {
         .map_or_else(|| answer.to_string(), str::to_owned)
 }
 
+/// Makes a request apply to a room, or to the default room if `room` is `None`.
+pub(crate) fn in_room(mut request: Value, room: Option<RoomCode>) -> Value {
+    if let Some(room) = room {
+        request["room"] = room.to_string().into();
+    }
+    request
+}
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,16 +3,23 @@
 
 use std::{fmt, fs, path::Path};
 
-use serde::Deserialize;
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 use synced_consensus::{INDEX_GAP, RecreatedLog, TERM_GAP};
 use synced_protocol::{
     id::{GroupId, LogIndex, Term},
+    room::RoomCode,
     store::{Members, StoredGroup},
 };
 use synced_server_core::BackupFile;
 
-use super::{cluster::restore::restore_cluster, target::Target};
+use super::{
+    admin_client::{AdminClient, in_room},
+    cluster::restore::restore_cluster,
+    room_list::ListedRoom,
+    target::Target,
+};
 use crate::{
     cli::{Backup, Restore},
     exit::{Exit, Failure},
@@ -21,11 +28,34 @@ use crate::{
     runtime::world_dir,
 };
 
+/// A backup file, with the settings that are needed to create its room again.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct RoomBackup {
+    #[serde(flatten)]
+    pub(super) world: BackupFile,
+    /// `None` for the default room.
+    pub(super) room: Option<ListedRoom>,
+}
+
+impl RoomBackup {
+    /// Reads a file, and decodes its parts.
+    ///
+    /// # Errors
+    /// Fails if the file is not a complete backup.
+    pub(super) fn read(path: &Path) -> Result<(Self, Vec<Bytes>), Failure> {
+        let text = fs::read(path).map_err(|error| storage(path, &error))?;
+        let (_, parts) = BackupFile::parse(&text).map_err(|error| storage(path, &error))?;
+        let backup = serde_json::from_slice(&text).map_err(|error| storage(path, &error))?;
+        Ok((backup, parts))
+    }
+}
+
 /// One response from the server: the next parts of the backup, and whether they are the last.
 #[derive(Debug, Deserialize)]
 struct Answer {
     #[serde(flatten)]
     file: BackupFile,
+    room: Option<ListedRoom>,
     whole: bool,
 }
 
@@ -34,16 +64,28 @@ struct Answer {
 /// # Errors
 /// Fails if there is no leader, or if the file cannot be written.
 pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
-    let target = Target::find(&options.target_dir)?;
+    write(
+        Target::find(&options.target_dir)?.client(),
+        options.room.room,
+        &options.file,
+    )
+}
+
+/// Writes the backup of a room, or of the default room, to `path`.
+pub(super) fn write(
+    client: &AdminClient,
+    room: Option<RoomCode>,
+    path: &Path,
+) -> Result<(), Failure> {
     let mut parts = Vec::new();
-    let file = loop {
-        let answer = target
-            .client()
-            .ask_leader(&json!({"do": "backup", "from": parts.len()}))?;
-        let Answer { file, whole } = serde_json::from_value(answer).map_err(Failure::internal)?;
+    let (file, room) = loop {
+        let answer =
+            client.ask_leader(&in_room(json!({"do": "backup", "from": parts.len()}), room))?;
+        let Answer { file, room, whole } =
+            serde_json::from_value(answer).map_err(Failure::internal)?;
         parts.extend(file.parts);
         if whole {
-            break BackupFile { parts, ..file };
+            break (BackupFile { parts, ..file }, room);
         }
     };
     // The server keeps one backup at a time, so a concurrent backup can mix its parts into this
@@ -58,12 +100,12 @@ pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
         ));
     }
 
-    let path = &options.file;
-    replace_file(path, &file.to_json())?;
+    let log_index = file.log_index;
+    let text = serde_json::to_string(&RoomBackup { world: file, room });
+    replace_file(path, &text.map_err(Failure::internal)?)?;
     output::print(&format!(
-        "wrote {} with the world at log index {}\n",
-        path.display(),
-        file.log_index
+        "wrote {} with the world at log index {log_index}\n",
+        path.display()
     ))
 }
 

@@ -7,6 +7,8 @@ pub(crate) mod cluster;
 pub(crate) mod mods;
 pub(crate) mod players;
 pub(crate) mod repair;
+mod room_list;
+pub(crate) mod rooms;
 pub(crate) mod serve;
 mod server_status;
 pub(crate) mod status;

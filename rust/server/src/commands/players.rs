@@ -4,8 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use synced_protocol::room::RoomCode;
 
 use super::{
+    admin_client::in_room,
     server_status::ServerStatus,
     table::Table,
     target::{NamedAnswer, Target},
@@ -23,6 +25,8 @@ pub(crate) struct ListedPlayer {
     name: String,
     address: String,
     roles: Vec<String>,
+    /// The room's code, or `None` for the default room.
+    room: Option<String>,
 }
 
 /// Kicks and optionally bans players.
@@ -33,24 +37,46 @@ pub(crate) fn kick(options: &Kick) -> Result<(), Failure> {
     let who = described(&options.selector);
     let ban_s = options.ban.map_or(0, |ban| ban.0.as_secs());
     let request = json!({"do": "kick", "who": who, "ban_s": ban_s, "reason": options.reason.0});
-    let answers = Target::find(&options.target_dir)?.ask_all(&request)?;
-    // Every server knows all players, but disconnects only its own.
-    let removed = answers
-        .iter()
-        .filter_map(|(_, answer)| answer.as_ref().ok());
-    let removed = removed
-        .filter_map(|answer| answer["removed"].as_array())
-        .flatten();
+    let target = Target::find(&options.target_dir)?;
+    let mut answers = target.ask_all(&in_room(request, options.room))?;
+    // Only the servers of the player's room know whom to ban, but the ban applies to all.
+    let mut bans = Vec::new();
+    for ban in listed(&answers, "bans") {
+        if !bans.contains(ban) {
+            bans.push(ban.clone());
+        }
+    }
+    if !bans.is_empty() && target.cluster().is_some() {
+        answers.extend(target.ask_all(&json!({"do": "ban", "bans": bans}))?);
+    }
+    // Every server of a room knows all of its players, but disconnects only its own.
+    let removed = listed(&answers, "removed");
     let removed: BTreeSet<_> = removed.map(description).collect();
     let removed = removed.into_iter().collect::<Vec<_>>().join(", ");
     let checked = check(&answers);
     output::print(&match (removed.as_str(), ban_s) {
         ("", _) if checked.is_err() => return checked,
+        ("", _) if bans.is_empty() => {
+            return Err(Failure::new(
+                Exit::Declined,
+                "no such player is connected; see `synced status --players`",
+            ));
+        }
         ("", _) => "banned; no matching player was connected\n".to_owned(),
         (removed, 0) => format!("kicked: {removed}\n"),
         (removed, _) => format!("kicked and banned: {removed}\n"),
     })?;
     checked
+}
+
+/// Returns the items of a list in all successful answers.
+fn listed<'a>(answers: &'a [NamedAnswer], key: &'a str) -> impl Iterator<Item = &'a Value> {
+    let answers = answers
+        .iter()
+        .filter_map(|(_, answer)| answer.as_ref().ok());
+    answers
+        .filter_map(move |answer| answer[key].as_array())
+        .flatten()
 }
 
 /// Encodes a player selection for a request.
@@ -75,23 +101,23 @@ pub(crate) fn unban(options: &Unban) -> Result<(), Failure> {
     output::print(&format!("{} is no longer banned\n", options.who))
 }
 
-/// Returns the players of all responding servers.
+/// Returns the players of all responding servers, in one room or in all.
 ///
 /// # Errors
 /// Fails if a standalone server does not respond.
-pub(crate) fn list(servers: &Target) -> Result<Vec<ListedPlayer>, Failure> {
-    let answers = servers.ask_all(&json!({"do": "players"}))?;
+pub(crate) fn list(servers: &Target, room: Option<RoomCode>) -> Result<Vec<ListedPlayer>, Failure> {
+    let answers = servers.ask_all(&in_room(json!({"do": "players"}), room))?;
     let answers = answers.into_iter().filter_map(|(_, answer)| answer.ok());
     let lists = answers.filter_map(|answer| serde_json::from_value::<Vec<_>>(answer).ok());
     let mut players: Vec<ListedPlayer> = lists.flatten().collect();
-    players.sort_by_key(|player| player.player);
+    players.sort_by_key(|player| (player.room.clone(), player.player));
     Ok(players)
 }
 
 /// Formats a table of players, or an empty string if there are none.
 pub(crate) fn table(players: &[ListedPlayer]) -> String {
-    let mut table = Table::with_left(&[1, 2, 3]);
-    table.row(["player", "name", "address", "roles"]);
+    let mut table = Table::with_left(&[1, 2, 3, 4]);
+    table.row(["player", "name", "address", "roles", "room"]);
     for player in players {
         let (number, name) = (player.player.to_string(), shown(&player.name));
         table.row([
@@ -99,6 +125,7 @@ pub(crate) fn table(players: &[ListedPlayer]) -> String {
             name,
             player.address.clone(),
             player.roles.join(", "),
+            player.room.clone().unwrap_or_default(),
         ]);
     }
     below(!players.is_empty(), &table)

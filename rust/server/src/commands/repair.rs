@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use synced_server_core::ServerStats;
 
-use super::{players, target::Target};
+use super::{admin_client::in_room, players, target::Target};
 use crate::{
     cli::{Despawn, Respawn, TargetDirectory},
     exit::Failure,
@@ -16,7 +16,7 @@ use crate::{
 /// Fails if no node is despawned, or if there is no leader.
 pub(crate) fn respawn(options: &Respawn) -> Result<(), Failure> {
     let request = json!({"do": "respawn", "below": options.path});
-    let nodes = ask(&options.target_dir, &request)?;
+    let nodes = ask(&options.target_dir, &in_room(request, options.room.room))?;
     output::print(&format!("restored {}\n", counted(nodes, "scene node")))
 }
 
@@ -26,7 +26,7 @@ pub(crate) fn respawn(options: &Respawn) -> Result<(), Failure> {
 /// Fails if there are no such nodes, or if there is no leader.
 pub(crate) fn despawn(options: &Despawn) -> Result<(), Failure> {
     let request = json!({"do": "despawn", "who": players::described(&options.selector)});
-    let nodes = ask(&options.target_dir, &request)?;
+    let nodes = ask(&options.target_dir, &in_room(request, options.room.room))?;
     output::print(&format!("despawned {}\n", counted(nodes, "node")))
 }
 

@@ -44,7 +44,7 @@ impl ServerStatus {
     /// Returns whether the server is not a voter yet, because it lost its state or was just added.
     pub(crate) fn is_newcomer(&self) -> bool {
         self.cluster()
-            .is_some_and(|cluster| cluster.voters.is_empty())
+            .is_some_and(|cluster| cluster.role != "none" && cluster.voters.is_empty())
     }
 
     pub(crate) fn term(&self) -> u64 {

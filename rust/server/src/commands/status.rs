@@ -59,7 +59,7 @@ pub(crate) fn show(options: &Status) -> Result<(), Failure> {
 
 fn print(options: &Status, servers: &Target, mut json: Value, text: &str) -> Result<(), Failure> {
     let players = if options.players {
-        players::list(servers)?
+        players::list(servers, options.room)?
     } else {
         Vec::new()
     };
@@ -83,11 +83,25 @@ fn standalone(status: &ServerStatus) -> String {
     } = status.server;
     let away = repair::remark(&status.server);
     let bans = players::ban_table([status].into_iter());
+    let rooms = rooms_line([status].into_iter());
     format!(
         "standalone server, version {}; players: {players}; synced nodes: {nodes}; {log_index} \
-         committed\n{away}{bans}",
+         committed\n{rooms}{away}{bans}",
         status.version
     )
+}
+
+/// Summarizes the rooms besides the default room, or returns an empty string if there are none.
+fn rooms_line<'a>(answers: impl Iterator<Item = &'a ServerStatus>) -> String {
+    let (mut total, mut led) = (0, 0);
+    for rooms in answers.map(|answer| &answer.server.rooms) {
+        total = rooms.total.max(total);
+        led += rooms.led;
+    }
+    if total == 0 {
+        return String::new();
+    }
+    format!("rooms: {total}, of which {led} are running\n")
 }
 
 fn check_standalone(status: &ServerStatus) -> Result<(), Failure> {
@@ -213,6 +227,9 @@ fn table(folder: &ClusterFolder, replies: &[ServerReply]) -> String {
         "lag",
         "clock ms",
         "region",
+        "rooms",
+        "loaded",
+        "led",
         "players",
         "connections",
         "durability",
@@ -225,11 +242,12 @@ fn table(folder: &ClusterFolder, replies: &[ServerReply]) -> String {
     }
     let remarks: String = replies.iter().filter_map(remark).collect();
     let answers = replies.iter().filter_map(|reply| reply.answer.as_ref());
+    let rooms = rooms_line(answers.clone());
     let bans = players::ban_table(answers);
     let away = leader.map(|leader| repair::remark(&leader.server));
     let away = away.unwrap_or_default();
     format!(
-        "cluster {}: {}\n\n{table}{remarks}{away}{bans}",
+        "cluster {}: {}\n{rooms}\n{table}{remarks}{away}{bans}",
         folder.file().id.0,
         status_line::line(&last_statuses)
     )
@@ -272,6 +290,9 @@ fn row(reply: &ServerReply, leader: Option<&ServerStatus>) -> Vec<String> {
         } else {
             cluster.region.clone()
         },
+        answer.server.rooms.stored.to_string(),
+        answer.server.rooms.loaded.to_string(),
+        answer.server.rooms.led.to_string(),
         answer.server.served.to_string(),
         answer.connections.to_string(),
         answer.durability.clone(),

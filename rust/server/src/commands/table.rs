@@ -31,9 +31,11 @@ impl Table {
 
 impl fmt::Display for Table {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let columns = self.rows.iter().map(Vec::len).max().unwrap_or(0);
+        let widths: Vec<_> = (0..columns).map(|column| self.width(column)).collect();
         for row in &self.rows {
             let cells = row.iter().enumerate().map(|(column, cell)| {
-                let width = self.width(column);
+                let width = widths[column];
                 if column == 0 || self.left.contains(&column) {
                     format!("{cell:<width$}")
                 } else {

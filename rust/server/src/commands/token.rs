@@ -28,6 +28,12 @@ pub(crate) fn run(options: &TokenOptions) -> Result<(), Failure> {
     if let Some(audience) = &options.audience {
         claims["aud"] = audience.0.clone().into();
     }
+    if !options.room.is_empty() {
+        claims["rooms"] = json!(options.room);
+    }
+    if let Some(may_create) = options.create_rooms {
+        claims["create_rooms"] = may_create.into();
+    }
     let token = encode(&Header::new(Algorithm::EdDSA), &claims, &key);
     let token = token.map_err(Failure::internal)?;
     output::print(&format!("{token}\n"))

@@ -4,12 +4,17 @@ use std::collections::BTreeMap;
 
 use synced_protocol::{id::ServerId, limits::MAX_SERVERS, store::MemberAddress};
 
-/// Checks a list of voting servers.
+/// The number of servers that vote in the directory and the default room. Further servers hold only
+/// other rooms.
+pub(crate) const VOTERS_MAX: usize = 5;
+
+/// Checks a list of servers. It may have two or four entries, since it can be a part of a cluster,
+/// or a cluster that uses the cores of one machine.
 ///
 /// # Errors
-/// Fails if the number of servers is invalid, or if an id or address is repeated.
+/// Fails if the list is empty or too long, or if an id or address is repeated.
 pub(crate) fn servers(list: &[MemberAddress]) -> Result<(), String> {
-    number(list.len())?;
+    range(list.len())?;
     entries(list)
 }
 
@@ -22,29 +27,28 @@ pub(crate) fn entries(list: &[MemberAddress]) -> Result<(), String> {
     addresses_are_different(list)
 }
 
-/// Checks the number of voting servers.
+/// Checks the number of servers in a cluster that should tolerate failures.
 ///
 /// # Errors
-/// Fails if `count` is even or greater than [`MAX_SERVERS`].
+/// Fails if `count` is 0, 2, 4, or greater than [`MAX_SERVERS`].
 pub(crate) fn number(count: usize) -> Result<(), String> {
-    match count {
-        0 => Err("a cluster needs at least 1 server, or 3 or 5 to tolerate failures".to_owned()),
-        count if count > MAX_SERVERS => Err(format!(
-            "{count} servers are too many, since each commit waits for a majority; use at most \
-             {MAX_SERVERS}"
-        )),
-        count if count.is_multiple_of(2) => Err(even(count)),
-        _ => Ok(()),
+    range(count)?;
+    if count < VOTERS_MAX && count.is_multiple_of(2) {
+        let (fewer, more) = (count - 1, count + 1);
+        return Err(format!(
+            "{count} servers tolerate no more failures than {fewer}; use {fewer} or {more}"
+        ));
     }
+    Ok(())
 }
 
-fn even(count: usize) -> String {
-    let (fewer, more) = (count - 1, count + 1);
-    let advice = format!("{count} servers tolerate no more failures than {fewer}; use {fewer}");
-    if more <= MAX_SERVERS {
-        format!("{advice} or {more}")
-    } else {
-        advice
+fn range(count: usize) -> Result<(), String> {
+    match count {
+        0 => Err("a cluster needs at least 1 server, or 3 or 5 to tolerate failures".to_owned()),
+        1..=MAX_SERVERS => Ok(()),
+        _ => Err(format!(
+            "{count} servers are too many; use at most {MAX_SERVERS}"
+        )),
     }
 }
 
@@ -97,21 +101,17 @@ mod tests {
     }
 
     #[test]
-    fn an_even_server_count_suggests_the_adjacent_odd_counts() {
+    fn two_or_four_servers_suggest_the_adjacent_odd_counts() {
         for (count, text) in [
             (2, "2 servers tolerate no more failures than 1; use 1 or 3"),
             (4, "4 servers tolerate no more failures than 3; use 3 or 5"),
-            (6, "6 servers tolerate no more failures than 5; use 5 or 7"),
-            (
-                14,
-                "14 servers tolerate no more failures than 13; use 13 or 15",
-            ),
         ] {
             assert_eq!(number(count), Err(text.to_owned()));
         }
         assert!(
-            (1..=MAX_SERVERS)
-                .step_by(2)
+            [1, 3]
+                .into_iter()
+                .chain(5..=MAX_SERVERS)
                 .all(|count| number(count).is_ok())
         );
     }
@@ -120,7 +120,7 @@ mod tests {
     fn the_server_count_has_a_minimum_and_a_maximum() {
         assert!(number(0).unwrap_err().contains("at least 1"));
         let too_many = number(MAX_SERVERS + 1).unwrap_err();
-        assert!(too_many.contains("at most 15"), "{too_many}");
+        assert!(too_many.contains("at most 64"), "{too_many}");
     }
 
     #[test]

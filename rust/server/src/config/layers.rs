@@ -148,6 +148,11 @@ fn resolve_paths(table: &mut Table, folder: &Path) {
             Value::Array(paths) if is_path => {
                 paths.iter_mut().for_each(|path| resolve_path(path, folder));
             }
+            Value::Array(sections) => {
+                for section in sections.iter_mut().filter_map(Value::as_table_mut) {
+                    resolve_paths(section, folder);
+                }
+            }
             path if is_path => resolve_path(path, folder),
             _ => {}
         }
@@ -188,6 +193,7 @@ fn from_environment(
                 let section = from_environment(section, &(variable + "_"), read);
                 (!section.is_empty()).then_some(Value::Table(section))?
             }
+            Value::Array(sections) if sections.iter().any(Value::is_table) => return None,
             documented => typed(read(&variable)?, &documented),
         };
         Some((key, value))

@@ -3,6 +3,7 @@
 pub(crate) mod checks;
 pub(crate) mod cluster;
 pub(crate) mod layers;
+pub(crate) mod rooms;
 pub(crate) mod server_list;
 pub(crate) mod settings;
 pub(crate) mod values;

@@ -11,6 +11,7 @@ use synced_transport::clock;
 
 use super::{
     layers::{self, Layer, variable_of},
+    rooms::{GameSettings, RoomSettings},
     server_list::{ClusterName, HostPort, ServerList},
     values::{
         BoundedInt, DurabilitySetting, FilePath, KeyLocation, ListenAddress, LogFilter, LogFormat,
@@ -34,7 +35,7 @@ pub(crate) struct Settings {
     pub(crate) certificate_file: Option<FilePath>,
     pub(crate) key_file: Option<FilePath>,
     #[serde(default)]
-    pub(crate) mods: Vec<FilePath>,
+    mods: Vec<FilePath>,
     pub(crate) mod_key_file: Option<FilePath>,
     pub(crate) scene_rules_file: Option<FilePath>,
     tokens: Option<KeyLocation>,
@@ -62,7 +63,10 @@ pub(crate) struct Settings {
     input_samples_per_second_max: BoundedInt<1, 1_000_000>,
     input_samples_burst_max: BoundedInt<64, 1_000_000>,
     pub(crate) segmentation_offload: bool,
+    rooms: RoomSettings,
     pub(crate) cluster: ClusterSettings,
+    #[serde(default)]
+    games: Vec<GameSettings>,
 }
 
 /// The `[cluster]` section.
@@ -144,8 +148,38 @@ impl Settings {
             handshake_timeout: self.handshake_timeout_ms.0,
             global_data_update_interval: self.global_data_update_interval_ms.0,
             limits,
+            rooms: self.rooms.config(),
+            other_games: self.games()?[1..].iter().map(GameSettings::game).collect(),
             ..ServerConfig::new(self.game()?)
         })
+    }
+
+    /// Returns all games, starting with the one that owns the default room.
+    ///
+    /// # Errors
+    /// Fails if a game has no name, or is listed twice.
+    pub(crate) fn games(&self) -> Result<Vec<GameSettings>, Failure> {
+        let mut games = vec![GameSettings {
+            name: Text(self.game()?.name),
+            version: Some(self.game_version.clone()),
+            mods: self.mods.clone(),
+            scene_rules_file: self.scene_rules_file.clone(),
+        }];
+        for other in &self.games {
+            let game = other.game();
+            if game.name.is_empty() {
+                return Err(Failure::configuration("games: name must not be empty"));
+            }
+            if games.iter().any(|earlier| earlier.game() == game) {
+                return Err(Failure::configuration(format_args!(
+                    "games: {:?} with version {:?} is configured twice; remove its [[games]] \
+                     section, or change the version",
+                    game.name, game.version
+                )));
+            }
+            games.push(other.clone());
+        }
+        Ok(games)
     }
 
     /// Returns `None` if the server does not require tokens.
@@ -225,10 +259,10 @@ mod tests {
     #[test]
     fn the_default_file_documents_every_setting() {
         let variables = variables();
-        for section in ["", "cluster."] {
+        for section in ["", "rooms.", "cluster."] {
             let error = error(&format!("{section}x = 1"));
             let keys = error.split('`').skip(3).step_by(2);
-            for key in keys.filter(|key| *key != "cluster") {
+            for key in keys.filter(|key| !["rooms", "cluster", "games"].contains(key)) {
                 let variable = variable_of(&format!("{section}{key}"));
                 assert!(variables.contains(&variable), "{variable}");
             }
@@ -273,6 +307,7 @@ mod tests {
                 "like \"3 10.0.0.3:4970 10.0.0.3:4870\"",
             ),
             ("cluster.servers = [1]", "expected a string"),
+            ("rooms.replicas = 2", "must be 1, 3 or 5, got 2"),
         ] {
             let error = error(&format!("# A comment\n\n{line}"));
             let key = line.split(" = ").next().unwrap();
@@ -360,6 +395,22 @@ mod tests {
         assert_eq!((merged.players_max.0, merged.connections_max.0), (2, 4));
         let cluster = merged.cluster;
         assert_eq!((cluster.tick_us.0, cluster.heartbeat_ticks.0), (300, 7));
+    }
+
+    #[test]
+    fn further_games_have_their_own_files_and_must_differ() {
+        let text = "game = \"g\"\n[[games]]\nname = \"g\"\nmods = [\"m.elf\"]\n";
+        let twice = Settings::parse(text).unwrap().server_config().unwrap_err();
+        assert!(twice.to_string().contains("configured twice"), "{twice}");
+        let settings = Settings::parse(&format!("{text}version = \"2\"")).unwrap();
+        assert_eq!(
+            settings.server_config().unwrap().other_games[0].version,
+            "2"
+        );
+        assert_eq!(
+            settings.games().unwrap()[1].mods,
+            [FilePath("/srv/m.elf".into())]
+        );
     }
 
     #[test]

@@ -69,6 +69,39 @@ impl<'de, const MIN: u32, const MAX: u32> Deserialize<'de> for BoundedInt<MIN, M
     }
 }
 
+/// The number of servers that hold a room.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "i64")]
+pub(crate) struct Replicas(pub(crate) u8);
+
+impl Replicas {
+    const ALLOWED: &str = "1, 3 or 5";
+}
+
+impl TryFrom<i64> for Replicas {
+    type Error = InvalidValue;
+
+    fn try_from(number: i64) -> Result<Self, InvalidValue> {
+        let found = [1, 3, 5]
+            .into_iter()
+            .find(|count| i64::from(*count) == number);
+        found
+            .map(Self)
+            .ok_or_else(|| InvalidValue::new(number, Self::ALLOWED))
+    }
+}
+
+impl FromStr for Replicas {
+    type Err = InvalidValue;
+
+    fn from_str(text: &str) -> Result<Self, InvalidValue> {
+        let number: i64 = text
+            .parse()
+            .map_err(|_| InvalidValue::new(text, Self::ALLOWED))?;
+        number.try_into()
+    }
+}
+
 /// A number of milliseconds within bounds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(from = "BoundedInt<MIN, MAX>")]

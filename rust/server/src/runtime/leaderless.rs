@@ -16,7 +16,13 @@ impl LeaderlessWarning {
     /// Call once per second. Returns the warning when it is due. A server with a skewed clock also
     /// sees no leader, but that problem is reported separately.
     pub(crate) fn check(&mut self, status: &ClusterStats) -> Option<&'static str> {
-        if status.leader.is_some() || status.clock_trouble.is_some() {
+        // A server without a replica of the default room does not know that room's leader.
+        let leader = if status.role == "none" {
+            status.directory_leader
+        } else {
+            status.leader
+        };
+        if leader.is_some() || status.clock_trouble.is_some() {
             self.checks = 0;
             return None;
         }

@@ -1,20 +1,22 @@
-//! Loads the game's mods, and reloads them when their files change.
+//! Loads a game's mods, and reloads them when their files change.
 
 use std::{fs, io};
 
 use synced_mods::Mod;
+use synced_protocol::message::Game;
 use synced_server_core::{ModRules, RuleFactory, Server, copies_of};
 
 use super::watched_file::WatchedFile;
 use crate::{
     auth::mod_keys::{ModKeys, signature_file},
-    config::values::FilePath,
+    config::{rooms::GameSettings, values::FilePath},
     exit::Failure,
 };
 
-/// The server's mods, in the order in which they run.
+/// A game's mods, in the order in which they run.
 #[derive(Debug)]
 pub(crate) struct ModFiles {
+    game: Game,
     files: Vec<ModFile>,
     /// Mods signed with one of these keys are JIT-compiled.
     keys: Option<ModKeys>,
@@ -32,23 +34,28 @@ impl ModFiles {
     /// # Errors
     /// Fails if a mod or the key file cannot be loaded.
     pub(crate) fn start(
-        files: &[FilePath],
+        settings: &GameSettings,
         key_file: Option<&FilePath>,
         server: &mut Server,
     ) -> Result<Self, Failure> {
-        let files = files.iter().map(|file| ModFile {
+        let files = settings.mods.iter().map(|file| ModFile {
             signature: WatchedFile::new(signature_file(&file.0)),
             program: WatchedFile::new(file.0.clone()),
         });
         let keys = key_file.map(ModKeys::read);
         let mut files = Self {
+            game: settings.game(),
             files: files.collect(),
             keys: keys.transpose()?,
         };
         if let Some(rules) = files.reload()? {
-            server.set_rules(&server.game().clone(), rules);
+            server.set_rules(&files.game, rules);
         }
         Ok(files)
+    }
+
+    pub(crate) const fn game(&self) -> &Game {
+        &self.game
     }
 
     /// Reloads all mods if any of their files has changed.
@@ -64,12 +71,8 @@ impl ModFiles {
         if !has_changed {
             return Ok(None);
         }
-        let load = |file: &ModFile| self.load(file);
-        self.files
-            .iter()
-            .map(load)
-            .collect::<Result<_, _>>()
-            .map(|mods| Some(copies_of(mods)))
+        let mods = self.files.iter().map(|file| self.load(file));
+        Ok(Some(copies_of(mods.collect::<Result<_, _>>()?)))
     }
 
     fn load(&self, file: &ModFile) -> Result<ModRules, Failure> {

@@ -1,14 +1,18 @@
 //! Wraps the server so that the main thread can read its statistics, replace its rules and stop it.
 
-use std::sync::{
-    Arc, Mutex, MutexGuard, PoisonError,
-    atomic::{AtomicBool, Ordering},
+use std::{
+    fmt, mem,
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 use serde::Serialize;
 use synced_protocol::{
     latency::{LatencyHistogram, LatencySummary},
     link::{Event, Logic, Output},
+    message::Game,
     peer::{PeerEvent, PeerLogic, PeerOutput},
     time::Micros,
 };
@@ -37,12 +41,12 @@ pub(crate) struct ServerReport {
 pub(crate) struct ServerControl {
     report: Arc<Mutex<ServerReport>>,
     stop_requested: Arc<AtomicBool>,
-    new_rules: Arc<Mutex<Option<RuleFactory>>>,
+    new_rules: Arc<Mutex<Vec<(Game, RuleFactory)>>>,
     has_new_rules: Arc<AtomicBool>,
 }
 
-impl std::fmt::Debug for ServerControl {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+impl fmt::Debug for ServerControl {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("ServerControl").finish_non_exhaustive()
     }
 }
@@ -60,13 +64,13 @@ impl ServerControl {
         self.stop_requested.store(true, Ordering::Release);
     }
 
-    /// Replaces the rules. The caller must wake the server's thread.
-    pub(crate) fn replace_rules(&self, rules: RuleFactory) {
-        *self.new_rules() = Some(rules);
+    /// Replaces a game's rules. The caller must wake the server's thread.
+    pub(crate) fn replace_rules(&self, game: Game, rules: RuleFactory) {
+        self.new_rules().push((game, rules));
         self.has_new_rules.store(true, Ordering::Release);
     }
 
-    fn new_rules(&self) -> MutexGuard<'_, Option<RuleFactory>> {
+    fn new_rules(&self) -> MutexGuard<'_, Vec<(Game, RuleFactory)>> {
         self.new_rules
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -140,10 +144,11 @@ impl Logic for MonitoredServer {
         if matches!(event, Event::Frame { .. } | Event::Datagram { .. }) {
             self.begin_batch(now);
         }
-        if self.control.has_new_rules.swap(false, Ordering::Acquire)
-            && let Some(rules) = self.control.new_rules().take()
-        {
-            self.server.set_rules(&self.server.game().clone(), rules);
+        if self.control.has_new_rules.swap(false, Ordering::Acquire) {
+            let new_rules = mem::take(&mut *self.control.new_rules());
+            for (game, rules) in new_rules {
+                self.server.set_rules(&game, rules);
+            }
         }
         self.server.handle(now, event);
         if self.control.stop_requested.swap(false, Ordering::Acquire) {

@@ -7,27 +7,31 @@ use synced_server_core::{
     scene_rules::{SceneRules, SceneRulesFile},
 };
 
-use crate::{config::values::FilePath, exit::Failure};
+use crate::{
+    config::{rooms::GameSettings, values::FilePath},
+    exit::Failure,
+};
 
-/// Makes the server enforce the scene rules in `file`, if given.
+/// Makes the server enforce a game's scene rules, if it has a file with them.
 ///
 /// # Errors
 /// Fails if the file is unreadable or invalid.
 pub(crate) fn follow(
-    file: Option<&FilePath>,
+    settings: &GameSettings,
     listens_on: SocketAddr,
     server: &mut Server,
 ) -> Result<(), Failure> {
-    if let Some(FilePath(path)) = file {
+    if let Some(FilePath(path)) = &settings.scene_rules_file {
         let rules = load(path)?;
         tracing::info!(
             "loaded the scene rules of {} synced nodes from {}",
             rules.len(),
             path.display()
         );
-        server.follow_scenes(&server.game().clone(), rules);
+        server.follow_scenes(&settings.game(), rules);
     } else if !listens_on.ip().is_loopback() {
         tracing::warn!(
+            game = settings.name.0,
             "the first player to open a scene defines its access rules; to enforce the scene's \
              own rules, export them in the Godot editor (Project > Tools) and pass \
              --scene-rules FILE"

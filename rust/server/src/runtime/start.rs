@@ -61,8 +61,15 @@ fn start(config: Config, deployment: &dyn Deployment) -> Result<Supervisor, Fail
         );
     }
     auth::require_tokens(settings.token_rules(), &secret, local, &mut server)?;
-    let mods = ModFiles::start(&settings.mods, settings.mod_key_file.as_ref(), &mut server)?;
-    scene_rules::follow(settings.scene_rules_file.as_ref(), local, &mut server)?;
+    let mut mods = Vec::new();
+    for game in settings.games()? {
+        mods.push(ModFiles::start(
+            &game,
+            settings.mod_key_file.as_ref(),
+            &mut server,
+        )?);
+        scene_rules::follow(&game, local, &mut server)?;
+    }
     let peer_stats = config.cluster.is_some().then(|| endpoint.peer_stats());
     let stats = settings.stats_file.as_ref();
     let files = ServerFiles {

@@ -27,7 +27,7 @@ const STOP_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// The files that a running server watches or writes.
 pub(super) struct ServerFiles {
-    pub(super) mods: ModFiles,
+    pub(super) mods: Vec<ModFiles>,
     pub(super) certificate: Option<CertificateFiles>,
     pub(super) bans: BanFile,
     pub(super) stats: Option<StatsFile>,
@@ -88,14 +88,16 @@ impl Supervisor {
 
     /// Reloads changed mods. If loading fails, the previous mods stay active.
     fn reload_mods(&mut self) {
-        match self.files.mods.reload() {
-            Ok(Some(rules)) => {
-                self.control.replace_rules(rules);
-                self.waker.wake();
-                tracing::info!("the mod was replaced");
+        for mods in &mut self.files.mods {
+            match mods.reload() {
+                Ok(Some(rules)) => {
+                    self.control.replace_rules(mods.game().clone(), rules);
+                    self.waker.wake();
+                    tracing::info!("the mod was replaced");
+                }
+                Err(failure) => tracing::warn!("{failure}; keeping the previous mod"),
+                Ok(None) => {}
             }
-            Err(failure) => tracing::warn!("{failure}; keeping the previous mod"),
-            Ok(None) => {}
         }
     }
 

@@ -101,6 +101,42 @@ fn remote_servers_advertise_their_host_and_listen_on_all_addresses() {
 }
 
 #[test]
+fn only_the_first_five_servers_vote() {
+    let folder = folder("five_voters");
+    init(&folder, &["--servers", "8"]);
+    let opened = synced_storage::Store::open(&folder.join("cups/server-8/data")).unwrap();
+    let members = &opened.groups[0].snapshot.members;
+    assert_eq!(
+        [
+            members.voters.len(),
+            members.learners.len(),
+            members.addresses.len()
+        ],
+        [5, 3, 8]
+    );
+}
+
+#[test]
+fn all_cores_get_a_server_with_its_own_durable_rooms() {
+    let folder = folder("all_cores");
+    let text = init(&folder, &["--all-cores", "--hosts", "play.example"]);
+    let cores = std::thread::available_parallelism().unwrap().get();
+    assert_eq!(
+        text.matches("synced serve").count(),
+        cores.min(64),
+        "{text}"
+    );
+    let server = fs::read_to_string(folder.join("cups/server-1/server.toml")).unwrap();
+    for line in [
+        "1 127.0.0.1:4970 play.example:4870",
+        "quorum-disk",
+        "[rooms]\nreplicas = 1",
+    ] {
+        assert!(server.contains(line), "{server}");
+    }
+}
+
+#[test]
 fn an_existing_cluster_does_not_start_for_another_game() {
     let folder = folder("a_cluster_that_is_there");
     init(&folder, &["--servers", "1", "--game-version", "1.0"]);
@@ -115,21 +151,21 @@ fn an_existing_cluster_does_not_start_for_another_game() {
 #[test]
 fn an_invalid_server_count_suggests_a_fix() {
     let folder = folder("an_even_number");
-    let six = fails(
+    let four = fails(
         &folder,
-        &["cluster", "init", "--game", "x", "--servers", "6"],
+        &["cluster", "init", "--game", "x", "--servers", "4"],
         3,
     );
     assert!(
-        six.contains("6 servers tolerate no more failures than 5; use 5 or 7"),
-        "{six}"
+        four.contains("4 servers tolerate no more failures than 3; use 3 or 5"),
+        "{four}"
     );
     let many = fails(
         &folder,
-        &["cluster", "init", "--game", "x", "--servers", "17"],
+        &["cluster", "init", "--game", "x", "--servers", "65"],
         3,
     );
-    assert!(many.contains("at most 15"), "{many}");
+    assert!(many.contains("at most 64"), "{many}");
     assert_eq!(
         files(&folder),
         Vec::<String>::new(),

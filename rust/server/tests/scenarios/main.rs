@@ -10,5 +10,6 @@ mod creating;
 mod mods;
 mod operating;
 mod recovering;
+mod rooms;
 mod serving;
 mod tokens;

@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// Runs a command, and returns its output and exit code.
-fn ask(folder: &Path, arguments: &[&str]) -> (String, Option<i32>) {
+pub(crate) fn ask(folder: &Path, arguments: &[&str]) -> (String, Option<i32>) {
     let output = run(&mut synced(folder, arguments));
     let text = String::from_utf8(output.stdout.clone()).unwrap() + &error_text(&output);
     (text, output.status.code())

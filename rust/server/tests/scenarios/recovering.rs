@@ -158,7 +158,7 @@ fn a_corrupt_folder_is_skipped_reported_and_kept() {
     let folder = cluster("damaged");
     holds(&folder, 1, 0, &log(&[1, 1], 3));
     holds(&folder, 2, 0, &log(&[1, 1, 1, 1], 3));
-    let file = "replica-0/snapshot-2";
+    let file = "replica-0/identity";
     let mut bytes = fs::read(data(&folder, 2).join(file)).unwrap();
     bytes[10..].fill(0x5a);
     fs::write(data(&folder, 2).join(file), &bytes).unwrap();

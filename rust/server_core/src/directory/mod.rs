@@ -8,6 +8,7 @@ pub(crate) mod change;
 mod placement;
 pub(crate) mod record;
 pub(crate) mod state;
+pub(crate) mod stored;
 
 use std::{fmt, mem};
 

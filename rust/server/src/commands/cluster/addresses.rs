@@ -49,6 +49,16 @@ pub(crate) fn assign(hosts: &[String], count: u16, base_port: u16) -> Result<Ser
     members.collect::<Result<_, _>>().map(ServerList)
 }
 
+/// Makes servers that share a machine reach each other on the loopback interface, so that their
+/// peer ports are not exposed.
+pub(crate) fn keep_peers_local(servers: &mut ServerList) {
+    for member in &mut servers.0 {
+        if let Some((_, port)) = member.peer.address.rsplit_once(':') {
+            member.peer.address = format!("127.0.0.1:{port}");
+        }
+    }
+}
+
 enum Ports {
     /// Consecutive ports per host, starting at `base`.
     From {

@@ -11,7 +11,10 @@ use synced_protocol::{id::ServerId, store::MemberAddress};
 use super::{folder::ClusterFolder, new_servers::new_servers};
 use crate::{
     cli::{Add, Drain, Remove, Transfer},
-    commands::admin_client::AdminClient,
+    commands::{
+        admin_client::{AdminClient, in_room},
+        room_list::all_rooms,
+    },
     config::{
         checks,
         server_list::{ServerList, server_id},
@@ -31,6 +34,10 @@ const DECLINED_MAX: u32 = 3;
 /// An incomplete change is requested again after this time.
 const CHANGE_RETRY_INTERVAL: Duration = Duration::from_secs(3);
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// The interval for checks that list all rooms.
+const ROOM_CHECK_INTERVAL: Duration = Duration::from_millis(500);
+/// The number of bans that surely fit in one request.
+const BANS_PER_REQUEST: usize = 100;
 
 /// Adds servers to the cluster.
 ///
@@ -44,21 +51,51 @@ pub(crate) fn add(options: &Add) -> Result<(), Failure> {
     for member in &new_servers {
         check_running(&folder, &operator, member)?;
     }
+    copy_bans(&operator, &new_servers)?;
     let entries: Vec<_> = new_servers.iter().map(entry).collect();
     let request = json!({"do": "add", "servers": entries});
     let numbers: Vec<_> = new_servers
         .iter()
         .map(|member| member.peer.server.0)
         .collect();
-    let all_vote = |voters: &[u16]| numbers.iter().all(|number| voters.contains(number));
-    let voters = change(&operator, &request, all_vote)?;
+    let have_joined = |all: &[u16]| numbers.iter().all(|number| all.contains(number));
+    let count = change(&operator, &request, have_joined)?;
     let mut servers = folder.file().servers.without(&numbers);
     servers.0.extend(new_servers);
     folder.save_servers(servers)?;
     output::print(&format!(
-        "added {}; the cluster has {voters} voters\n",
+        "added {}; the cluster has {count} servers\n",
         in_words(&numbers)
     ))
+}
+
+/// Gives new servers the cluster's bans, before any player is sent to them.
+fn copy_bans(operator: &AdminClient, new_servers: &[MemberAddress]) -> Result<(), Failure> {
+    let mut bans = Vec::new();
+    for answer in operator
+        .ask_all(&operator.addresses(), &json!({"do": "bans"}))
+        .iter()
+        .flatten()
+    {
+        for ban in answer["bans"].as_array().into_iter().flatten() {
+            if !bans.contains(ban) {
+                bans.push(ban.clone());
+            }
+        }
+    }
+    for (member, bans) in new_servers.iter().flat_map(|member| {
+        bans.chunks(BANS_PER_REQUEST)
+            .map(move |bans| (member, bans))
+    }) {
+        let answer = operator.ask(&member.peer.address, &json!({"do": "ban", "bans": bans}));
+        answer.map_err(|error| {
+            Failure::new(
+                Exit::Unanswered,
+                format_args!("{}: {error}", member.peer.server),
+            )
+        })?;
+    }
+    Ok(())
 }
 
 /// Removes servers from the cluster.
@@ -81,12 +118,12 @@ pub(crate) fn remove(options: &Remove) -> Result<(), Failure> {
     })?;
     let operator = folder.admin_client()?;
     let request = json!({"do": "remove", "servers": numbers});
-    let none_votes = |voters: &[u16]| numbers.iter().all(|number| !voters.contains(number));
-    let voters = change(&operator, &request, none_votes)?;
+    let have_left = |all: &[u16]| numbers.iter().all(|number| !all.contains(number));
+    let count = change(&operator, &request, have_left)?;
     folder.save_servers(stay)?;
     let numbers = in_words(&numbers);
     output::print(&format!(
-        "removed {numbers}, which can now be stopped; the cluster has {voters} voters\n"
+        "removed {numbers}, which can now be stopped; the cluster has {count} servers\n"
     ))
 }
 
@@ -98,6 +135,10 @@ pub(crate) fn transfer(options: &Transfer) -> Result<(), Failure> {
         Some(to) => json!({"do": "transfer", "to": server_id(to)}),
         None => json!({"do": "transfer"}),
     };
+    if let Some(room) = options.room {
+        let to = &operator.ask_leader(&in_room(request, Some(room)))?["to"];
+        return output::print(&format!("server {to} takes over room {room}\n"));
+    }
     let wanted = options.to.map(server_id);
     let deadline = Instant::now() + CHANGE_TIME_MAX;
     let mut tries = 0;
@@ -116,7 +157,7 @@ pub(crate) fn transfer(options: &Transfer) -> Result<(), Failure> {
     Err(timed_out())
 }
 
-/// Moves a server's players to the other servers.
+/// Moves a server's players and rooms to the other servers.
 pub(crate) fn drain(options: &Drain) -> Result<(), Failure> {
     let folder = ClusterFolder::open(&options.directory.directory)?;
     let server = server_id(options.server);
@@ -134,9 +175,46 @@ pub(crate) fn drain(options: &Drain) -> Result<(), Failure> {
         }
         thread::sleep(CHECK_INTERVAL);
     }
+    let kept = wait_for_rooms(&operator, server)?;
+    let kept = match kept {
+        0 => String::new(),
+        kept => format!(
+            "it keeps its replicas of {kept} rooms, since no other server is free to hold them\n"
+        ),
+    };
     output::print(&format!(
-        "{server} has no players, and accepts none until it restarts\n"
+        "{server} has no players, and accepts none until it restarts\n{kept}"
     ))
+}
+
+/// Waits until a drained server holds only rooms that no other server can take, and returns their
+/// number. The timeout restarts whenever a room has moved.
+fn wait_for_rooms(operator: &AdminClient, server: ServerId) -> Result<usize, Failure> {
+    let (mut fewest, mut deadline) = (usize::MAX, Instant::now());
+    loop {
+        let statuses = operator.statuses();
+        let usable = statuses.iter().filter(|(_, status)| {
+            status
+                .cluster()
+                .is_some_and(|cluster| !cluster.is_drained && cluster.failure.is_none())
+        });
+        let usable: Vec<u16> = usable.map(|(usable, _)| usable.0).collect();
+        let mut held = all_rooms(operator)?;
+        held.retain(|room| room.servers.contains(&server.0));
+        let movable = held.iter().filter(|room| {
+            let is_leaving = !room.target.is_empty() && !room.target.contains(&server.0);
+            is_leaving || usable.iter().any(|other| !room.servers.contains(other))
+        });
+        match movable.count() {
+            0 => return Ok(held.len()),
+            count if count < fewest => {
+                (fewest, deadline) = (count, Instant::now() + CHANGE_TIME_MAX)
+            }
+            _ if Instant::now() > deadline => return Err(timed_out()),
+            _ => {}
+        }
+        thread::sleep(ROOM_CHECK_INTERVAL);
+    }
 }
 
 fn member(folder: &ClusterFolder, server: ServerId) -> Result<&MemberAddress, Failure> {
@@ -154,8 +232,7 @@ fn member(folder: &ClusterFolder, server: ServerId) -> Result<&MemberAddress, Fa
 fn leads_within(operator: &AdminClient, server: ServerId, time_max: Duration) -> bool {
     let deadline = Instant::now() + time_max;
     loop {
-        let leader = operator.leader();
-        if leader.is_some_and(|(leader, _)| leader == server) {
+        if operator.leader() == Some(server) {
             return true;
         }
         if Instant::now() > deadline {
@@ -185,7 +262,7 @@ fn check_running(
     })
 }
 
-/// Requests a membership change, and returns the number of voters once the change is complete. The
+/// Requests a membership change, and returns the number of servers once it is complete. The
 /// request is repeated, since a leader change can drop it.
 fn change(
     operator: &AdminClient,
@@ -196,12 +273,15 @@ fn change(
     let deadline = Instant::now() + CHANGE_TIME_MAX;
     let mut asked_at = Instant::now();
     while Instant::now() < deadline {
-        let leader = operator.leader();
-        if let Some(cluster) = leader.as_ref().and_then(|(_, answer)| answer.cluster())
-            && !cluster.changing
-            && is_complete(&cluster.voters)
-        {
-            return Ok(cluster.voters.len());
+        // Only the directory's leader is sure to know whether the change is complete.
+        for (server, status) in operator.statuses() {
+            if let Some(cluster) = status.cluster()
+                && cluster.directory_leader == Some(server.0)
+                && !cluster.changing
+                && is_complete(&cluster.servers)
+            {
+                return Ok(cluster.servers.len());
+            }
         }
         if asked_at.elapsed() > CHANGE_RETRY_INTERVAL {
             asked_at = Instant::now();
@@ -219,7 +299,12 @@ fn entry(member: &MemberAddress) -> Value {
 
 fn in_words(numbers: &[u16]) -> String {
     let numbers: Vec<_> = numbers.iter().map(u16::to_string).collect();
-    format!("servers {}", numbers.join(", "))
+    let noun = if numbers.len() == 1 {
+        "server"
+    } else {
+        "servers"
+    };
+    format!("{noun} {}", numbers.join(", "))
 }
 
 fn timed_out() -> Failure {

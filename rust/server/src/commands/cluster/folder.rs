@@ -16,7 +16,7 @@ use crate::{
     commands::admin_client::AdminClient,
     config::{
         server_list::{ClusterName, ServerList, invitation_url},
-        values::DurabilitySetting,
+        values::{DurabilitySetting, Replicas},
     },
     exit::Failure,
     files::replace_file,
@@ -42,6 +42,8 @@ pub(crate) struct ClusterFile {
     pub(crate) game: String,
     pub(crate) game_version: String,
     pub(crate) durability: DurabilitySetting,
+    /// The `rooms.replicas` of new servers, if it is not the default.
+    pub(crate) replicas: Option<Replicas>,
     pub(crate) servers: ServerList,
 }
 
@@ -131,12 +133,16 @@ impl ClusterFile {
             game,
             game_version,
             durability,
+            replicas,
             servers,
         } = self;
+        let replicas = replicas.map_or_else(String::new, |Replicas(count)| {
+            format!("replicas = {count}\n")
+        });
         format!(
             "# Read by the admin commands. `synced cluster` keeps the server list up to date.\n\
              id = {}\ngame = {}\ngame_version = {}\ndurability = \"{durability}\"\n\
-             # Each entry: id, peer address, address for players.\nservers = {}\n",
+             {replicas}# Each entry: id, peer address, address for players.\nservers = {}\n",
             quoted(id.0.as_str()),
             quoted(game),
             quoted(game_version),
@@ -161,6 +167,7 @@ mod tests {
             game: "a \"game\"\n".to_owned(),
             game_version: String::new(),
             durability: "quorum-disk".parse().unwrap(),
+            replicas: Some(Replicas(1)),
             servers: "1 a:1 a:2, 2 b:1 b:2, 3 c:1 c:2".parse().unwrap(),
         };
         let read: ClusterFile = toml::from_str(&file.to_toml()).unwrap();

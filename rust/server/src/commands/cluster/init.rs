@@ -4,12 +4,13 @@ use std::{
     ffi::OsString,
     fs,
     path::{Path, PathBuf},
-    process,
+    process, thread,
 };
 
 use synced_protocol::{
     id::{GroupId, ReplicaId, ServerId},
-    store::{MemberAddress, Members, StoredGroup},
+    limits::MAX_SERVERS,
+    store::{Durability, MemberAddress, Members, StoredGroup},
 };
 use synced_storage::{Store, StoreIdentity};
 use synced_transport::cluster::{CertificateAuthority, ClusterId, OPERATOR_FILES, SERVER_FILES};
@@ -22,7 +23,13 @@ use super::{
 use crate::{
     auth::random_secret::random_secret,
     cli::NewCluster,
-    config::{checks, cluster::RESUME_KEY_FILE, layers::variable_of, server_list::ClusterName},
+    config::{
+        checks,
+        cluster::RESUME_KEY_FILE,
+        layers::variable_of,
+        server_list::ClusterName,
+        values::{DurabilitySetting, Replicas},
+    },
     exit::Failure,
     files::{cannot_write, replace_file, write_private},
 };
@@ -74,15 +81,16 @@ pub(crate) fn instructions(folder: &ClusterFolder) -> Result<String, Failure> {
 }
 
 fn cluster_file(new_cluster: &NewCluster) -> Result<ClusterFile, Failure> {
-    let count = new_cluster.servers.unwrap_or(SERVERS);
-    checks::number(usize::from(count))
-        .map_err(|what| Failure::configuration(format_args!("--servers {count}: {what}")))?;
+    let count = server_count(new_cluster)?;
     let game = new_cluster
         .game
         .clone()
         .filter(|game| !game.0.is_empty())
         .ok_or_else(no_game)?;
-    let servers = addresses::assign(&new_cluster.hosts, count, new_cluster.base_port)?;
+    let mut servers = addresses::assign(&new_cluster.hosts, count, new_cluster.base_port)?;
+    if new_cluster.all_cores {
+        addresses::keep_peers_local(&mut servers);
+    }
     checks::servers(&servers.0)
         .map_err(|what| Failure::configuration(format_args!("--hosts: {what}")))?;
     let id = match new_cluster.id.clone() {
@@ -96,9 +104,31 @@ fn cluster_file(new_cluster: &NewCluster) -> Result<ClusterFile, Failure> {
             .game_version
             .clone()
             .map_or_else(String::new, |version| version.0),
-        durability: new_cluster.durability,
+        // A room with one replica has no other copy to recover from after a power loss.
+        durability: if new_cluster.all_cores {
+            DurabilitySetting(Durability::Disk)
+        } else {
+            new_cluster.durability
+        },
+        replicas: new_cluster.all_cores.then_some(Replicas(1)),
         servers,
     })
+}
+
+fn server_count(new_cluster: &NewCluster) -> Result<u16, Failure> {
+    if !new_cluster.all_cores {
+        let count = new_cluster.servers.unwrap_or(SERVERS);
+        checks::number(usize::from(count))
+            .map_err(|what| Failure::configuration(format_args!("--servers {count}: {what}")))?;
+        return Ok(count);
+    }
+    if new_cluster.hosts.len() > 1 {
+        return Err(Failure::configuration(
+            "--all-cores uses only this machine; pass one name in --hosts, or use --servers",
+        ));
+    }
+    let cores = thread::available_parallelism().map_or(1, usize::from);
+    u16::try_from(cores.min(MAX_SERVERS)).map_err(Failure::internal)
 }
 
 fn no_game() -> Failure {
@@ -168,17 +198,19 @@ fn create_store(folder: &ClusterFolder, server: ServerId) -> Result<(), Failure>
         incarnation: 0,
         durability: folder.file().durability.0,
     };
-    let group = StoredGroup::new(GroupId(0), original_members(folder.servers()));
+    let group = StoredGroup::new(GroupId(0), initial_members(folder.servers(), 0));
     let data = folder.server(server).join(DATA_DIR);
     Store::create(&data, &identity, &[group]).map_err(Failure::storage)
 }
 
-fn original_members(servers: &[MemberAddress]) -> Members {
-    let voters = servers
+/// Returns the members of the directory and the default room. The first servers vote.
+pub(crate) fn initial_members(servers: &[MemberAddress], incarnation: u32) -> Members {
+    let mut replicas = servers
         .iter()
-        .map(|member| ReplicaId::new(member.peer.server, 0));
+        .map(|member| ReplicaId::new(member.peer.server, incarnation));
     Members {
-        voters: voters.collect(),
+        voters: replicas.by_ref().take(checks::VOTERS_MAX).collect(),
+        learners: replicas.collect(),
         addresses: servers.to_vec(),
         ..Members::default()
     }

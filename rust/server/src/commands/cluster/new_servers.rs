@@ -43,7 +43,11 @@ fn wanted(known: &[MemberAddress], options: &Add) -> Result<Vec<ServerId>, Failu
         .max()
         .unwrap_or(0);
     let servers: Vec<_> = match &options.server[..] {
-        [] => (1..=2)
+        [] => (1..=if checks::number(known.len() + 1).is_ok() {
+            1
+        } else {
+            2
+        })
             .map(|more| ServerId(last.saturating_add(more)))
             .collect(),
         given => given.iter().map(|number| server_id(*number)).collect(),

@@ -14,12 +14,15 @@ pub(crate) fn server_toml(file: &ClusterFile, member: &MemberAddress, is_origina
     } else {
         own_addresses(member)
     };
+    let rooms = file.replicas.map_or_else(String::new, |replicas| {
+        format!("\n[rooms]\nreplicas = {}\n", replicas.0)
+    });
     format!(
         "# One server of a cluster. Paths are relative to this folder.\n# `synced serve \
          --print-default` documents all keys.\ngame = {}\ngame_version = {}\nlisten = \"{}\"\n\
          data_dir = \"{DATA_DIR}\"\nstats_file = \"{STATS_FILE}\"\n\n[cluster]\nid = \"{}\"\n\
          server = {}\nservers = {}\n{own}peer_listen = \"{}\"\nidentity_dir = \".\"\ndurability \
-         = \"{}\"\n",
+         = \"{}\"\n{rooms}",
         quoted(&file.game),
         quoted(&file.game_version),
         listen_for(&member.players),

@@ -40,7 +40,8 @@ pub(crate) fn up(options: &Up) -> Result<(), Failure> {
     runtime.block_on(async {
         // Listen before the first child starts, so that an early signal leaves no orphan.
         let mut signals = Signals::listen().map_err(Failure::internal)?;
-        let mut all = SupervisedServers::start(folder, options.restart)?;
+        let mut all =
+            SupervisedServers::start(folder, options.restart || options.new_cluster.all_cores)?;
         let watched = all.watch(&mut signals).await;
         if let Ok(signal) = &watched {
             eprintln!("{signal}: stopping");

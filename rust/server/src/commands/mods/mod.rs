@@ -23,7 +23,11 @@ pub(crate) fn run(command: ModCommand) -> Result<(), Failure> {
         }
         ModCommand::Build { file, output } => print_written(&build::build(&file, output)?),
         ModCommand::Sign { file, directory } => print_written(&signature::sign(&file, &directory)?),
-        ModCommand::Test { file, world_dir } => replay::test(&file, &world_dir),
+        ModCommand::Test {
+            file,
+            world_dir,
+            room,
+        } => replay::test(&file, &world_dir, room),
         ModCommand::Run { file, serve } => run::run(file, *serve),
     }
 }

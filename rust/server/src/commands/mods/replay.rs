@@ -8,12 +8,13 @@ use std::{
 
 use synced_mods::{Mod, Verdict};
 use synced_protocol::{
-    id::PlayerId,
+    id::{GroupId, PlayerId},
     message::{Change, Commit},
     mutation::{Mutation, Transaction},
+    room::RoomCode,
     store::StoredGroup,
 };
-use synced_server_core::StoredSession;
+use synced_server_core::{StoredSession, stored_rooms};
 use synced_storage::{StorageError, Store};
 use synced_world::World;
 
@@ -35,7 +36,7 @@ struct Tally {
 ///
 /// # Errors
 /// Fails if the mod or the world cannot be read, or if the mod fails on a change.
-pub(super) fn test(file: &Path, world_dir: &Path) -> Result<(), Failure> {
+pub(super) fn test(file: &Path, world_dir: &Path, room: Option<RoomCode>) -> Result<(), Failure> {
     let built = match Language::of(file) {
         Ok(_) => build(file, None)?,
         Err(_) => file.to_owned(),
@@ -50,9 +51,7 @@ pub(super) fn test(file: &Path, world_dir: &Path) -> Result<(), Failure> {
         )),
         error => Failure::storage(error),
     })?;
-    let Some(group) = kept.groups.into_iter().next() else {
-        return Err(damaged(world_dir, "the folder has no log"));
-    };
+    let group = log_of(room, kept.groups).map_err(|error| damaged(world_dir, error))?;
     let StoredSession { mut world, commits } =
         StoredSession::read(&committed(group)).map_err(|error| damaged(world_dir, error))?;
     let mut tally = Tally::default();
@@ -86,6 +85,27 @@ pub(super) fn test(file: &Path, world_dir: &Path) -> Result<(), Failure> {
         ));
     }
     Ok(())
+}
+
+/// Finds the log of a room, or of the default room.
+fn log_of(code: Option<RoomCode>, groups: Vec<StoredGroup>) -> Result<StoredGroup, String> {
+    let mut id = GroupId::DEFAULT_ROOM;
+    if let Some(code) = code {
+        let directory = groups
+            .iter()
+            .find(|group| group.group == GroupId::DIRECTORY);
+        let rooms = directory
+            .map(stored_rooms)
+            .transpose()
+            .map_err(|error| error.to_string())?;
+        let found = rooms
+            .into_iter()
+            .flatten()
+            .find(|(_, room)| room.code == code);
+        (id, _) = found.ok_or_else(|| format!("no room has the code {code}"))?;
+    }
+    let log = groups.into_iter().find(|group| group.group == id);
+    log.ok_or_else(|| "the folder has no intact log of this room".to_owned())
 }
 
 /// Drops the uncommitted entries of a log.

@@ -9,7 +9,7 @@
 
 mod background;
 mod disk_writer;
-mod memory;
+
 mod report;
 mod write_queue;
 
@@ -21,7 +21,6 @@ use synced_transport::{Disk, DiskReports, WriteOutcome};
 
 use self::{
     disk_writer::DiskWriter,
-    memory::MemoryDisk,
     report::{LoadResult, WriteReport, WriteResult},
 };
 
@@ -34,7 +33,7 @@ pub(crate) struct StoreDisk {
 #[derive(Debug)]
 enum DiskState {
     /// The world is not persisted, so every write is complete at once.
-    InMemory(MemoryDisk, Option<DiskReports>),
+    InMemory,
     Idle(Store),
     Begun(DiskWriter, JoinHandle<()>),
     Over,
@@ -47,10 +46,10 @@ impl StoreDisk {
         }
     }
 
-    /// Creates a disk that keeps nothing after the process ends.
+    /// Creates a disk that stores nothing, for a server that never unloads a room.
     pub(crate) const fn in_memory() -> Self {
         Self {
-            state: DiskState::InMemory(MemoryDisk::new(), None),
+            state: DiskState::InMemory,
         }
     }
 
@@ -92,9 +91,6 @@ fn close(store: Store) {
 
 impl Disk for StoreDisk {
     fn begin(&mut self, reports: DiskReports) {
-        if let DiskState::InMemory(_, kept) = &mut self.state {
-            return *kept = Some(reports);
-        }
         let loads = reports.clone();
         self.start(
             move |ended| match ended {
@@ -107,12 +103,7 @@ impl Disk for StoreDisk {
 
     fn write(&mut self, write: StoreWrite) -> Result<WriteOutcome, String> {
         match &mut self.state {
-            DiskState::InMemory(memory, reports) => {
-                if let (Some(stored), Some(reports)) = (memory.write(&write), reports) {
-                    reports.loaded(write.group, stored);
-                }
-                Ok(WriteOutcome::Already)
-            }
+            DiskState::InMemory => Ok(WriteOutcome::Already),
             DiskState::Begun(writer, _) => writer.write(write),
             DiskState::Idle(_) | DiskState::Over => {
                 Err("the store is not open for writing".to_owned())
@@ -130,7 +121,7 @@ impl Disk for StoreDisk {
                 // The thread does not panic.
                 let _ = background.join();
             }
-            DiskState::InMemory(..) | DiskState::Over => {}
+            DiskState::InMemory | DiskState::Over => {}
         }
     }
 }

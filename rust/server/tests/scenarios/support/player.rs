@@ -15,6 +15,7 @@ pub struct Player {
     outputs: VecDeque<Output>,
     game: Game,
     token: SignedToken,
+    room: RoomRequest,
     sender: mpsc::Sender<PlayerEvent>,
     first: bool,
 }
@@ -35,7 +36,7 @@ impl Player {
             resume: None,
             token: self.token.clone(),
             device: None,
-            room: RoomRequest::Default,
+            room: self.room.clone(),
         })
     }
 }
@@ -95,6 +96,16 @@ pub fn connect(
     version: &str,
     token: &str,
 ) -> (DriverHandle<Player>, mpsc::Receiver<PlayerEvent>) {
+    join(invitation, version, token, RoomRequest::Default)
+}
+
+/// Like [`connect`], for any room.
+pub fn join(
+    invitation: &str,
+    version: &str,
+    token: &str,
+    room: RoomRequest,
+) -> (DriverHandle<Player>, mpsc::Receiver<PlayerEvent>) {
     let (sender, events) = mpsc::channel();
     let player = Player {
         outputs: [Output::Connect {
@@ -107,6 +118,7 @@ pub fn connect(
             version: version.to_owned(),
         },
         token: SignedToken(token.to_owned()),
+        room,
         sender,
         first: true,
     };

@@ -1,8 +1,9 @@
 //! `synced cluster recover`: rebuilds a cluster from the remaining data after a majority of the
 //! servers lost their state at the same time.
 //!
-//! The old replicas' agreements can no longer be trusted. The most up-to-date remaining log is
-//! therefore given to new replicas on the same servers, which are not bound by earlier votes.
+//! The old replicas' agreements can no longer be trusted. Each group's most up-to-date remaining
+//! log is therefore given to new replicas on the same servers, which are not bound by earlier
+//! votes.
 
 mod choose_log;
 mod folder_exchange;
@@ -13,11 +14,11 @@ use synced_storage::{Store, StoreIdentity};
 use synced_transport::clock;
 
 pub(crate) use self::folder_exchange::complete;
-use self::{choose_log::RecoveredLog, folder_exchange::FolderExchange, survey::Survey};
+use self::{choose_log::RecoveredLogs, folder_exchange::FolderExchange, survey::Survey};
 use super::folder::ClusterFolder;
 use crate::{cli::Recover, exit::Failure, output};
 
-/// Recreates every server's store from the most up-to-date log among them.
+/// Recreates every server's store from the most up-to-date logs among them.
 ///
 /// # Errors
 /// Fails without changing anything if a server is running, recovery is unnecessary, no data is
@@ -27,7 +28,7 @@ pub(crate) fn recover(options: &Recover) -> Result<(), Failure> {
     complete(&folder)?;
     let survey = Survey::of(&folder)?;
     survey.check(options.force)?;
-    let (best, recovered) = RecoveredLog::of(folder.servers(), &survey, clock::unix_now())?;
+    let recovered = RecoveredLogs::of(folder.servers(), &survey, clock::unix_now())?;
     let swap = FolderExchange::new(&survey);
     for data_folder in survey.here() {
         let identity = StoreIdentity {
@@ -37,10 +38,10 @@ pub(crate) fn recover(options: &Recover) -> Result<(), Failure> {
             durability: data_folder.durability,
         };
         swap.draft(&data_folder.data, |draft| {
-            Store::create(draft, &identity, std::slice::from_ref(&recovered.group))
+            Store::create(draft, &identity, &recovered.held_by(data_folder.server))
         })?;
     }
-    let report = report::of(&folder, &survey, best, &recovered, &swap);
+    let report = report::of(&folder, &survey, &recovered, &swap);
     // Some systems cannot rename a folder with open files.
     let data_folders: Vec<_> = survey
         .here()

@@ -1,10 +1,13 @@
 //! The report that `synced cluster recover` prints.
 
-use synced_protocol::{id::ServerId, store::StoredGroup};
+use synced_protocol::{
+    id::{GroupId, ServerId},
+    store::StoredGroup,
+};
 use synced_storage::{Salvage, StorageError};
 
 use super::{
-    choose_log::RecoveredLog,
+    choose_log::RecoveredLogs,
     folder_exchange::FolderExchange,
     survey::{FolderState, Survey, group, last, listed},
 };
@@ -13,22 +16,28 @@ use crate::commands::cluster::folder::ClusterFolder;
 pub(crate) fn of(
     folder: &ClusterFolder,
     survey: &Survey,
-    best: ServerId,
-    recovered: &RecoveredLog,
+
+    recovered: &RecoveredLogs,
     swap: &FolderExchange,
 ) -> String {
     let summaries: String = survey.servers().iter().map(server_line).collect();
-    let at = last(&recovered.group);
+    let default_room = recovered
+        .groups
+        .first()
+        .filter(|(_, group)| group.group == GroupId::DEFAULT_ROOM);
+    let default_room = default_room.map_or_else(
+        || "The default room has no data.".to_owned(),
+        |(best, _)| format!("The default room was recovered from {best}."),
+    );
+    let rooms = rooms(recovered.groups.iter().map(|(_, group)| group));
     format!(
-        "{summaries}\nrecovered from {best}. All servers restart as new replicas with \
-         incarnation {}, at {} of {}.\nChanges that had not reached any disk may be lost, even \
-         if they were confirmed. That is usually the last 100 ms before the crash. All \
-         remaining changes were kept, confirmed or not.\nEach server's old data is in {}; \
-         delete it after you have checked the world.\nStart all servers: `synced cluster up \
-         --directory {}`, or each with `synced serve`.\n{}",
+        "{summaries}\n{default_room} {rooms} other rooms were recovered, each from its most \
+         up-to-date log.\nAll servers restart as new replicas with incarnation {}.\nChanges that \
+         had not reached any disk may be lost, even if they were confirmed. That is usually the \
+         last 100 ms before the crash. All remaining changes were kept, confirmed or not.\nEach \
+         server's old data is in {}; delete it after you have checked the world.\nStart all \
+         servers: `synced cluster up --directory {}`, or each with `synced serve`.\n{}",
         recovered.incarnation,
-        at.1,
-        at.0,
         swap.previous_name(),
         folder.path().display(),
         elsewhere(survey)
@@ -46,8 +55,21 @@ fn server_line((server, found): &(ServerId, FolderState)) -> String {
 }
 
 fn summary_of(salvage: &Salvage) -> String {
-    let log = group(salvage).filter(|_| salvage.has_data());
-    log.map_or_else(|| "has no data".to_owned(), position_of)
+    if !salvage.has_data() {
+        return "has no data".to_owned();
+    }
+    let default_room =
+        group(salvage).map_or_else(|| "lacks the default room".to_owned(), position_of);
+    format!(
+        "{default_room}, and has {} other rooms",
+        rooms(salvage.groups.iter())
+    )
+}
+
+fn rooms<'a>(groups: impl Iterator<Item = &'a StoredGroup>) -> usize {
+    groups
+        .filter(|group| group.group >= GroupId::FIRST_ROOM)
+        .count()
 }
 
 fn position_of(group: &StoredGroup) -> String {

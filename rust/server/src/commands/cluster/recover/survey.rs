@@ -14,7 +14,8 @@ use crate::{
     exit::{Exit, Failure},
 };
 
-const SESSION: GroupId = GroupId(0);
+/// The logs of one group, by server.
+pub(crate) type Logs<'a> = BTreeMap<ServerId, &'a StoredGroup>;
 
 /// The data folders of all servers, which stay locked until this value is dropped.
 pub(crate) struct Survey {
@@ -101,12 +102,17 @@ impl Survey {
         })
     }
 
-    /// The groups that have data.
-    pub(crate) fn groups(&self) -> BTreeMap<ServerId, &StoredGroup> {
-        let with_data = self.salvages().filter(|salvage| salvage.has_data());
-        with_data
-            .filter_map(|salvage| Some((salvage.identity.server, group(salvage)?)))
-            .collect()
+    /// The logs of each group, from the folders that have data.
+    pub(crate) fn logs(&self) -> BTreeMap<GroupId, Logs<'_>> {
+        let mut logs = BTreeMap::<_, Logs<'_>>::new();
+        for salvage in self.salvages().filter(|salvage| salvage.has_data()) {
+            for group in &salvage.groups {
+                logs.entry(group.group)
+                    .or_default()
+                    .insert(salvage.identity.server, group);
+            }
+        }
+        logs
     }
 
     /// Checks that a recovery is necessary and possible.
@@ -163,10 +169,10 @@ pub(crate) fn listed(servers: &[ServerId]) -> String {
     names.join(", ")
 }
 
-/// The session's log.
+/// The log of the default room.
 pub(crate) fn group(salvage: &Salvage) -> Option<&StoredGroup> {
     let mut groups = salvage.groups.iter();
-    groups.find(|group| group.group == SESSION)
+    groups.find(|group| group.group == GroupId::DEFAULT_ROOM)
 }
 
 /// The last entry's term and index, by which logs are compared (Raft, section 5.4.1).
@@ -179,7 +185,10 @@ pub(crate) fn last(group: &StoredGroup) -> (Term, LogIndex) {
 
 /// A replica that knows of no voters has not caught up yet.
 fn votes(salvage: &Salvage) -> bool {
-    group(salvage).is_some_and(|group| !group.snapshot.members.voters.is_empty())
+    salvage
+        .groups
+        .iter()
+        .any(|group| group.group < GroupId::FIRST_ROOM && !group.snapshot.members.voters.is_empty())
 }
 
 fn servers(folder: &ClusterFolder) -> impl Iterator<Item = ServerId> {

@@ -1,0 +1,126 @@
+//! The flags of `synced rooms`.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use synced_protocol::{
+    limits::{MAX_GAME_BYTES, MAX_REGION_BYTES, MAX_ROOM_NAME_BYTES},
+    room::RoomCode,
+};
+
+use super::admin::TargetDirectory;
+use crate::config::values::{BoundedInt, InvalidValue, Replicas, Text};
+
+#[derive(Debug, Args)]
+pub(crate) struct Rooms {
+    #[command(subcommand)]
+    pub(crate) command: Option<RoomsCommand>,
+    #[command(flatten)]
+    pub(crate) target_dir: TargetDirectory,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum RoomsCommand {
+    /// List all rooms, including private ones.
+    List {
+        /// Print the rooms as JSON
+        #[arg(long)]
+        json: bool,
+    },
+    /// Create a room, and print its code.
+    Create(CreateRoom),
+    /// Disconnect the players of a room, and delete its world.
+    Close {
+        /// The room's code
+        #[arg(value_name = "CODE")]
+        room: RoomCode,
+    },
+    /// Move a room to other servers of the cluster, without interrupting players.
+    Move(MoveRoom),
+    /// Save a room's world and settings to a file, without interrupting players.
+    Backup {
+        /// The room's code
+        #[arg(value_name = "CODE")]
+        room: RoomCode,
+        /// The file to write
+        #[arg(value_name = "FILE")]
+        file: PathBuf,
+    },
+    /// Replace the world of a room without players by a backup, while the server runs.
+    ///
+    /// If the room no longer exists, it is created with its old code and settings.
+    Restore(RestoreRoom),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct CreateRoom {
+    /// The room's name
+    #[arg(long, value_name = "NAME")]
+    pub(crate) name: Option<Text<MAX_ROOM_NAME_BYTES>>,
+    /// The room's code; random by default
+    #[arg(long, value_name = "CODE")]
+    pub(crate) code: Option<RoomCode>,
+    /// List the room for players, and offer it in quick match
+    #[arg(long)]
+    pub(crate) public: bool,
+    /// The password that players need
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) password: Option<Text<MAX_ROOM_NAME_BYTES>>,
+    /// The maximum number of players; defaults to the server's players_max
+    #[arg(long, value_name = "NUMBER")]
+    pub(crate) players_max: Option<BoundedInt<1, 10_000>>,
+    /// Keep the room when it is empty, instead of closing it
+    #[arg(long)]
+    pub(crate) persistent: bool,
+    /// The region whose servers should hold the room
+    #[arg(long, value_name = "NAME")]
+    pub(crate) region: Option<Text<MAX_REGION_BYTES>>,
+    /// The number of servers that hold the room: 1, 3 or 5
+    #[arg(long, value_name = "NUMBER")]
+    pub(crate) replicas: Option<Replicas>,
+    /// A custom property, such as map=forest; may be repeated. Numbers, true and false keep their
+    /// type, unless they are in double quotes
+    #[arg(long, value_name = "KEY=VALUE", value_parser = property)]
+    pub(crate) property: Vec<(String, serde_json::Value)>,
+    /// The room's game, if the server has several
+    #[arg(long, value_name = "NAME")]
+    pub(crate) game: Option<Text<MAX_GAME_BYTES>>,
+    /// The version of the room's game, if the server has several
+    #[arg(long, value_name = "VERSION")]
+    pub(crate) game_version: Option<Text<MAX_GAME_BYTES>>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct MoveRoom {
+    /// The room's code
+    #[arg(value_name = "CODE")]
+    pub(crate) room: RoomCode,
+    /// The ids of the servers that will hold the room, starting with its leader
+    #[arg(long, value_name = "NUMBERS", value_delimiter = ',', required = true)]
+    pub(crate) to: Vec<BoundedInt<1, 65_535>>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct RestoreRoom {
+    /// A file written by `synced rooms backup` or `synced backup`
+    #[arg(value_name = "FILE")]
+    pub(crate) file: PathBuf,
+    /// The code of the room to restore into; defaults to the room that the backup was made of
+    #[arg(long, value_name = "CODE")]
+    pub(crate) room: Option<RoomCode>,
+    /// The password of the room, if it must be created. Backups contain no passwords
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) password: Option<Text<MAX_ROOM_NAME_BYTES>>,
+    /// The game version of the room, if it must be created; defaults to the backup's
+    #[arg(long, value_name = "VERSION")]
+    pub(crate) game_version: Option<Text<MAX_GAME_BYTES>>,
+}
+
+fn property(text: &str) -> Result<(String, serde_json::Value), InvalidValue> {
+    let parts = text.split_once('=');
+    let (key, value) =
+        parts.ok_or_else(|| InvalidValue::new(text, "a key and a value, like map=forest"))?;
+    let typed = serde_json::from_str::<serde_json::Value>(value).ok();
+    let typed = typed.filter(|typed| typed.is_boolean() || typed.is_number() || typed.is_string());
+    Ok((key.to_owned(), typed.unwrap_or_else(|| value.into())))
+}

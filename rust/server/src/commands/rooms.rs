@@ -1,0 +1,205 @@
+//! `synced rooms`: lists, creates, closes, moves, backs up and restores rooms.
+
+use std::time::Duration;
+
+use serde_json::{Map, Value, json};
+use synced_protocol::{hexadecimal, room::RoomCode};
+
+use super::{
+    admin_client::{AdminClient, in_room},
+    backup::{self, RoomBackup},
+    room_list::{ListedRoom, all_rooms},
+    table::Table,
+    target::Target,
+};
+use crate::{
+    auth::random_secret::random_secret,
+    cli::{CreateRoom, MoveRoom, RestoreRoom, Rooms, RoomsCommand},
+    exit::Failure,
+    output,
+};
+
+/// The timeout for a move, which copies the room's world to each new server.
+const MOVE_TIME_MAX: Duration = Duration::from_secs(120);
+
+/// Runs a command.
+///
+/// # Errors
+/// Fails if no server responds, if the request is rejected, or if a file cannot be used.
+pub(crate) fn run(options: Rooms) -> Result<(), Failure> {
+    let target = Target::find(&options.target_dir)?;
+    let client = target.client();
+    match options
+        .command
+        .unwrap_or(RoomsCommand::List { json: false })
+    {
+        RoomsCommand::List { json: true } => {
+            let text = serde_json::to_string_pretty(&all_rooms(client)?);
+            output::print(&format!("{}\n", text.map_err(Failure::internal)?))
+        }
+        RoomsCommand::List { json: false } => output::print(&table(&all_rooms(client)?)),
+        RoomsCommand::Create(options) => {
+            output::print(&format!("{}\n", create(client, creation(options))?))
+        }
+        RoomsCommand::Close { room } => {
+            client.ask_leader(&in_room(json!({"do": "close_room"}), Some(room)))?;
+            output::print(&format!("closed room {room}\n"))
+        }
+        RoomsCommand::Move(options) => move_room(client, &options),
+        RoomsCommand::Backup { room, file } => backup::write(client, Some(room), &file),
+        RoomsCommand::Restore(options) => restore(client, &options),
+    }
+}
+
+fn table(rooms: &[ListedRoom]) -> String {
+    if rooms.is_empty() {
+        return "there are no rooms besides the default room\n".to_owned();
+    }
+    let mut table = Table::with_left(&[1, 2, 4, 5, 6]);
+    table.row([
+        "code", "name", "game", "players", "options", "region", "servers",
+    ]);
+    for room in rooms {
+        let options = [
+            (room.public, "public"),
+            (room.password, "password"),
+            (room.persistent, "persistent"),
+        ];
+        let options: Vec<_> = options
+            .iter()
+            .filter_map(|(is_set, name)| is_set.then_some(*name))
+            .collect();
+        let mut servers = listed(&room.servers);
+        if !room.target.is_empty() && listed(&room.target) != servers {
+            servers = format!("{servers}, moving to {}", listed(&room.target));
+        }
+        // Players choose names and regions, so they could contain terminal control sequences.
+        table.row([
+            room.code.clone(),
+            room.name.escape_debug().to_string(),
+            format!("{} {}", room.game, room.version),
+            format!("{}/{}", room.players, room.players_max),
+            options.join(","),
+            room.region.escape_debug().to_string(),
+            servers,
+        ]);
+    }
+    table.to_string()
+}
+
+fn listed(servers: &[u16]) -> String {
+    let mut servers = servers.to_vec();
+    servers.sort_unstable();
+    servers
+        .iter()
+        .map(u16::to_string)
+        .collect::<Vec<_>>()
+        .join(",")
+}
+
+fn creation(options: CreateRoom) -> Value {
+    json!({
+        "game": options.game,
+        "version": options.game_version,
+        "code": options.code.map(|code| code.to_string()),
+        "name": options.name,
+        "public": options.public,
+        "password": options.password,
+        "players_max": options.players_max,
+        "persistent": options.persistent,
+        "region": options.region,
+        "replicas": options.replicas.map(|replicas| replicas.0),
+        "properties": Map::from_iter(options.property),
+    })
+}
+
+/// Creates a room with these settings, and returns its code.
+fn create(client: &AdminClient, mut request: Value) -> Result<String, Failure> {
+    if let Some(settings) = request.as_object_mut() {
+        settings.retain(|_, value| !value.is_null());
+    }
+    request["do"] = "create_room".into();
+    // The key makes a repeated request find the same room.
+    request["key"] = hexadecimal::encode(&random_secret()?[..16]).into();
+    Ok(client.ask_leader(&request)?["code"]
+        .as_str()
+        .unwrap_or_default()
+        .to_owned())
+}
+
+fn move_room(client: &AdminClient, MoveRoom { room, to }: &MoveRoom) -> Result<(), Failure> {
+    client.ask_leader_within(
+        &in_room(json!({"do": "move_room", "to": to}), Some(*room)),
+        MOVE_TIME_MAX,
+    )?;
+    output::print(&format!("moved room {room}\n"))
+}
+
+fn restore(client: &AdminClient, options: &RestoreRoom) -> Result<(), Failure> {
+    let (file, parts) = RoomBackup::read(&options.file)?;
+    let saved_code = file.room.as_ref().map(|room| room.code.parse()).transpose();
+    let saved_code = saved_code
+        .map_err(|error| Failure::storage(format_args!("{}: {error}", options.file.display())))?;
+    let room = options.room.or(saved_code);
+    if let Some(code) = room {
+        ensure_room(client, code, &file, options)?;
+    }
+    for (from, part) in parts.iter().enumerate() {
+        let (part, last) = (hexadecimal::encode(part), from + 1 == parts.len());
+        client.ask_leader(&in_room(
+            json!({"do": "restore", "from": from, "part": part, "last": last}),
+            room,
+        ))?;
+    }
+    output::print(&room.map_or_else(
+        || "restored the default room\n".to_owned(),
+        |room| format!("restored room {room}\n"),
+    ))
+}
+
+/// Creates the room for a backup, unless it exists.
+fn ensure_room(
+    client: &AdminClient,
+    code: RoomCode,
+    file: &RoomBackup,
+    options: &RestoreRoom,
+) -> Result<(), Failure> {
+    let code = code.to_string();
+    if let Some(room) = all_rooms(client)?.iter().find(|room| room.code == code) {
+        if room.game == file.world.game {
+            return Ok(());
+        }
+        return Err(Failure::configuration(format_args!(
+            "room {code} belongs to the game {:?}, but the backup is of {:?}; choose another code \
+             with --room",
+            room.game, file.world.game
+        )));
+    }
+    let Some(saved) = &file.room else {
+        return create(
+            client,
+            json!({"code": code, "game": file.world.game, "persistent": true}),
+        )
+        .map(drop);
+    };
+    if saved.password && options.password.is_none() {
+        return Err(Failure::configuration(
+            "the room had a password, which backups do not contain; pass --password TEXT, or \
+             --password \"\" for none",
+        ));
+    }
+    let settings = json!({
+        "game": saved.game,
+        "version": options.game_version.as_ref().map_or(&saved.version, |version| &version.0),
+        "code": code,
+        "name": saved.name,
+        "public": saved.public,
+        "password": options.password,
+        "players_max": saved.players_max,
+        "persistent": saved.persistent,
+        "region": saved.region,
+        "replicas": saved.replicas,
+        "properties": saved.properties,
+    });
+    create(client, settings).map(drop)
+}

@@ -1,0 +1,59 @@
+//! The `[rooms]` and `[[games]]` sections.
+
+use serde::Deserialize;
+use synced_protocol::{limits::MAX_GAME_BYTES, message::Game};
+use synced_server_core::RoomsConfig;
+
+use super::values::{BoundedInt, FilePath, Millis, Replicas, Text};
+
+const WEEK_MS: u32 = 7 * 24 * 3_600_000;
+
+/// The `[rooms]` section.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct RoomSettings {
+    enabled: bool,
+    replicas: Replicas,
+    count_max: BoundedInt<1, 1_000_000>,
+    count_per_creator_max: BoundedInt<0, 1_000_000>,
+    close_after_ms: Millis<100, WEEK_MS>,
+    unload_after_ms: Millis<100, WEEK_MS>,
+    replace_after_ms: Millis<100, WEEK_MS>,
+}
+
+impl RoomSettings {
+    pub(crate) fn config(&self) -> RoomsConfig {
+        RoomsConfig {
+            is_enabled: self.enabled,
+            replicas: self.replicas.0,
+            rooms_max: self.count_max.0,
+            rooms_per_creator_max: self.count_per_creator_max.0,
+            close_after: self.close_after_ms.0,
+            unload_after: self.unload_after_ms.0,
+            replace_after: self.replace_after_ms.0,
+        }
+    }
+}
+
+/// A game and its rules: a `[[games]]` section, or the keys at the top of the file.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct GameSettings {
+    pub(crate) name: Text<MAX_GAME_BYTES>,
+    pub(crate) version: Option<Text<MAX_GAME_BYTES>>,
+    #[serde(default)]
+    pub(crate) mods: Vec<FilePath>,
+    pub(crate) scene_rules_file: Option<FilePath>,
+}
+
+impl GameSettings {
+    pub(crate) fn game(&self) -> Game {
+        Game {
+            name: self.name.0.clone(),
+            version: self
+                .version
+                .clone()
+                .map_or_else(String::new, |version| version.0),
+        }
+    }
+}

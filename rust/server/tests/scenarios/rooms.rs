@@ -1,0 +1,150 @@
+//! The rooms of a standalone server: `synced rooms`, several games, and tokens that name rooms.
+
+use std::{fs, path::Path, thread, time::Duration};
+
+use serde_json::{Value, json};
+use synced_protocol::{
+    message::Refusal,
+    room::{Password, RoomRefusal, RoomRequest},
+};
+
+use crate::{
+    operating::ask,
+    support::{
+        Server, folder,
+        player::{PlayerEvent, join},
+    },
+    tokens::token,
+};
+
+/// Runs a command that must succeed, and returns its output.
+fn done(folder: &Path, command: &str) -> String {
+    let (text, code) = ask(folder, &command.split(' ').collect::<Vec<_>>());
+    assert_eq!(code, Some(0), "{command}: {text}");
+    text.trim_end().to_owned()
+}
+
+fn by_code(code: &str, password: &str) -> RoomRequest {
+    RoomRequest::Code {
+        code: code.parse().unwrap(),
+        password: Password(password.to_owned()),
+    }
+}
+
+fn refused(refusal: RoomRefusal) -> PlayerEvent {
+    PlayerEvent::Refused(Refusal::Room(refusal))
+}
+
+#[test]
+fn a_closed_room_is_restored_with_its_code_and_settings() {
+    let folder = folder("a_closed_room");
+    let server = Server::start(&folder, &["--world-dir", "world"]);
+    let code = done(
+        &folder,
+        "rooms create --name Den --persistent --password pw --property level=3",
+    );
+    let (_player, events) = join(&server.invitation, "", "", by_code(&code, "pw"));
+    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
+    let status = done(&folder, "status --players");
+    assert!(
+        status.contains("rooms: 1,") && status.ends_with(&code),
+        "{status}"
+    );
+    assert_eq!(
+        done(&folder, &format!("kick Ann --room {code}")),
+        "kicked: player 1 (Ann)"
+    );
+    assert!(done(&folder, "rooms").contains("password,persistent"));
+
+    done(&folder, &format!("rooms backup {code} den.backup"));
+    done(&folder, &format!("rooms close {code}"));
+    assert_eq!(done(&folder, "rooms list --json"), "[]");
+    let (text, exit) = ask(&folder, &["rooms", "restore", "den.backup"]);
+    assert!(text.contains("--password") && exit == Some(3), "{text}");
+    done(&folder, "rooms restore den.backup --password new");
+    server.stop();
+
+    let server = Server::start(&folder, &["--world-dir", "world"]);
+    let (_player, events) = join(&server.invitation, "", "", by_code(&code, "new"));
+    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
+    let rooms: Value = serde_json::from_str(&done(&folder, "rooms list --json")).unwrap();
+    assert_eq!(
+        (&rooms[0]["name"], &rooms[0]["properties"]),
+        (&json!("Den"), &json!({"level": 3}))
+    );
+    // Player ids are not reused, so the id shows that the world is the saved one.
+    assert_eq!(
+        done(&folder, &format!("kick Ann --room {code}")),
+        "kicked: player 2 (Ann)"
+    );
+    server.stop();
+}
+
+#[test]
+fn an_unloaded_room_comes_back_when_a_player_joins() {
+    let flags = &["--config", "server.toml", "--world-dir", "world"];
+    let folder = folder("an_unloaded_room");
+    fs::write(folder.join("server.toml"), "rooms.unload_after_ms = 100").unwrap();
+    let server = Server::start(&folder, flags);
+    let code = done(&folder, "rooms create --persistent");
+    for player in 1..=2 {
+        let (_player, events) = join(&server.invitation, "", "", by_code(&code, ""));
+        assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
+        done(&folder, &format!("kick {player} --room {code}"));
+        let is_unloaded = |_| {
+            thread::sleep(Duration::from_millis(50));
+            done(&folder, "status").contains("0 are running")
+        };
+        assert!((0..400).any(is_unloaded));
+    }
+    server.stop();
+}
+
+#[test]
+fn a_room_is_open_only_to_its_game_and_to_tokens_that_allow_it() {
+    let folder = folder("games_and_tokens");
+    fs::write(
+        folder.join("server.toml"),
+        "[[games]]\nname = \"cups\"\nversion = \"2\"",
+    )
+    .unwrap();
+    let any = token(&folder, &["--player", "anna"]);
+    let guest = token(&folder, &["--player", "ben", "--room", "BBBBBB"]);
+    let builder = token(
+        &folder,
+        &["--player", "cleo", "--room", "BBBBBB", "--create-rooms"],
+    );
+    let server = Server::start(
+        &folder,
+        &[
+            "--config",
+            "server.toml",
+            "--tokens",
+            "synced-tokens/public.pem",
+        ],
+    );
+    done(&folder, "rooms create --code BBBBBB");
+    done(
+        &folder,
+        "rooms create --code CCCCCC --game cups --game-version 2",
+    );
+    let create = || RoomRequest::Create(Box::default());
+    for (version, token, room, expected) in [
+        ("", &guest, by_code("BBBBBB", ""), PlayerEvent::Welcome),
+        (
+            "2",
+            &guest,
+            by_code("CCCCCC", ""),
+            refused(RoomRefusal::NotAllowed),
+        ),
+        ("", &guest, create(), refused(RoomRefusal::NotAllowed)),
+        ("", &builder, create(), PlayerEvent::Welcome),
+        ("2", &any, by_code("CCCCCC", ""), PlayerEvent::Welcome),
+    ] {
+        let (_player, events) = join(&server.invitation, version, token, room.clone());
+        assert_eq!(events.recv(), Ok(expected), "{room:?}");
+    }
+    let (_player, events) = join(&server.invitation, "", &any, by_code("CCCCCC", ""));
+    assert!(matches!(events.recv(), Ok(PlayerEvent::Refused(_))));
+    server.stop();
+}
