@@ -239,7 +239,12 @@ impl<S: SystemUnderTest> Cluster<S> {
             .filter(|server| server.is_enabled() && server.host() != host);
         let intact: Vec<_> = intact.map(SimulatedServer::replica).collect();
         let mut statuses = self.servers.iter().filter_map(SimulatedServer::status);
+        let mut directories = self
+            .servers
+            .iter()
+            .filter_map(SimulatedServer::cluster_members);
         has_quorum(env.log.members(), &intact)
+            && directories.all(|members| has_quorum(members, &intact))
             && statuses.all(|status| has_quorum(&status.members, &intact))
     }
 

@@ -47,11 +47,12 @@ impl ServerChecker {
         let Some(logic) = server.logic() else {
             return Ok(());
         };
-        let position = S::consensus(logic).position(GROUP);
-        let (committed, applied) = (
-            position.map_or(LogIndex::ZERO, |position| position.applied),
-            S::applied(logic),
-        );
+        let Some(position) = S::consensus(logic).position(GROUP) else {
+            // The server has left the group and deleted its replica.
+            self.forget(server.host());
+            return Ok(());
+        };
+        let (committed, applied) = (position.applied, S::applied(logic));
         let before = self
             .progress
             .insert(server.host(), Progress { committed, applied })

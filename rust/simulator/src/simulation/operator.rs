@@ -77,7 +77,7 @@ impl Operator {
             .after(CHECK_INTERVAL, SimulatorEvent::CheckMembers);
         if let Some(request) = cluster
             .leader()
-            .and_then(|(_, status)| self.next_change(&status.members))
+            .and_then(|(leader, _)| self.next_change(cluster.server(leader).cluster_members()?))
         {
             self.ask_leader(env, cluster, &request)?;
         }
@@ -90,8 +90,16 @@ impl Operator {
                 .logic()
                 .is_some_and(S::is_changing_members)
         {
+            let servers = cluster
+                .server(leader)
+                .cluster_members()
+                .cloned()
+                .unwrap_or_default();
             for host in cluster.hosts(SimulatedServer::is_running) {
-                if host.0 > self.size && !is_member(&status.members, host.0) {
+                if host.0 > self.size
+                    && !is_member(&status.members, host.0)
+                    && !is_member(&servers, host.0)
+                {
                     cluster.kill(env, host);
                     cluster.server_mut(host).set_enabled(false);
                 }

@@ -4,10 +4,10 @@ use std::collections::VecDeque;
 
 use synced_consensus::{GroupStatus, PeerVersions, RaftConfig};
 use synced_protocol::{
-    id::{LogIndex, ReplicaId, ServerId},
+    id::{GroupId, LogIndex, ReplicaId, ServerId},
     link::{Logic, Output},
     peer::{PeerEvent, PeerLogic, PeerOutput},
-    store::{Durability, EntryKind, StoreWrite, WriteId},
+    store::{Durability, EntryKind, Members, StoreWrite, WriteId},
     time::Micros,
 };
 use synced_testbed::{
@@ -168,6 +168,14 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
 
     pub(super) fn status(&self) -> Option<GroupStatus> {
         S::consensus(self.logic()?).status(GROUP)
+    }
+
+    /// Returns the servers of the cluster: the members of the directory, or of the only group.
+    pub(super) fn cluster_members(&self) -> Option<&Members> {
+        let consensus = S::consensus(self.logic()?);
+        consensus
+            .members(GroupId::DIRECTORY)
+            .or_else(|| consensus.members(GROUP))
     }
 
     /// Returns whether the server holds the lease, by its own clock.
