@@ -117,10 +117,12 @@ public static class SyncedSession
     public static long GetClockOffsetUsec() => Native.Call("get_clock_offset_usec").As<long>();
     public static long GetDigest() => Native.Call("get_digest").As<long>();
     public static string GetFault() => Native.Call("get_fault").As<string>();
+    public static long GetHostId() => Native.Call("get_host_id").As<long>();
     public static string GetInviteUrl() => Native.Call("get_invite_url").As<string>();
     public static Dictionary GetNetworkConditions() => Native.Call("get_network_conditions").As<Dictionary>();
     public static Node GetNodeById(long id) => Native.Call("get_node_by_id", id).As<Node>();
     public static long GetPlayerId() => Native.Call("get_player_id").As<long>();
+    public static string GetPlayerIdentity(long playerId = 0) => Native.Call("get_player_identity", playerId).As<string>();
     public static string[] GetPlayerRoles(long playerId = 0) => Native.Call("get_player_roles", playerId).As<string[]>();
     public static Dictionary GetPlayers() => Native.Call("get_players").As<Dictionary>();
     public static long GetRemoteSenderId() => Native.Call("get_remote_sender_id").As<long>();
@@ -132,7 +134,10 @@ public static class SyncedSession
     public static long GetSessionTimeUsec() => Native.Call("get_session_time_usec").As<long>();
     public static long GetState() => Native.Call("get_state").As<long>();
     public static Dictionary GetStats() => Native.Call("get_stats").As<Dictionary>();
+    public static bool HasReturned() => Native.Call("has_returned").As<bool>();
     public static Error Host(Dictionary options = null) => Native.Call("host", options ?? new()).As<Error>();
+    public static bool IsAway() => Native.Call("is_away").As<bool>();
+    public static bool IsHost() => Native.Call("is_host").As<bool>();
     public static bool IsHosting() => Native.Call("is_hosting").As<bool>();
     public static bool IsJoined() => Native.Call("is_joined").As<bool>();
     public static Signal JoinOrCreateRoom(string name, Dictionary options = null) => Native.Call("join_or_create_room", name, options ?? new()).As<Signal>();
@@ -142,6 +147,8 @@ public static class SyncedSession
     public static Signal QuickMatch(Dictionary filter = null, Dictionary options = null) => Native.Call("quick_match", filter ?? new(), options ?? new()).As<Signal>();
     public static Error QuickStart(Dictionary options = null) => Native.Call("quick_start", options ?? new()).As<Error>();
     public static long ResetWorld() => Native.Call("reset_world").As<long>();
+    public static Error SaveWorld(string path) => Native.Call("save_world", path).As<Error>();
+    public static void SetAway(bool away) => Native.Call("set_away", away);
     public static Error SetNetworkConditions(Dictionary conditions) => Native.Call("set_network_conditions", conditions).As<Error>();
     public static Error SimulateOutage(double durationMsec) => Native.Call("simulate_outage", durationMsec).As<Error>();
     public static event System.Action<long> SessionJoined { add => Native.Connect("session_joined", Callable.From(value)); remove => Native.Disconnect("session_joined", Callable.From(value)); }
@@ -149,10 +156,13 @@ public static class SyncedSession
     public static event System.Action<string> SessionLost { add => Native.Connect("session_lost", Callable.From(value)); remove => Native.Disconnect("session_lost", Callable.From(value)); }
     public static event System.Action SessionResumed { add => Native.Connect("session_resumed", Callable.From(value)); remove => Native.Disconnect("session_resumed", Callable.From(value)); }
     public static event System.Action ChangesSkipped { add => Native.Connect("changes_skipped", Callable.From(value)); remove => Native.Disconnect("changes_skipped", Callable.From(value)); }
+    public static event System.Action<long> WorldSaved { add => Native.Connect("world_saved", Callable.From(value)); remove => Native.Disconnect("world_saved", Callable.From(value)); }
     public static event System.Action<long> ServerChanged { add => Native.Connect("server_changed", Callable.From(value)); remove => Native.Disconnect("server_changed", Callable.From(value)); }
     public static event System.Action SessionLeft { add => Native.Connect("session_left", Callable.From(value)); remove => Native.Disconnect("session_left", Callable.From(value)); }
     public static event System.Action<string, string> RoomListFailed { add => Native.Connect("room_list_failed", Callable.From(value)); remove => Native.Disconnect("room_list_failed", Callable.From(value)); }
     public static event System.Action<long, string> PlayerJoined { add => Native.Connect("player_joined", Callable.From(value)); remove => Native.Disconnect("player_joined", Callable.From(value)); }
+    public static event System.Action<long> PlayerReturned { add => Native.Connect("player_returned", Callable.From(value)); remove => Native.Disconnect("player_returned", Callable.From(value)); }
+    public static event System.Action<long> HostChanged { add => Native.Connect("host_changed", Callable.From(value)); remove => Native.Disconnect("host_changed", Callable.From(value)); }
     public static event System.Action<long> PlayerLeft { add => Native.Connect("player_left", Callable.From(value)); remove => Native.Disconnect("player_left", Callable.From(value)); }
     public static event System.Action<long> MutationConfirmed { add => Native.Connect("mutation_confirmed", Callable.From(value)); remove => Native.Disconnect("mutation_confirmed", Callable.From(value)); }
     public static event System.Action<long, string, string> MutationRejected { add => Native.Connect("mutation_rejected", Callable.From(value)); remove => Native.Disconnect("mutation_rejected", Callable.From(value)); }
@@ -170,6 +180,7 @@ public sealed record SyncedSpawner(Node Native)
     public string RequiredRole { get => Native.Get("required_role").As<string>(); set => Native.Set("required_role", value); }
     public Callable SpawnFunction { get => Native.Get("spawn_function").As<Callable>(); set => Native.Set("spawn_function", value); }
     public void DespawnAll() => Native.Call("despawn_all");
+    public bool HasOwnInstance() => Native.Call("has_own_instance").As<bool>();
     public Node Spawn(string scenePath, Dictionary properties = null, bool owned = true) => Native.Call("spawn", scenePath, properties ?? new(), owned).As<Node>();
     public Node SpawnCustom(Variant data, bool owned = true) => Native.Call("spawn_custom", data, owned).As<Node>();
     public event System.Action<Node> Spawned { add => Native.Connect("spawned", Callable.From(value)); remove => Native.Disconnect("spawned", Callable.From(value)); }

@@ -57,7 +57,11 @@ fn a_saved_world_survives_an_update_when_hosted_and_on_dedicated_servers() -> Ou
     continue_hosted(&mut ann, &mut ben, &file)?;
     session.end([])?;
 
-    let mut session = restored(&file, "saved-worlds-host", game_server())?;
+    let mut session = restored(
+        &file,
+        "saved-worlds-host",
+        game_server().set("host_rights", true),
+    )?;
     continue_on(&mut session, &mut ann, &mut ben)?;
     session.end([])?;
 
