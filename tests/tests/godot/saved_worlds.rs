@@ -1,6 +1,10 @@
 //! A world that an older version of the game has saved continues in a newer version.
 
-use std::{fs, path::Path, process::Command};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
 
 use synced_tests::{
     Failure, Outcome, folder,
@@ -75,6 +79,12 @@ fn a_saved_world_survives_an_update_when_hosted_and_on_dedicated_servers() -> Ou
     ] {
         assert!(report.contains(line), "{line} is not in {report}");
     }
+    let updated = PathBuf::from(format!(
+        "--world-dir={}",
+        folder.join("saved-worlds-host").display()
+    ));
+    let report = synced("check-update", &updated, "--scene-rules", &rules)?;
+    assert!(report.contains("no changes"), "{report}");
     let options = game_server().set("scene_rules_file", rules.display());
     let mut session = restored(&file, "saved-worlds-rules", options)?;
     session.server_mut().wait_for_log(RESET)?;

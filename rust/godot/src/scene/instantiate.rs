@@ -168,18 +168,21 @@ fn set_values<'a>(
         // Match by path, because the node may come from a world that an older game has saved.
         let synced = listed.iter().find(|(path, _)| *path == spec.path);
         let is_settable = match synced.filter(|_| spec.lane != Lane::Spawn) {
-            Some((path, lane))
-                if !PropertyTarget::resolve(root, path).is_ok_and(|target| {
-                    reshape::suits(session, &target, (path, *lane), &spec.value)
-                }) =>
-            {
+            Some((_, lane)) if is_pose => {
+                let is_valid = *lane != Lane::Body || spec.value.is_valid_for_body();
+                if is_valid && spec.value != Value::Nil {
+                    present_pose.push(spec);
+                }
                 false
             }
-            Some(_) if is_pose => {
-                present_pose.push(spec);
+            Some((path, lane)) => {
+                if let Ok(target) = PropertyTarget::resolve(root, path)
+                    && reshape::suits(session, &target, (path, *lane), &spec.value)
+                {
+                    set_target(session, &target, &spec.value);
+                }
                 false
             }
-            Some(_) => true,
             None if spawn_pose::is_converted(root, &spec.path) => false,
             None if is_pose && is_body && !spec.value.is_valid_for_body() => false,
             None if is_pose && synced.is_some() => !pose::is_global(&spec.path),
@@ -198,11 +201,14 @@ fn set_values<'a>(
 }
 
 fn set_value(session: &SessionHandle, root: &Gd<Node>, spec: &PropertySpec) {
-    if let Ok(target) = PropertyTarget::resolve(root, &spec.path)
-        && (spec.value != Value::Nil || unsendable(session, &target).is_none())
-    {
-        let value = session.with(|state| variant::to_engine(&spec.value, state.directory()));
-        target.set(&value);
+    if let Ok(target) = PropertyTarget::resolve(root, &spec.path) {
+        set_target(session, &target, &spec.value);
+    }
+}
+
+fn set_target(session: &SessionHandle, target: &PropertyTarget, value: &Value) {
+    if *value != Value::Nil || unsendable(session, target).is_none() {
+        target.set(&session.with(|state| variant::to_engine(value, state.directory())));
     }
 }
 
