@@ -252,3 +252,31 @@ fn a_full_server_fails_the_measurement_and_skips_larger_counts() {
         error_text(&output)
     );
 }
+
+#[test]
+#[ignore = "takes half a minute"]
+fn rooms_are_measured_while_a_server_is_killed() {
+    let mut command = Command::new(bench_program().unwrap());
+    command
+        .args([
+            "rooms",
+            "--json",
+            "--only=play",
+            "--servers=3",
+            "--playing=8",
+            "--kills=1",
+            "--seconds=2",
+        ])
+        .env("TMPDIR", folder("rooms"));
+    let output = run(&mut command);
+    assert!(output.status.success(), "{}", error_text(&output));
+    let figures: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let pauses = figures["figures"].as_array().unwrap().iter().filter(|it| {
+        it["figure"] == "count" && it["subject"].as_str().unwrap().starts_with("pause")
+    });
+    // Each room is probed once before the kill and once with it.
+    assert_eq!(
+        pauses.map(|it| it["value"].as_f64().unwrap()).sum::<f64>(),
+        16.0
+    );
+}

@@ -8,11 +8,11 @@ const FILES_PER_PLAYER: u64 = 16;
 /// File descriptors that a process needs without players.
 const FILES_PER_PROCESS: u64 = 64;
 
-/// Raises the limit for this many players.
+/// Raises the limit of open files for this many players.
 ///
 /// # Errors
 /// Fails if the hard limit is too low. The message explains how to fix that.
-pub(crate) fn raise_for(players: usize) -> BenchResult {
+pub fn raise_file_limit(players: usize) -> BenchResult {
     let needed = FILES_PER_PROCESS + players as u64 * FILES_PER_PLAYER;
     let allowed = raise_limit(needed);
     if allowed >= needed {
@@ -57,10 +57,10 @@ mod tests {
 
     #[test]
     fn the_limit_is_raised_and_exceeding_the_hard_limit_gives_advice() {
-        assert_eq!(raise_for(10), Ok(()));
+        assert_eq!(raise_file_limit(10), Ok(()));
         let most = rustix::process::getrlimit(rustix::process::Resource::Nofile).maximum;
         let Some(most) = most else { return };
-        let text = raise_for(most as usize).unwrap_err().to_string();
+        let text = raise_file_limit(most as usize).unwrap_err().to_string();
         assert!(
             text.contains(&format!("may open {most}")) && text.contains("ulimit"),
             "{text}"

@@ -19,6 +19,7 @@ mod traffic;
 
 pub use client::HeadlessClient;
 pub use error::{BenchError, BenchResult};
+pub use file_limit::raise_file_limit;
 pub use slope::slope;
 pub use spawn::spawn_own;
 pub use split::split_evenly;

@@ -19,7 +19,7 @@ use super::{
     result::CrowdResult,
     workload::Workload,
 };
-use crate::{BenchError, BenchResult, Traffic, clock::MachineClock, file_limit};
+use crate::{BenchError, BenchResult, Traffic, clock::MachineClock, raise_file_limit};
 
 /// Joining fails if no player sees a new player within this time.
 const JOIN_STALL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -107,7 +107,7 @@ impl<'a> CrowdRun<'a> {
     fn join(&mut self) -> BenchResult {
         self.result.resident_before_bytes = resident_bytes().unwrap_or_default();
         self.result.joined_from_us = self.clock.now().0;
-        file_limit::raise_for(self.crowd.players)?;
+        raise_file_limit(self.crowd.players)?;
         let crowd = self.crowd;
         let start = |network: &ClientThread, number| crowd.start_player(network, number);
         let mut queue = JoinQueue::new(crowd.players, start)?;

@@ -13,7 +13,7 @@ use synced_tests::{Outcome, failure, folder};
 /// data.
 #[derive(Debug, Parser)]
 struct Arguments {
-    /// Run only the most informative measurements, with few repetitions (about two minutes).
+    /// Run only the most informative measurements, with few repetitions (about four minutes).
     #[arg(long)]
     quick: bool,
     /// Run only these sections.

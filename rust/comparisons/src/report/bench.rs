@@ -11,9 +11,9 @@ use super::samples::{MeasuredValue, RunSettings, Sample};
 /// How thorough a run is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RunLength {
-    /// Everything, five times: about 15 minutes.
+    /// Everything, five times: about 20 minutes.
     Full,
-    /// The most informative measurements, twice: about two minutes.
+    /// The most informative measurements, twice: about four minutes.
     Quick,
     /// A smoke test that takes seconds.
     Smallest,

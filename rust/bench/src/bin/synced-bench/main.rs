@@ -7,6 +7,7 @@ mod memory_curve;
 mod options;
 mod player_process;
 mod report;
+mod rooms;
 mod samples;
 mod server_process;
 mod servers;
@@ -21,7 +22,10 @@ use std::{
 use clap::Parser as _;
 use synced_bench::{BenchError, BenchResult};
 
-use crate::{measure::Measurement, options::Options};
+use crate::{
+    measure::Measurement,
+    options::{Command, Options},
+};
 
 /// The exit code of a measurement that ran, but violated a guarantee or a limit.
 const EXIT_MEASUREMENT_FAILED: u8 = 11;
@@ -35,6 +39,11 @@ fn main() -> ExitCode {
 
 /// Measures each player count and prints the results. Stops after the first failed measurement.
 fn run(options: &Options) -> BenchResult<ExitCode> {
+    if let Some(Command::Rooms(rooms)) = &options.command {
+        let text = rooms::measure(options, rooms)?.format(options.json)?;
+        writeln!(io::stdout(), "{text}").map_err(BenchError::new)?;
+        return Ok(ExitCode::SUCCESS);
+    }
     if let Some(total) = options.total_players {
         crowd::run_players(options, total as usize)?;
         return Ok(ExitCode::SUCCESS);

@@ -2,7 +2,7 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use clap::{Parser, value_parser};
+use clap::{Args, Parser, Subcommand, ValueEnum, value_parser};
 use synced_bench::crowd::OPERATION_BYTES_MIN;
 use synced_protocol::{
     limits::{MAX_NODES, MAX_PROPERTIES},
@@ -23,6 +23,8 @@ const RATE_HZ_MAX: f64 = 1_000.0;
 #[derive(Debug, Parser)]
 #[command(name = "synced-bench", version, args_override_self = true)]
 pub(crate) struct Options {
+    #[command(subcommand)]
+    pub(crate) command: Option<Command>,
     /// Measure the running servers at this invite URL instead of a local cluster
     #[arg(long, value_name = "URL")]
     pub(crate) url: Option<ServerAddress>,
@@ -33,10 +35,10 @@ pub(crate) struct Options {
     #[arg(long, value_name = "VERSION", default_value = "")]
     pub(crate) game_version: String,
     /// The number of servers in the local cluster
-    #[arg(long, value_name = "NUMBER", default_value_t = 5)]
+    #[arg(long, value_name = "NUMBER", default_value_t = 5, global = true)]
     pub(crate) servers: u16,
     /// The server program for the local cluster; defaults to `synced` next to this program
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", global = true)]
     pub(crate) server_program: Option<PathBuf>,
     /// The number of players; several numbers are measured in turn
     #[arg(
@@ -82,11 +84,61 @@ pub(crate) struct Options {
     #[arg(long)]
     pub(crate) soak: bool,
     /// Print the results as JSON, one line per player count
-    #[arg(long)]
+    #[arg(long, global = true)]
     pub(crate) json: bool,
     /// Run as one of several player processes, which have this many players in total
     #[arg(long, hide = true, requires = "url")]
     pub(crate) total_players: Option<u32>,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    /// Measure a local cluster with many rooms.
+    ///
+    /// Fails if a player cannot join or is disconnected, or if a write is not confirmed exactly
+    /// once and in order.
+    Rooms(RoomsOptions),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct RoomsOptions {
+    /// The measurements to take, each with a new cluster
+    #[arg(
+        long,
+        value_name = "NAMES",
+        value_delimiter = ',',
+        default_value = "storage,idle,play"
+    )]
+    pub(crate) only: Vec<RoomsMeasurement>,
+    /// The number of persistent rooms, of which a tenth are loaded again
+    #[arg(long, value_name = "NUMBER", default_value_t = 10_000)]
+    #[arg(value_parser = value_parser!(u32).range(10..=50_000))]
+    pub(crate) stored: u32,
+    /// The number of rooms in play, with one player each
+    #[arg(long, value_name = "NUMBER", default_value_t = 200)]
+    #[arg(value_parser = value_parser!(u32).range(4..=2_000))]
+    pub(crate) playing: u32,
+    /// The number of rooms that are created or joined per second
+    #[arg(long, value_name = "NUMBER", default_value_t = 100)]
+    #[arg(value_parser = value_parser!(u32).range(1..=10_000))]
+    pub(crate) joins_hz: u32,
+    /// The number of times that a server is killed; it needs at least three servers
+    #[arg(long, value_name = "NUMBER", default_value_t = 5)]
+    pub(crate) kills: u16,
+    /// The duration of each measurement of CPU time or latency
+    #[arg(long, value_name = "NUMBER", default_value_t = 10)]
+    #[arg(value_parser = value_parser!(u32).range(2..=3_600))]
+    pub(crate) seconds: u32,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub(crate) enum RoomsMeasurement {
+    /// The time to create and to load rooms, and the cost of empty rooms
+    Storage,
+    /// The cost of ten idle players
+    Idle,
+    /// The cost of rooms in play, and the effects of a flooded room and of killed servers
+    Play,
 }
 
 impl Options {

@@ -48,6 +48,14 @@ pub(crate) struct LogStats {
     pub(crate) propagation: LatencySummary,
     /// `None` until the server's thread has published its first report.
     cluster: Option<RaftStats>,
+    #[serde(default)]
+    pub(crate) rooms: RoomStats,
+}
+
+#[derive(Debug, Default, Deserialize)]
+pub(crate) struct RoomStats {
+    /// The replicas that are in memory.
+    pub(crate) loaded: usize,
 }
 
 #[derive(Debug, Deserialize)]
@@ -86,6 +94,8 @@ impl ServerProcess {
         variables: &[(&str, String)],
     ) -> BenchResult<Self> {
         let folder = cluster.join(format!("server-{}", server.0));
+        // A restarted server must not be mistaken for its previous process.
+        let _ = fs::remove_file(folder.join("stats.json"));
         let mut command = Command::new(program);
         for (name, _) in env::vars_os() {
             let text = name.to_string_lossy();
@@ -107,6 +117,12 @@ impl ServerProcess {
             folder,
             process: process.map_err(BenchError::new)?,
         })
+    }
+
+    /// Kills the server without waiting for it to exit.
+    pub(crate) fn kill(&mut self) {
+        // Fails if the process has already exited.
+        let _ = self.process.kill();
     }
 
     /// Returns `None` until the server has written its statistics.
@@ -135,8 +151,7 @@ impl ServerProcess {
 
 impl Drop for ServerProcess {
     fn drop(&mut self) {
-        // Fails if the process has already exited.
-        let _ = self.process.kill();
+        self.kill();
         let _ = self.process.wait();
     }
 }

@@ -171,7 +171,7 @@ impl Servers {
     }
 }
 
-fn server_program(options: &Options) -> BenchResult<PathBuf> {
+pub(crate) fn server_program(options: &Options) -> BenchResult<PathBuf> {
     if let Some(program) = &options.server_program {
         return Ok(program.clone());
     }
@@ -180,7 +180,11 @@ fn server_program(options: &Options) -> BenchResult<PathBuf> {
 }
 
 /// Runs `synced cluster init`, and returns the invite URL.
-fn init_cluster(program: &Path, folder: &Path, options: &Options) -> BenchResult<ServerAddress> {
+pub(crate) fn init_cluster(
+    program: &Path,
+    folder: &Path,
+    options: &Options,
+) -> BenchResult<ServerAddress> {
     let output = Command::new(program)
         .args(["cluster", "init", "--base-port=0"])
         .arg(format!("--servers={}", options.servers))

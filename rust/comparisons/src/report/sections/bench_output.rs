@@ -47,9 +47,24 @@ impl BenchOutput {
     /// # Errors
     /// Fails if the benchmark times out or prints no figures.
     pub(super) fn of(arguments: &[(&str, String)], time_max: Duration) -> Outcome<Self> {
+        Self::of_command(None, arguments, time_max)
+    }
+
+    /// Runs a subcommand, or a crowd of players if `subcommand` is `None`.
+    ///
+    /// # Errors
+    /// Fails if the benchmark times out or prints no figures.
+    pub(super) fn of_command(
+        subcommand: Option<&str>,
+        arguments: &[(&str, String)],
+        time_max: Duration,
+    ) -> Outcome<Self> {
         let folder = folder::fresh("report-bench")?;
         let mut command = Command::new(server::bench_program()?);
-        command.arg("--json").env("TMPDIR", &folder);
+        command
+            .args(subcommand)
+            .arg("--json")
+            .env("TMPDIR", &folder);
         for (flag, value) in arguments {
             command.arg(format!("--{flag}"));
             command.args(Some(value).filter(|value| !value.is_empty()));
@@ -139,6 +154,23 @@ impl BenchOutput {
             MeasuredValue::new(subject, figure, unit, number(pointer) / divisor)
         });
         values.collect()
+    }
+
+    /// The figures of the `rooms` subcommand that have one of these names and units.
+    pub(super) fn figures(&self, kinds: &[(&'static str, &'static str)]) -> Vec<MeasuredValue> {
+        let figures = self.0["figures"].as_array().into_iter().flatten();
+        let value = |it: &Value| {
+            let (figure, unit) = kinds
+                .iter()
+                .find(|(figure, unit)| it["figure"] == *figure && it["unit"] == *unit)?;
+            Some(MeasuredValue::new(
+                it["subject"].as_str()?,
+                figure,
+                unit,
+                it["value"].as_f64()?,
+            ))
+        };
+        figures.filter_map(value).collect()
     }
 
     /// Memory of each process, with `--soak`.

@@ -5,6 +5,7 @@ mod bench_output;
 mod crowd;
 mod godots;
 mod headless;
+mod rooms;
 mod section;
 mod single;
 mod soak;
@@ -13,13 +14,14 @@ mod synchronizer;
 pub use section::{Chapter, Section};
 
 /// All sections.
-pub const ALL: [Section; 7] = [
+pub const ALL: [Section; 8] = [
     crowd::SECTION,
     godots::SECTION,
     single::SECTION,
     synchronizer::SECTION,
     headless::SECTION,
     apply::SECTION,
+    rooms::SECTION,
     soak::SECTION,
 ];
 /// The name of the 30-minute section, which runs only on request.
