@@ -276,8 +276,8 @@ impl Consensus {
         self.with_group(group, |group, io| group.set_pace(io, pace));
     }
 
-    /// Whether a group is running and needs no ticks, because the pings between its servers stand in
-    /// for its heartbeats. A quiescent group still commits entries.
+    /// Whether a group is running and needs no ticks, because the pings between its servers stand
+    /// in for its heartbeats. A quiescent group still commits entries.
     #[must_use]
     pub fn is_quiescent(&self, group: GroupId) -> bool {
         self.groups.get(group).is_some_and(|it| !it.needs_ticks())

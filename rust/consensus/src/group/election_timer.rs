@@ -130,8 +130,8 @@ impl ElectionTimer {
             .max(self.paced_tick(io.config));
     }
 
-    /// The tick length for the pace. Only pings are ever slower than the idle pace, so that a dormant
-    /// group gets its work done and quiesces.
+    /// The tick length for the pace. Only pings are ever slower than the idle pace, so that a
+    /// dormant group gets its work done and quiesces.
     fn paced_tick(&self, config: &RaftConfig) -> Micros {
         self.pace.min(Pace::Idle).tick(config)
     }
@@ -330,8 +330,8 @@ impl ElectionTimer {
         self.failed_elections += 1;
     }
 
-    /// Counts a campaign. Repeated campaigns slow down to the group's pace, so that a server without
-    /// a quorum is not kept busy by its many groups.
+    /// Counts a campaign. Repeated campaigns slow down to the group's pace, so that a server
+    /// without a quorum is not kept busy by its many groups.
     pub(super) fn record_campaign(&mut self, io: &GroupIo<'_>) {
         let tick = Micros(io.config.tick.0 << (self.campaigns / 2).min(BACKOFF_DOUBLINGS_MAX));
         self.set_tick(io, tick.min(self.pace.tick(io.config)));

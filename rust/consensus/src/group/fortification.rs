@@ -234,7 +234,8 @@ impl Group {
             && self.is_settled(io)
     }
 
-    /// Wakes a quiescent leader if it has lost its quorum, or a follower has returned that needs it.
+    /// Wakes a quiescent leader if it has lost its quorum, or a follower has returned that needs
+    /// it.
     pub(crate) fn review_quiescence(&mut self, io: &GroupIo<'_>) {
         if !self.fortification.is_quiescent {
             return;

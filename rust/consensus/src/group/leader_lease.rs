@@ -1,15 +1,15 @@
 //! The leader lease, during which no other leader can be elected.
 //!
 //! A follower that receives a heartbeat grants no votes for a while (see
-//! [`stickiness_max`](crate::adaptive_timeout::stickiness_max)). Its response includes that duration,
-//! because configurations may differ during a rolling restart that raises the timeout. Lowering the
-//! timeout is unsafe, as [`RaftConfig::election_ticks`](crate::RaftConfig::election_ticks)
-//! explains.
+//! [`stickiness_max`](crate::adaptive_timeout::stickiness_max)). Its response includes that
+//! duration, because configurations may differ during a rolling restart that raises the timeout.
+//! Lowering the timeout is unsafe, as
+//! [`RaftConfig::election_ticks`](crate::RaftConfig::election_ticks) explains.
 //!
 //! A heartbeat is always received after it was sent. Once a quorum has responded, the lease
 //! therefore runs from the send time on the leader's clock, minus an allowance for clock drift. The
-//! lease in raft-rs counts ticks from the time of receipt, which is not accurate enough. The pongs of
-//! a follower that [supports](crate::liveness) the leader count like its heartbeat responses.
+//! lease in raft-rs counts ticks from the time of receipt, which is not accurate enough. The pongs
+//! of a follower that [supports](crate::liveness) the leader count like its heartbeat responses.
 
 use std::{cmp::Reverse, collections::BTreeMap};
 

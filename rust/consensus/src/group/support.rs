@@ -57,8 +57,8 @@ impl Group {
         }
     }
 
-    /// Ends the support if a message shows that the leader has given up its lease. This needs no new
-    /// epoch, so the pair's other groups are not disturbed.
+    /// Ends the support if a message shows that the leader has given up its lease. This needs no
+    /// new epoch, so the pair's other groups are not disturbed.
     pub(super) fn notice_abdication(
         &mut self,
         io: &mut GroupIo<'_>,

@@ -2,8 +2,8 @@
 //!
 //! A leader asks each follower for its *support* (Fortify). From then on, the pings between the two
 //! servers stand in for the group's heartbeats, and each pong promises not to vote in any supported
-//! group. The cost of leases and failure detection thus depends on the number of servers, and not on
-//! the number of groups.
+//! group. The cost of leases and failure detection thus depends on the number of servers, and not
+//! on the number of groups.
 //!
 //! A pong does not list groups. A follower that stops supporting a leader that may still rely on it
 //! therefore starts a new *epoch*. This ends all of the pair's fortifications, and the leader asks
