@@ -36,6 +36,7 @@ mod recording;
 mod rejections;
 mod reloading;
 mod repairing;
+mod rooms;
 mod saved_worlds;
 mod scene_rules;
 mod scenes;

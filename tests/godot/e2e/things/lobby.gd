@@ -1,0 +1,67 @@
+extends Node3D
+## Operates a turned and scaled lobby panel through the input paths that a player uses.
+
+## Imitates XRToolsPointerEvent.
+class PointerEvent:
+	var event_type: int
+	var position: Vector3
+
+## "mouse", "controller" or "xr_tools".
+var device := "mouse"
+
+var _tracker := XRControllerTracker.new()
+
+@onready var lobby: Control = $Panel.lobby
+
+
+func _enter_tree() -> void:
+	_tracker.name = &"lobby_hand"
+	XRServer.add_tracker(_tracker)
+	get_window().size = Vector2i(1152, 648)
+
+
+func _exit_tree() -> void:
+	XRServer.remove_tracker(_tracker)
+
+
+func part(part_name: String) -> Control:
+	return lobby.find_child(part_name, true, false)
+
+
+## Clicks the controls with these names. A single character names a key.
+func click(names: Array) -> void:
+	for part_name: String in names:
+		await click_control(part(part_name))
+
+
+func click_control(control: Control) -> void:
+	await get_tree().process_frame  # Containers sort their children at the end of a frame.
+	var offset := (control.get_global_rect().get_center() - lobby.size / 2) / 1000
+	var point: Vector3 = $Panel.to_global(Vector3(offset.x, -offset.y, 0))
+	for is_pressed: bool in [true, false]:
+		match device:
+			"mouse":
+				var event := InputEventMouseButton.new()
+				event.position = $Camera.unproject_position(point)
+				event.button_index = MOUSE_BUTTON_LEFT
+				event.pressed = is_pressed
+				get_viewport().push_input(event)
+			"controller":
+				var pose := Transform3D(Basis(), Vector3(0.2, -0.3, -0.3)).looking_at(point)
+				_tracker.set_pose(&"default", pose, Vector3.ZERO, Vector3.ZERO, XRPose.XR_TRACKING_CONFIDENCE_HIGH)
+				_tracker.set_input(&"trigger_click", is_pressed)
+			"xr_tools":
+				var event := PointerEvent.new()
+				event.event_type = 2 if is_pressed else 3
+				event.position = point
+				$Panel.pointer_event(event)
+		await get_tree().process_frame
+
+
+## Types on the physical keyboard.
+func type(text: String) -> void:
+	for character in text:
+		var event := InputEventKey.new()
+		event.unicode = character.unicode_at(0)
+		event.pressed = true
+		get_viewport().push_input(event)
