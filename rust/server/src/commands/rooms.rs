@@ -1,6 +1,9 @@
 //! `synced rooms`: lists, creates, closes, moves, backs up and restores rooms.
 
-use std::time::Duration;
+use std::{
+    thread,
+    time::{Duration, Instant},
+};
 
 use serde_json::{Map, Value, json};
 use synced_protocol::{hexadecimal, room::RoomCode};
@@ -15,12 +18,16 @@ use super::{
 use crate::{
     auth::random_secret::random_secret,
     cli::{CreateRoom, MoveRoom, RestoreRoom, Rooms, RoomsCommand},
-    exit::Failure,
+    exit::{Exit, Failure},
     output,
 };
 
 /// The timeout for a move, which copies the room's world to each new server.
 const MOVE_TIME_MAX: Duration = Duration::from_secs(120);
+/// A rejected move is repeated for this long, because a server that has just started considers the
+/// others down.
+const DECLINED_TIME_MAX: Duration = Duration::from_secs(3);
+const DECLINED_RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Runs a command.
 ///
@@ -128,10 +135,14 @@ fn create(client: &AdminClient, mut request: Value) -> Result<String, Failure> {
 }
 
 fn move_room(client: &AdminClient, MoveRoom { room, to }: &MoveRoom) -> Result<(), Failure> {
-    client.ask_leader_within(
-        &in_room(json!({"do": "move_room", "to": to}), Some(*room)),
-        MOVE_TIME_MAX,
-    )?;
+    let request = in_room(json!({"do": "move_room", "to": to}), Some(*room));
+    let deadline = Instant::now() + DECLINED_TIME_MAX;
+    while let Err(failure) = client.ask_leader_within(&request, MOVE_TIME_MAX) {
+        if failure.exit() != Exit::Declined || Instant::now() > deadline {
+            return Err(failure);
+        }
+        thread::sleep(DECLINED_RETRY_INTERVAL);
+    }
     output::print(&format!("moved room {room}\n"))
 }
 

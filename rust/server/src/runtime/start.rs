@@ -57,7 +57,8 @@ fn start(config: Config, deployment: &dyn Deployment) -> Result<Supervisor, Fail
     let is_guarded = settings.token_rules().is_some() || settings.scene_rules_file.is_some();
     if settings.host_rights && is_guarded {
         tracing::info!(
-            "the player with the host role may do what is reserved for the server; if players are not trusted, set host_rights = false"
+            "the player with the host role may do what is reserved for the server; if \
+             players are not trusted, set host_rights = false"
         );
     }
     auth::require_tokens(settings.token_rules(), &secret, local, &mut server)?;

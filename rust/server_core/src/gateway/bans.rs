@@ -86,12 +86,13 @@ impl BanList {
     /// Adds bans in place of those on the same accounts or networks, and drops the expired ones.
     /// Names are not compared, because any player can choose any name.
     pub(crate) fn add(&mut self, now: Micros, bans: Vec<Ban>) {
-        let is_replaced = |old: &Ban| {
-            bans.iter()
-                .any(|new| (new.account, new.network) == (old.account, old.network))
-        };
-        self.0.retain(|old| old.until > now && !is_replaced(old));
-        self.0.extend(bans);
+        self.0.retain(|old| old.until > now);
+        // Several servers may each have made their own ban for one request.
+        for new in bans {
+            self.0
+                .retain(|old| (new.account, new.network) != (old.account, old.network));
+            self.0.push(new);
+        }
     }
 
     /// Lifts the bans with this name or on this network. Returns whether there was one.
