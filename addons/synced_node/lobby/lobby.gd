@@ -29,7 +29,7 @@ const MESSAGES: Dictionary[String, String] = {
 	"timed_out": "The server does not respond.",
 }
 
-## Options for every room that the player creates, such as [code]max_players[/code].
+## Options for every room that the player creates, such as [code]players_max[/code].
 @export var room_options: Dictionary = {}
 ## Selects the rooms for the list and for quick match.
 @export var filter: Dictionary = {}
@@ -88,7 +88,7 @@ func refresh() -> void:
 func _room_row(room: Dictionary) -> Button:
 	var row := Button.new()
 	var lock := " (password)" if room.has_password else ""
-	row.text = "%d/%d%s   %s" % [room.players, room.max_players, lock, room.name if room.name else room.code]
+	row.text = "%d/%d%s   %s" % [room.players, room.players_max, lock, room.name if room.name else room.code]
 	row.auto_translate_mode = Node.AUTO_TRANSLATE_MODE_DISABLED
 	row.alignment = HORIZONTAL_ALIGNMENT_LEFT
 	row.text_overrun_behavior = TextServer.OVERRUN_TRIM_ELLIPSIS

@@ -76,7 +76,7 @@ fn friends_meet_by_code_name_and_quick_match_and_each_failure_has_its_code() -> 
     ann.run("world.get_node(\"Board\").score = 3")?;
     let other = enter(
         &mut ben,
-        "join_or_create_room(\"den\", {password = \"pw\", max_players = 1})",
+        "join_or_create_room(\"den\", {password = \"pw\", players_max = 1})",
     )?;
     assert_ne!(other, code);
     assert_eq!(
@@ -143,7 +143,7 @@ fn friends_meet_by_code_name_and_quick_match_and_each_failure_has_its_code() -> 
     run_guide(&mut ben, "func play_duel", "play_duel()")?;
     let info = json!({
         "code": duel, "name": "", "public": true, "has_password": false, "players": 2,
-        "max_players": 2, "persistent": false, "region": "", "properties": {"mode": "duel"},
+        "players_max": 2, "persistent": false, "region": "", "properties": {"mode": "duel"},
     });
     assert_eq!(ben.get::<Value>("SyncedSession.get_room_info()")?, info);
 

@@ -25,7 +25,7 @@ pub(crate) fn dictionary(room: &RoomInfo) -> VarDictionary {
         ("public", room.is_public.to_variant()),
         ("has_password", room.has_password.to_variant()),
         ("players", room.players.to_variant()),
-        ("max_players", room.players_max.to_variant()),
+        ("players_max", room.players_max.to_variant()),
         ("persistent", room.is_persistent.to_variant()),
         ("region", room.region.to_variant()),
         (

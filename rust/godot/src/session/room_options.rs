@@ -44,7 +44,7 @@ pub(crate) fn room(options: &Options, name: &str) -> Result<Box<RoomOptions>, St
         name: options.text("name", name)?,
         is_public: options.boolean("public", false)?,
         password: Password(options.text("password", "")?),
-        players_max: options.integer("max_players", 0, 1..=MAX_PLAYERS as u64)? as u32,
+        players_max: options.integer("players_max", 0, 1..=MAX_PLAYERS as u64)? as u32,
         is_persistent: options.boolean("persistent", false)?,
         region: options.text("region", "")?,
         replicas: replicas.map_err(|_| "option \"replicas\" must be 1, 3 or 5")? as u8,

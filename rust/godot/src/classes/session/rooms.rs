@@ -24,7 +24,7 @@ const ROOM_OPTIONS: [&str; 8] = [
     "name",
     "public",
     "password",
-    "max_players",
+    "players_max",
     "persistent",
     "region",
     "replicas",
@@ -43,10 +43,10 @@ impl SyncedSession {
     /// Creates a room and joins it. The server is named by the project setting
     /// `synced_node/rooms/server_url`. Await the result, which is the room's code:
     /// ```gdscript
-    /// var code: String = await SyncedSession.create_room({max_players = 4})
+    /// var code: String = await SyncedSession.create_room({players_max = 4})
     /// ```
     /// Options: `name` (at most 64 bytes); `public` (`false`): whether [method list_rooms] and
-    /// [method quick_match] offer the room; `password` (at most 64 bytes); `max_players` (the
+    /// [method quick_match] offer the room; `password` (at most 64 bytes); `players_max` (the
     /// server's maximum); `persistent` (`false`): whether the room is saved when it is empty,
     /// instead of being closed; `region` (that of the server that takes the request); `replicas`
     /// (`1`, `3` or `5`): the number of servers that hold the room; `properties`: up to 16 bools,
@@ -123,7 +123,7 @@ impl SyncedSession {
     /// Joins the fullest public room that matches `filter`, has space and has no password. If there
     /// is none, creates a public room with the filter's region and properties.
     /// ```gdscript
-    /// await SyncedSession.quick_match({properties = {mode = "duel"}}, {max_players = 2})
+    /// await SyncedSession.quick_match({properties = {mode = "duel"}}, {players_max = 2})
     /// ```
     /// The filter is the same as for [method list_rooms]. The options and the result are the same
     /// as for [method create_room], without `public` and `password`.
@@ -199,7 +199,7 @@ impl SyncedSession {
     }
 
     /// Returns this player's room, with the keys `code`, `name`, `public`, `has_password`,
-    /// `players` (their number), `max_players`, `persistent`, `region` and `properties`. Empty
+    /// `players` (their number), `players_max`, `persistent`, `region` and `properties`. Empty
     /// without a session, and in a server's default room.
     #[func]
     fn get_room_info(&self) -> VarDictionary {
