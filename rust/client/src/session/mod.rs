@@ -28,10 +28,10 @@ mod standby;
 mod standby_backoff;
 mod world_copy;
 
-use std::collections::VecDeque;
+use std::{collections::VecDeque, sync::mpsc::Sender};
 
 use synced_protocol::{
-    id::{LogIndex, PlayerId, ServerId, Term},
+    id::{ClientSeq, LogIndex, PlayerId, ServerId, Term},
     link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Output},
     live::Loss,
     message::{JoinKey, LiveEntry, LivePose, ResumeToken, Welcome},
@@ -94,7 +94,7 @@ pub struct Session {
     /// The response deadline, while the current server is suspected to have failed.
     suspected_until: Option<Micros>,
     proposals: Proposals,
-    wanted_copy: Option<world_copy::WantedCopy>,
+    wanted_copy: Option<WantedCopy>,
     /// The local copy of the game's rules, if prediction is enabled.
     rules: Option<Box<dyn PredictedRules>>,
     upstream: Upstream,
@@ -109,6 +109,14 @@ pub struct Session {
     effects: Vec<Effect>,
     outputs: VecDeque<Output>,
     events: EventQueue,
+}
+
+/// A request for a copy of the world.
+#[derive(Debug)]
+struct WantedCopy {
+    /// The wire sequence number of the last proposal before the request.
+    after: ClientSeq,
+    receiver: Sender<World>,
 }
 
 #[derive(Debug)]

@@ -2,18 +2,9 @@
 
 use std::sync::mpsc::Sender;
 
-use synced_protocol::id::ClientSeq;
 use synced_world::World;
 
-use super::Session;
-
-/// A request for a copy of the world.
-#[derive(Debug)]
-pub(super) struct WantedCopy {
-    /// The wire sequence number of the last proposal before the request.
-    after: ClientSeq,
-    receiver: Sender<World>,
-}
+use super::{Phase, Session, WantedCopy};
 
 impl Session {
     pub(super) fn want_world_copy(&mut self, receiver: Sender<World>) {
@@ -24,7 +15,7 @@ impl Session {
 
     /// Sends the copy once the earlier proposals are decided, or never will be.
     pub(super) fn send_world_copy(&mut self) {
-        let has_ended = matches!(self.phase, super::Phase::Ended);
+        let has_ended = matches!(self.phase, Phase::Ended);
         let is_due =
             |wanted: &mut WantedCopy| has_ended || self.proposals.are_decided(wanted.after);
         if let Some(wanted) = self.wanted_copy.take_if(is_due)

@@ -8,7 +8,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::{Group, GroupIo};
+use super::{Fortification, Group, GroupIo, PingedFollower};
 use crate::{
     codec::{GroupMessage, Message},
     liveness::{Liveness, Pinger},
@@ -19,27 +19,6 @@ use crate::{
 
 /// A quiescent leader wakes if a follower has not stored an entry after this many ticks.
 const WATCHDOG_TICKS: u64 = 50;
-
-/// The followers that a leader pings, and whether it ticks.
-#[derive(Debug, Default)]
-pub(super) struct Fortification {
-    followers: Vec<PingedFollower>,
-    is_quiescent: bool,
-    /// The time at which the leader last resumed ticking.
-    woke_at: Micros,
-    /// The entry that all reachable followers must store before the watchdog runs.
-    expected_index: u64,
-    watchdog: Option<Micros>,
-}
-
-#[derive(Debug)]
-struct PingedFollower {
-    replica: ReplicaId,
-    /// Whether it has given its support in the pair's current epoch.
-    supports: bool,
-    /// The ticks until Fortify may be sent again.
-    retry_ticks: u32,
-}
 
 impl Fortification {
     pub(super) const fn is_quiescent(&self) -> bool {

@@ -29,16 +29,15 @@ use raft::{RawNode, StateRole, eraftpb::Message as EngineMessage};
 use synced_protocol::{
     id::{GroupId, ReplicaId, ServerId},
     store::{LogSnapshot, MemberAddress, Members, StoreWrite, WriteId},
+    time::Micros,
 };
 
 use self::{
     election_timer::ElectionTimer,
-    fortification::Fortification,
     leader_lease::LeaderLease,
     proposal_queue::ProposalQueue,
     snapshots::{IncomingSnapshot, OutgoingSnapshot},
     stall_detector::StallDetector,
-    support::{LostLeader, Support},
 };
 use crate::{
     codec::{GroupMessage, Message},
@@ -99,6 +98,43 @@ pub(crate) struct Group {
     written_bytes_before: u64,
     counters: RaftCounters,
     failure: Option<String>,
+}
+
+/// The followers that a leader pings, and whether it ticks.
+#[derive(Debug, Default)]
+struct Fortification {
+    followers: Vec<PingedFollower>,
+    is_quiescent: bool,
+    /// The time at which the leader last resumed ticking.
+    woke_at: Micros,
+    /// The entry that all reachable followers must store before the watchdog runs.
+    expected_index: u64,
+    watchdog: Option<Micros>,
+}
+
+#[derive(Debug)]
+struct PingedFollower {
+    replica: ReplicaId,
+    /// Whether it has given its support in the pair's current epoch.
+    supports: bool,
+    /// The ticks until Fortify may be sent again.
+    retry_ticks: u32,
+}
+
+/// The leader that this replica's pongs speak for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Support {
+    leader: ReplicaId,
+    term: u64,
+    /// Whether the leader's pings arrive.
+    is_quiescent: bool,
+}
+
+/// A leader whose pings or whose leadership have ended. This replica campaigns on its next tick.
+#[derive(Debug, Clone, Copy)]
+struct LostLeader {
+    term: u64,
+    last_contact: Micros,
 }
 
 /// A term in which this replica leads, and whether it can serve requests yet.

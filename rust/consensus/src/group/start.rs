@@ -11,9 +11,8 @@ use synced_protocol::{
 };
 
 use super::{
-    Group, GroupIo,
+    Fortification, Group, GroupIo,
     election_timer::{ElectionTimer, TIMEOUT_DOUBLINGS_MAX},
-    fortification::Fortification,
     leader_lease::LeaderLease,
     proposal_queue::ProposalQueue,
     stall_detector::StallDetector,

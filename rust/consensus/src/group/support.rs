@@ -6,24 +6,8 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::{Group, GroupIo};
+use super::{Group, GroupIo, LostLeader, Support};
 use crate::{codec::GroupMessage, liveness::Watcher};
-
-/// The leader that this replica's pongs speak for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Support {
-    leader: ReplicaId,
-    term: u64,
-    /// Whether the leader's pings arrive.
-    is_quiescent: bool,
-}
-
-/// A leader whose pings or whose leadership have ended. This replica campaigns on its next tick.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct LostLeader {
-    term: u64,
-    last_contact: Micros,
-}
 
 impl Group {
     pub(super) fn is_quiescent_follower(&self) -> bool {
