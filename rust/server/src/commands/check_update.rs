@@ -6,6 +6,7 @@ use synced_protocol::{id::GroupId, store::StoredGroup};
 use synced_server_core::{
     BackupFile, RestoreError, StoredSession, read_snapshot,
     scene_rules::{SceneRules, WorldUpdate},
+    stored_rooms,
 };
 use synced_storage::Store;
 use synced_world::World;
@@ -26,15 +27,26 @@ pub(crate) fn run(options: &CheckUpdate) -> Result<(), Failure> {
     }
     if let Some(folder) = &options.world_dir {
         let found = Store::salvage(folder).map_err(Failure::storage)?;
+        let directory = found
+            .groups
+            .iter()
+            .find(|it| it.group == GroupId::DIRECTORY);
+        let rooms = directory
+            .map(stored_rooms)
+            .transpose()
+            .map_err(|error| unreadable(folder, error))?
+            .unwrap_or_default();
         let mut damaged = 0;
         for group in found
             .groups
             .iter()
             .filter(|it| it.group != GroupId::DIRECTORY)
         {
-            let title = match group.group {
-                GroupId::DEFAULT_ROOM => "the default room".to_owned(),
-                other => format!("the room in group {}", other.0),
+            let title = match rooms.get(&group.group) {
+                Some(room) => format!("room {}", room.code),
+                None if group.group == GroupId::DEFAULT_ROOM => "the default room".to_owned(),
+                // The room was closed, and the server deletes it at its next start.
+                None => continue,
             };
             match latest_world(group) {
                 Ok(world) => report(&title, &rules, &world)?,

@@ -4,6 +4,7 @@ use std::{fs, path::Path, thread, time::Duration};
 
 use serde_json::{Value, json};
 use synced_protocol::{
+    control::PROTOCOL_VERSION,
     message::Refusal,
     room::{Password, RoomRefusal, RoomRequest},
 };
@@ -63,6 +64,17 @@ fn a_closed_room_is_restored_with_its_code_and_settings() {
     assert!(text.contains("--password") && exit == Some(3), "{text}");
     done(&folder, "rooms restore den.backup --password new");
     server.stop();
+    let rules = json!({"protocol": PROTOCOL_VERSION, "opened": [], "scenes": {}});
+    fs::write(folder.join("rules.json"), rules.to_string()).unwrap();
+    let report = done(
+        &folder,
+        "check-update --scene-rules rules.json --world-dir world",
+    );
+    assert_eq!(
+        report.matches(&format!("room {code} (")).count(),
+        1,
+        "{report}"
+    );
 
     let server = Server::start(&folder, &["--world-dir", "world"]);
     let (_player, events) = join(&server.invitation, "", "", by_code(&code, "new"));
