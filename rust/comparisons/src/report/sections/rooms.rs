@@ -22,8 +22,7 @@ pub(super) const SECTION: Section = Section {
 
 const TIME_MAX: Duration = Duration::from_secs(900);
 /// The names and units of the figures in the table.
-const FIGURES: [(&str, &str); 8] = [
-    ("repeated", ""),
+const FIGURES: [(&str, &str); 7] = [
     ("p50", "ms"),
     ("p99", "ms"),
     ("CPU", "cores"),

@@ -45,7 +45,7 @@ pub(crate) fn measure(options: &Options, rooms: &RoomsOptions) -> BenchResult<Ro
         ));
     }
     let mut figures = RoomFigures::default();
-    let mut failed_joins = 0;
+
     for measurement in &rooms.only {
         let mut cluster = RoomCluster::start(options)?;
         let players = RoomPlayers::new(cluster.url().clone(), options.game(), rooms.joins_hz)?;
@@ -61,9 +61,8 @@ pub(crate) fn measure(options: &Options, rooms: &RoomsOptions) -> BenchResult<Ro
             RoomsMeasurement::Play => run.play(),
         }?;
         run.players.leave()?;
-        failed_joins += run.players.failed_joins();
     }
-    figures.add("joins", "repeated", "", failed_joins.into());
+
     Ok(figures)
 }
 

@@ -88,14 +88,6 @@ impl RoomPlayer {
             .filter(|_| self.pending.len() as u64 != self.writes)
     }
 
-    pub(super) const fn started_at(&self) -> Micros {
-        self.started_at
-    }
-
-    pub(super) const fn has_joined(&self) -> bool {
-        self.node.is_some()
-    }
-
     pub(super) fn is_settled(&self) -> bool {
         self.pending.is_empty()
     }

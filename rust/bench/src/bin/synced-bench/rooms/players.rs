@@ -22,8 +22,6 @@ const FRAME: Duration = Duration::from_millis(1);
 const WAIT_MAX: Duration = Duration::from_secs(30);
 /// If the servers cannot keep up, joins start more slowly instead of piling up.
 const JOINING_MAX: usize = 32;
-/// A join can fail during an election. Its time then includes all attempts.
-const ATTEMPTS_MAX: u32 = 3;
 /// Visitors that have left are kept for a moment, so that no frame waits for them.
 const LEAVING_MAX: usize = 32;
 
@@ -33,7 +31,6 @@ pub(super) struct RoomPlayers {
     url: ServerAddress,
     game: Game,
     join_interval: Duration,
-    failed_joins: u32,
 }
 
 fn timed_out(what: &str) -> BenchError {
@@ -44,7 +41,7 @@ impl RoomPlayers {
     pub(super) fn new(url: ServerAddress, game: Game, joins_hz: u32) -> BenchResult<Self> {
         Ok(Self {
             players: Vec::new(),
-            failed_joins: 0,
+
             network: ClientThread::start().map_err(BenchError::new)?,
             url,
             game,
@@ -103,19 +100,12 @@ impl RoomPlayers {
                 requests.pop_front_if(|_| now >= next_join && joining.len() < JOINING_MAX)
             {
                 next_join = (next_join + self.join_interval).max(now);
-                joining.push((self.start(room.clone(), clock::now(), writing)?, room, 1));
+                joining.push(self.start(room, writing)?);
             }
-            for (player, room, attempts) in &mut joining {
-                match player.run_frame(drop) {
-                    Err(_) if !player.has_joined() && *attempts < ATTEMPTS_MAX => {
-                        *player = self.start(room.clone(), player.started_at(), writing)?;
-                        *attempts += 1;
-                        self.failed_joins += 1;
-                    }
-                    result => result?,
-                }
-            }
-            for (player, ..) in joining.extract_if(.., |(player, ..)| player.arrival().is_some()) {
+            joining
+                .iter_mut()
+                .try_for_each(|player| player.run_frame(drop))?;
+            for player in joining.extract_if(.., |player| player.arrival().is_some()) {
                 deadline = now + WAIT_MAX;
                 on_arrived(&mut self.players, player)?;
             }
@@ -127,23 +117,14 @@ impl RoomPlayers {
         Ok(())
     }
 
-    fn start(
-        &self,
-        room: RoomRequest,
-        started_at: Micros,
-        writing: Writing,
-    ) -> BenchResult<RoomPlayer> {
-        let config = SessionConfig {
-            room,
-            ..SessionConfig::new(self.game.clone(), "player")
-        };
+    fn start(&self, room: RoomRequest, writing: Writing) -> BenchResult<RoomPlayer> {
+        let mut config = SessionConfig::new(self.game.clone(), "player");
+        config.room = room;
+        // On a busy machine, a slow join is a result rather than a failure.
+        config.retry.first_connect = true;
+        let started_at = clock::now();
         let client = HeadlessClient::start_in(&self.network, &self.url, config)?;
         Ok(RoomPlayer::new(client, started_at, writing))
-    }
-
-    /// The attempts to join that had to be repeated.
-    pub(super) const fn failed_joins(&self) -> u32 {
-        self.failed_joins
     }
 
     fn run_frame(&mut self, mut on_confirmed: impl FnMut(Writing, Micros)) -> BenchResult {
