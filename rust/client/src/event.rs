@@ -229,7 +229,8 @@ pub struct Joined {
     pub player: PlayerId,
     /// Whether the player reconnected. If so, pending proposals remain pending.
     pub resumed: bool,
-    /// Whether this session has taken over a player with the same identity, and that player's nodes.
+    /// Whether this session has taken over a player with the same identity, and that player's
+    /// nodes.
     pub has_returned: bool,
     /// The counter of the player's last spawned node.
     pub last_spawn_counter: u32,

@@ -2,8 +2,13 @@
 //! described.
 
 use synced_tests::{
-    Failure, Outcome, code_blocks::CodeBlock, folder, game_session::open_players, godot::Godot,
-    player::Player, ports::free_udp_port,
+    Failure, Outcome,
+    code_blocks::CodeBlock,
+    folder,
+    game_session::{GameSession, game_server, open_players},
+    godot::Godot,
+    player::Player,
+    ports::free_udp_port,
 };
 
 /// A script that declares the names that the code blocks assume.
@@ -59,18 +64,23 @@ fn the_guides_cup_can_be_thrown_in_either_window() -> Outcome {
     end(both)
 }
 
-#[test]
-fn levels_change_for_everyone_and_a_guest_can_request_a_rematch() -> Outcome {
-    let build = "var spawner := SyncedSpawner.new()
+/// Builds the main scene of the guide to levels.
+const LEVELS_SCENE: &str = "var spawner := SyncedSpawner.new()
         spawner.name = \"SyncedSpawner\"
         spawner.spawnable_scenes = [\"res://things/level.tscn\", \"res://things/thing.tscn\"]
         var main := scripted(Node.new(), code)
         main.add_child(spawner)
         add_synced(\"Main\", main, {})";
+
+fn levels_script() -> Outcome<String> {
     let page = "addons/synced_node/docs/levels_and_rounds.md";
     let code = code(page, "start_level")? + &CodeBlock::find(page, "rematch")?.code;
-    let code = code.replace("res://levels/forest.tscn", "res://things/level.tscn");
-    let [mut ann, mut ben] = play("levels", &code, build)?;
+    Ok(code.replace("res://levels/forest.tscn", "res://things/level.tscn"))
+}
+
+#[test]
+fn levels_change_for_everyone_and_a_guest_can_request_a_rematch() -> Outcome {
+    let [mut ann, mut ben] = play("levels", &levels_script()?, LEVELS_SCENE)?;
     let levels = "world.get_node(\"Main\").get_children().filter(func(node: Node) -> bool: return node is Thing)";
     // Each player spawns a node in the level.
     for player in [&mut ann, &mut ben] {
@@ -92,6 +102,37 @@ fn levels_change_for_everyone_and_a_guest_can_request_a_rematch() -> Outcome {
         "{levels}.size() == 1 and {levels}[0].name != {before:?}"
     ))?;
     end([ann, ben])
+}
+
+#[test]
+fn the_next_host_of_a_dedicated_server_continues_the_level_and_can_restart_it() -> Outcome {
+    let session = GameSession::begin_with(
+        "docs-levels-server",
+        &game_server().set("host_rights", true),
+    )?;
+    let connect = format!("connect_to_server({:?})", session.server().url());
+    let code = literal(&levels_script()?.replace("quick_start()", &connect));
+    let build: Vec<_> = LEVELS_SCENE.lines().map(str::trim_start).collect();
+    let main = "world.get_node(\"Main\")";
+    let join = |name| -> Outcome<Player> {
+        let mut player = session.open(name, "nothing")?;
+        player.run(&format!("var code := {code}\n{}", build.join("\n")))?;
+        player.until(&format!(
+            "SyncedSession.is_joined() and {main}.level != null"
+        ))?;
+        Ok(player)
+    };
+    let (ann, mut ben) = (join("ann")?, join("ben")?);
+    let first: String = ben.get(&format!("{main}.level.name"))?;
+    ann.quit()?;
+    ben.until(&format!(
+        "SyncedSession.is_host() and {main}.level.name == {first:?}"
+    ))?;
+    ben.run(&format!("{main}.ask_for_rematch()"))?;
+    ben.until(&format!(
+        "not {main}.has_node({first:?}) and {main}.level != null and is_settled()"
+    ))?;
+    session.end([ben])
 }
 
 #[test]
@@ -239,7 +280,7 @@ fn play(name: &str, code: &str, build: &str) -> Outcome<[Player; 2]> {
     let port = free_udp_port()?;
     let code = code
         .replace("quick_start()", &format!("quick_start({{port = {port}}})"))
-        .replace("host()", &format!("host({{port = {port}}})"));
+        .replace(".host()", &format!(".host({{port = {port}}})"));
     let code = literal(&code);
     let build: Vec<_> = build.lines().map(str::trim_start).collect();
     let build = build.join("\n");

@@ -1,8 +1,9 @@
 //! The host role on a dedicated server, and players who restart their game.
 
 use synced_tests::{
-    Outcome,
+    Outcome, folder,
     game_session::{GameSession, game_server, wait_for_same_tree},
+    player::Player,
 };
 
 /// A grace period that outlasts the start of a game on a busy machine.
@@ -50,8 +51,10 @@ fn a_restarted_game_gets_its_id_and_nodes_back_and_drops_what_it_held() -> Outco
     let session =
         GameSession::begin_with("returning", &game_server().set("resume_grace_ms", GRACE_MS))?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
-    let spawn =
-        "if not spawner().has_own_instance(): spawner().spawn(\"res://things/circling_hand.tscn\")";
+    for player in [&mut ann, &mut ben] {
+        player.run("Circle.write_trace(\"user://circle.trace\")")?;
+    }
+    let spawn = "if not spawner().has_own_instance(): spawner().spawn(\"res://things/circling_hand.tscn\", {label = \"hand\"})";
     ann.run(spawn)?;
     ann.until("is_settled()")?;
     ann.run("grab(\"Cup\").grab(hand().synced)")?;
@@ -75,11 +78,10 @@ fn a_restarted_game_gets_its_id_and_nodes_back_and_drops_what_it_held() -> Outco
 
     // A second instance on the same device is another player.
     let command = session.godot().headless(
-        &synced_tests::folder::repository().join("tests/godot/e2e"),
+        &folder::repository().join("tests/godot/e2e"),
         &session.folder().join("ann"),
     )?;
-    let mut twin =
-        synced_tests::player::Player::start_by(command, "twin", session.folder())?.ready()?;
+    let mut twin = Player::start_by(command, "twin", session.folder())?.ready()?;
     session.connect(&mut twin)?;
     assert!(twin.get::<bool>("me == 3 and SyncedSession.get_player_identity() not in [\"\", SyncedSession.get_player_identity(1)]")?);
     session.end([ann, ben, twin])

@@ -193,7 +193,7 @@ fn the_host_can_reset_the_world_for_everyone() -> Outcome {
     ))?;
     wait_for_same_tree(&mut players)?;
     let [ann, ben] = players;
-    ben.quit_expecting(&["reset_world: only the host"])?;
+    ben.quit_expecting(&["reset_world: only a game that runs the server"])?;
     ann.quit()
 }
 

@@ -104,13 +104,13 @@ fn adding_a_spawnable_scene_with_add_child_is_reported() -> Outcome {
 #[test]
 fn moving_a_live_node_without_owning_it_is_reported_and_reverted() -> Outcome {
     let session = GameSession::begin("own-move")?;
-    let [mut ann, ben] = session.join_all(["ann", "ben"], "things")?;
-    ann.run("await seconds(0.5); thing(\"Cup1\").position = Vector3(5, 5, 5)")?;
-    ann.until("thing(\"Cup1\").position != Vector3(5, 5, 5)")?;
-    ann.quit_expecting(&[
+    let [ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
+    ben.run("await seconds(0.5); thing(\"Cup1\").position = Vector3(5, 5, 5)")?;
+    ben.until("thing(\"Cup1\").position != Vector3(5, 5, 5)")?;
+    ben.quit_expecting(&[
         "only the node's owner may change a live property. Call request_ownership() first",
     ])?;
-    session.end([ben])
+    session.end([ann])
 }
 
 #[test]

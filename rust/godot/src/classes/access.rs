@@ -9,7 +9,7 @@ pub(crate) const OWNER: i64 = 0;
 pub(crate) const ANYONE: i64 = 1;
 /// The server and the host.
 pub(crate) const SERVER: i64 = 2;
-/// Players with the required role, and the host.
+/// Players with the required role, and a game that runs the server.
 pub(crate) const ROLE: i64 = 3;
 
 /// Converts a `SyncedNode.ACCESS_*` constant. `required_role` applies only to `ACCESS_ROLE`.

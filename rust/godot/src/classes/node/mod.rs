@@ -93,13 +93,14 @@ pub(crate) struct SyncedNode {
     ownership_transfer: TransferValue,
 
     /// The role that a player needs if [member write_access], [member call_access] or
-    /// [member ownership_transfer] is set to Role. The host has every role. See
+    /// [member ownership_transfer] is set to Role. A game that runs the server has every role. See
     /// [method SyncedSession.get_player_roles].
     #[export]
     required_role: GString,
 
     /// If `true`, the node is despawned when its owner leaves the session. If `false`, it becomes
-    /// unowned. A scene node also needs [member players_can_despawn], unless its owner is the host.
+    /// unowned. A scene node also needs [member players_can_despawn], unless its owner's game runs
+    /// the server.
     #[export]
     despawn_with_owner: bool,
 
@@ -334,7 +335,7 @@ class_enums! {
             ACCESS_ANYONE = access::ANYONE,
             /// The server and the host.
             ACCESS_SERVER = access::SERVER,
-            /// Players with the [member required_role], and the host.
+            /// Players with the [member required_role], and a game that runs the server.
             ACCESS_ROLE = access::ROLE,
         }
         Transfer as TransferValue {

@@ -61,8 +61,8 @@ impl SyncedSession {
     /// rejections and changes are predicted in the next frame instead of after a round trip.
     ///
     /// The option `identity` applies to a player without a token (see
-    /// [method get_player_identity]). With `true`, the default, each running instance of the game on
-    /// this device is its own player. A [String] selects a profile on this device by name. With
+    /// [method get_player_identity]). With `true`, the default, each running instance of the game
+    /// on this device is its own player. A [String] selects a profile on this device by name. With
     /// `false`, the player has no identity.
     ///
     /// Returns [constant OK] immediately if the attempt has started. [signal session_joined] or

@@ -41,8 +41,8 @@ impl SyncedSession {
         self.state.borrow().connection().is_away()
     }
 
-    /// Returns a player's identity as 32 hexadecimal digits. Unlike the player id, it is the same in
-    /// later sessions on the same server, so use it as the key for saved progress. It is derived
+    /// Returns a player's identity as 32 hexadecimal digits. Unlike the player id, it is the same
+    /// in later sessions on the same server, so use it as the key for saved progress. It is derived
     /// from the account in the player's token, or else from a key on the player's device. A
     /// `player_id` of `0` means this player. Returns an empty string for an unknown player, and for
     /// a player without an identity.

@@ -56,8 +56,8 @@ pub(crate) struct SyncedSpawner {
     #[init(val = AccessValue(access::ANYONE))]
     spawn_access: AccessValue,
 
-    /// The role that a player needs if [member spawn_access] is set to Role. The host has every
-    /// role. See [method SyncedSession.get_player_roles].
+    /// The role that a player needs if [member spawn_access] is set to Role. A game that runs the
+    /// server has every role. See [method SyncedSession.get_player_roles].
     #[export]
     required_role: GString,
 
