@@ -142,8 +142,9 @@ impl Room {
         self.players.recent(&self.world)
     }
 
-    pub(crate) fn set_scene_rules(&mut self, scenes: SceneRules) {
+    pub(crate) fn set_scene_rules(&mut self, scenes: SceneRules, io: &mut RoomIo<'_>) {
         self.rules.set_scene_rules(scenes);
+        self.update_world(io);
     }
 
     pub(crate) fn set_spawn_access(&mut self, access: SpawnAccess) {
@@ -191,7 +192,6 @@ impl Room {
         {
             self.as_leader(io, LeaderState::run_timers);
         }
-        self.update_world(io);
         self.players.expire_waiting(io);
         if self.link.take_timeout(now) {
             self.redirect_unless_serving(io);

@@ -36,7 +36,7 @@ impl Games {
     /// Gives a room the scene rules of its game, if that has any.
     pub(crate) fn apply_scenes(&self, room: &mut Room, io: &mut RoomIo<'_>) {
         if let Some((_, scenes)) = self.scenes.iter().find(|(game, _)| game == io.game()) {
-            room.set_scene_rules(scenes.clone());
+            room.set_scene_rules(scenes.clone(), io);
         }
     }
 
