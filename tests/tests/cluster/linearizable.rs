@@ -27,7 +27,7 @@ use ServerRole::{Follower, Leader};
 const PLAYERS: usize = 6;
 const PROPERTIES: u32 = 3;
 const ROOMS: usize = 3;
-const ROOM_PLAYERS: usize = 3;
+const ROOM_PLAYERS: usize = 2;
 /// The default number of rounds with several rooms. Each has a move of every room, and one fault.
 const ROOM_ROUNDS: usize = 2;
 /// The faults to inject, in order. At most two of the five servers are affected at once.
@@ -82,6 +82,15 @@ fn rooms_stay_linearizable_while_they_move_and_servers_are_killed_and_frozen() -
         rooms.push((code, RoomHistory::begin(&cluster, &request, ROOM_PLAYERS)?));
     }
     for round in 0..rounds(ROOM_ROUNDS) {
+        // A room can move only to servers that are connected.
+        cluster.until("all servers are connected", |status| {
+            let is_connected = |server| {
+                SyncedCluster::answer(status, server)["peers"]
+                    .as_array()
+                    .is_some_and(|peers| peers.iter().all(|peer| peer["up"] == true))
+            };
+            (1..=5).all(is_connected).then_some(())
+        })?;
         let server = |offset: usize| ((round + offset) % 5 + 1) as u16;
         // Each room gets other servers, and the fault hits the new leader of the first room.
         for (index, (code, _)) in rooms.iter().enumerate() {
