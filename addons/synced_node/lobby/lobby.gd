@@ -17,6 +17,8 @@ const MESSAGES: Dictionary[String, String] = {
 	"room_not_found": "No room has this code.",
 	"room_closed": "The room has been closed.",
 	"wrong_password": "Enter the room's password, and try again.",
+	"kicked": "You were removed from the room.",
+	"banned": "You are banned from this server.",
 	"full": "The room is full.",
 	"other_version": "The room or the server needs another version of the game.",
 	"too_many_attempts": "Too many attempts. Try again in a minute.",

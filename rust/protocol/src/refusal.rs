@@ -92,7 +92,7 @@ impl fmt::Display for Refusal {
             ),
             Self::Game { server, client } => write!(
                 f,
-                "the server runs {server}, but this client runs {client}: both need the same build of the game"
+                "the server or its room runs {server}, but this client runs {client}: both need the same build of the game"
             ),
             Self::Full { players_max } => {
                 write!(f, "the session is full ({players_max} players)")

@@ -185,11 +185,16 @@ fn check_description(
     properties: &[RoomProperty],
 ) -> Result<(), InvalidOption> {
     let bytes: usize = properties.iter().map(RoomProperty::bytes).sum();
+    let is_not_finite =
+        |it: &RoomProperty| matches!(it.value, RoomValue::Float(number) if !number.is_finite());
     if name.len() > MAX_ROOM_NAME_BYTES {
         Err(InvalidOption::Name)
     } else if region.len() > MAX_REGION_BYTES {
         Err(InvalidOption::Region)
-    } else if properties.len() > MAX_ROOM_PROPERTIES || bytes > MAX_ROOM_PROPERTY_BYTES {
+    } else if properties.len() > MAX_ROOM_PROPERTIES
+        || bytes > MAX_ROOM_PROPERTY_BYTES
+        || properties.iter().any(is_not_finite)
+    {
         Err(InvalidOption::Properties)
     } else {
         Ok(())
@@ -211,9 +216,9 @@ pub enum InvalidOption {
     /// The number of replicas is not offered.
     #[error("a room can have 1, 3 or 5 replicas")]
     Replicas,
-    /// The properties are too many or too large.
+    /// The properties are too many or too large, or one is infinite or NaN.
     #[error(
-        "a room can have at most {MAX_ROOM_PROPERTIES} properties, with {MAX_ROOM_PROPERTY_BYTES} bytes in total"
+        "a room can have at most {MAX_ROOM_PROPERTIES} properties, with {MAX_ROOM_PROPERTY_BYTES} bytes in total, and its floats must be finite"
     )]
     Properties,
 }

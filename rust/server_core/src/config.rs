@@ -49,6 +49,8 @@ pub const NETWORK_PACE: RateLimit = RateLimit::new(512 << 10, 256 << 10);
 /// The quota for the live data of all players of one network, in bytes. It suffices for 16 players
 /// with tracked hands.
 pub const NETWORK_STREAMS: RateLimit = RateLimit::new(1 << 20, 128 << 10);
+/// The number of rooms in which one network can use its whole quotas at the same time, per server.
+pub const NETWORK_BUSY_ROOMS_MAX: u32 = 4;
 /// The minimum cost of a datagram against [`NETWORK_STREAMS`], in bytes. Shorter datagrams are no
 /// cheaper to process.
 pub const NETWORK_STREAMS_DATAGRAM_BYTES_MIN: usize = 200;

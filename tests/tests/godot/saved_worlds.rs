@@ -106,10 +106,11 @@ fn save_with_older_version(mut older: Player, file: &Path) -> Outcome {
 
 /// Returns the errors that the player has logged.
 fn assert_bad_files_are_refused(player: &mut Player, file: &Path) -> Outcome<[&'static str; 4]> {
-    let text = fs::read_to_string(file).unwrap();
+    let text = fs::read_to_string(file).map_err(Failure::of("read the saved world"))?;
     let [missing, cut, foreign] = ["missing", "cut", "foreign"].map(|it| file.with_extension(it));
-    fs::write(&cut, &text[..text.len() / 2]).unwrap();
-    fs::write(&foreign, text.replace("SyncedNode end", "Other end")).unwrap();
+    fs::write(&cut, &text[..text.len() / 2]).map_err(Failure::of("write a bad file"))?;
+    fs::write(&foreign, text.replace("SyncedNode end", "Other end"))
+        .map_err(Failure::of("write a bad file"))?;
     for file in [missing, cut, foreign] {
         assert!(player.get::<bool>(&format!("{} == ERR_INVALID_PARAMETER", host(&file)))?);
     }
@@ -178,7 +179,7 @@ fn synced(command: &str, file: &Path, option: &str, value: &Path) -> Outcome<Str
         .arg(option)
         .arg(value)
         .output()
-        .unwrap();
+        .map_err(Failure::of("run synced"))?;
     if !output.status.success() {
         return Err(Failure::new(String::from_utf8_lossy(&output.stderr)));
     }

@@ -31,7 +31,10 @@ pub(super) fn player_returned(session: &SessionHandle, player: PlayerEntry) {
 
 /// Emits `host_changed` for a new host. The first host is announced after `session_joined`.
 pub(super) fn announce_if_new(session: &SessionHandle) {
-    if session.with(|state| state.roster().has_new_host()) {
+    let is_due = |state: &mut SessionState| {
+        state.roster().has_new_host() && !state.waiting().outdated().is_join_postponed()
+    };
+    if session.with(is_due) {
         announce(session);
     }
 }

@@ -73,6 +73,10 @@ impl OutdatedNodes {
         self.is_join_postponed
     }
 
+    pub(crate) const fn is_join_postponed(&self) -> bool {
+        self.is_join_postponed
+    }
+
     /// Returns `true` once, when a postponed `session_joined` is due.
     pub(crate) fn take_postponed_join(&mut self) -> bool {
         self.is_join_postponed && !self.postpone_join()

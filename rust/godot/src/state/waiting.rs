@@ -246,6 +246,10 @@ impl WaitingNodes {
         self.detached.remove(&id)
     }
 
+    pub(crate) const fn outdated(&self) -> &OutdatedNodes {
+        &self.outdated
+    }
+
     pub(crate) const fn outdated_mut(&mut self) -> &mut OutdatedNodes {
         &mut self.outdated
     }

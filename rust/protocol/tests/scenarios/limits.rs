@@ -13,7 +13,7 @@ use synced_protocol::{
     },
     live::{
         Block, BlockKind, Datagram, Fit, LiveWriter, MAX_UP_DATAGRAM_BYTES, MAX_VALUE_AGE,
-        relay_header,
+        ROOM_PREFIX_BYTES, relay_header,
     },
     message::{ClientMessage, ServerMessage, SnapshotPart},
     mutation::{Mutation, Transaction},
@@ -232,7 +232,7 @@ fn a_players_datagram_still_fits_when_it_is_relayed() {
     assert!(matches!(Datagram::decode(fullest), Ok(Datagram::Up(_))));
     let header = relay_header(PlayerId(1), HlcTimestamp::ZERO);
     let relayed = [&header, &fullest[1..]].concat();
-    assert_eq!(relayed.len(), MAX_DATAGRAM_BYTES);
+    assert_eq!(relayed.len() + ROOM_PREFIX_BYTES, MAX_DATAGRAM_BYTES);
     assert!(matches!(
         Datagram::decode(&relayed),
         Ok(Datagram::Down { .. })

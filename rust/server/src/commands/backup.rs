@@ -135,7 +135,7 @@ pub(crate) fn restore(options: &Restore) -> Result<(), Failure> {
     if let Some(folder) = &options.world_dir {
         world_dir::create(folder, &file.game, group).map_err(|error| storage(folder, &error))?;
         return output::print(&format!(
-            "restored; run it with `synced serve --game {} --world-dir {}`\n",
+            "restored; run it with `synced serve --game {:?} --world-dir {}`\n",
             file.game,
             folder.display()
         ));

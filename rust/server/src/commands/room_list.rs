@@ -26,6 +26,8 @@ pub(crate) struct ListedRoom {
     pub(crate) servers: Vec<u16>,
     /// The servers that should hold the room.
     pub(crate) target: Vec<u16>,
+    /// The servers whose copy is unusable.
+    pub(crate) damaged: Vec<u16>,
     pub(crate) properties: Map<String, Value>,
 }
 

@@ -80,6 +80,9 @@ fn table(rooms: &[ListedRoom]) -> String {
         if !room.target.is_empty() && listed(&room.target) != servers {
             servers = format!("{servers}, moving to {}", listed(&room.target));
         }
+        if !room.damaged.is_empty() {
+            servers = format!("{servers}, damaged on {}", listed(&room.damaged));
+        }
         // Players choose names and regions, so they could contain terminal control sequences.
         table.row([
             room.code.clone(),
@@ -158,7 +161,7 @@ fn restore(client: &AdminClient, options: &RestoreRoom) -> Result<(), Failure> {
     for (from, part) in parts.iter().enumerate() {
         let (part, last) = (hexadecimal::encode(part), from + 1 == parts.len());
         client.ask_leader(&in_room(
-            json!({"do": "restore", "from": from, "part": part, "last": last}),
+            json!({"do": "restore", "from": from, "part": part, "last": last, "game": file.world.game}),
             room,
         ))?;
     }

@@ -85,8 +85,8 @@ fn standalone(status: &ServerStatus) -> String {
     let bans = players::ban_table([status].into_iter());
     let rooms = rooms_line([status].into_iter());
     format!(
-        "standalone server, version {}; players: {players}; synced nodes: {nodes}; {log_index} \
-         committed\n{rooms}{away}{bans}",
+        "standalone server, version {}; default room: players: {players}; synced nodes: {nodes}; \
+         {log_index} committed\n{rooms}{away}{bans}",
         status.version
     )
 }

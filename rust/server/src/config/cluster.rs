@@ -227,12 +227,9 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_server_list_suggests_a_fix() {
-        let even = error("server = 1\nservers = [\"1 a:1 a:2\", \"2 b:1 b:2\"]");
-        assert!(
-            even.contains("cluster.servers: ") && even.contains("use 1 or 3"),
-            "{even}"
-        );
+    fn the_error_for_an_invalid_server_list_names_the_setting() {
+        let twice = error("server = 1\nservers = [\"1 a:1 a:2\", \"1 b:1 b:2\"]");
+        assert!(twice.contains("cluster.servers: "), "{twice}");
     }
 
     #[test]

@@ -246,6 +246,8 @@ mod tests {
         let code = ServerConfig::new(config.game.clone());
         let expected = ServerConfig {
             epoch_offset: config.epoch_offset,
+            // Only a dedicated server needs a player to stand in for it.
+            host_rights: true,
             ..code
         };
         assert_eq!(format!("{config:?}"), format!("{expected:?}"));

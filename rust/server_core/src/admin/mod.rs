@@ -139,7 +139,15 @@ impl Admin {
                 part,
                 last,
                 room,
+                game,
             } => as_leader(room.as_deref(), false, held, io, |room, io| {
+                if let Some(game) = game.filter(|game| *game != io.game().name) {
+                    return Err(format!(
+                        "the backup is of the game {game:?}, but the room belongs to {:?}",
+                        io.game().name
+                    )
+                    .into());
+                }
                 backup::restore(from, &part, last, room, io)
             }),
             Request::Rooms { from } => Ok(rooms::list(from, io)),

@@ -51,7 +51,9 @@ pub(super) fn kick(
     };
     let new_ban = match (target, players.first()) {
         (_, None) if ban == Micros::ZERO && knows_all => {
-            return Err(format!("{target} is not in the session"));
+            return Err(format!(
+                "{target} is not in the session; for a room with a code, pass --room CODE"
+            ));
         }
         _ if ban == Micros::ZERO => None,
         (Target::Account(name), _) => Some(new_ban(

@@ -61,6 +61,8 @@ pub(super) enum Request {
         part: String,
         last: bool,
         room: Option<String>,
+        /// The name of the backup's game, which must be the room's.
+        game: Option<String>,
     },
     /// Lists the rooms of the cluster, a page at a time.
     Rooms {

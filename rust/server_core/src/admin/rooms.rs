@@ -88,6 +88,7 @@ pub(super) fn describe(room: &RoomRecord) -> Value {
         "replicas": settings.replicas,
         "servers": room.members().collect::<Vec<_>>(),
         "target": room.target,
+    "damaged": room.damaged,
         "properties": info.properties.iter().map(property).collect::<Map<_, _>>(),
     })
 }

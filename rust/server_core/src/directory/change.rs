@@ -8,7 +8,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::record::{RoomRecord, RoomSettings, RoomStatus, ServerRecord};
+use super::record::{GameReach, RoomRecord, RoomSettings, RoomStatus, ServerRecord};
 
 /// A change to the directory. Any server can submit one, and repeats it until it takes effect.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -36,6 +36,8 @@ pub(crate) enum DirectoryChange {
         version: String,
     },
     Close(GroupId),
+    /// Closes a room unless it has reported players, because the sender may be a deposed leader.
+    CloseIfEmpty(GroupId),
 }
 
 /// A request to find or create a room. It contains all that the decision depends on, so every
@@ -43,6 +45,9 @@ pub(crate) enum DirectoryChange {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct OpenRequest {
     pub(crate) search: RoomSearch,
+    pub(crate) reach: GameReach,
+    /// The servers that are down. Quick match skips the rooms that need them.
+    pub(crate) down: Vec<ServerId>,
     /// The room to create if the search finds none. A code that is taken is replaced.
     pub(crate) settings: RoomSettings,
     /// The servers that can take a new room. An empty list forbids creating one.

@@ -15,6 +15,8 @@ use crate::gateway::attempts::Requester;
 
 /// How much more a room with players weighs in a server's load than an empty room.
 const IN_PLAY_WEIGHT: u32 = 5;
+/// The number of former versions that a room remembers.
+const FORMER_VERSIONS_MAX: usize = 4;
 /// How long quick match counts a player who has not arrived in the room yet.
 const RESERVATION_TIME: Micros = Micros::from_secs(3);
 
@@ -32,6 +34,8 @@ pub(crate) struct RoomSettings {
     /// The description for players. Its number of players is always 0.
     pub(crate) info: RoomInfo,
     pub(crate) game: Game,
+    /// The versions that the room has left. A return to one would drop the later properties.
+    pub(crate) former_versions: Vec<String>,
     /// Whether join-or-create finds the room by its name.
     pub(crate) is_named: bool,
     /// The keyed hash of the password.
@@ -43,6 +47,42 @@ pub(crate) struct RoomSettings {
     pub(crate) creator: Option<Requester>,
 }
 
+/// The rooms that a client can enter: those of its version, and the empty rooms of versions that
+/// the server no longer carries.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct GameReach {
+    game: Game,
+    /// The versions of the game that the server carries.
+    carried: Vec<String>,
+}
+
+impl GameReach {
+    pub(crate) fn new<'a>(game: &Game, carried: impl Iterator<Item = &'a Game>) -> Self {
+        let carried = carried.filter(|other| other.name == game.name);
+        Self {
+            game: game.clone(),
+            carried: carried.map(|other| other.version.clone()).collect(),
+        }
+    }
+
+    pub(crate) fn includes(&self, room: &RoomRecord) -> bool {
+        room.settings
+            .as_ref()
+            .is_some_and(|settings| settings.game == self.game)
+            || self.can_upgrade(room)
+    }
+
+    /// Whether the room can pass from its version to the client's.
+    pub(crate) fn can_upgrade(&self, room: &RoomRecord) -> bool {
+        room.status.players == 0
+            && room.settings.as_ref().is_some_and(|settings| {
+                settings.game.name == self.game.name
+                    && !self.carried.contains(&settings.game.version)
+                    && !settings.former_versions.contains(&self.game.version)
+            })
+    }
+}
+
 /// The state of a room, as its leader reports it.
 #[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct RoomStatus {
@@ -52,6 +92,17 @@ pub(crate) struct RoomStatus {
     /// The last index of the leader's log.
     pub(crate) index: LogIndex,
     pub(crate) players: u32,
+}
+
+/// Returns the settings after a room has passed to another version of its game.
+pub(super) fn upgraded(settings: &RoomSettings, version: String) -> RoomSettings {
+    let mut settings = settings.clone();
+    if settings.game.version != version {
+        let former = std::mem::replace(&mut settings.game.version, version);
+        settings.former_versions.insert(0, former);
+        settings.former_versions.truncate(FORMER_VERSIONS_MAX);
+    }
+    settings
 }
 
 /// A room in the directory.
@@ -115,6 +166,13 @@ impl RoomRecord {
 
     pub(crate) fn members(&self) -> impl Iterator<Item = ServerId> {
         self.status.members.iter().map(|member| member.server())
+    }
+
+    /// Whether most members are intact and not among `down`.
+    pub(super) fn has_quorum_without(&self, down: &[ServerId]) -> bool {
+        let is_intact =
+            |member: &ServerId| !down.contains(member) && !self.damaged.contains(member);
+        2 * self.members().filter(is_intact).count() > self.status.members.len()
     }
 
     /// Whether a server holds the room or is about to.

@@ -9,14 +9,14 @@ use std::{
 use synced_protocol::{
     id::{GroupId, ServerId, mix},
     limits::MAX_LISTED_ROOMS,
-    message::{Game, JoinKeyHash},
+    message::JoinKeyHash,
     room::{RoomCode, RoomFilter, RoomInfo},
     time::Micros,
 };
 
 use super::{
     change::{DirectoryChange, DirectoryPart, OpenRequest, RoomSearch},
-    record::{RoomRecord, RoomSettings, RoomStatus, ServerRecord},
+    record::{GameReach, RoomRecord, RoomSettings, RoomStatus, ServerRecord, upgraded},
 };
 use crate::gateway::attempts::Requester;
 
@@ -65,7 +65,8 @@ struct RoomIndex {
     by_code: BTreeMap<RoomCode, GroupId>,
     by_request: BTreeMap<JoinKeyHash, GroupId>,
     by_name: BTreeSet<(String, GroupId)>,
-    by_creator: BTreeSet<(Requester, GroupId)>,
+    /// Persistent rooms are counted separately, so that they never prevent a temporary one.
+    by_creator: BTreeSet<(Requester, bool, GroupId)>,
     public: BTreeSet<GroupId>,
 }
 
@@ -75,8 +76,11 @@ impl RoomIndex {
         self.by_request.insert(settings.request, id);
         self.by_name
             .extend(settings.is_named.then(|| (settings.info.name.clone(), id)));
-        self.by_creator
-            .extend(settings.creator.map(|creator| (creator, id)));
+        self.by_creator.extend(
+            settings
+                .creator
+                .map(|creator| (creator, settings.info.is_persistent, id)),
+        );
         self.public.extend(settings.info.is_public.then_some(id));
     }
 
@@ -85,7 +89,8 @@ impl RoomIndex {
         self.by_request.remove(&settings.request);
         self.by_name.remove(&(settings.info.name.clone(), id));
         if let Some(creator) = settings.creator {
-            self.by_creator.remove(&(creator, id));
+            self.by_creator
+                .remove(&(creator, settings.info.is_persistent, id));
         }
         self.public.remove(&id);
     }
@@ -123,11 +128,21 @@ impl DirectoryState {
         self.room(*self.index.by_request.get(&request)?)
     }
 
-    /// Returns the rooms of all games that can be found by this name, the oldest first.
-    pub(crate) fn by_name(&self, name: &str) -> impl Iterator<Item = (GroupId, &RoomSettings)> {
+    /// Returns the room that a name leads to: an operator's if there is one, or else the oldest.
+    pub(crate) fn by_name(&self, name: &str, reach: &GameReach) -> Option<&RoomRecord> {
         let ids = (name.to_owned(), GroupId(0))..=(name.to_owned(), GroupId(u32::MAX));
-        let rooms = self.index.by_name.range(ids);
-        rooms.filter_map(|(_, id)| Some((*id, self.room(*id)?.settings.as_deref()?)))
+        let rooms = self
+            .index
+            .by_name
+            .range(ids)
+            .filter_map(|(_, id)| self.room(*id));
+        rooms
+            .filter(|room| reach.includes(room))
+            .min_by_key(|room| {
+                room.settings
+                    .as_ref()
+                    .is_some_and(|settings| settings.creator.is_some())
+            })
     }
 
     pub(crate) fn was_closed(&self, code: RoomCode) -> bool {
@@ -135,9 +150,9 @@ impl DirectoryState {
     }
 
     /// Returns the fullest public rooms of a game that match a filter.
-    pub(crate) fn list(&self, game: &Game, filter: &RoomFilter) -> Vec<RoomInfo> {
+    pub(crate) fn list(&self, reach: &GameReach, filter: &RoomFilter) -> Vec<RoomInfo> {
         let mut rooms: Vec<_> = self
-            .public(game, filter)
+            .public(reach, filter)
             .filter(|(room, info)| !filter.has_space || room.status.players < info.players_max)
             .map(|(room, _)| room)
             .collect();
@@ -151,13 +166,13 @@ impl DirectoryState {
 
     fn public(
         &self,
-        game: &Game,
+        reach: &GameReach,
         filter: &RoomFilter,
     ) -> impl Iterator<Item = (&RoomRecord, &RoomInfo)> {
         self.index.public.iter().filter_map(move |id| {
             let room = self.room(*id)?;
             let settings = room.settings.as_ref()?;
-            (settings.game == *game && filter.matches(&settings.info))
+            (reach.includes(room) && filter.matches(&settings.info))
                 .then_some((room, &settings.info))
         })
     }
@@ -210,7 +225,7 @@ impl DirectoryState {
             } => self.update(room, |room| {
                 if !target.is_empty() {
                     (room.target, room.is_pinned) = (target, is_pinned);
-                    (room.is_reported, room.is_original) = (false, false);
+                    room.is_reported = false;
                 }
             }),
             DirectoryChange::SetDamaged {
@@ -224,10 +239,15 @@ impl DirectoryState {
             DirectoryChange::Upgrade { room, version } => self.update(room, |room| {
                 if let Some(settings) = room.settings.as_mut().filter(|_| room.status.players == 0)
                 {
-                    Arc::make_mut(settings).game.version = version;
+                    *settings = Arc::new(upgraded(settings, version));
                 }
             }),
-            DirectoryChange::Close(room) => {
+            DirectoryChange::CloseIfEmpty(room)
+                if self.room(room).is_some_and(|room| room.status.players > 0) =>
+            {
+                Applied::Room(room)
+            }
+            DirectoryChange::Close(room) | DirectoryChange::CloseIfEmpty(room) => {
                 self.close(room);
                 Applied::Room(room)
             }
@@ -250,13 +270,14 @@ impl DirectoryState {
         let found = match &request.search {
             RoomSearch::None => None,
             RoomSearch::ByName => self
-                .by_name(&settings.info.name)
-                .find(|(_, other)| other.game == settings.game)
-                .map(|(id, _)| id),
+                .by_name(&settings.info.name, &request.reach)
+                .map(|room| room.id),
             RoomSearch::ByFilter(filter) => self
-                .public(&settings.game, filter)
+                .public(&request.reach, filter)
                 .filter(|(room, info)| {
-                    !info.has_password && room.expected_players(now) < info.players_max
+                    !info.has_password
+                        && room.has_quorum_without(&request.down)
+                        && room.expected_players(now) < info.players_max
                 })
                 .max_by_key(|(room, _)| (room.expected_players(now), Reverse(room.id)))
                 .map(|(room, _)| room.id),
@@ -276,10 +297,14 @@ impl DirectoryState {
             mut servers,
             ..
         } = request;
+        let is_persistent = settings.info.is_persistent;
         let owned = settings.creator.map(|creator| {
             self.index
                 .by_creator
-                .range((creator, GroupId(0))..=(creator, GroupId(u32::MAX)))
+                .range(
+                    (creator, is_persistent, GroupId(0))
+                        ..=(creator, is_persistent, GroupId(u32::MAX)),
+                )
                 .count()
         });
         if servers.is_empty()

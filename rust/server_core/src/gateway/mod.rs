@@ -72,6 +72,9 @@ pub(crate) struct PlayerPort {
     outbox: Outbox,
     admission: Admission,
     attempts: Attempts,
+    /// The quotas of each network in all rooms together.
+    change_quotas: NetworkLimits,
+    stream_quotas: NetworkLimits,
     bans: BanList,
     refusal_log: LogThrottle<(IpAddr, Refusal)>,
     counters: Counters,
@@ -169,6 +172,8 @@ impl PlayerPort {
             outbox: Outbox::default(),
             admission: Admission::default(),
             attempts: Attempts::default(),
+            change_quotas: NetworkLimits::for_all_rooms(NETWORK_CHANGES),
+            stream_quotas: NetworkLimits::for_all_rooms(NETWORK_STREAMS),
             bans: BanList::default(),
             refusal_log: LogThrottle::new(REFUSALS_LOGGED_MAX),
             counters: Counters::default(),
@@ -534,7 +539,12 @@ impl Gateway<'_> {
         let cost = frame.len().max(STEP_BYTES_MIN * transaction.steps.len());
         let cost = cost.max(transaction.memory_bytes() / MEMORY_PER_CHANGE_BYTE);
         let rate = client.proposals.check(now);
-        let quota = self.clients.change_quotas.take(now, client.network, cost);
+        let quota = self.clients.change_quotas.take_with(
+            &mut self.port.change_quotas,
+            now,
+            client.network,
+            cost,
+        );
         if quota == (QuotaVerdict::Exceeded { should_log: true }) {
             let (player, address) = (player.0, client.remote.ip());
             tracing::warn!(player, %address, "this address exceeds its quota of changes; further proposals are rejected");
@@ -620,9 +630,12 @@ impl Gateway<'_> {
         };
         client.uplink_loss.on_arrival(now, live.sequence);
         let cost = bytes.len().max(NETWORK_STREAMS_DATAGRAM_BYTES_MIN);
-        if let QuotaVerdict::Exceeded { should_log } =
-            self.clients.stream_quotas.take(now, client.network, cost)
-        {
+        if let QuotaVerdict::Exceeded { should_log } = self.clients.stream_quotas.take_with(
+            &mut self.port.stream_quotas,
+            now,
+            client.network,
+            cost,
+        ) {
             self.port.counters.datagrams_throttled += 1;
             if should_log {
                 let (player, address) = (player.0, client.remote.ip());

@@ -11,7 +11,10 @@ use synced_protocol::{
     time::Micros,
 };
 
-use crate::{config::NETWORKS_COUNTED_MIN, secret::Secret};
+use crate::{
+    config::{NETWORK_BUSY_ROOMS_MAX, NETWORKS_COUNTED_MIN},
+    secret::Secret,
+};
 
 /// Returns the keyed hash of an address's network: the site in the low 32 bits and, for IPv6, the
 /// network within the site in the high 32 bits.
@@ -86,6 +89,28 @@ impl NetworkLimits {
         Self {
             buckets: NetworkBuckets::new(limit),
             log_throttle: LogThrottle::default(),
+        }
+    }
+
+    /// Gives each network the quota for all rooms together, where `limit` is that for one room.
+    pub(crate) fn for_all_rooms(limit: RateLimit) -> Self {
+        Self::new(RateLimit::new(
+            limit.per_second * NETWORK_BUSY_ROOMS_MAX,
+            limit.burst * NETWORK_BUSY_ROOMS_MAX,
+        ))
+    }
+
+    /// Charges `bytes` to a network's quota, and then to its quota in `shared`.
+    pub(crate) fn take_with(
+        &mut self,
+        shared: &mut Self,
+        now: Micros,
+        network: NetworkHash,
+        bytes: usize,
+    ) -> QuotaVerdict {
+        match self.take(now, network, bytes) {
+            QuotaVerdict::Taken => shared.take(now, network, bytes),
+            exceeded => exceeded,
         }
     }
 

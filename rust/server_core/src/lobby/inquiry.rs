@@ -13,7 +13,7 @@ use crate::{
     directory::{
         self,
         change::{DirectoryChange, RoomSearch},
-        record::RoomRecord,
+        record::{GameReach, RoomRecord},
         state::Opened,
     },
     gateway::{
@@ -21,7 +21,7 @@ use crate::{
         attempts::{Attempt, Requesters},
         event::ClientEvent,
     },
-    room::{hash_join_key, is_resume_token},
+    room::{check_access, hash_join_key, is_resume_token},
     rooms::io::ServerIo,
 };
 
@@ -142,7 +142,10 @@ impl Inquiry {
         query.filter.check().map_err(RoomRefusal::Invalid)?;
         self.verify(&query.token, io)?;
         self.charge(Attempt::Search, io)?;
-        Ok(io.directory.state().list(&query.game, &query.filter))
+        Ok(io.directory.state().list(
+            &GameReach::new(&query.game, io.config.games()),
+            &query.filter,
+        ))
     }
 
     fn find_room(&mut self, hello: &Hello, io: &mut ServerIo<'_>) -> Result<GroupId, Obstacle> {
@@ -163,7 +166,7 @@ impl Inquiry {
             RoomRequest::Code { code, .. } => self.look_up(*code, Some(&hello.game), io)?,
             _ => self.find_or_create(hello, io)?,
         };
-        self.upgrade(room, &hello.game, io)?;
+        self.upgrade(room, hello, io)?;
         Ok(room.id)
     }
 
@@ -211,16 +214,13 @@ impl Inquiry {
         if let Some(room) = state.by_request(key) {
             return Ok(room);
         }
-        if let RoomRequest::JoinOrCreate(options) = &hello.room {
-            let is_reachable =
-                |game: &Game| *game == hello.game || is_outdated(game, &hello.game, io);
-            if let Some(room) = state
-                .by_name(&options.name)
-                .find(|(_, room)| is_reachable(&room.game))
-                .and_then(|(id, _)| state.room(id))
-            {
-                return Ok(room);
-            }
+        if let RoomRequest::JoinOrCreate(options) = &hello.room
+            && let Some(room) = state.by_name(
+                &options.name,
+                &GameReach::new(&hello.game, io.config.games()),
+            )
+        {
+            return Ok(room);
         }
         let opening = match self.opening.take() {
             Some(opening) => opening,
@@ -279,27 +279,37 @@ impl Inquiry {
     }
 
     /// Hands an empty saved room to the client's version, if the server no longer carries the
-    /// room's.
+    /// room's. Only a client that may enter the room can cause this.
     fn upgrade(
         &mut self,
         room: &RoomRecord,
-        game: &Game,
+        hello: &Hello,
         io: &mut ServerIo<'_>,
     ) -> Result<(), Obstacle> {
-        let is_outdated = room
-            .settings
-            .as_ref()
-            .is_some_and(|settings| is_outdated(&settings.game, game, io));
-        if is_outdated && room.status.players == 0 && self.grant.is_some() {
-            return Err(self.submit(
-                DirectoryChange::Upgrade {
-                    room: room.id,
-                    version: game.version.clone(),
-                },
-                io,
-            ));
+        let (Some(settings), Some(grant)) = (&room.settings, &self.grant) else {
+            return Ok(());
+        };
+        if !GameReach::new(&hello.game, io.config.games()).can_upgrade(room) {
+            return Ok(());
         }
-        Ok(())
+        let who = self.requesters();
+        check_access(
+            hello,
+            hash_join_key(hello.key),
+            grant,
+            who,
+            Some(settings),
+            io.now,
+            io.port,
+        )?;
+        let version = hello.game.version.clone();
+        Err(self.submit(
+            DirectoryChange::Upgrade {
+                room: room.id,
+                version,
+            },
+            io,
+        ))
     }
 
     fn submit(&mut self, change: DirectoryChange, io: &mut ServerIo<'_>) -> Obstacle {
@@ -364,9 +374,4 @@ fn check_game(game: &Game, io: &ServerIo<'_>) -> Result<(), Refusal> {
         server: nearest.unwrap_or(&io.config.game).clone(),
         client: game.clone(),
     })
-}
-
-/// Whether `old` is a version of the game `new` that the server no longer carries.
-fn is_outdated(old: &Game, new: &Game, io: &ServerIo<'_>) -> bool {
-    old.name == new.name && io.config.games().all(|carried| carried != old)
 }

@@ -6,6 +6,7 @@ pub(crate) mod open_request;
 
 use std::{collections::BTreeMap, mem};
 
+use synced_consensus::GroupPresence;
 use synced_protocol::{
     id::GroupId,
     link::{CloseCode, ConnectionId, Event},
@@ -132,6 +133,13 @@ impl Lobby {
                 let mut gateway = Gateway::new(io.port, &mut self.clients);
                 gateway.send_message(id, &ServerMessage::Rooms(list));
                 return gateway.close(id, CloseCode::Done);
+            }
+            // A watcher presents no credentials, so it must not cause any work for the disk.
+            Ok(Answer::Room(room))
+                if matches!(event, ClientEvent::Watch(..))
+                    && io.cluster.consensus().presence(room) == GroupPresence::Unloaded =>
+            {
+                return self.refer(id, room, io);
             }
             Ok(Answer::Room(room)) => match rooms.open(room, io) {
                 Availability::Loaded => {

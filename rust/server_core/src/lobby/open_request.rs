@@ -8,7 +8,7 @@ use synced_protocol::{
 use crate::{
     directory::{
         change::{OpenRequest, RoomSearch},
-        record::RoomSettings,
+        record::{GameReach, RoomSettings},
     },
     rooms::io::ServerIo,
 };
@@ -92,11 +92,17 @@ pub(crate) fn open_request(
         properties: options.properties,
     };
     let is_named = !info.name.is_empty() && (info.is_public || search == RoomSearch::ByName);
+    let servers = io.directory.state().servers().map(|(server, _)| server);
     Ok(OpenRequest {
         search,
+        reach: GameReach::new(game, io.config.games()),
+        down: servers
+            .filter(|server| !io.cluster.is_up(*server))
+            .collect(),
         settings: RoomSettings {
             info,
             game: game.clone(),
+            former_versions: Vec::new(),
             is_named,
             password,
             replicas,

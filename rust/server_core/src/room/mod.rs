@@ -26,7 +26,10 @@ use synced_protocol::{
 };
 use synced_world::{ApplyOutcome, Effect, Player, World};
 
-pub(crate) use self::players::resume_tokens::{hash_join_key, is_resume_token};
+pub(crate) use self::players::{
+    access::check_access,
+    resume_tokens::{hash_join_key, is_resume_token},
+};
 use self::{
     io::RoomIo,
     leader::{LeaderContext, LeaderState},

@@ -67,8 +67,11 @@ pub(crate) struct Rooms {
     active: usize,
     /// The rooms that must be opened for a move or a repair, and the time of the next round.
     backlog: (BTreeSet<GroupId>, Micros),
-    /// The rooms whose copy here is unusable, or was until it was deleted, and the time of the next
-    /// report.
+    /// The rooms whose copy has failed since this process started. The next process reads the copy
+    /// again, because the error may have been temporary.
+    failed: BTreeSet<GroupId>,
+    /// The rooms that have failed or that the directory lists as damaged here, and the time of the
+    /// next report.
     damaged: (BTreeSet<GroupId>, Micros),
     latencies: Latencies,
     /// The counters of the rooms that are no longer loaded.
@@ -314,7 +317,9 @@ impl Rooms {
         }
         if !self.damaged.0.is_empty() && self.damaged.1 <= io.now {
             self.damaged.1 = io.now + DAMAGE_REPORT_INTERVAL;
-            self.damaged.0.retain(|id| report_damage(*id, io));
+            self.damaged
+                .0
+                .retain(|id| report_damage(*id, self.failed.contains(id), io));
         }
     }
 
@@ -379,8 +384,8 @@ impl Rooms {
             GroupPresence::Absent => {
                 // After a restart, the directory must not be older than the rooms on the disk.
                 consensus.persist_commit(GroupId::DIRECTORY);
-                // Once a room has moved, this server may have had and deleted a replica. It must
-                // then not start from the beginning of the log, as if it had never voted.
+                // Once its members have changed, this server may have had and deleted a replica. It
+                // must then not start from the beginning of the log, as if it had never voted.
                 let voters = if record.is_original {
                     record.status.members.clone()
                 } else {
@@ -482,6 +487,7 @@ impl Rooms {
                 let consensus = io.cluster.consensus_mut();
                 consensus.persist_commit(GroupId::DIRECTORY);
                 consensus.remove_group(id);
+                self.failed.remove(&id);
             }
             return;
         };
@@ -504,7 +510,7 @@ impl Rooms {
     fn insert_if_running(&mut self, id: GroupId, io: &mut ServerIo<'_>) {
         if !self.loaded.contains_key(&id)
             && io.cluster.consensus().presence(id) == GroupPresence::Running
-            && !self.damaged.0.contains(&id)
+            && !self.failed.contains(&id)
             && let Some(record) = io.directory.state().room(id)
         {
             let replica = Replica::new(record, &mut self.latencies, io);
@@ -541,23 +547,25 @@ impl Rooms {
         );
         tracing::error!(
             "this server's copy of {room} is unusable: {reason}. It is replaced if another server has a \
-             copy; otherwise close the room and restore it from a backup"
+             copy; otherwise repair the disk and restart the server, or close the room and restore \
+             it from a backup"
         );
         self.drop_replica(id, io);
         io.cluster.consensus_mut().fail_group(id, reason.to_owned());
+        self.failed.insert(id);
         self.damaged.0.insert(id);
     }
 
     pub(crate) fn is_damaged(&self, id: GroupId) -> bool {
-        self.damaged.0.contains(&id)
+        self.failed.contains(&id)
     }
 }
 
-/// Tells the directory that a copy is damaged, or that it is deleted. Returns `false` once the
-/// directory knows of the deletion.
-fn report_damage(room: GroupId, io: &mut ServerIo<'_>) -> bool {
+/// Tells the directory that a copy is damaged, or that it no longer is. Returns `false` once
+/// the directory knows the latter.
+fn report_damage(room: GroupId, is_damaged: bool, io: &mut ServerIo<'_>) -> bool {
     let server = io.cluster.replica().server();
-    let is_damaged = io.cluster.consensus().presence(room) != GroupPresence::Absent;
+
     let is_listed = io
         .directory
         .state()

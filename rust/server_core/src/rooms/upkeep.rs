@@ -160,7 +160,7 @@ impl Upkeep {
         }
         if io.cluster.is_leader() && self.has_reached(empty_since + io.config.rooms.close_after, io)
         {
-            directory::submit(io.now, DirectoryChange::Close(record.id), io.cluster);
+            directory::submit(io.now, DirectoryChange::CloseIfEmpty(record.id), io.cluster);
             self.retry(io);
         }
         Residence::Loaded

@@ -6,14 +6,18 @@ use bytes::Bytes;
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, GroupId, NodeId},
-    link::{CloseCode, ConnectionId, Logic as _},
+    link::{CloseCode, ConnectionId, Event, Logic as _},
     message::{Change, ClientMessage, LogEntry},
+    peer::{PeerEvent, PeerLogic, PeerOutput},
     replica,
     store::{EntryKind, LogSnapshot, RaftEntry, StoredGroup},
     time::Micros,
     value::Value,
 };
-use synced_server_core::config::{LEADER_QUERIES, SKIPPED_REJECTIONS_MAX};
+use synced_server_core::{
+    Server,
+    config::{LEADER_QUERIES, SKIPPED_REJECTIONS_MAX},
+};
 use synced_testbed::initial_group;
 
 use crate::common::{TestSession, config, messages::*, raft_config};
@@ -225,7 +229,17 @@ fn an_idle_standalone_server_sleeps() {
     session.send(ann, &ClientMessage::Leave);
     session.advance(Micros::from_secs(60));
     assert_eq!(session.server.poll_deadline(), None);
-    let mut stored = TestSession::with_slow_disk(config(), raft_config());
-    stored.advance(Micros::from_secs(1));
-    assert_eq!(stored.server.poll_deadline(), None);
+    let groups = vec![initial_group(1)];
+    let mut stored =
+        Server::stored(config(), raft_config(), groups, [2; 32], Micros::ZERO).unwrap();
+    for second in 0..3 {
+        let now = Micros::from_secs(second);
+        stored.handle(now, Event::Woken);
+        while let Some(output) = stored.poll_peer_output() {
+            if let PeerOutput::Store(write) = output {
+                stored.handle_peer(now, PeerEvent::Stored { write: write.id });
+            }
+        }
+    }
+    assert_eq!(stored.poll_deadline(), None);
 }

@@ -310,8 +310,8 @@ mod tests {
     #[test]
     fn the_error_for_an_invalid_value_names_the_valid_ones() {
         let cases = [
-            ("[cluster]\nservers = 4", "odd number up to 15"),
-            ("[cluster]\nservers = 17", "odd number up to 15"),
+            ("[cluster]\nservers = 4", "odd number up to 64"),
+            ("[cluster]\nservers = 65", "odd number up to 64"),
             ("[cluster]\nsystem = \"node\"", "`full`"),
             ("[network]\nloss = 1.5", "between 0 and 0.9"),
             (

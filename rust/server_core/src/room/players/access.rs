@@ -1,41 +1,46 @@
 //! Checks a new player against the room's password, and against the rooms that its token names.
 
 use synced_protocol::{
-    message::{Hello, JoinKeyHash, NetworkHash},
+    message::{Hello, JoinKeyHash},
     room::RoomRefusal,
+    time::Micros,
 };
 
 use crate::{
+    directory::record::RoomSettings,
     gateway::{
+        PlayerPort,
         admission::Grant,
         attempts::{Attempt, Requesters},
     },
-    room::io::RoomIo,
 };
 
-pub(super) fn check(
+pub(crate) fn check_access(
     hello: &Hello,
     key_hash: JoinKeyHash,
     grant: &Grant,
-    network: NetworkHash,
-    io: &mut RoomIo<'_>,
+    who: Requesters,
+    settings: Option<&RoomSettings>,
+    now: Micros,
+    port: &mut PlayerPort,
 ) -> Result<(), RoomRefusal> {
-    let who = Requesters::new(grant.admission.map(|admission| admission.account), network);
-    let is_creator = io.settings.is_some_and(|room| {
+    let is_creator = settings.is_some_and(|room| {
         room.request == key_hash || room.creator.is_some() && room.creator == who.first()
     });
-    if !(grant.allows(io.info()) || grant.may_create_rooms && is_creator) {
+    if !(grant.allows(settings.map(|settings| &settings.info))
+        || grant.may_create_rooms && is_creator)
+    {
         return Err(RoomRefusal::NotAllowed);
     }
-    let Some(expected) = io.settings.and_then(|settings| settings.password) else {
+    let Some(expected) = settings.and_then(|settings| settings.password) else {
         return Ok(());
     };
-    let (port, password) = (io.gateway.port_mut(), hello.room.password());
+
     // A client tries without a password first, to learn whether it must ask the player for one.
     let given = port
-        .password_hash(password)
+        .password_hash(hello.room.password())
         .ok_or(RoomRefusal::WrongPassword)?;
-    if !port.attempts_mut().take(io.now, who, Attempt::Guess) {
+    if !port.attempts_mut().take(now, who, Attempt::Guess) {
         return Err(RoomRefusal::TooManyAttempts);
     }
     // The hashes are keyed, so the time of the comparison reveals nothing about the password.

@@ -1,6 +1,6 @@
 //! The players of a room as one server sees them: joining, resuming and leaving.
 
-mod access;
+pub(super) mod access;
 mod identity;
 mod recent_redirects;
 pub(super) mod resume_tokens;
@@ -31,6 +31,7 @@ use crate::{
     gateway::{
         Gateway,
         admission::{Grant, TokenVerdict},
+        attempts::Requesters,
         event::ConnectionState,
     },
     secret::Secret,
@@ -243,8 +244,15 @@ impl Players {
             return None;
         }
         if known.is_none()
-            && let Err(refusal) =
-                access::check(hello, hash_join_key(hello.key), &grant, network, io)
+            && let Err(refusal) = access::check_access(
+                hello,
+                hash_join_key(hello.key),
+                &grant,
+                Requesters::new(grant.admission.map(|it| it.account), network),
+                io.settings,
+                io.now,
+                io.gateway.port_mut(),
+            )
         {
             io.gateway.refuse(io.now, id, Refusal::Room(refusal), "");
             return None;

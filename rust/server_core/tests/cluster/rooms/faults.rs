@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use serde_json::json;
 use synced_protocol::{
-    id::ServerId,
+    id::{GroupId, ServerId},
     message::Refusal,
-    room::{RoomOptions, RoomRefusal},
+    room::{RoomOptions, RoomRefusal, RoomRequest},
     time::Micros,
     value::Value,
 };
-use synced_testbed::{Purpose, Random};
+use synced_testbed::{Purpose, Random, SimulatedDisk};
 
 use super::{SECOND, by_code, cluster, create, in_room, persistent, replicas};
 use crate::{
@@ -82,18 +82,71 @@ fn a_damaged_copy_is_replaced_and_harms_no_other_room() {
         net.leave(ann);
         net.run_until(Micros::from_secs(3), |net| net.holders(code).is_empty());
         let group = net.core(server(1)).room_group(code).unwrap();
+        let disk = &net.machine(server(1)).disk;
+        let saved = disk.load(group).unwrap();
         net.machine_mut(server(1)).disk.damage(group);
         if servers == 1 {
             assert_eq!(
                 net.refusal(in_room("Bob", by_code(code))),
                 Refusal::Room(RoomRefusal::Unavailable)
             );
+            // The error was temporary.
+            net.run(SECOND);
+            net.kill(server(1));
+            let disk = &mut net.machine_mut(server(1)).disk;
+            disk.sync_all();
+            let others = (0..group.0).filter_map(|id| disk.stored(GroupId(id)));
+            *disk = SimulatedDisk::new(others.chain([saved]).collect());
+            net.start(server(1));
+            net.run(SECOND);
+            let cleo = net.enter("Cleo", by_code(code));
+            assert_eq!(net.color(cleo, cup), Value::Int(1));
         } else {
             let bob = net.enter("Bob", by_code(code));
             assert_eq!(net.color(bob, cup), Value::Int(1));
             net.run_until(Micros::from_secs(8), |net| net.has_copies(bob, 3));
         }
         net.paint(other, other_cup, 2);
+    }
+}
+
+#[test]
+fn quick_match_skips_a_room_whose_server_is_down() {
+    let mut net = cluster(3, |_| ());
+    let request = RoomRequest::QuickMatch {
+        filter: Box::default(),
+        options: Box::new(replicas(1)),
+    };
+    let ann = net.enter("Ann", request.clone());
+    net.run(SECOND);
+    let holder = net.holders(net.code(ann))[0];
+    net.kill(holder);
+    net.run(SECOND);
+    let bob = net.enter("Bob", request);
+    assert_ne!(net.code(bob), net.code(ann));
+}
+
+#[test]
+fn a_room_starts_although_it_was_moved_before_its_server_had_opened_it() {
+    let mut net = cluster(3, |net| net.config.rooms.replace_after = SECOND);
+    net.kill(server(3));
+    // The others have not noticed the failure yet, so one of the rooms is placed on that server.
+    let create =
+        |key: u8| json!({"do": "create_room", "key": format!("{key:032x}"), "replicas": 1});
+    let codes = [1, 2, 3].map(|key| {
+        net.operate(&create(key))["code"]
+            .as_str()
+            .unwrap()
+            .parse()
+            .unwrap()
+    });
+    net.run(Micros::from_millis(10));
+    assert!(codes.iter().any(|code| net.holders(*code).is_empty()));
+    net.run(Micros::from_secs(3));
+    net.start(server(3));
+    net.run(SECOND);
+    for code in codes {
+        net.enter(&code.to_string(), by_code(code));
     }
 }
 

@@ -88,6 +88,14 @@ fn a_saved_room_passes_to_the_version_that_replaces_its_own() {
     });
     assert_eq!(net.received(bob).ended, None);
     assert_eq!(net.color(bob, cup), Value::Int(1));
+
+    // A return to the earlier version would drop the properties of the later one.
+    net.leave(bob);
+    net.run(Micros::from_millis(100));
+    net.config.game = crate::game();
+    restart(&mut net);
+    let refusal = net.refusal(in_room("Cleo", by_code(net.code(ann))));
+    assert!(matches!(refusal, Refusal::Game { .. }), "{refusal}");
 }
 
 #[test]
