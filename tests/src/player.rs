@@ -135,6 +135,16 @@ impl Player {
         self.process.output().matches(text).count()
     }
 
+    /// Waits until a line of the log contains `text`.
+    ///
+    /// # Errors
+    /// Fails if the process exits or the wait times out.
+    pub fn wait_for_log(&mut self, text: &str) -> Outcome {
+        self.process.wait_for_line(text, UNTIL_TIME_MAX, |line| {
+            line.contains(text).then_some(())
+        })
+    }
+
     /// Returns the process id.
     #[must_use]
     pub fn process_id(&self) -> u32 {

@@ -132,6 +132,8 @@ player.add_child(world)",
     wait_for_same_tree(&mut both)?;
     let warning =
         "/SyncedNode: this scene's settings for write_access and despawn_with_owner have no effect";
+    // The host first gets some time to update the nodes.
+    both[1].wait_for_log(warning)?;
     assert_eq!(both.each_ref().map(|it| it.count_in_log(warning)), [0, 1]);
     session.end(both)
 }

@@ -11,4 +11,4 @@ func test_the_rules_of_the_projects_scenes_are_exported() -> void:
 	check_equal(rules["opened"], [{"path": "World", "scene": SCENE}], "where the scene is opened")
 	var lamp: Dictionary = rules["scenes"][SCENE]["nodes"][0]
 	check_equal([lamp["path"], lamp["root"]], ["Lamp/SyncedNode", "Lamp"], "the first node")
-	check_equal(lamp["properties"], [{"path": "visible", "lane": "Confirmed", "value": "0101"}], "its properties")
+	check_equal(lamp["properties"], [{"path": "visible", "lane": "Confirmed", "value": "0101", "is_typed": true}], "its properties")
