@@ -26,7 +26,7 @@ Gathered == Len(waiting) - sent
 
 Init == waiting = <<>> /\ sent = 0 /\ held = [f \in Followers |-> 0] /\ messages = {}
 
-(* The leader's decision whenever it is woken. See Group::propose_due. *)
+(* The leader's decision whenever it is woken. See Group::has_proposals_due. *)
 Due(all, onTheWay) == all > onTheWay /\ (onTheWay = 0 \/ all - onTheWay >= RoundMax)
 Entries(all) == {[kind |-> "entries", with |-> f, upto |-> all, age |-> 0] : f \in Reached}
 SendDue(all, onTheWay, others) ==
