@@ -19,7 +19,7 @@ use synced_protocol::{
     id::{ClientSeq, LogIndex, PlayerId, ServerId},
     link::{CloseCode, ConnectionId},
     live::LiveDatagram,
-    message::{Change, Commit, NetworkHash, Refusal},
+    message::{Change, Commit, Leader, NetworkHash, Refusal},
     mutation::{Rejection, Transaction},
     replica::{LeaderReply, LeaderRequest, ReplicaError},
     time::Micros,
@@ -312,22 +312,31 @@ impl Room {
         io.gateway.refuse(io.now, id, refusal.clone(), "");
     }
 
-    /// Redirects all of this server's players to another server.
-    pub(crate) fn redirect_all(&mut self, io: &mut RoomIo<'_>) {
+    /// Redirects all of this server's players to `server`, or else to any other server.
+    pub(crate) fn send_players_to(&mut self, server: Option<ServerId>, io: &mut RoomIo<'_>) {
         self.join_snapshots.cancel();
         let players = io
             .gateway
             .connections()
             .filter(|(_, state)| state.is_player());
         for (id, _) in players.collect::<Vec<_>>() {
-            self.link.redirect_player(id, io);
+            if server.is_some() {
+                let update = Leader {
+                    go_to: server,
+                    ..self.link.leader_update(io)
+                };
+                io.gateway.release(id);
+                io.gateway.redirect(id, update);
+            } else {
+                self.link.redirect_player(id, io);
+            }
         }
         self.handle_released(io);
     }
 
     fn redirect_unless_serving(&mut self, io: &mut RoomIo<'_>) {
         if self.leader.is_none() && !self.serves(io.now, io.cluster.group(), io.cluster) {
-            self.redirect_all(io);
+            self.send_players_to(None, io);
         }
     }
 
@@ -722,7 +731,7 @@ impl Room {
         };
         io.cluster.adopt_stamp(hlc);
         self.backup.abandon();
-        self.redirect_all(io);
+        self.send_players_to(None, io);
         self.replace_world(world);
     }
 

@@ -9,6 +9,7 @@ use synced_protocol::{
 };
 
 use crate::{
+    cluster::config::PLAYERS_MORE_MAX,
     directory::{
         self,
         change::DirectoryChange,
@@ -60,6 +61,8 @@ pub(super) struct Upkeep {
     active_until: Option<Micros>,
     empty_since: Option<Micros>,
     was_visited: bool,
+    /// When this follower considers sending its players to the leader.
+    gather_at: Option<Micros>,
     /// The time from which this follower tries to unload the room, as its leader did.
     unload_at: Option<Micros>,
     /// The last report, and the time at which it is repeated.
@@ -76,6 +79,7 @@ impl Upkeep {
             active_until: None,
             empty_since: None,
             was_visited: false,
+            gather_at: None,
             unload_at: None,
             reported: None,
         }
@@ -97,6 +101,8 @@ impl Upkeep {
     /// Handles a change of the room's leader or members.
     pub(super) fn on_group_changed(&mut self, now: Micros) {
         self.unload_at = None;
+        // By then, a new leader has its lease.
+        self.gather_at = Some(now + RETRY_INTERVAL);
         self.check_by(now);
     }
 
@@ -136,6 +142,7 @@ impl Upkeep {
         if io.cluster.is_clustered() {
             self.set_pace(room, record, others_active, io);
             vacate_if_leaving(room, record, io);
+            self.gather_players(room, record, io);
         }
         let is_settled = io.cluster.is_leader() && self.lead(record, io);
         if self.occupancy.players > 0
@@ -216,6 +223,32 @@ impl Upkeep {
         io.cluster.consensus_mut().set_pace(record.id, io.now, pace);
     }
 
+    /// Sends the players of a small room to its preferred leader, once that has taken over. The
+    /// failure of their server is noticed within milliseconds only if it is the leader.
+    fn gather_players(&mut self, room: &mut Room, record: &RoomRecord, io: &mut RoomIo<'_>) {
+        if !self.gather_at.is_some_and(|at| self.has_reached(at, io)) {
+            return;
+        }
+        self.gather_at = None;
+        let Some(leader) = io
+            .cluster
+            .membership()
+            .leader()
+            .filter(|_| !io.cluster.is_leader())
+        else {
+            return;
+        };
+        if self.occupancy.has_local_players
+            && self.occupancy.players <= PLAYERS_MORE_MAX
+            && record.settings.is_some()
+            && record.target.first() == Some(&leader)
+            && io.cluster.region_of(leader) == Some(io.cluster.own_region())
+            && io.cluster.accepts_players(io.now, leader)
+        {
+            room.send_players_to(Some(leader), io);
+        }
+    }
+
     /// Does the leader's work. Returns whether the room is where the directory wants it, and the
     /// directory knows that.
     fn lead(&mut self, record: &RoomRecord, io: &mut RoomIo<'_>) -> bool {
@@ -232,6 +265,7 @@ impl Upkeep {
             io.cluster.change_members(record.id, target);
         }
         let is_reported = is_stable && self.report(record, io);
+
         if !(is_placed && is_reported) || hand_over(record, self.occupancy.players, io) {
             self.retry(io);
         }
@@ -333,7 +367,7 @@ fn vacate_if_leaving(room: &mut Room, record: &RoomRecord, io: &mut RoomIo<'_>) 
             .any(|voter| stays(voter) && io.cluster.is_up(voter));
     io.cluster.set_leaving(is_leaving);
     if io.gateway.player_count() > 0 && io.cluster.group().is_vacating(io.cluster) {
-        room.redirect_all(io);
+        room.send_players_to(None, io);
     }
 }
 

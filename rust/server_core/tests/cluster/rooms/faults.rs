@@ -21,7 +21,8 @@ use crate::{
 #[test]
 fn a_killed_server_briefly_pauses_only_the_rooms_that_it_led() {
     let mut net = cluster(5, |_| ());
-    let rooms: Vec<_> = (0..15)
+    let count = std::env::var("SYNCED_ROOMS").map_or(15, |count| count.parse().unwrap());
+    let rooms: Vec<_> = (0..count)
         .map(|_| net.open_with_cup(RoomOptions::default()))
         .collect();
     let write = |net: &mut Net, rounds| {
@@ -47,6 +48,7 @@ fn a_killed_server_briefly_pauses_only_the_rooms_that_it_led() {
             .map(|pair| pair[1].0 - pair[0].0);
         let limit = Micros::from_millis(if *leader == leaders[0] { 50 } else { 7 });
         let pause = pauses.max().unwrap();
+        eprintln!("a room of {leader} paused for {} us", pause.0);
         assert!(pause <= limit, "a room of {leader} paused for {pause:?}");
         assert_eq!(net.client(*player).pending(), 0);
     }

@@ -78,6 +78,23 @@ fn a_room_moves_back_and_forth_while_a_player_writes() {
 }
 
 #[test]
+fn a_restarted_server_gets_its_leaders_back_with_their_players() {
+    let mut net = cluster(3, |_| ());
+    let (ann, cup) = net.open_with_cup(replicas(3));
+    let code = net.code(ann);
+    let preferred = net.room_leader(code).unwrap();
+    net.kill(preferred);
+    net.paint(ann, cup, 2);
+    net.start(preferred);
+    net.run(SETTLED);
+    assert_eq!(
+        [net.room_leader(code), net.client(ann).home()],
+        [Some(preferred); 2]
+    );
+    net.paint(ann, cup, 3);
+}
+
+#[test]
 fn the_replicas_of_a_dead_server_are_replaced() {
     let mut net = cluster(5, |net| net.config.rooms.replace_after = SECOND);
     let rooms = open_rooms(&mut net, 5);
