@@ -141,12 +141,6 @@ impl Server {
         server
     }
 
-    /// Returns the game of the default room.
-    #[must_use]
-    pub const fn game(&self) -> &Game {
-        &self.config.game
-    }
-
     /// Returns the default room's world after the last committed entry. It is empty if this server
     /// holds no replica of that room.
     #[must_use]

@@ -27,15 +27,7 @@ pub(crate) fn run(options: &CheckUpdate) -> Result<(), Failure> {
     }
     if let Some(folder) = &options.world_dir {
         let found = Store::salvage(folder).map_err(Failure::storage)?;
-        let directory = found
-            .groups
-            .iter()
-            .find(|it| it.group == GroupId::DIRECTORY);
-        let rooms = directory
-            .map(stored_rooms)
-            .transpose()
-            .map_err(|error| unreadable(folder, error))?
-            .unwrap_or_default();
+        let rooms = stored_rooms(&found.groups).map_err(|error| unreadable(folder, error))?;
         let mut damaged = 0;
         for group in found
             .groups

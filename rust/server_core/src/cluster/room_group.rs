@@ -164,11 +164,10 @@ impl<'a> RoomCluster<'a> {
         }
     }
 
-    /// Records whether the room moves away from this server. Returns whether that is news.
-    pub(crate) fn set_leaving(&mut self, is_leaving: bool) -> bool {
-        let is_new = mem::replace(&mut self.group.is_leaving, is_leaving) != is_leaving;
-        self.group.has_changed |= is_new;
-        is_new
+    /// Records whether the room moves away from this server.
+    pub(crate) fn set_leaving(&mut self, is_leaving: bool) {
+        self.group.has_changed |=
+            mem::replace(&mut self.group.is_leaving, is_leaving) != is_leaving;
     }
 
     /// Returns whether the leader or the members changed since the last call.

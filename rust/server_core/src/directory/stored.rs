@@ -21,12 +21,14 @@ pub struct StoredRoom {
 }
 
 /// Returns the rooms other than the default room, after all entries of the directory's log.
+/// There are none if `groups` lacks the directory.
 ///
 /// # Errors
 /// Fails if the snapshot or an entry cannot be decoded.
-pub fn stored_rooms(
-    directory: &StoredGroup,
-) -> Result<BTreeMap<GroupId, StoredRoom>, ReplicaError> {
+pub fn stored_rooms(groups: &[StoredGroup]) -> Result<BTreeMap<GroupId, StoredRoom>, ReplicaError> {
+    let Some(directory) = groups.iter().find(|it| it.group == GroupId::DIRECTORY) else {
+        return Ok(BTreeMap::new());
+    };
     let mut state = DirectoryState::new();
     for part in &directory.snapshot.parts {
         state.restore(replica::decode(part)?);

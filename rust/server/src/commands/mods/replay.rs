@@ -91,17 +91,8 @@ pub(super) fn test(file: &Path, world_dir: &Path, room: Option<RoomCode>) -> Res
 fn log_of(code: Option<RoomCode>, groups: Vec<StoredGroup>) -> Result<StoredGroup, String> {
     let mut id = GroupId::DEFAULT_ROOM;
     if let Some(code) = code {
-        let directory = groups
-            .iter()
-            .find(|group| group.group == GroupId::DIRECTORY);
-        let rooms = directory
-            .map(stored_rooms)
-            .transpose()
-            .map_err(|error| error.to_string())?;
-        let found = rooms
-            .into_iter()
-            .flatten()
-            .find(|(_, room)| room.code == code);
+        let rooms = stored_rooms(&groups).map_err(|error| error.to_string())?;
+        let found = rooms.into_iter().find(|(_, room)| room.code == code);
         (id, _) = found.ok_or_else(|| format!("no room has the code {code}"))?;
     }
     let log = groups.into_iter().find(|group| group.group == id);

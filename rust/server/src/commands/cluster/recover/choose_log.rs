@@ -1,6 +1,6 @@
 //! Chooses each group's log to recover from, and builds the state of the new replicas.
 
-use std::fmt;
+use std::{fmt, slice};
 
 use synced_consensus::{INDEX_GAP, RecreatedLog, TERM_GAP};
 use synced_protocol::{
@@ -51,7 +51,9 @@ impl RecoveredLogs {
             .iter()
             .find(|(_, group)| group.group == GroupId::DIRECTORY);
         let listed = directory
-            .map(|(from, group)| stored_rooms(group).map_err(|error| undecodable(*from, &error)))
+            .map(|(from, group)| {
+                stored_rooms(slice::from_ref(group)).map_err(|error| undecodable(*from, &error))
+            })
             .transpose()?;
         // A room that the directory does not list has been closed.
         for (id, room) in listed.into_iter().flatten() {
