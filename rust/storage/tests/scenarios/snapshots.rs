@@ -63,19 +63,27 @@ fn only_the_latest_queued_snapshot_is_written() {
     for index in 1..=4 {
         store.write(&compaction(GROUPS[0], index)).unwrap();
     }
-    let newest_segment = || {
-        let files = fs::read_dir(folder.replica()).unwrap();
-        let names = files.map(|file| file.unwrap().file_name().into_string().unwrap());
-        let numbers = names.filter_map(|name| name.strip_prefix("log-")?.parse::<u64>().ok());
-        numbers.max().unwrap()
-    };
-    // Each applied snapshot starts a new segment. Here those are the first and the last snapshot.
-    let mut begun = BTreeSet::from([newest_segment()]);
     let background = thread::spawn(move || background.run(|_, _| {}));
-    while begun.len() < 3 {
+    // One write can apply both the first and the last snapshot, so the first is not always seen.
+    let mut applied = BTreeSet::new();
+    while !applied.contains(&4) {
         store.write(&nothing(GROUPS[1])).unwrap();
-        begun.insert(newest_segment());
+        // The store is locked, so a copy is read. The background thread may delete files meanwhile.
+        let copy = Folder::in_memory("faster-copy");
+        fs::create_dir_all(copy.replica()).unwrap();
+        for file in fs::read_dir(folder.replica()).unwrap().flatten() {
+            let _ = fs::copy(file.path(), copy.replica().join(file.file_name()));
+        }
+        let found = Store::salvage(copy.path())
+            .into_iter()
+            .flat_map(|found| found.groups);
+        applied.extend(
+            found
+                .filter(|it| it.group == GROUPS[0])
+                .map(|it| it.snapshot.index.0),
+        );
     }
+    assert!(applied.is_subset(&[0, 1, 4].into()), "{applied:?}");
     drop(store);
     background.join().unwrap().unwrap();
     assert_eq!(indices(&found_in(&folder)[0]), (4, vec![5]));
