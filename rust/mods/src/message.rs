@@ -75,7 +75,10 @@ impl Message {
                 (Kind::TransferOwnership, *node, *to, NodeId::ROOT)
             }
             Mutation::Call { node, .. } => (Kind::Call, *node, nobody, NodeId::ROOT),
-            Mutation::Simulate { .. } | Mutation::EndScene { .. } | Mutation::Reshape(_) => {
+            Mutation::Simulate { .. }
+            | Mutation::EndScene { .. }
+            | Mutation::Reshape(_)
+            | Mutation::InRoom(_) => {
                 return None;
             }
         };

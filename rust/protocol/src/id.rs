@@ -105,6 +105,8 @@ impl PlayerId {
     pub const SERVER: Self = Self(0);
     /// The largest player id, so that it fits a spawned [`NodeId`].
     pub const MAX: Self = Self(i32::MAX.cast_unsigned());
+    /// Stands for any player who acts from another room. No player of a room gets this id.
+    pub const VISITOR: Self = Self::MAX;
 }
 
 impl LogIndex {

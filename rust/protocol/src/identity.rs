@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{hexadecimal, id::ClientSeq};
+use crate::{bounded, hexadecimal, id::ClientSeq};
 
 /// When a player returns, the numbers of its resume tokens continue after a multiple of this.
 pub const TOKEN_NUMBER_STEP: u32 = 1 << 16;
@@ -56,4 +56,16 @@ pub const fn token_base(number: u32) -> u32 {
 #[must_use]
 pub const fn is_seq_base(last_seq: ClientSeq) -> bool {
     last_seq.0.is_multiple_of(PROPOSAL_NUMBER_STEP)
+}
+
+/// A signed JSON Web Token (RFC 7519) of at most
+/// [`MAX_TOKEN_BYTES`](crate::limits::MAX_TOKEN_BYTES), or an empty string if the player has no
+/// token.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SignedToken(#[serde(deserialize_with = "bounded::text")] pub String);
+
+impl fmt::Debug for SignedToken {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("SignedToken(secret)")
+    }
 }

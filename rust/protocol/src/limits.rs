@@ -1,5 +1,7 @@
 //! The limits of the protocol. Compile-time assertions check that they are consistent.
 
+use crate::time::Micros;
+
 /// The maximum UDP payload size, in bytes. This corresponds to an IPv4 packet of 1228 bytes.
 pub const MAX_UDP_PAYLOAD_BYTES: usize = 1200;
 /// The maximum datagram size, in bytes. It fits in [`MAX_UDP_PAYLOAD_BYTES`] together with QUIC's
@@ -49,6 +51,15 @@ pub const MAX_ROLES: usize = 16;
 pub const MAX_ROLE_BYTES: usize = 31;
 /// The maximum number of mutations in a transaction. The same limit applies to its guards.
 pub const MAX_TRANSACTION_STEPS: usize = 128;
+/// The maximum number of rooms in a transaction, including the player's own.
+pub const MAX_TRANSACTION_ROOMS: usize = 8;
+/// The maximum number of locks that a transaction between rooms takes in one room.
+pub const MAX_TRANSACTION_LOCKS: usize = 1_024;
+/// The time that the rooms of a transaction have to vote. A proposal waits at most as long for
+/// locked nodes.
+pub const TRANSACTION_TIME_MAX: Micros = Micros::from_secs(3);
+/// How long a room keeps a player slot and transferred nodes for a player who changes rooms.
+pub const RESERVATION_TIME: Micros = Micros::from_secs(10);
 /// The maximum number of undecided proposals per client. The client resends them after resuming.
 pub const MAX_PROPOSALS_IN_FLIGHT: usize = 256;
 /// The maximum number of arguments in a call.

@@ -9,6 +9,7 @@ use crate::{
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
     identity::{Numbering, PlayerIdentity},
+    intent::{LocalPart, Outcome, Record},
     memory,
     mutation::{Rejection, Spawn, Transaction},
     room::{RoomCode, RoomFilter, RoomInfo, RoomRequest},
@@ -18,7 +19,11 @@ use crate::{
     value::Value,
 };
 
-pub use crate::refusal::{Game, Refusal, TokenFault};
+pub use crate::{
+    identity::SignedToken,
+    network::NetworkHash,
+    refusal::{Game, Refusal, TokenFault},
+};
 
 /// A message from a client. The first message is [`ClientMessage::Hello`],
 /// [`ClientMessage::Watch`] or [`ClientMessage::ListRooms`].
@@ -86,6 +91,9 @@ pub struct Hello {
     pub room: RoomRequest,
     /// The secret that identifies a player without an account, if the client has one.
     pub device: Option<DeviceKey>,
+    /// The latest timestamp that the player has seen in any room of this cluster, or zero. The join
+    /// is ordered after it.
+    pub seen: HlcTimestamp,
 }
 
 /// A secret that a client keeps on its device. The player's identity is derived from it.
@@ -95,18 +103,6 @@ pub struct DeviceKey(pub [u8; 16]);
 impl fmt::Debug for DeviceKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("DeviceKey(secret)")
-    }
-}
-
-/// A signed JSON Web Token (RFC 7519) of at most
-/// [`MAX_TOKEN_BYTES`](crate::limits::MAX_TOKEN_BYTES), or an empty string if the player has no
-/// token.
-#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SignedToken(#[serde(deserialize_with = "bounded::text")] pub String);
-
-impl fmt::Debug for SignedToken {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("SignedToken(secret)")
     }
 }
 
@@ -172,6 +168,23 @@ pub enum ServerMessage {
     /// The response to [`ClientMessage::ListRooms`]: at most
     /// [`MAX_LISTED_ROOMS`](crate::limits::MAX_LISTED_ROOMS) rooms, the fullest first.
     Rooms(#[serde(deserialize_with = "bounded::list")] Vec<RoomInfo>),
+    /// A transaction between rooms is committed, because all of its intents have their quorum.
+    /// [`ServerMessage::Outcome`] follows. This message is omitted or repeated after some failures.
+    Decided {
+        /// The proposal.
+        seq: ClientSeq,
+        /// The time of the decision.
+        hlc: HlcTimestamp,
+    },
+    /// A transaction between rooms has ended. If it is committed and has steps in this room, the
+    /// [commit](Change::Settled) with these steps has been sent. The player's last outcome is sent
+    /// again after each welcome, behind the snapshot or the missed commits.
+    Outcome {
+        /// The proposal.
+        seq: ClientSeq,
+        /// The outcome.
+        outcome: Outcome,
+    },
 }
 
 /// The leader and the voters of a room. A server that holds no replica of the room sends the
@@ -252,6 +265,9 @@ pub struct Welcome {
     pub leader: Leader,
     /// The room, or `None` for the default room.
     pub room: Option<Box<RoomInfo>>,
+    /// The player's last transaction between rooms that reached the log. Its
+    /// [outcome](ServerMessage::Outcome) will be sent, although `last_seq` includes it.
+    pub last_between_rooms: Option<ClientSeq>,
 }
 
 /// A part of a world snapshot. Parents come before their children.
@@ -310,22 +326,6 @@ pub struct Admission {
     pub account: AccountHash,
     /// The deadline for resuming the session, in session time.
     pub resumes_until: Micros,
-}
-
-/// Identifies the [network](crate::network::Network) that a player connects from, without
-/// revealing it. The lower 32 bits identify the network's site.
-#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct NetworkHash(pub u64);
-
-impl NetworkHash {
-    /// The hash used for the server's own machine, and wherever the network is irrelevant.
-    pub const UNKNOWN: Self = Self(0);
-
-    /// The hash that all networks of the same [site](crate::network::Network::site) share.
-    #[must_use]
-    pub const fn site(self) -> Self {
-        Self(self.0 & u32::MAX as u64)
-    }
 }
 
 /// Identifies a player's account without revealing it.
@@ -486,4 +486,9 @@ pub enum Change {
         /// Whether this is the last part.
         is_last: bool,
     },
+    /// A step of a transaction between rooms. This entry is not sent to clients.
+    BetweenRooms(Box<Record>),
+    /// This room's part of a committed transaction between rooms, without its guards. It is never
+    /// in the log: clients receive it in place of the record that ran the part.
+    Settled(Box<LocalPart>),
 }

@@ -8,6 +8,7 @@ use crate::{
     bounded,
     id::{LogIndex, NodeId, PlayerId, PropertyId, SpawnerId},
     memory,
+    room_part::{RoomFault, RoomPart},
     short_text::{Reason, Role},
     simulation::SimulationClaim,
     value::Value,
@@ -82,6 +83,10 @@ pub enum Mutation {
     /// Gives a node the settings and properties of an updated scene. Only the server and the host
     /// may do this, in a transaction that has no other kind of step.
     Reshape(Reshape),
+    /// Guards and steps for another room. They make the transaction one
+    /// [between rooms](crate::intent), which is decided after later proposals if those do not need
+    /// its nodes. A player has one such transaction in progress at a time.
+    InRoom(Box<RoomPart>),
 }
 
 /// The new settings and property list of an existing node.
@@ -360,6 +365,14 @@ impl Transaction {
         self.guards.len() * memory::ITEM_BYTES + steps
     }
 
+    /// Whether any step is addressed to a room.
+    #[must_use]
+    pub fn is_between_rooms(&self) -> bool {
+        self.steps
+            .iter()
+            .any(|step| matches!(step, Mutation::InRoom(_)))
+    }
+
     /// Returns the node that the first step changes.
     #[must_use]
     pub fn first_node(&self) -> Option<NodeId> {
@@ -374,6 +387,7 @@ impl Transaction {
             Mutation::Simulate { nodes, .. } | Mutation::EndScene { nodes } => {
                 nodes.first().copied()
             }
+            Mutation::InRoom(part) => part.transfers.first().map(|transfer| transfer.node),
         }
     }
 }
@@ -389,6 +403,7 @@ impl Mutation {
         let content = match self {
             Self::Spawn(spawn) => spawn.memory_bytes(),
             Self::Reshape(reshape) => reshape.memory_bytes(),
+            Self::InRoom(part) => part.memory_bytes(),
             Self::Despawn { .. } | Self::TransferOwnership { .. } => 0,
             Self::Reparent { parent, .. } => parent.path.len(),
             Self::SetProperties { properties, .. } => {
@@ -540,6 +555,12 @@ pub enum Rejection {
         "{0} is a physics body, and the value has the wrong type, is out of range or has a scale of zero"
     )]
     InvalidBodyValue(NodeId),
+    /// A transaction between rooms has kept the node locked for too long.
+    #[error("{0} is locked by a transaction between rooms that is not decided yet: try again")]
+    Locked(NodeId),
+    /// A room takes no part in a transaction between rooms.
+    #[error("{0}")]
+    Room(RoomFault),
 }
 
 macro_rules! limits {
@@ -618,6 +639,8 @@ impl Rejection {
             Self::RoleMissing { .. } => "role_missing",
             Self::NotDespawnable(_) => "not_despawnable",
             Self::InvalidBodyValue(_) => "invalid_body_value",
+            Self::Locked(_) => "locked",
+            Self::Room(fault) => fault.code(),
         }
     }
 }

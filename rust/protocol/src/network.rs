@@ -1,5 +1,6 @@
 //! Groups client IP addresses into networks, which are the unit for per-IP quotas.
 
+use serde::{Deserialize, Serialize};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 /// The prefix length that providers assign to a household.
@@ -59,6 +60,22 @@ pub const fn is_fair_site_share(own: usize, left: usize, always: usize) -> bool 
 #[must_use]
 pub const fn is_fair_share(own: usize, left: usize, always: usize) -> bool {
     own <= left || own <= always
+}
+
+/// Identifies the [network](Network) that a player connects from, without
+/// revealing it. The lower 32 bits identify the network's site.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct NetworkHash(pub u64);
+
+impl NetworkHash {
+    /// The hash used for the server's own machine, and wherever the network is irrelevant.
+    pub const UNKNOWN: Self = Self(0);
+
+    /// The hash that all networks of the same [site](Network::site) share.
+    #[must_use]
+    pub const fn site(self) -> Self {
+        Self(self.0 & u32::MAX as u64)
+    }
 }
 
 #[cfg(test)]

@@ -10,8 +10,10 @@ use serde::{Deserialize, Serialize};
 use crate::{
     bounded, control,
     error::DecodeError,
+    hlc::HlcTimestamp,
     id::{ClientSeq, NodeId, PlayerId, Term},
     identity::PlayerIdentity,
+    intent::{StoredIntent, TransactionMessage},
     message::{Admission, JoinKeyHash, LiveEntry, LivePose, LogEntry, NetworkHash, SnapshotPart},
     mutation::{Rejection, Transaction},
     short_text::Role,
@@ -48,6 +50,8 @@ pub enum ReplicaPart {
         #[serde(deserialize_with = "bounded::list")]
         creators: Vec<(NodeId, NetworkHash)>,
     },
+    /// The state of transactions between rooms.
+    Intents(#[serde(deserialize_with = "bounded::list")] Vec<StoredIntent>),
 }
 
 /// The per-player state that servers use to deduplicate retries and enforce rate limits. It is not
@@ -108,6 +112,8 @@ pub enum LeaderRequest {
         key_hash: JoinKeyHash,
         /// The network that the player connects from.
         network: NetworkHash,
+        /// See [`Hello::seen`](crate::message::Hello::seen).
+        seen: HlcTimestamp,
     },
     /// Append a transaction to the log.
     Propose(ForwardedProposal),
@@ -140,6 +146,17 @@ pub enum LeaderRequest {
         /// See [`ClientMessage::Away`](crate::message::ClientMessage::Away).
         is_away: bool,
     },
+}
+
+impl LeaderRequest {
+    /// Returns the timestamp that a join must follow, or zero.
+    #[must_use]
+    pub const fn seen(&self) -> HlcTimestamp {
+        match self {
+            Self::Join { seen, .. } => *seen,
+            _ => HlcTimestamp::ZERO,
+        }
+    }
 }
 
 /// A player's proposal, forwarded from the player's server to the leader.
@@ -190,6 +207,13 @@ pub enum LeaderReply {
         /// The player.
         player: PlayerId,
     },
+    /// See [`ServerMessage::Decided`](crate::message::ServerMessage::Decided).
+    Decided {
+        /// The player.
+        player: PlayerId,
+        /// The proposal.
+        seq: ClientSeq,
+    },
 }
 
 impl control::Message for LeaderRequest {}
@@ -197,6 +221,7 @@ impl control::Message for LeaderReply {}
 impl control::Message for ReplicaPart {}
 impl control::Message for LiveSnapshot {}
 impl control::Message for LogEntry {}
+impl control::Message for TransactionMessage {}
 
 /// Why a message cannot be decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]

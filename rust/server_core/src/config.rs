@@ -126,6 +126,8 @@ pub const LIVE_CATCH_UP_FRAME_BYTES: usize = 32 * 1024;
 pub const LIVE_CATCH_UP_SCAN_MAX: usize = 8_192;
 /// The number of creator records per part of a log snapshot.
 pub const CREATORS_PART_NODES: usize = 1_024;
+/// The number of transaction records per part of a log snapshot. Each lists at most 128 nodes.
+pub const INTENTS_PART_ITEMS: usize = 48;
 /// The target size of a log snapshot's parts, in bytes. One part is encoded per wake-up.
 pub const LOG_SNAPSHOT_PART_BYTES: usize = 16 * 1024;
 /// The maximum time between two parts of a log snapshot.
@@ -232,6 +234,18 @@ pub struct RoomsConfig {
     pub unload_after: Micros,
     /// How long a server may be down before other servers take its replicas.
     pub replace_after: Micros,
+    /// The protocol for transactions between rooms. All servers must have the same.
+    pub commit_protocol: CommitProtocol,
+}
+
+/// The protocol that decides transactions between rooms.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CommitProtocol {
+    /// A transaction is committed as soon as each room's intent has its quorum.
+    Parallel,
+    /// A transaction is committed once the coordinator has logged that after all votes. This exists
+    /// only as the baseline for measurements.
+    TwoPhase,
 }
 
 impl RoomsConfig {
@@ -244,6 +258,7 @@ impl RoomsConfig {
         close_after: Micros::from_secs(60),
         unload_after: Micros::from_secs(60),
         replace_after: Micros::from_secs(30),
+        commit_protocol: CommitProtocol::Parallel,
     };
 }
 

@@ -43,7 +43,7 @@ mod timers;
 
 pub use backup_file::BackupFile;
 pub use cluster::{ClusterConfig, ClusterStats};
-pub use config::{InputLimits, Limits, RoomsConfig, ServerConfig};
+pub use config::{CommitProtocol, InputLimits, Limits, RoomsConfig, ServerConfig};
 pub use directory::stored::{StoredRoom, stored_rooms};
 pub use gateway::{
     admission::{Grant, TokenVerdict, TokenVerifier},

@@ -32,7 +32,7 @@ use crate::{
             scene_rules::{SceneRules, SpawnAccess},
         },
     },
-    rooms::{Rooms, games::Games, io::ServerIo},
+    rooms::{Rooms, games::Games, io::ServerIo, router::Router},
     secret::Secret,
     stats::ServerStats,
     timers::earliest,
@@ -49,10 +49,19 @@ pub struct Server {
     directory: Directory,
     lobby: Lobby,
     rooms: Rooms,
+    router: Router,
     admin: Admin,
     /// Present during a graceful stop.
     handover: Option<Handover>,
     is_finished: bool,
+}
+
+/// The parts that pass events on to the rooms.
+#[derive(Debug)]
+struct Handlers<'a> {
+    lobby: &'a mut Lobby,
+    admin: &'a mut Admin,
+    router: &'a mut Router,
 }
 
 /// The transfers of leadership that precede a graceful stop.
@@ -131,6 +140,7 @@ impl Server {
             directory: Directory::new(),
             lobby: Lobby::new(),
             rooms: Rooms::default(),
+            router: Router::default(),
             admin: Admin::default(),
             handover: None,
             is_finished: false,
@@ -217,7 +227,7 @@ impl Server {
     /// Sets which players may use which spawner in the default room.
     pub fn restrict_spawners(&mut self, access: SpawnAccess) {
         let now = self.cluster.last_event_at();
-        let (rooms, _, _, mut io) = self.split(now);
+        let (rooms, _, mut io) = self.split(now);
         rooms.with_room(GroupId::DEFAULT_ROOM, &mut io, |room, _| {
             room.set_spawn_access(access)
         });
@@ -238,7 +248,7 @@ impl Server {
     /// Stops at once and closes all connections.
     pub fn stop(&mut self) {
         self.is_finished = true;
-        let (rooms, lobby, _, mut io) = self.split(self.cluster.last_event_at());
+        let (rooms, Handlers { lobby, .. }, mut io) = self.split(self.cluster.last_event_at());
         rooms.for_each(&mut io, |_, io| io.gateway.close_all());
         lobby.close_all(&mut io);
     }
@@ -261,7 +271,7 @@ impl Server {
 
     fn update_rooms(&mut self, game: &Game, update: impl Fn(&Games, &mut Room, &mut RoomIo<'_>)) {
         let now = self.cluster.last_event_at();
-        let (rooms, _, _, mut io) = self.split(now);
+        let (rooms, _, mut io) = self.split(now);
         let games = io.games;
         rooms.for_each(&mut io, |room, io| {
             if io.game() == game {
@@ -272,7 +282,7 @@ impl Server {
     }
 
     /// Borrows the parts that handle events, and the parts that they work with.
-    const fn split(&mut self, now: Micros) -> (&mut Rooms, &mut Lobby, &mut Admin, ServerIo<'_>) {
+    const fn split(&mut self, now: Micros) -> (&mut Rooms, Handlers<'_>, ServerIo<'_>) {
         let io = ServerIo {
             now,
             config: &self.config,
@@ -282,7 +292,15 @@ impl Server {
             port: &mut self.port,
             cluster: &mut self.cluster,
         };
-        (&mut self.rooms, &mut self.lobby, &mut self.admin, io)
+        (
+            &mut self.rooms,
+            Handlers {
+                lobby: &mut self.lobby,
+                admin: &mut self.admin,
+                router: &mut self.router,
+            },
+            io,
+        )
     }
 
     /// Records the time of an event. Returns `false` if the server has stopped.
@@ -309,7 +327,7 @@ impl Server {
                     self.directory.on_raft_event(now, event, &self.cluster);
                 } else {
                     is_lobby_due |= matches!(event, RaftEvent::MembersChanged(_));
-                    let (rooms, _, _, mut io) = self.split(now);
+                    let (rooms, _, mut io) = self.split(now);
                     rooms.on_raft_event(group, event, &mut io);
                 }
             }
@@ -320,7 +338,10 @@ impl Server {
                 self.follow_directory(now);
                 continue;
             }
-            let (rooms, _, _, mut io) = self.split(now);
+            let (rooms, Handlers { router, .. }, mut io) = self.split(now);
+            if router.send_next(rooms, &mut io) {
+                continue;
+            }
             if let Some(group) = io.cluster.consensus_mut().poll_wanted() {
                 rooms.open(group, &mut io);
             } else if io.cluster.take_changed() {
@@ -340,7 +361,7 @@ impl Server {
     fn follow_directory(&mut self, now: Micros) {
         let mut events = self.directory.take_events();
         events.dedup();
-        let (rooms, lobby, admin, mut io) = self.split(now);
+        let (rooms, Handlers { lobby, admin, .. }, mut io) = self.split(now);
         for event in events {
             match event {
                 DirectoryEvent::Everything => rooms.reconcile_all(&mut io),
@@ -371,10 +392,13 @@ impl Server {
     }
 
     fn on_peer_message(&mut self, now: Micros, from: ServerId, bytes: &Bytes) {
-        let (rooms, _, _, mut io) = self.split(now);
+        let (rooms, Handlers { router, .. }, mut io) = self.split(now);
         match io.cluster.receive(now, from, bytes) {
             Some(PeerMessage::Room(room, message)) => {
                 rooms.on_peer_message(room, from, message, &mut io)
+            }
+            Some(PeerMessage::Transaction(room, message)) => {
+                router.receive(from, room, *message, rooms, &mut io)
             }
             Some(PeerMessage::Directory(change)) => match replica::decode(&change) {
                 Ok(change) => _ = directory::append(now, change, io.cluster),
@@ -395,7 +419,7 @@ impl Logic for Server {
             self.directory
                 .tick(now, &mut self.cluster, &self.config.rooms);
         }
-        let (rooms, lobby, _, mut io) = self.split(now);
+        let (rooms, Handlers { lobby, .. }, mut io) = self.split(now);
         let room = match &event {
             Event::Frame { connection, .. }
             | Event::Datagram { connection, .. }
@@ -449,7 +473,7 @@ impl PeerLogic for Server {
         if !self.advance_to(now) {
             return;
         }
-        let (rooms, lobby, admin, mut io) = self.split(now);
+        let (rooms, Handlers { lobby, admin, .. }, mut io) = self.split(now);
         match event {
             PeerEvent::Up { server } => {
                 io.cluster.on_peer_up(now, server);

@@ -92,6 +92,10 @@ counters! {
     commits,
     /// Rejected proposals.
     rejections,
+/// Transactions between rooms that were committed while this server led their home.
+transactions_committed,
+/// Transactions between rooms that were aborted while this server led their home.
+transactions_aborted,
     /// Proposals that were rejected by a rate limit.
     proposals_throttled,
     /// Repeated proposals that were ignored.

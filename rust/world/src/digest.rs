@@ -127,6 +127,16 @@ pub(crate) fn hash_shares(shares: &Shares) -> u64 {
     hasher.0
 }
 
+/// Returns 0 for a room that has had no transaction with another room.
+pub(crate) fn hash_intents(summary: [u64; 7]) -> u64 {
+    if summary == [0; 7] {
+        return 0;
+    }
+    let mut hasher = Hasher::new(Domain::Intents);
+    hasher.numbers(summary);
+    hasher.0
+}
+
 /// Separates the hashes of different kinds of items.
 #[derive(Clone, Copy)]
 enum Domain {
@@ -137,6 +147,7 @@ enum Domain {
     Records = 5,
     Shares = 6,
     Host = 7,
+    Intents = 8,
 }
 
 struct Hasher(u64);

@@ -11,11 +11,13 @@
 mod despawn;
 mod digest;
 mod effect;
+mod intents;
 mod leaky_bucket;
 mod node;
 mod permissions;
 mod player;
 mod reshape;
+mod room_part;
 mod shares;
 mod snapshot_writer;
 mod spawn;
@@ -24,8 +26,10 @@ mod tree;
 mod world;
 
 pub use effect::{ApplyOutcome, Effect};
+pub use intents::{Blocker, Intents};
 pub use node::{Node, Property};
 pub use player::Player;
 pub use reshape::{SceneProperty, ShapeChange, changed_settings, plan_reshape};
+pub use room_part::{Arrivals, add_operations, export_scenes, import_scenes};
 pub use snapshot_writer::SnapshotWriter;
 pub use world::{ReplicaMismatch, SnapshotError, SnapshotReader, World};

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
+    intent::Rights,
     message::NetworkHash,
     mutation::{Access, Origin, Policy, Rejection, Transfer},
     short_text::Role,
@@ -23,6 +24,8 @@ pub(crate) struct Proposer<'a> {
     /// The network whose quota is charged for the player's spawns. A hosting game has no quota.
     pub(crate) network: NetworkHash,
     roles: &'a [Role],
+    /// Whether the transaction is the part of an intent, which runs only once its outcome is known.
+    pub(crate) is_deferred: bool,
 }
 
 impl<'a> Proposer<'a> {
@@ -33,7 +36,29 @@ impl<'a> Proposer<'a> {
         acts_as_server: true,
         network: NetworkHash::UNKNOWN,
         roles: &[],
+        is_deferred: false,
     };
+
+    /// Returns the proposer of an intent.
+    pub(crate) fn with_rights(rights: &'a Rights) -> Self {
+        Self {
+            player: rights.player,
+            hosts: rights.player == PlayerId::SERVER,
+            acts_as_server: rights.acts_as_server,
+            network: rights.network,
+            roles: &rights.roles,
+            is_deferred: true,
+        }
+    }
+
+    pub(crate) fn rights(self) -> Rights {
+        Rights {
+            player: self.player,
+            acts_as_server: self.acts_as_server,
+            network: self.network,
+            roles: self.roles.to_vec(),
+        }
+    }
 
     /// Looks up a player in the session.
     pub(crate) fn find(
@@ -53,6 +78,7 @@ impl<'a> Proposer<'a> {
             acts_as_server: known.hosts || (known.host_rights && player == host),
             network,
             roles: &known.roles,
+            is_deferred: false,
         })
     }
 
@@ -92,9 +118,10 @@ impl<'a> Proposer<'a> {
             && self.may_write(node).is_ok()
     }
 
-    /// Whether the player has simulation authority over an unowned body.
+    /// Whether the player has simulation authority over an unowned body. It gives an intent no rights,
+    /// because it can change at any time.
     pub(crate) fn simulates(self, node: &Node) -> bool {
-        node.simulator().player == self.player
+        node.simulator().player == self.player && !self.is_deferred
     }
 
     /// Any player may simulate an unowned body, unless write access is restricted to the server or

@@ -2,7 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use synced_protocol::{message::NetworkHash, network::is_fair_share};
+use synced_protocol::{
+    message::NetworkHash,
+    mutation::{Limit, Rejection},
+    network::is_fair_share,
+};
 
 /// The number of nodes and bytes that a network is always allowed. Beyond that, a network may not
 /// use more than remains free.
@@ -16,6 +20,35 @@ pub(crate) struct Amount {
     pub(crate) nodes: usize,
     pub(crate) bytes: usize,
     pub(crate) memory_bytes: usize,
+}
+
+impl Amount {
+    pub(crate) const fn plus(self, other: Self) -> Self {
+        Self {
+            nodes: self.nodes + other.nodes,
+            bytes: self.bytes + other.bytes,
+            memory_bytes: self.memory_bytes + other.memory_bytes,
+        }
+    }
+
+    pub(crate) fn min(self, other: Self) -> Self {
+        Self {
+            nodes: self.nodes.min(other.nodes),
+            bytes: self.bytes.min(other.bytes),
+            memory_bytes: self.memory_bytes.min(other.memory_bytes),
+        }
+    }
+
+    /// Checks that this free space is enough for `needed`.
+    pub(crate) const fn check_covers(self, needed: Self) -> Result<(), Rejection> {
+        if self.nodes < needed.nodes {
+            Err(Rejection::TooLarge(Limit::Nodes))
+        } else if self.bytes < needed.bytes || self.memory_bytes < needed.memory_bytes {
+            Err(Rejection::TooLarge(Limit::WorldBytes))
+        } else {
+            Ok(())
+        }
+    }
 }
 
 /// The nodes and bytes that each network has spawned, regardless of who owns the nodes now. Nodes

@@ -55,7 +55,8 @@ impl<'a> TransactionExecutor<'a> {
     pub(crate) fn execute(mut self, transaction: &Transaction) -> Result<u32, Rejection> {
         let Transaction { guards, steps } = transaction;
         if guards.len() > MAX_TRANSACTION_STEPS
-            || !(1..=MAX_TRANSACTION_STEPS).contains(&steps.len())
+            || steps.len() > MAX_TRANSACTION_STEPS
+            || steps.is_empty() && !self.proposer.is_deferred
         {
             return Err(Rejection::TooLarge(Limit::Steps));
         }
@@ -103,6 +104,8 @@ impl<'a> TransactionExecutor<'a> {
             Mutation::Simulate { nodes, claim } => self.simulate(nodes, *claim),
             Mutation::EndScene { nodes } => self.end_scene(nodes),
             Mutation::Reshape(reshape) => self.reshape(reshape),
+            // The leader removes these steps before a transaction enters the log.
+            Mutation::InRoom(_) => Err(Rejection::TooLarge(Limit::Steps)),
             Mutation::Call {
                 node,
                 method,

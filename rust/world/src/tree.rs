@@ -55,6 +55,7 @@ pub(crate) struct Tree {
     scratch: Vec<u8>,
     touched: usize,
     touched_max: Option<usize>,
+    waives_quotas: bool,
 }
 
 /// A node with its descendants.
@@ -100,6 +101,24 @@ impl Tree {
         let mut within = self.nodes.range(ids);
         let (id, _) = within.next()?;
         within.next().is_none().then_some(*id)
+    }
+
+    pub(crate) fn last_node_in(&self, ids: RangeInclusive<NodeId>) -> Option<NodeId> {
+        self.nodes.range(ids).next_back().map(|(id, _)| *id)
+    }
+
+    /// Returns the space that is free.
+    pub(crate) fn left(&self) -> Amount {
+        Amount {
+            nodes: MAX_NODES.saturating_sub(self.nodes.len() + self.tombstones.len()),
+            bytes: MAX_WORLD_BYTES.saturating_sub(self.bytes),
+            memory_bytes: MAX_WORLD_MEMORY_BYTES.saturating_sub(self.memory_bytes),
+        }
+    }
+
+    /// Sets whether changes may exceed the quota of a network.
+    pub(crate) const fn waive_quotas(&mut self, waives_quotas: bool) {
+        self.waives_quotas = waives_quotas;
     }
 
     /// Returns the tombstones in this id range, in order.
@@ -461,7 +480,7 @@ impl Tree {
                 .ok_or(Rejection::TooLarge(Limit::WorldBytes))?,
         };
         let has_grown = now.bytes > before.bytes || now.memory_bytes > before.memory_bytes;
-        if has_grown && !self.shares.is_fair(creator, left) {
+        if has_grown && !self.waives_quotas && !self.shares.is_fair(creator, left) {
             return Err(Rejection::TooLarge(Limit::Share));
         }
         Ok(())
@@ -473,10 +492,12 @@ impl Tree {
         self.shares.change(creator, before, now);
     }
 
-    /// Returns the number of ancestors of a node.
-    pub(crate) fn count_ancestors(&self, id: NodeId) -> usize {
+    /// Returns the ancestors of a node, the nearest first.
+    pub(crate) fn ancestors(&self, id: NodeId) -> impl Iterator<Item = NodeId> {
         let parent = |node: &&Node| self.node(node.parent().anchor);
-        std::iter::successors(self.node(id), parent).skip(1).count()
+        std::iter::successors(self.node(id), parent)
+            .skip(1)
+            .map(Node::id)
     }
 
     /// Returns the depth that `node` would have as a child of `anchor`. Children of the root have

@@ -14,7 +14,7 @@ use std::{
 use bytes::Bytes;
 use synced_protocol::{
     error::DecodeError,
-    id::{GroupId, LogIndex, ServerId},
+    id::{GroupId, LogIndex, ServerId, Term},
     peer::PeerAddress,
     store::{MemberAddress, Members, StoredGroup, WriteId},
     time::Micros,
@@ -407,6 +407,28 @@ impl Consensus {
     #[must_use]
     pub fn position(&self, group: GroupId) -> Option<LogPosition> {
         self.groups.get(group).map(Group::position)
+    }
+
+    /// Whether this replica is in `term`, and has stored that term's entry at `index`. An entry is
+    /// committed once this has been true for a majority of the voters.
+    #[must_use]
+    pub fn has_stored(&self, group: GroupId, term: Term, index: LogIndex) -> bool {
+        self.groups
+            .get(group)
+            .is_some_and(|group| group.has_stored(term, index))
+    }
+
+    /// Returns the index and the data of each proposal after `after`, whether it is committed or not.
+    /// Entries that a snapshot covers may be missing.
+    pub fn entries_after(
+        &self,
+        group: GroupId,
+        after: LogIndex,
+    ) -> impl Iterator<Item = (LogIndex, &[u8])> {
+        self.groups
+            .get(group)
+            .into_iter()
+            .flat_map(move |group| group.entries_after(after))
     }
 
     /// Returns the members of a group, or `None` if the group is unknown.

@@ -93,6 +93,17 @@ impl RaftLog {
         self.at(index).map(|entry| entry.term)
     }
 
+    /// Returns the index and the data of each later entry that has data for the state machine.
+    pub(crate) fn data_after(&self, index: u64) -> impl Iterator<Item = (u64, &[u8])> {
+        let entries = self
+            .entries
+            .iter()
+            .skip(index.saturating_sub(self.start.0) as usize);
+        entries
+            .filter(|entry| !entry.data.is_empty())
+            .map(|entry| (entry.index, &entry.data[..]))
+    }
+
     /// Advances `index` past entries that have no data for the state machine, up to `last`.
     pub(crate) fn skip_without_data(&self, index: u64, last: u64) -> u64 {
         let has_data = |entry: &Entry| {

@@ -40,6 +40,10 @@ impl ProposalQueue {
         self.queued.len()
     }
 
+    pub(super) fn iter(&self) -> impl Iterator<Item = &[u8]> {
+        self.queued.iter().map(Bytes::as_ref)
+    }
+
     pub(super) const fn bytes(&self) -> usize {
         self.queued_bytes + self.in_flight_bytes
     }

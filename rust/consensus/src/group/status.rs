@@ -57,6 +57,23 @@ impl Group {
         }
     }
 
+    pub(crate) fn has_stored(&self, term: Term, index: LogIndex) -> bool {
+        self.failure.is_none()
+            && self.term() == term.0
+            && self.engine.raft.raft_log.persisted >= index.0
+            && self.engine.store().term_of(index.0) == Some(term.0)
+    }
+
+    pub(crate) fn entries_after(&self, after: LogIndex) -> impl Iterator<Item = (LogIndex, &[u8])> {
+        let indexes = self.engine.raft.raft_log.last_index() + 1..;
+        let entries = self
+            .engine
+            .store()
+            .data_after(after.0)
+            .chain(indexes.zip(self.proposals.iter()));
+        entries.map(|(index, data)| (LogIndex(index), data))
+    }
+
     fn role(&self) -> RaftRole {
         match self.engine.raft.state {
             _ if self.failure.is_some() => RaftRole::Failed,

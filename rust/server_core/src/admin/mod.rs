@@ -37,6 +37,8 @@ const REQUESTS: &str = "ask for status, players, kick, bans, ban, unban, respawn
     restore, rooms, create_room, close_room, move_room, transfer, drain, add or remove";
 const NO_LEASE: &str = "the leader has no valid lease, because the other servers respond too slowly: \
     reduce their load, or raise election_ticks above the round-trip time between them";
+const HAS_TRANSACTIONS: &str = "the room is finishing its transactions with other rooms: if one of those \
+    has lost most of its servers, restart them or close that room first";
 const NO_OTHER_SERVER: &str =
     "no other server accepts players: restart a drained server, or wait until another one is up";
 
@@ -152,7 +154,12 @@ impl Admin {
             }),
             Request::Rooms { from } => Ok(rooms::list(from, io)),
             Request::CreateRoom(new) => rooms::create(*new, self.refused, io),
-            Request::CloseRoom { room } => rooms::close(&room, io),
+            Request::CloseRoom { room } => rooms::close(&room, io, |io| {
+                as_leader(Some(&room), false, held, io, |room, io| {
+                    room.seal(io)
+                        .ok_or_else(|| RequestError::temporary(HAS_TRANSACTIONS))
+                })
+            }),
             Request::MoveRoom { room, to } => rooms::move_to(&room, &to, io),
             Request::Drain => drain(held, io),
             Request::Transfer { to, room } => {
@@ -189,13 +196,13 @@ fn selected(
 
 /// Runs `action` if this server leads a room, and otherwise names the server to ask. Only a leader
 /// with a valid lease is certain to have all commits.
-fn as_leader(
+fn as_leader<T>(
     code: Option<&str>,
     needs_lease: bool,
     held: &mut Rooms,
     io: &mut ServerIo<'_>,
-    action: impl FnOnce(&mut Room, &mut RoomIo<'_>) -> Result<Value, RequestError>,
-) -> Result<Value, RequestError> {
+    action: impl FnOnce(&mut Room, &mut RoomIo<'_>) -> Result<T, RequestError>,
+) -> Result<T, RequestError> {
     let record = rooms::find(code, io)?;
     if held.open(record.id, io) == Availability::Elsewhere {
         return Err(not_leader(referral(record, io.cluster).go_to, io.cluster));

@@ -9,6 +9,7 @@ use synced_protocol::{
     id::{GroupId, ServerId},
     message::{Game, JoinKeyHash},
     room::{Password, RoomCode, RoomOptions, RoomProperty, RoomValue},
+    time::Micros,
 };
 
 use super::request::{NewRoom, RequestError};
@@ -179,9 +180,29 @@ fn property((key, value): (String, Value)) -> Result<RoomProperty, String> {
     Ok(RoomProperty { key, value })
 }
 
-pub(super) fn close(code: &str, io: &mut ServerIo<'_>) -> Result<Value, RequestError> {
+/// Closes a room once `seal` has succeeded. A room without a quorum can finish no transaction, and
+/// is closed at once.
+pub(super) fn close(
+    code: &str,
+    io: &mut ServerIo<'_>,
+    seal: impl FnOnce(&mut ServerIo<'_>) -> Result<Micros, RequestError>,
+) -> Result<Value, RequestError> {
     match find(Some(code), io) {
-        Ok(room) => Err(submit(DirectoryChange::Close(room.id), io)),
+        Ok(room) => {
+            let until = if room.has_quorum(|server| io.cluster.is_up(server)) {
+                seal(io)?
+            } else {
+                Micros(u64::MAX)
+            };
+            Err(submit(
+                DirectoryChange::Close {
+                    room: room.id,
+                    until,
+                    only_if_empty: false,
+                },
+                io,
+            ))
+        }
         Err(_) if io.directory.state().was_closed(parse_code(code)?) => Ok(json!({})),
         Err(error) => Err(error.into()),
     }

@@ -33,6 +33,8 @@ pub(crate) enum EnvelopeKind {
     Unload = 9,
     /// A server has opened a room, and may have missed its leader's announcement.
     Opened = 10,
+    /// A [`TransactionMessage`](synced_protocol::intent::TransactionMessage) for a room.
+    Transaction = 11,
 }
 
 /// A received message.
@@ -85,6 +87,7 @@ impl EnvelopeKind {
             8 => Ok(Self::Directory),
             9 => Ok(Self::Unload),
             10 => Ok(Self::Opened),
+            11 => Ok(Self::Transaction),
             _ => Err(DecodeError::BadTag {
                 what: "peer envelope",
                 tag,

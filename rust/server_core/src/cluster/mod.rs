@@ -13,6 +13,7 @@
 //! | 7 | the sender's players in a room |
 //! | 8 | a change to the directory |
 //! | 9, 10 | the sender has unloaded or opened a room |
+//! | 11 | a step of a transaction between rooms |
 //!
 //! The content of a message that concerns one room starts with `[group u32 LE]`.
 //!
@@ -24,6 +25,7 @@ pub mod config;
 mod envelope;
 pub(crate) mod load;
 pub(crate) mod membership;
+pub(crate) mod outbox;
 mod peers;
 pub(crate) mod room_group;
 pub(crate) mod stats;
@@ -41,6 +43,7 @@ use synced_protocol::{
     error::DecodeError,
     hlc::HlcTimestamp,
     id::{GroupId, LogIndex, PlayerId, ReplicaId, ServerId, Term},
+    intent::TransactionMessage,
     live::{Datagram, LiveDatagram},
     log_throttle::LogThrottle,
     message::{LogEntry, ServerEntry},
@@ -56,6 +59,7 @@ use self::{
     envelope::EnvelopeKind,
     load::{Presence, ServerLoad},
     membership::{Membership, STANDALONE},
+    outbox::OutgoingMessage,
     peers::Peers,
 };
 pub use self::{
@@ -74,6 +78,8 @@ pub(crate) enum PeerMessage<'a> {
     Room(GroupId, RoomMessage<'a>),
     /// An encoded change to the directory.
     Directory(Bytes),
+    /// A message from another room. This server need not hold the addressed room.
+    Transaction(GroupId, Box<TransactionMessage>),
 }
 
 /// A message from another replica of a room.
@@ -105,6 +111,7 @@ pub(crate) struct Cluster {
     peers: Peers,
     clock: ClusterClock,
     outputs: VecDeque<PeerOutput>,
+    outbox: VecDeque<OutgoingMessage>,
     counters: PeerCounters,
     log_throttle: LogThrottle,
     is_drained: bool,
@@ -214,6 +221,7 @@ impl Cluster {
             peers: Peers::default(),
             clock,
             outputs: VecDeque::new(),
+            outbox: VecDeque::new(),
             counters: PeerCounters::default(),
             log_throttle: LogThrottle::default(),
             is_drained: false,
@@ -610,6 +618,13 @@ impl Cluster {
             }
             EnvelopeKind::Unload => return read_for_room(&body, |_| Ok(RoomMessage::Unload)),
             EnvelopeKind::Opened => return read_for_room(&body, |_| Ok(RoomMessage::Opened)),
+            EnvelopeKind::Transaction => {
+                let (room, rest) = split_room(&body)?;
+                return Ok(Some(PeerMessage::Transaction(
+                    room,
+                    Box::new(replica::decode(rest)?),
+                )));
+            }
             EnvelopeKind::Directory => return Ok(Some(PeerMessage::Directory(body))),
             EnvelopeKind::Load => {
                 ServerLoad::decode(&body).map(|load| self.peers.set_load(now, from, load))
@@ -639,6 +654,30 @@ impl Cluster {
     pub(crate) fn send_to_directory(&mut self, now: Micros, change: &impl control::Message) {
         if let (Some(leader), Ok(body)) = (self.directory.leader(), replica::encode(change)) {
             self.send(now, leader, PeerLane::Frame, EnvelopeKind::Directory, &body);
+        }
+    }
+
+    /// Returns the next message that a room has written to another room.
+    pub(crate) fn poll_outbox(&mut self) -> Option<OutgoingMessage> {
+        self.outbox.pop_front()
+    }
+
+    pub(crate) fn send_transaction(
+        &mut self,
+        now: Micros,
+        to: ServerId,
+        room: GroupId,
+        message: &TransactionMessage,
+    ) {
+        match replica::encode(message) {
+            Ok(body) => self.send(
+                now,
+                to,
+                PeerLane::Frame,
+                EnvelopeKind::Transaction,
+                &[&room.0.to_le_bytes(), &body[..]].concat(),
+            ),
+            Err(error) => tracing::error!("cannot encode a message about {}: {error}", message.id),
         }
     }
 

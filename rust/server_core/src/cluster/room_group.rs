@@ -11,6 +11,7 @@ use synced_consensus::{PeerLane, ProposeError, RaftEvent};
 use synced_protocol::{
     control,
     id::{GroupId, LogIndex, ServerId},
+    intent::{IntentCopy, MessageBody, TransactionId, TransactionMessage},
     live::Loss,
     message::Leader,
     peer::PeerOutput,
@@ -25,6 +26,7 @@ use super::{
     envelope::EnvelopeKind,
     load::Presence,
     membership::Membership,
+    outbox::{OutgoingMessage, Route},
 };
 
 /// The members of one room, and their players.
@@ -384,5 +386,49 @@ impl RoomCluster<'_> {
     ) {
         let body = [&self.group.id.0.to_le_bytes(), body].concat();
         self.cluster.send(now, to, lane, kind, &body);
+    }
+}
+
+// The other rooms.
+impl RoomCluster<'_> {
+    pub(crate) fn send_to_room(
+        &mut self,
+        room: GroupId,
+        route: Route,
+        id: TransactionId,
+        body: MessageBody,
+    ) {
+        let message = TransactionMessage {
+            id,
+            from: self.id(),
+            reply_to: self.replica().server(),
+            body,
+        };
+        self.cluster.outbox.push_back(OutgoingMessage {
+            room,
+            route,
+            message,
+        });
+    }
+
+    /// Asks a voter of this room to tell the coordinator once it holds an intent.
+    pub(crate) fn ask_to_report(
+        &mut self,
+        id: TransactionId,
+        coordinator: ServerId,
+        copy: IntentCopy,
+    ) {
+        let (room, route) = (self.id(), Route::Server(copy.replica.server()));
+        let message = TransactionMessage {
+            id,
+            from: room,
+            reply_to: coordinator,
+            body: MessageBody::Appended(copy),
+        };
+        self.cluster.outbox.push_back(OutgoingMessage {
+            room,
+            route,
+            message,
+        });
     }
 }

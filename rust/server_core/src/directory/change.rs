@@ -35,9 +35,15 @@ pub(crate) enum DirectoryChange {
         room: GroupId,
         version: String,
     },
-    Close(GroupId),
-    /// Closes a room unless it has reported players, because the sender may be a deposed leader.
-    CloseIfEmpty(GroupId),
+    /// Closes a room.
+    Close {
+        room: GroupId,
+        /// The end of the room's seal, in session time. A later entry has no effect, because the room may
+        /// have taken part in a transaction since.
+        until: Micros,
+        /// Whether a room that has reported players stays, because the sender may be a deposed leader.
+        only_if_empty: bool,
+    },
 }
 
 /// A request to find or create a room. It contains all that the decision depends on, so every

@@ -168,11 +168,12 @@ impl RoomRecord {
         self.status.members.iter().map(|member| member.server())
     }
 
-    /// Whether most members are intact and not among `down`.
-    pub(super) fn has_quorum_without(&self, down: &[ServerId]) -> bool {
-        let is_intact =
-            |member: &ServerId| !down.contains(member) && !self.damaged.contains(member);
-        2 * self.members().filter(is_intact).count() > self.status.members.len()
+    /// Whether most members are intact and up. The default room is assumed to have a quorum until it
+    /// has reported its members.
+    pub(crate) fn has_quorum(&self, is_up: impl Fn(ServerId) -> bool) -> bool {
+        let is_intact = |member: &ServerId| is_up(*member) && !self.damaged.contains(member);
+        self.status.members.is_empty()
+            || 2 * self.members().filter(is_intact).count() > self.status.members.len()
     }
 
     /// Whether a server holds the room or is about to.

@@ -149,6 +149,11 @@ impl DirectoryState {
         self.closed.contains(&code)
     }
 
+    /// Whether a room has been closed. A room that this copy has not heard of yet has a later id.
+    pub(crate) fn was_removed(&self, id: GroupId) -> bool {
+        id < self.next_room && self.room(id).is_none()
+    }
+
     /// Returns the fullest public rooms of a game that match a filter.
     pub(crate) fn list(&self, reach: &GameReach, filter: &RoomFilter) -> Vec<RoomInfo> {
         let mut rooms: Vec<_> = self
@@ -242,13 +247,15 @@ impl DirectoryState {
                     *settings = Arc::new(upgraded(settings, version));
                 }
             }),
-            DirectoryChange::CloseIfEmpty(room)
-                if self.room(room).is_some_and(|room| room.status.players > 0) =>
-            {
-                Applied::Room(room)
-            }
-            DirectoryChange::Close(room) | DirectoryChange::CloseIfEmpty(room) => {
-                self.close(room);
+            DirectoryChange::Close {
+                room,
+                until,
+                only_if_empty,
+            } => {
+                let has_players = self.room(room).is_some_and(|room| room.status.players > 0);
+                if now < until && !(only_if_empty && has_players) {
+                    self.close(room);
+                }
                 Applied::Room(room)
             }
         }
@@ -276,7 +283,7 @@ impl DirectoryState {
                 .public(&request.reach, filter)
                 .filter(|(room, info)| {
                     !info.has_password
-                        && room.has_quorum_without(&request.down)
+                        && room.has_quorum(|server| !request.down.contains(&server))
                         && room.expected_players(now) < info.players_max
                 })
                 .max_by_key(|(room, _)| (room.expected_players(now), Reverse(room.id)))

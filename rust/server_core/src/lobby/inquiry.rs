@@ -294,7 +294,7 @@ impl Inquiry {
         }
         let who = self.requesters();
         check_access(
-            hello,
+            hello.room.password(),
             hash_join_key(hello.key),
             grant,
             who,

@@ -3,7 +3,9 @@
 use synced_protocol::{latency::LatencyHistogram, message::Game, room::RoomInfo, time::Micros};
 
 use crate::{
-    cluster::room_group::RoomCluster, config::ServerConfig, directory::record::RoomSettings,
+    cluster::room_group::RoomCluster,
+    config::ServerConfig,
+    directory::{Directory, record::RoomSettings},
     gateway::Gateway,
 };
 
@@ -15,6 +17,7 @@ pub(crate) struct RoomIo<'a> {
     pub(crate) config: &'a ServerConfig,
     /// `None` for the default room.
     pub(crate) settings: Option<&'a RoomSettings>,
+    pub(crate) directory: &'a Directory,
     pub(crate) gateway: &'a mut Gateway<'a>,
     pub(crate) cluster: &'a mut RoomCluster<'a>,
     pub(crate) latencies: &'a mut Latencies,

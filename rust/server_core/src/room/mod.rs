@@ -3,6 +3,7 @@
 //! [`Room`] only connects its components. Each component has private state, takes the other
 //! components that it needs as arguments, and returns events.
 
+mod context;
 pub(crate) mod io;
 mod leader;
 mod leader_link;
@@ -12,14 +13,17 @@ mod players;
 mod proposals;
 mod replication;
 pub(crate) mod rules;
+mod transactions;
 
 use bytes::Bytes;
 use synced_consensus::RaftEvent;
 use synced_protocol::{
+    hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, PlayerId, ServerId},
+    intent::{Outcome, Record, TransactionMessage},
     link::{CloseCode, ConnectionId},
     live::LiveDatagram,
-    message::{Change, Commit, Leader, NetworkHash, Refusal},
+    message::{Change, Commit, Leader, LogEntry, NetworkHash, Refusal, ServerMessage},
     mutation::{Rejection, Transaction},
     replica::{LeaderReply, LeaderRequest, ReplicaError},
     time::Micros,
@@ -31,8 +35,9 @@ pub(crate) use self::players::{
     resume_tokens::{hash_join_key, is_resume_token},
 };
 use self::{
+    context::LeaderContext,
     io::RoomIo,
-    leader::{LeaderContext, LeaderState},
+    leader::LeaderState,
     leader_link::LeaderLink,
     live::LiveLane,
     log::{
@@ -200,11 +205,7 @@ impl Room {
             self.redirect_unless_serving(io);
         }
         if self.rules.take_tick(now) && self.leader.is_some() && self.world.players().len() > 0 {
-            let actions = self.rules.tick(
-                self.log.latest_world(&self.world),
-                io.cluster.session_time(now),
-            );
-            self.append_as_server(actions, io);
+            self.as_leader(io, LeaderState::tick_rules);
         }
         self.handle_released(io);
     }
@@ -400,6 +401,7 @@ impl Room {
         };
         if self.players.welcome(id, player, true, &self.world, io) {
             io.gateway.send_paced(io.now, id, missed, false);
+            self.send_outcome(player, io);
         }
     }
 
@@ -413,8 +415,18 @@ impl Room {
             }
             _ => false,
         });
+        let players: Vec<_> = receivers
+            .iter()
+            .filter_map(|id| match io.gateway.state(*id)? {
+                ConnectionState::Joined(player) => Some(player),
+                _ => None,
+            })
+            .collect();
         self.join_snapshots
             .start(receivers, &self.world, &self.live, io);
+        for player in players {
+            self.send_outcome(player, io);
+        }
     }
 
     fn on_proposal(&mut self, proposal: Proposal, io: &mut RoomIo<'_>) {
@@ -499,25 +511,15 @@ impl Room {
         }
     }
 
-    /// Appends transactions made by the game's rules or by the operator. Only the leader may call
-    /// this.
+    /// Appends transactions of the operator, if this server is the leader.
     pub(crate) fn append_as_server(
         &mut self,
         transactions: impl IntoIterator<Item = Transaction>,
         io: &mut RoomIo<'_>,
     ) {
-        for transaction in transactions {
-            let (player, seq) = (PlayerId::SERVER, ClientSeq::default());
-            self.log.append(
-                Change::Transaction {
-                    player,
-                    seq,
-                    transaction,
-                },
-                &self.world,
-                io,
-            );
-        }
+        self.as_leader(io, |leader, context| {
+            leader.append_as_server(transactions, context)
+        });
     }
 
     /// On the leader, updates a saved world to the scene rules. Must run before any request is
@@ -621,6 +623,10 @@ impl Room {
                 self.proposals.on_refused(player, seq, reason);
                 self.send_early_rejections(player, io);
             }
+            LeaderReply::Decided { player, seq } => {
+                let hlc = io.cluster.stamp(io.now);
+                self.send_to_player(player, &ServerMessage::Decided { seq, hlc }, io);
+            }
             LeaderReply::Moved { player } => {
                 if let Some(id) = self.players.connection_of(player) {
                     self.link.redirect_player(id, io);
@@ -702,6 +708,9 @@ impl Room {
             io.now,
             io.config.resume_grace,
         ));
+        if self.world.intents().has_locks() {
+            self.log.speculate(&self.world, io);
+        }
         self.rules.begin_term();
         self.update_world(io);
         self.repeat_requests(io);
@@ -794,6 +803,7 @@ impl Room {
         io.cluster.adopt_stamp(hlc);
         let proposal = match commit.entry.change {
             Change::Transaction { player, seq, .. } => Some((player, seq)),
+            Change::BetweenRooms(ref record) => record.proposal(),
             _ => None,
         };
         if let Some((player, seq)) = proposal {
@@ -803,6 +813,22 @@ impl Room {
             self.backup.abandon();
         }
         self.effects.clear();
+        match commit.entry.change {
+            Change::BetweenRooms(record) => self.apply_record(commit.log_index, hlc, &record, io),
+            _ => self.apply(commit, proposal, io),
+        }
+        if let Some((player, _)) = proposal {
+            self.send_early_rejections(player, io);
+        }
+        self.log.on_applied(hlc, io);
+    }
+
+    fn apply(
+        &mut self,
+        commit: Commit,
+        proposal: Option<(PlayerId, ClientSeq)>,
+        io: &mut RoomIo<'_>,
+    ) {
         match (
             self.world
                 .apply(commit.log_index, &commit.entry, &mut self.effects),
@@ -821,10 +847,6 @@ impl Room {
             }
             (Err(reason), None) => tracing::error!("cannot apply a log entry: {reason}"),
         }
-        if let Some((player, _)) = proposal {
-            self.send_early_rejections(player, io);
-        }
-        self.log.on_applied(hlc, io);
     }
 
     /// Sends rejections for a player's proposals before `seq` that are not in the log. Those
@@ -852,6 +874,14 @@ impl Room {
         }
     }
 
+    fn react(&mut self, player: PlayerId, transaction: &Transaction, io: &mut RoomIo<'_>) {
+        if player != PlayerId::SERVER && self.rules.has_game_rules() {
+            self.as_leader(io, |leader, context| {
+                leader.react(player, transaction, context)
+            });
+        }
+    }
+
     /// Updates all components after a commit has changed the world, and publishes the commit.
     fn on_applied(&mut self, mut commit: Commit, io: &mut RoomIo<'_>) {
         self.log.count_commit();
@@ -861,16 +891,10 @@ impl Room {
                 player,
                 transaction,
                 ..
-            } => {
-                if self.leader.is_some() && *player != PlayerId::SERVER {
-                    let reactions = self.rules.react(
-                        io.now,
-                        self.log.latest_world(&self.world),
-                        *player,
-                        transaction,
-                    );
-                    self.append_as_server(reactions, io);
-                }
+            } => self.react(*player, transaction, io),
+            Change::Settled(part) => {
+                part.rights.network = NetworkHash::UNKNOWN;
+                self.react(part.rights.player, &part.transaction, io);
             }
             Change::PlayerJoined {
                 player,
@@ -904,7 +928,7 @@ impl Room {
                 part,
                 is_last,
             } => return self.on_backup_part(*number, std::mem::take(part), *is_last, io),
-            Change::FinalValues { .. } | Change::HostChanged { .. } => {}
+            Change::FinalValues { .. } | Change::HostChanged { .. } | Change::BetweenRooms(_) => {}
         }
         self.live
             .on_commit(&commit.entry, &self.effects, &self.world, io.gateway);
@@ -917,6 +941,100 @@ impl Room {
                 .on_joined(player, key_hash, &self.world, io.gateway)
         {
             self.on_player_event(event, io);
+        }
+    }
+}
+
+// Transactions between rooms.
+impl Room {
+    pub(crate) fn on_transaction_message(
+        &mut self,
+        message: TransactionMessage,
+        io: &mut RoomIo<'_>,
+    ) {
+        if !self.is_restoring(io.now) {
+            self.as_leader(io, |leader, context| {
+                leader.on_transaction_message(message, context)
+            });
+        }
+    }
+
+    /// Prepares the room for closing. Returns the end of the seal, in session time, once no other room
+    /// depends on this one. Until then, the leader must repeat the call.
+    pub(crate) fn seal(&mut self, io: &mut RoomIo<'_>) -> Option<Micros> {
+        let mut until = None;
+        self.as_leader(io, |leader, context| until = leader.seal(context));
+        until
+    }
+
+    fn apply_record(
+        &mut self,
+        log_index: LogIndex,
+        hlc: HlcTimestamp,
+        record: &Record,
+        io: &mut RoomIo<'_>,
+    ) {
+        let proposer = match record {
+            Record::Resolve { id, .. } => self
+                .world
+                .intents()
+                .get(*id)
+                .map(|intent| intent.part.rights.player),
+            record => record.proposal().map(|(player, _)| player),
+        };
+        match self
+            .world
+            .apply_record(log_index, hlc, record, &mut self.effects)
+        {
+            Ok(Some(part)) => self.on_applied(
+                Commit {
+                    log_index,
+                    entry: LogEntry {
+                        hlc,
+                        change: Change::Settled(Box::new(part)),
+                    },
+                },
+                io,
+            ),
+            Ok(None) => {}
+            Err(reason) => tracing::error!(
+                "cannot apply this room's part of a committed transaction: {reason}"
+            ),
+        }
+        self.as_leader(io, |leader, context| leader.on_record(record, context));
+        if let Some(player) = proposer
+            && let Some((_, Some(outcome))) = self.world.intents().last_of(player)
+        {
+            if self.leader.is_some() {
+                self.log
+                    .count_outcome(matches!(outcome, Outcome::Committed { .. }));
+            }
+            self.send_outcome(player, io);
+        }
+    }
+
+    /// Sends a player the outcome of its last transaction between rooms, if that has one.
+    fn send_outcome(&self, player: PlayerId, io: &mut RoomIo<'_>) {
+        if let Some((seq, Some(outcome))) = self.world.intents().last_of(player) {
+            self.send_to_player(
+                player,
+                &ServerMessage::Outcome {
+                    seq,
+                    outcome: outcome.clone(),
+                },
+                io,
+            );
+        }
+    }
+
+    /// Sends a message if the player is connected to this server and was welcomed.
+    fn send_to_player(&self, player: PlayerId, message: &ServerMessage, io: &mut RoomIo<'_>) {
+        if let Some(id) = self.players.connection_of(player).filter(|id| {
+            io.gateway
+                .state(*id)
+                .is_some_and(ConnectionState::is_joined)
+        }) {
+            io.gateway.send_message(id, message);
         }
     }
 }

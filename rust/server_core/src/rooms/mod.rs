@@ -7,6 +7,7 @@ pub(crate) mod games;
 pub(crate) mod io;
 pub(crate) mod referral;
 mod replica;
+pub(crate) mod router;
 mod upkeep;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -122,6 +122,7 @@ impl Replica {
             now: io.now,
             config: io.config,
             settings: self.settings.as_deref(),
+            directory: io.directory,
             gateway: &mut Gateway::new(io.port, &mut self.clients),
             cluster: &mut RoomCluster::new(io.cluster, &mut self.group),
             latencies,

@@ -30,6 +30,8 @@ const COMPACTION_DELAY: Micros = Micros::from_secs(1);
 const UNVISITED_TIME: Micros = Micros::from_secs(2);
 /// A follower waits this long with unloading, until the leader has released it in Raft.
 const UNLOAD_DELAY: Micros = Micros::from_millis(20);
+/// The time after which a leader expects the seal of a room to be committed.
+const SEAL_DELAY: Micros = Micros::from_millis(20);
 /// Leadership returns to a server once that has been connected for this long.
 const STABLE_TIME: Micros = Micros::from_secs(5);
 
@@ -48,6 +50,8 @@ struct Occupancy {
     players: usize,
     has_local_players: bool,
     has_connections: bool,
+    /// Whether the room has open transactions with other rooms, or had one a moment ago.
+    has_transactions: bool,
 }
 
 #[derive(Debug)]
@@ -123,6 +127,7 @@ impl Upkeep {
             players: room.world().players().len(),
             has_local_players: io.gateway.player_count() > 0,
             has_connections: io.gateway.connections().len() > 0,
+            has_transactions: has_transactions(room, io),
         };
         std::mem::replace(&mut self.occupancy, occupancy) != occupancy
             || self.check_at.is_some_and(|at| at <= io.now)
@@ -147,10 +152,11 @@ impl Upkeep {
         let is_settled = io.cluster.is_leader() && self.lead(record, io);
         if self.occupancy.players > 0
             || self.occupancy.has_local_players
+            || self.occupancy.has_transactions
             || room.is_restoring(io.now)
         {
             (self.empty_since, self.unload_at, self.was_visited) = (None, None, true);
-            if room.is_restoring(io.now) {
+            if room.is_restoring(io.now) || self.occupancy.has_transactions {
                 self.retry(io);
             }
             return Residence::Loaded;
@@ -167,8 +173,20 @@ impl Upkeep {
         }
         if io.cluster.is_leader() && self.has_reached(empty_since + io.config.rooms.close_after, io)
         {
-            directory::submit(io.now, DirectoryChange::CloseIfEmpty(record.id), io.cluster);
-            self.retry(io);
+            if let Some(until) = room.seal(io) {
+                directory::submit(
+                    io.now,
+                    DirectoryChange::Close {
+                        room: record.id,
+                        until,
+                        only_if_empty: true,
+                    },
+                    io.cluster,
+                );
+                self.retry(io);
+            } else {
+                self.check_by(io.now + SEAL_DELAY);
+            }
         }
         Residence::Loaded
     }
@@ -204,7 +222,9 @@ impl Upkeep {
         if let Some(until) = self.active_until {
             self.check_by(until);
         }
-        let is_used = self.occupancy.players > 0 || self.occupancy.has_connections;
+        let is_used = self.occupancy.players > 0
+            || self.occupancy.has_connections
+            || self.occupancy.has_transactions;
         let pace = if is_used && self.is_active() {
             if others_active {
                 Pace::Active
@@ -355,6 +375,18 @@ impl Upkeep {
         }
         Residence::Unloaded
     }
+}
+
+fn has_transactions(room: &Room, io: &RoomIo<'_>) -> bool {
+    let intents = room.world().intents();
+    let is_recent = || {
+        io.cluster.session_time(io.now) < intents.horizon() + ACTIVITY_WINDOW
+            || intents
+                .reserved_for(io.cluster.session_time(io.now))
+                .next()
+                .is_some()
+    };
+    intents.horizon() > Micros::ZERO && (!intents.is_idle() || is_recent())
 }
 
 /// Sends the players to the replicas that stay, before this one stops receiving commits.

@@ -1,5 +1,6 @@
 //! The replicated state and how log entries change it.
 
+mod between_rooms;
 mod host_role;
 mod restore;
 mod returning;
@@ -20,12 +21,13 @@ use synced_protocol::{
 use crate::{
     despawn::{Tombstones, despawn},
     effect::{ApplyOutcome, Effect},
+    intents::Intents,
     leaky_bucket::TouchBucket,
     node::{Node, Property, check_name},
     permissions::{Proposer, is_protected},
     player::Player,
     transaction::{self, TransactionExecutor},
-    tree::Tree,
+    tree::{Savepoint, Tree},
 };
 
 pub use restore::ReplicaMismatch;
@@ -43,6 +45,7 @@ pub struct World {
     /// The leaky bucket that all players share.
     shared_touched: TouchBucket,
     players_digest: u64,
+    intents: Intents,
 }
 
 impl World {
@@ -260,6 +263,10 @@ impl World {
             }
             Change::TokenUsed { player, number } => self.use_token(*player, *number),
             Change::Restore { .. } => Ok(ApplyOutcome::Applied),
+            Change::BetweenRooms(record) => self
+                .run_record(entry.hlc.physical(), record, effects)
+                .map(|_| ApplyOutcome::Applied),
+            Change::Settled(part) => self.settle(part, effects),
         }
     }
 
@@ -314,6 +321,7 @@ impl World {
             .remove(&id)
             .ok_or(Rejection::PlayerMissing(id))?;
         self.players_digest = self.players_digest.wrapping_sub(player.hash(id));
+        self.intents.forget_player(id);
         self.pass_on_host_role(id, effects);
         self.stop_simulating(id, |_, _| true, effects)?;
         let goes_with_owner = |node: &Node| {
@@ -323,7 +331,7 @@ impl World {
         };
         let mut owned = self.nodes_where(|node| node.owner() == id);
         // Carriers come first, so that no node is detached twice.
-        owned.sort_by_cached_key(|node| self.tree.count_ancestors(*node));
+        owned.sort_by_cached_key(|node| self.tree.ancestors(*node).count());
         for node in owned {
             match self.node(node).map(goes_with_owner) {
                 Some(true) => {
@@ -425,7 +433,7 @@ impl World {
         if id == PlayerId::SERVER {
             // Passing the maximum spawn counter leaves no free ids, so the server cannot spawn
             // nodes.
-            let executed = self.execute(id, u32::MAX, transaction, effects);
+            let executed = self.execute(now, id, u32::MAX, transaction, effects);
             return executed.map(|_| ApplyOutcome::Applied);
         }
         let player = self.players.get_mut(&id);
@@ -437,7 +445,7 @@ impl World {
         let (spawn_counter, touched) = (player.last_spawn_counter, player.touched);
         let available = touched.available(now, self.shared_touched);
         self.tree.limit_touched(Some(available));
-        let executed = self.execute(id, spawn_counter, transaction, effects);
+        let executed = self.execute(now, id, spawn_counter, transaction, effects);
         if let Some(player) = self.players.get_mut(&id) {
             let nodes = self.tree.touched();
             player.touched.fill(now, nodes, &mut self.shared_touched);
@@ -449,6 +457,7 @@ impl World {
     /// Returns the proposer's last spawn counter.
     fn execute(
         &mut self,
+        now: Micros,
         proposer: PlayerId,
         spawn_counter: u32,
         transaction: &Transaction,
@@ -462,6 +471,7 @@ impl World {
         };
         let savepoint = self.tree.savepoint();
         let effects_before = effects.len();
+        let left_before = self.intents.has_locks().then(|| self.tree.left());
         let executor = TransactionExecutor::new(
             &mut self.tree,
             &self.players,
@@ -470,7 +480,23 @@ impl World {
             self.log_index,
             effects,
         );
-        let result = executor.execute(transaction);
+        let mut result = executor.execute(transaction);
+        if let (Some(left_before), Ok(counter)) = (left_before, &result) {
+            result = self
+                .check_intents(now, transaction, &effects[effects_before..], left_before)
+                .map(|()| *counter);
+        }
+        self.finish(savepoint, result, effects, effects_before)
+    }
+
+    /// Commits the changes of a transaction, or rolls them back if it has failed.
+    fn finish(
+        &mut self,
+        savepoint: Savepoint,
+        result: Result<u32, Rejection>,
+        effects: &mut Vec<Effect>,
+        effects_before: usize,
+    ) -> Result<u32, Rejection> {
         match result {
             Ok(_) => self.tree.commit(),
             Err(_) => {

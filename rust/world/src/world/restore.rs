@@ -133,6 +133,7 @@ impl World {
             world.tree.restore_creator(node, creator);
         }
         world.last_player = last_player;
+        world.intents = previous.intents.clone();
         Ok(world)
     }
 
@@ -154,7 +155,9 @@ impl World {
         let records = digest::hash_records(totals, self.player_records());
         let shares = digest::hash_shares(self.tree.shares());
         let digest = self.digest().wrapping_add(records);
-        digest.wrapping_add(shares)
+        digest
+            .wrapping_add(shares)
+            .wrapping_add(digest::hash_intents(self.intents.summary()))
     }
 }
 

@@ -1,16 +1,20 @@
 //! The leader's decisions: which players are in the room, and which proposals enter the log.
 
+mod between_rooms;
 mod host_role;
 mod registry;
+mod waiting;
 
 use std::collections::{BTreeMap, VecDeque};
 
 use synced_protocol::{
+    hlc::HlcTimestamp,
     id::{ClientSeq, PlayerId, ServerId},
-    identity::Numbering,
-    limits::MAX_PLAYERS,
+    identity::{Numbering, PlayerIdentity},
+    intent::TransactionId,
+    limits::{MAX_PLAYERS, TRANSACTION_TIME_MAX},
     message::{Admission, Change, NetworkHash, PlayerEntry},
-    mutation::OnOwnerLeft,
+    mutation::{OnOwnerLeft, Rejection, Transaction},
     network::{is_fair_share, is_fair_site_share},
     replica::{ForwardedProposal, LeaderReply, LeaderRequest},
     short_text::Role,
@@ -19,10 +23,12 @@ use synced_protocol::{
 use synced_world::{Node, World};
 
 use self::{
+    between_rooms::JOIN_WAIT_MAX,
     host_role::HostRole,
     registry::{Client, PlayerRegistry},
+    waiting::{Request, WaitList},
 };
-use super::{io::RoomIo, live::LiveLane, log::RoomLog, rules::ActiveRules};
+use super::{context::LeaderContext, io::RoomIo, transactions::coordinator::Coordinator};
 use crate::{
     config::{APPEND_QUEUE_MAX, NETWORK_PLAYERS_MIN},
     timers::{Timers, earliest},
@@ -30,16 +36,8 @@ use crate::{
 
 /// The time that other servers get to report their players to a new leader.
 const REPORT_TIME_MAX: Micros = Micros::from_secs(1);
-
-/// The parts of the room that the leader works with.
-#[derive(Debug)]
-pub(super) struct LeaderContext<'a, 'io> {
-    pub(super) world: &'a World,
-    pub(super) rules: &'a mut ActiveRules,
-    pub(super) log: &'a mut RoomLog,
-    pub(super) live: &'a LiveLane,
-    pub(super) io: &'a mut RoomIo<'io>,
-}
+/// The time after which a departure that waits for a transaction is tried again.
+const DEPARTURE_RETRY: Micros = Micros::from_millis(10);
 
 /// The state that exists only during one term of leadership. The next leader rebuilds it from the
 /// world and from the requests that the other servers resend.
@@ -53,6 +51,14 @@ pub(super) struct LeaderState {
     /// The ends of the grace periods of disconnected players.
     grace_timers: Timers<PlayerId>,
     local_replies: VecDeque<LeaderReply>,
+    coordinator: Coordinator,
+    waiting: WaitList,
+    /// The transactions that must not wait for a lock, the latest first.
+    yielding: VecDeque<TransactionId>,
+    /// When the transactions and the waiting requests are looked at next.
+    review_at: Option<Micros>,
+    /// The end of the last seal that was appended, in session time.
+    sealed_until: Micros,
 }
 
 impl LeaderState {
@@ -72,11 +78,20 @@ impl LeaderState {
             deferred: BTreeMap::new(),
             grace_timers,
             local_replies: VecDeque::new(),
+            coordinator: Coordinator::new(world.intents()),
+            waiting: WaitList::default(),
+            yielding: VecDeque::new(),
+            review_at: (!world.intents().is_idle() || world.intents().has_locks()).then_some(now),
+            sealed_until: Micros::ZERO,
         }
     }
 
     pub(super) fn deadline(&self) -> Option<Micros> {
-        earliest([self.grace_timers.deadline(), self.host_role.deadline()])
+        earliest([
+            self.grace_timers.deadline(),
+            self.host_role.deadline(),
+            self.review_at,
+        ])
     }
 
     /// Returns the next reply to one of this server's own requests. Replies to other servers are
@@ -102,6 +117,9 @@ impl LeaderState {
                     .entry(player)
                     .or_default()
                     .push((from, request));
+            }
+            request if request.seen() > HlcTimestamp::ZERO => {
+                self.submit(Request::Join(from, request), JOIN_WAIT_MAX, context)
             }
             request => self.decide(from, request, context),
         }
@@ -131,8 +149,10 @@ impl LeaderState {
         self.review_host(context);
     }
 
-    /// Removes the players whose grace period has ended, and replaces a host who is absent.
+    /// Reviews the transactions, removes the players whose grace period has ended, and replaces a
+    /// host who is absent.
     pub(super) fn run_timers(&mut self, context: &mut LeaderContext<'_, '_>) {
+        self.review_transactions(context);
         while let Some(player) = self.grace_timers.pop_due(context.io.now) {
             if self.registry.is_overdue(player, context.io.now) {
                 self.remove(player, context);
@@ -168,6 +188,7 @@ impl LeaderState {
                 admission,
                 key_hash,
                 network,
+                ..
             } => match self.registry.find(key_hash) {
                 Some(player) => self.attach(player, from, context.io),
                 None => {
@@ -187,6 +208,7 @@ impl LeaderState {
                         },
                         context,
                     );
+                    self.claim_reservations(context);
                 }
             },
             LeaderRequest::Leave { player, token_used }
@@ -199,7 +221,7 @@ impl LeaderState {
             } => {
                 self.attach(player, from, context.io);
                 if self.registry.use_token(player, number) {
-                    append(Change::TokenUsed { player, number }, context);
+                    context.append(Change::TokenUsed { player, number });
                 }
             }
             LeaderRequest::Detached { player, ago } => self.detach(player, from, ago, context.io),
@@ -218,7 +240,7 @@ impl LeaderState {
         context: &mut LeaderContext<'_, '_>,
     ) {
         let client = applicant.client;
-        let seats = MAX_PLAYERS.min(context.io.players_max() as usize);
+
         let key_hash = client.key_hash;
         let full = |for_network| LeaderReply::Full {
             key_hash,
@@ -232,7 +254,7 @@ impl LeaderState {
             // player.
             Some((_, before)) if before.hosts || client.hosts => applicant.client.identity = None,
             Some((player, before)) => {
-                let seats_left = seats.saturating_sub(self.registry.count());
+                let seats_left = self.seats_left(client.identity, context);
                 if before.network != client.network && !self.is_fair(client.network, seats_left) {
                     return self.reply(from, full(true), context.io);
                 }
@@ -249,7 +271,7 @@ impl LeaderState {
             }
             None => {}
         }
-        let seats_left = seats.checked_sub(self.registry.count() + 1);
+        let seats_left = self.seats_left(client.identity, context).checked_sub(1);
         let has_seat = seats_left.is_some_and(|left| self.is_fair(client.network, left));
         let added = has_seat.then(|| self.registry.add(applicant.client, from));
         let Some(player) = added.flatten() else {
@@ -264,7 +286,7 @@ impl LeaderState {
             admission: applicant.admission,
             player: applicant.into_entry(player, context.io),
         };
-        append(change, context);
+        context.append(change);
     }
 
     fn return_player(
@@ -291,7 +313,7 @@ impl LeaderState {
             numbering,
             player: applicant.into_entry(player, context.io),
         };
-        append(change, context);
+        context.append(change);
     }
 
     fn review_host(&mut self, context: &mut LeaderContext<'_, '_>) {
@@ -299,7 +321,7 @@ impl LeaderState {
             tracing::info!(player = player.0, before = from.0, "host changed");
             // The previous host continues to send the values of its own nodes.
             commit_final_values(from, |node| node.owner() != from, context);
-            append(Change::HostChanged { player }, context);
+            context.append(Change::HostChanged { player });
         }
     }
 
@@ -313,7 +335,7 @@ impl LeaderState {
             player,
             seq,
             after,
-            mut transaction,
+            transaction,
         } = proposal;
         let Some(sequence) = self.sequences.get_mut(&player) else {
             return context.log.count_duplicate();
@@ -323,6 +345,33 @@ impl LeaderState {
             Receipt::Duplicate => return context.log.count_duplicate(),
             Receipt::Gap => return,
         }
+        if self.waiting.is_empty()
+            && !context.latest().intents().has_locks()
+            && !transaction.is_between_rooms()
+        {
+            return self.admit(from, (player, seq), transaction, context);
+        }
+        self.waiting.drop_proposals_from(player, seq);
+        self.submit(
+            Request::Proposal {
+                from,
+                player,
+                seq,
+                transaction,
+            },
+            TRANSACTION_TIME_MAX,
+            context,
+        );
+    }
+
+    /// Appends a transaction in this room if the rules allow it.
+    fn admit(
+        &mut self,
+        from: ServerId,
+        (player, seq): (PlayerId, ClientSeq),
+        mut transaction: Transaction,
+        context: &mut LeaderContext<'_, '_>,
+    ) {
         let (world, queued) = (
             context.log.latest_world(context.world),
             context.log.queued(),
@@ -332,26 +381,52 @@ impl LeaderState {
             .admit(context.io.now, world, queued, player, &mut transaction)
         {
             Ok(()) => {
-                sequence.appended = seq;
-                append(
-                    Change::Transaction {
-                        player,
-                        seq,
-                        transaction,
-                    },
-                    context,
-                );
-            }
-            Err(reason) => self.reply(
-                from,
-                LeaderReply::Refused {
+                self.sequences
+                    .entry(player)
+                    .and_modify(|sequence| sequence.appended = seq);
+                context.append(Change::Transaction {
                     player,
                     seq,
-                    reason,
-                },
-                context.io,
-            ),
+                    transaction,
+                });
+            }
+            Err(reason) => self.refuse(from, (player, seq), reason, context),
         }
+    }
+
+    fn refuse(
+        &mut self,
+        from: ServerId,
+        (player, seq): (PlayerId, ClientSeq),
+        reason: Rejection,
+        context: &mut LeaderContext<'_, '_>,
+    ) {
+        self.reply(
+            from,
+            LeaderReply::Refused {
+                player,
+                seq,
+                reason,
+            },
+            context.io,
+        );
+    }
+
+    /// Returns the number of player slots that are neither taken nor reserved for another identity.
+    fn seats_left(
+        &self,
+        identity: Option<PlayerIdentity>,
+        context: &LeaderContext<'_, '_>,
+    ) -> usize {
+        let expected = context
+            .latest()
+            .intents()
+            .expected_players(context.session_time());
+        let taken =
+            self.registry.count() + expected.filter(|other| Some(*other) != identity).count();
+        MAX_PLAYERS
+            .min(context.io.players_max() as usize)
+            .saturating_sub(taken)
     }
 
     /// Whether a network can add a player and still leave enough free slots for other networks.
@@ -381,6 +456,12 @@ impl LeaderState {
 
     /// Removes a player permanently, after committing the last live values of its nodes.
     fn remove(&mut self, player: PlayerId, context: &mut LeaderContext<'_, '_>) {
+        // A departure cannot be rejected, so it must not enter the log while it needs a locked node.
+        if self.waiting.has_proposals_of(player) || context.latest().is_needed_by_intent(player) {
+            let leaves_at = context.io.now + DEPARTURE_RETRY;
+            self.registry.schedule_departure(player, leaves_at);
+            return self.grace_timers.set(leaves_at, player);
+        }
         if !self.registry.remove(player) {
             return;
         }
@@ -391,9 +472,9 @@ impl LeaderState {
         };
         commit_final_values(player, outlives, context);
         if let Some(player) = self.host_role.on_left(player, &self.registry) {
-            append(Change::HostChanged { player }, context);
+            context.append(Change::HostChanged { player });
         }
-        append(Change::PlayerLeft { player }, context);
+        context.append(Change::PlayerLeft { player });
     }
 
     fn reply(&mut self, to: ServerId, reply: LeaderReply, io: &mut RoomIo<'_>) {
@@ -438,16 +519,15 @@ fn commit_final_values(
         log.last_in_flight_before(stamp)
             .unwrap_or(world.log_index())
     };
+    // A final value could make a node too large for an intent.
+    let is_wanted =
+        |node: &Node| is_wanted(node) && !log.latest_world(world).intents().will_change(node.id());
     for values in context
         .live
         .final_values(player, is_wanted, world, last_entry_before)
     {
-        append(Change::FinalValues { player, values }, context);
+        context.append(Change::FinalValues { player, values });
     }
-}
-
-fn append(change: Change, context: &mut LeaderContext<'_, '_>) {
-    context.log.append(change, context.world, context.io);
 }
 
 /// The leader's progress through the proposals of one player.

@@ -136,7 +136,7 @@ impl PlayerRegistry {
 
     /// Adds a player who joins through `server`, or returns `None` if all player ids are used up.
     pub(crate) fn add(&mut self, client: Client, server: ServerId) -> Option<PlayerId> {
-        if self.last_id >= PlayerId::MAX {
+        if self.last_id.0 >= PlayerId::VISITOR.0 - 1 {
             return None;
         }
         self.last_id.0 += 1;
@@ -205,9 +205,19 @@ impl PlayerRegistry {
         there.map(|(player, _)| *player).collect()
     }
 
+    pub(crate) fn server_of(&self, player: PlayerId) -> Option<ServerId> {
+        self.players.get(&player)?.server
+    }
+
     pub(crate) fn is_connected(&self, player: PlayerId) -> bool {
-        let known = self.players.get(&player);
-        known.is_some_and(|known| known.server.is_some())
+        self.server_of(player).is_some()
+    }
+
+    /// Treats a player as disconnected, with a grace period that ends at `leaves_at`.
+    pub(crate) fn schedule_departure(&mut self, player: PlayerId, leaves_at: Micros) {
+        if let Some(known) = self.players.get_mut(&player) {
+            (known.server, known.leaves_at) = (None, Some(leaves_at));
+        }
     }
 
     pub(crate) fn is_overdue(&self, player: PlayerId, now: Micros) -> bool {

@@ -66,7 +66,10 @@ impl BackupParts {
         if number == 0 {
             self.committed.clear();
         }
-        if self.committed.len() != number as usize || current.players().len() > 0 {
+        if self.committed.len() != number as usize
+            || current.players().len() > 0
+            || !current.intents().is_idle()
+        {
             *self = Self::default();
             return None;
         }

@@ -10,6 +10,8 @@ use synced_consensus::ProposeError;
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::LogIndex,
+    intent::{Intent, Record},
+    limits::MAX_MUTATION_BYTES,
     message::{Change, Commit, LogEntry},
     replica::{self, ReplicaError},
     time::Micros,
@@ -23,6 +25,17 @@ use crate::{
     stats::ServerStats,
 };
 
+/// The maximum size of an intent, in bytes. A snapshot stores it in one frame with its locks.
+const INTENT_BYTES_MAX: usize = MAX_MUTATION_BYTES + 16 * 1024;
+
+/// Why an intent was not appended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum AppendError {
+    /// Raft accepts no entry at the moment.
+    Busy,
+    TooLarge,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct RoomLog {
     /// Changes that Raft cannot accept yet, because too many entries are uncommitted or leadership
@@ -30,7 +43,8 @@ pub(super) struct RoomLog {
     queue: ChangeQueue,
     in_flight: InFlight,
     is_speculative: bool,
-    /// The world with all uncommitted entries applied. The game's rules must see those entries.
+    /// The world with all uncommitted entries applied. The game's rules and the intents of
+    /// transactions between rooms must see those entries. It is kept until the term ends.
     speculative_world: Option<World>,
     /// The last entry that was returned as committed.
     applied: LogIndex,
@@ -39,13 +53,38 @@ pub(super) struct RoomLog {
 
     commits: u64,
     duplicates: u64,
+    transactions_committed: u64,
+    transactions_aborted: u64,
 }
 
 impl RoomLog {
     /// Sets whether entries are applied speculatively when they are appended.
     pub(super) fn set_speculative(&mut self, is_speculative: bool) {
         self.is_speculative = is_speculative;
-        self.speculative_world = None;
+    }
+
+    /// Creates the speculative world if there is none. Returns whether the next entry would follow it
+    /// directly, because no change is queued.
+    pub(super) fn speculate(&mut self, committed: &World, io: &RoomIo<'_>) -> bool {
+        self.speculative_world.get_or_insert_with(|| {
+            let mut world = committed.clone();
+            for (index, data) in io
+                .cluster
+                .consensus()
+                .entries_after(io.cluster.id(), committed.log_index())
+            {
+                if let Ok(entry) = replica::decode(data) {
+                    apply_speculatively(&mut world, index, &entry);
+                }
+            }
+            world
+        });
+        self.queue.is_empty()
+    }
+
+    /// Returns the speculative world for a trial, which must leave it as it is.
+    pub(super) const fn speculative_world(&mut self) -> Option<&mut World> {
+        self.speculative_world.as_mut()
     }
 
     /// Returns the speculative world if there is one, and otherwise the committed one.
@@ -89,6 +128,26 @@ impl RoomLog {
         clippy::result_large_err,
         reason = "the caller queues the change, and a box would allocate"
     )]
+    /// Appends an intent at once or not at all, because it is valid only for the present state.
+    pub(super) fn append_intent(
+        &mut self,
+        intent: Intent,
+        world: &World,
+        io: &mut RoomIo<'_>,
+    ) -> Result<LogIndex, AppendError> {
+        let entry = LogEntry {
+            hlc: io.cluster.stamp(io.now),
+            change: Change::BetweenRooms(Box::new(Record::Prepare(intent))),
+        };
+        let data = replica::encode(&entry)
+            .ok()
+            .filter(|data| data.len() <= INTENT_BYTES_MAX)
+            .ok_or(AppendError::TooLarge)?;
+        let index = io.cluster.propose(data).map_err(|_| AppendError::Busy)?;
+        self.on_appended(index, &entry, world, io);
+        Ok(index)
+    }
+
     fn try_append(
         &mut self,
         change: Change,
@@ -109,18 +168,20 @@ impl RoomLog {
                 return Err(entry.change);
             }
         };
-        // An in-memory log commits at once, so its world is never behind.
-        if self.is_speculative && !io.cluster.is_in_memory() {
-            if self.speculative_world.is_none() && self.in_flight.is_empty() {
-                self.speculative_world = Some(world.clone());
+        self.on_appended(index, &entry, world, io);
+        Ok(())
+    }
+
+    fn on_appended(&mut self, index: LogIndex, entry: &LogEntry, world: &World, io: &RoomIo<'_>) {
+        match &mut self.speculative_world {
+            Some(world) => apply_speculatively(world, index, entry),
+            // An in-memory log commits at once, so the rules never see an outdated world.
+            None if self.is_speculative && !io.cluster.is_in_memory() => {
+                _ = self.speculate(world, io)
             }
-            if let Some(world) = &mut self.speculative_world {
-                // An entry that fails here is rejected in the same way when it is committed.
-                let _ = world.apply(index, &entry, &mut Vec::new());
-            }
+            None => {}
         }
         self.in_flight.appended(index, entry.hlc);
-        Ok(())
     }
 
     /// Discards all uncommitted changes after a change of leader. The players' servers resend them.
@@ -206,8 +267,23 @@ impl RoomLog {
         self.duplicates += 1;
     }
 
+    pub(super) const fn count_outcome(&mut self, is_committed: bool) {
+        if is_committed {
+            self.transactions_committed += 1;
+        } else {
+            self.transactions_aborted += 1;
+        }
+    }
+
     pub(super) const fn add_stats(&self, stats: &mut ServerStats) {
+        stats.counters.transactions_committed += self.transactions_committed;
+        stats.counters.transactions_aborted += self.transactions_aborted;
         stats.counters.commits += self.commits;
         stats.counters.duplicates += self.duplicates;
     }
+}
+
+fn apply_speculatively(world: &mut World, index: LogIndex, entry: &LogEntry) {
+    // An entry that fails here is rejected in the same way when it is committed.
+    let _ = world.apply(index, entry, &mut Vec::new());
 }

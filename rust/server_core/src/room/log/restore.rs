@@ -41,6 +41,7 @@ pub fn write_snapshot(world: World) -> Result<Vec<Bytes>, RestoreError> {
 /// Returns a [`RestoreError`] if the parts are not a valid snapshot.
 pub fn without_players(parts: &[Bytes]) -> Result<World, RestoreError> {
     let mut world = read_snapshot(parts)?;
+    world.abandon_intents();
     let players: Vec<_> = world.players().map(|(id, _)| id).collect();
     for player in players {
         let entry = LogEntry {
@@ -134,6 +135,12 @@ impl SnapshotContent {
             ReplicaPart::Creators { creators } => {
                 let world = self.world.as_mut().ok_or(RestoreError::Incomplete)?;
                 world.restore_creators(&creators)?;
+            }
+            ReplicaPart::Intents(items) => {
+                let world = self.world.as_mut().ok_or(RestoreError::Incomplete)?;
+                for item in items {
+                    world.restore_intent(item);
+                }
             }
             ReplicaPart::End {
                 last_player,

@@ -9,11 +9,14 @@ use synced_protocol::{
     error::DecodeError,
     hlc::HlcTimestamp,
     id::NodeId,
+    intent::StoredIntent,
     replica::{self, PlayerRecord, ReplicaPart},
 };
 use synced_world::{SnapshotWriter, World};
 
-use crate::config::{CREATORS_PART_NODES, LEDGER_PART_PLAYERS, LOG_SNAPSHOT_PART_BYTES};
+use crate::config::{
+    CREATORS_PART_NODES, INTENTS_PART_ITEMS, LEDGER_PART_PLAYERS, LOG_SNAPSHOT_PART_BYTES,
+};
 
 /// An iterator over the parts of a snapshot.
 #[derive(Debug)]
@@ -79,7 +82,7 @@ impl Iterator for ReplicaParts {
     }
 }
 
-/// Returns the player records and the final part.
+/// Returns the player records, the intents and the final part.
 fn ledger_and_end(world: &World) -> vec::IntoIter<ReplicaPart> {
     let ledger: Vec<PlayerRecord> = world.player_records().collect();
     let ledgers = ledger.chunks(LEDGER_PART_PLAYERS).map(|players| {
@@ -91,6 +94,14 @@ fn ledger_and_end(world: &World) -> vec::IntoIter<ReplicaPart> {
         touched_until: world.touched_until(),
         digest: world.replica_digest(),
     };
-    let parts: Vec<_> = ledgers.chain([end]).collect();
+    let (open, small): (Vec<_>, Vec<_>) = world
+        .intents()
+        .stored()
+        .partition(|item| matches!(item, StoredIntent::Open(..)));
+    let intents = open
+        .chunks(1)
+        .chain(small.chunks(INTENTS_PART_ITEMS))
+        .map(|items| ReplicaPart::Intents(items.to_vec()));
+    let parts: Vec<_> = ledgers.chain(intents).chain([end]).collect();
     parts.into_iter()
 }

@@ -1,10 +1,6 @@
 //! Checks a new player against the room's password, and against the rooms that its token names.
 
-use synced_protocol::{
-    message::{Hello, JoinKeyHash},
-    room::RoomRefusal,
-    time::Micros,
-};
+use synced_protocol::{message::JoinKeyHash, room::RoomRefusal, time::Micros};
 
 use crate::{
     directory::record::RoomSettings,
@@ -16,7 +12,7 @@ use crate::{
 };
 
 pub(crate) fn check_access(
-    hello: &Hello,
+    password: &str,
     key_hash: JoinKeyHash,
     grant: &Grant,
     who: Requesters,
@@ -38,7 +34,7 @@ pub(crate) fn check_access(
 
     // A client tries without a password first, to learn whether it must ask the player for one.
     let given = port
-        .password_hash(hello.room.password())
+        .password_hash(password)
         .ok_or(RoomRefusal::WrongPassword)?;
     if !port.attempts_mut().take(now, who, Attempt::Guess) {
         return Err(RoomRefusal::TooManyAttempts);

@@ -245,7 +245,7 @@ impl Players {
         }
         if known.is_none()
             && let Err(refusal) = access::check_access(
-                hello,
+                hello.room.password(),
                 hash_join_key(hello.key),
                 &grant,
                 Requesters::new(grant.admission.map(|it| it.account), network),
@@ -326,6 +326,7 @@ impl Players {
             admission: grant.admission,
             key_hash,
             network: io.gateway.address(id)?.1,
+            seen: hello.seen,
         };
         io.gateway
             .set_state(id, ConnectionState::AwaitingJoin(key_hash));
@@ -467,6 +468,7 @@ impl Players {
             log_index: world.log_index(),
             resumed,
             last_seq: known.last_seq(),
+            last_between_rooms: world.intents().last_of(player).map(|(seq, _)| seq),
             last_spawn_counter: known.last_spawn_counter(),
             global_data_update_interval: io.config.global_data_update_interval,
             leader: Leader {

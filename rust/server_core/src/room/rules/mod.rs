@@ -61,6 +61,10 @@ impl ActiveRules {
         self.spawn_access = access;
     }
 
+    pub(super) fn has_game_rules(&self) -> bool {
+        !self.game_rules.is_empty()
+    }
+
     pub(super) fn set_game_rules(&mut self, now: Micros, rules: RuleSet) {
         self.game_rules = rules;
         self.schedule_tick(now);

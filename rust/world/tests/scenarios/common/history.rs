@@ -72,7 +72,9 @@ fn fit(change: &mut Change, index: u32, known: &mut Vec<NodeId>) {
         | Change::TokenUsed { .. }
         | Change::PlayerReturned { .. }
         | Change::HostChanged { .. }
-        | Change::Restore { .. } => {}
+        | Change::Restore { .. }
+        | Change::BetweenRooms(_)
+        | Change::Settled(_) => {}
     }
 }
 
@@ -118,6 +120,7 @@ fn fit_step(step: &mut Mutation, player: PlayerId, counter: u32, known: &mut Vec
         Mutation::Simulate { nodes, .. } | Mutation::EndScene { nodes } => {
             nodes.iter_mut().for_each(|node| pick(node, known))
         }
+        Mutation::InRoom(_) => {}
     }
 }
 

@@ -198,6 +198,16 @@ impl SceneRules {
         Ok(())
     }
 
+    /// Whether a node can be instantiated, because the exported scenes have its spawner and its scene.
+    pub(crate) fn can_spawn(&self, origin: Origin) -> bool {
+        let Origin::Scene { spawner, scene } = origin else {
+            return true;
+        };
+        self.spawners
+            .get(&spawner.spawner)
+            .is_some_and(|scenes| scene == u16::MAX || usize::from(scene) < scenes.len())
+    }
+
     fn spawnable(&self, spawner: NodeId, scene: u16) -> Option<&[NodeRules]> {
         let scenes = self.spawners.get(&spawner)?;
         scenes.get(usize::from(scene))?.as_deref()

@@ -1,0 +1,493 @@
+//! The leader's decisions that concern other rooms: their messages, and the requests that wait for
+//! the locks of their transactions.
+
+use synced_protocol::{
+    hlc::HlcTimestamp,
+    id::{ClientSeq, PlayerId, ServerId},
+    intent::{Abort, Intent, MessageBody, Outcome, Record, TransactionMessage},
+    limits::TRANSACTION_TIME_MAX,
+    message::Change,
+    mutation::{Rejection, Transaction},
+    replica::LeaderReply,
+    room_part::RoomFault,
+    time::Micros,
+};
+use synced_world::Blocker;
+
+use super::{
+    LeaderState,
+    waiting::{Request, Waiter},
+};
+use crate::{
+    cluster::outbox::Route,
+    room::{
+        context::LeaderContext,
+        transactions::{
+            Obstacle,
+            participant::{self, VoteRequest},
+            proposal,
+        },
+    },
+};
+
+/// The interval at which a leader with transactions or waiting requests looks at their timeouts.
+const REVIEW_INTERVAL: Micros = Micros::from_millis(50);
+/// How long a join waits for what its player has seen in other rooms.
+pub(super) const JOIN_WAIT_MAX: Micros = Micros::from_secs(1);
+/// A participant stops waiting this long before the deadline, so that its reason arrives in time.
+const VOTE_MARGIN: Micros = Micros::from_millis(250);
+/// How long a room that is about to close refuses intents.
+const SEAL_TIME: Micros = Micros::from_secs(4);
+/// The number of requests to yield that are remembered. One can overtake its transaction.
+const YIELDS_MAX: usize = 64;
+
+// Messages and commits.
+impl LeaderState {
+    pub(in crate::room) fn on_transaction_message(
+        &mut self,
+        message: TransactionMessage,
+        context: &mut LeaderContext<'_, '_>,
+    ) {
+        let TransactionMessage {
+            id,
+            from,
+            reply_to,
+            body,
+        } = message;
+        match body {
+            MessageBody::Prepare { part, rooms } => match self.waiting.vote_request(id) {
+                Some(waiter) => {
+                    if let Some(holder) = waiter.holder {
+                        participant::ask_to_yield(id, holder, context);
+                    }
+                }
+                None => {
+                    let time_left = id.deadline().since(context.session_time() + VOTE_MARGIN);
+                    self.submit(
+                        Request::Vote(VoteRequest {
+                            id,
+                            coordinator: reply_to,
+                            part,
+                            rooms,
+                        }),
+                        time_left,
+                        context,
+                    );
+                }
+            },
+            MessageBody::Resolve { is_committed } => {
+                self.waiting.drop_vote_request(id);
+                participant::resolve(id, is_committed, context);
+            }
+            MessageBody::Yield if self.waiting.drop_vote_request(id) => {
+                context.append_record(Record::Prevent {
+                    id,
+                    reason: Rejection::Room(RoomFault::Conflict),
+                })
+            }
+            MessageBody::Yield => {
+                self.yielding.truncate(YIELDS_MAX);
+                self.yielding.push_front(id);
+            }
+            MessageBody::Vote(vote) => self.coordinator.on_vote(id, from, vote, context),
+            MessageBody::Stored(copy) => self.coordinator.on_stored(id, from, copy, context),
+            MessageBody::Resolved => self.coordinator.on_participant_resolved(id, from),
+            MessageBody::Inquire => self.coordinator.on_inquiry(id, from, context),
+            MessageBody::Appended(_) => {}
+        }
+        self.continue_transactions(context);
+    }
+
+    /// Takes the step that follows a committed record.
+    pub(in crate::room) fn on_record(
+        &mut self,
+        record: &Record,
+        context: &mut LeaderContext<'_, '_>,
+    ) {
+        let own = context.io.cluster.id();
+        match *record {
+            Record::Prepare(Intent { id, .. }) if id.home == own => {
+                self.coordinator.commit_if_complete(id, context)
+            }
+            Record::Prepare(Intent { id, .. }) | Record::Prevent { id, .. } => {
+                _ = participant::send_vote(id, context)
+            }
+            Record::Resolve { id, ref outcome } => {
+                let is_committed = matches!(outcome, Outcome::Committed { .. });
+                if id.home == own {
+                    self.coordinator.on_resolved(id, is_committed, context);
+                } else if is_committed {
+                    context.io.cluster.send_to_room(
+                        id.home,
+                        Route::Leader,
+                        id,
+                        MessageBody::Resolved,
+                    );
+                    self.claim_reservations(context);
+                }
+            }
+            Record::Refuse { .. } | Record::Forget(_) | Record::Claim(_) | Record::Seal(_) => {}
+        }
+        self.continue_transactions(context);
+    }
+
+    /// Repeats the messages and ends the waits that are due.
+    pub(super) fn review_transactions(&mut self, context: &mut LeaderContext<'_, '_>) {
+        if self.review_at.take_if(|at| *at <= context.io.now).is_some() {
+            context.log.speculate(context.world, context.io);
+            self.coordinator.run_timers(context);
+            participant::inquire(context);
+            self.claim_reservations(context);
+            self.continue_transactions(context);
+        }
+    }
+
+    /// Reports new decisions, and tries the requests whose locks were released.
+    fn continue_transactions(&mut self, context: &mut LeaderContext<'_, '_>) {
+        while let Some((player, seq)) = self.coordinator.poll_decided() {
+            if let Some(server) = self.registry.server_of(player) {
+                self.reply(server, LeaderReply::Decided { player, seq }, context.io);
+            }
+        }
+        for (waiter, bytes) in self.waiting.take() {
+            let is_held = context.io.now < waiter.until
+                && waiter
+                    .holder
+                    .is_some_and(|holder| context.latest().intents().get(holder).is_some());
+            if let Some(waiter) = if is_held {
+                Some(waiter)
+            } else {
+                self.attempt(waiter, context)
+            } {
+                self.waiting.push_charged((waiter, bytes));
+            }
+        }
+        self.schedule_review(context);
+    }
+
+    fn schedule_review(&mut self, context: &LeaderContext<'_, '_>) {
+        if !(self.coordinator.is_idle()
+            && self.waiting.is_empty()
+            && context.latest().intents().is_idle())
+        {
+            self.review_at
+                .get_or_insert(context.io.now + REVIEW_INTERVAL);
+        }
+    }
+
+    /// Gives the players who have joined the nodes that are reserved for them.
+    pub(super) fn claim_reservations(&self, context: &mut LeaderContext<'_, '_>) {
+        let identities = context
+            .latest()
+            .intents()
+            .reserved_for(context.session_time());
+        let players: Vec<_> = identities
+            .filter_map(|identity| self.registry.find_identity(identity))
+            .collect();
+        for (player, _) in players {
+            context.append_record(Record::Claim(player));
+        }
+    }
+
+    /// Stops the room from taking part in new transactions. Returns the end of the seal if the
+    /// room can be closed.
+    pub(in crate::room) fn seal(&mut self, context: &mut LeaderContext<'_, '_>) -> Option<Micros> {
+        let (now, half) = (context.session_time(), Micros(SEAL_TIME.0 / 2));
+        if self.sealed_until < now + half {
+            self.sealed_until = now + SEAL_TIME;
+            context.append_record(Record::Seal(self.sealed_until));
+        }
+        let intents = context.world.intents();
+        Some(intents.sealed_until()).filter(|until| intents.is_idle() && now < *until)
+    }
+}
+
+// Requests that may have to wait.
+impl LeaderState {
+    /// Appends the transactions of the operator or of an update, each once its nodes are free.
+    pub(in crate::room) fn append_as_server(
+        &mut self,
+        transactions: impl IntoIterator<Item = Transaction>,
+        context: &mut LeaderContext<'_, '_>,
+    ) {
+        for transaction in transactions {
+            self.submit(Request::Server(transaction), Micros::ZERO, context);
+        }
+    }
+
+    /// Appends the reactions of the game's rules to a committed transaction.
+    pub(in crate::room) fn react(
+        &mut self,
+        player: PlayerId,
+        transaction: &Transaction,
+        context: &mut LeaderContext<'_, '_>,
+    ) {
+        if let Err(blocker) = react(player, transaction, context) {
+            self.wait(
+                Waiter {
+                    request: Request::Reaction(player, transaction.clone()),
+                    holder: blocker.holder,
+                    until: context.io.now + TRANSACTION_TIME_MAX,
+                },
+                context,
+            );
+        }
+    }
+
+    /// Appends the periodic changes of the game's rules.
+    pub(in crate::room) fn tick_rules(&mut self, context: &mut LeaderContext<'_, '_>) {
+        if !self.waiting.has_tick() {
+            self.submit(Request::Tick, Micros::ZERO, context);
+        }
+    }
+
+    /// Handles a request now, or lets it wait for at most `time`. The server's own requests wait
+    /// for as long as it takes.
+    pub(super) fn submit(
+        &mut self,
+        request: Request,
+        time: Micros,
+        context: &mut LeaderContext<'_, '_>,
+    ) {
+        if let Some(waiter) = self.attempt(
+            Waiter {
+                request,
+                holder: None,
+                until: context.io.now + time,
+            },
+            context,
+        ) {
+            self.wait(waiter, context);
+        }
+        self.schedule_review(context);
+    }
+
+    fn wait(&mut self, waiter: Waiter, context: &mut LeaderContext<'_, '_>) {
+        match waiter.request {
+            ref request if self.waiting.has_space_for(request) => self.waiting.push(waiter),
+            Request::Proposal {
+                from, player, seq, ..
+            } => self.refuse(from, (player, seq), Rejection::TooMany, context),
+            Request::Vote(VoteRequest { id, .. }) => context.append_record(Record::Prevent {
+                id,
+                reason: Rejection::TooMany,
+            }),
+            Request::Join(from, request) => self.decide(from, request, context),
+            Request::Server(_) | Request::Reaction(..) | Request::Tick => tracing::warn!(
+                "a change by the server was dropped, because too many changes wait for locked nodes"
+            ),
+        }
+        self.schedule_review(context);
+    }
+
+    /// Tries a request. Returns it if it must go on waiting.
+    fn attempt(
+        &mut self,
+        Waiter {
+            mut request, until, ..
+        }: Waiter,
+        context: &mut LeaderContext<'_, '_>,
+    ) -> Option<Waiter> {
+        let may_wait = context.io.now < until;
+        let blocker = match &mut request {
+            Request::Proposal {
+                from,
+                player,
+                seq,
+                transaction,
+            } => self.attempt_proposal(*from, (*player, *seq), transaction, may_wait, context),
+            Request::Vote(request) => self.attempt_vote(request, may_wait, context),
+            Request::Join(_, join) if may_wait && is_behind(join.seen(), context) => Err(None),
+            Request::Join(from, join) => {
+                self.decide(*from, join.clone(), context);
+                Ok(())
+            }
+            Request::Server(transaction) => {
+                append_unless_locked(vec![transaction.clone()], context).map_err(Some)
+            }
+            Request::Reaction(player, transaction) => {
+                react(*player, transaction, context).map_err(Some)
+            }
+            Request::Tick => {
+                let session_time = context.session_time();
+                let actions = context
+                    .rules
+                    .tick(context.log.latest_world(context.world), session_time);
+                append_unless_locked(actions, context).map_err(Some)
+            }
+        }
+        .err()?;
+        // A request without a deadline is tried again once its lock is released.
+        let until = if may_wait {
+            until
+        } else {
+            context.io.now + TRANSACTION_TIME_MAX
+        };
+        Some(Waiter {
+            request,
+            holder: blocker.and_then(|blocker| blocker.holder),
+            until,
+        })
+    }
+
+    fn attempt_proposal(
+        &mut self,
+        from: ServerId,
+        (player, seq): (PlayerId, ClientSeq),
+        transaction: &mut Transaction,
+        may_wait: bool,
+        context: &mut LeaderContext<'_, '_>,
+    ) -> Result<(), Option<Blocker>> {
+        // A player's proposals enter the log in their order.
+        if self.waiting.has_proposals_of(player) {
+            return Err(None);
+        }
+        if self
+            .sequences
+            .get(&player)
+            .is_none_or(|sequence| seq <= sequence.appended)
+        {
+            return Ok(());
+        }
+        if !transaction.is_between_rooms() {
+            match blocker(player, transaction, context) {
+                Some(blocker) if may_wait => return Err(Some(blocker)),
+                Some(blocker) => self.refuse(
+                    from,
+                    (player, seq),
+                    Rejection::Locked(blocker.node),
+                    context,
+                ),
+                None => self.admit(from, (player, seq), std::mem::take(transaction), context),
+            }
+            return Ok(());
+        }
+        let begun = proposal::intent_for(player, seq, transaction, context)
+            .and_then(|intent| self.coordinator.begin(intent, context));
+        let abort = match begun {
+            Ok(()) => None,
+            Err(Obstacle::Wait(blocker)) if may_wait => return Err(blocker),
+            Err(Obstacle::Wait(blocker)) => Some(Abort {
+                part: None,
+                reason: reason_for_timeout(blocker),
+            }),
+            Err(Obstacle::Refused(abort)) => Some(abort),
+        };
+        // The log keeps one transaction per player, which must remain the undecided one.
+        if let Some(abort) = abort
+            && matches!(context.latest().intents().last_of(player), Some((_, None)))
+        {
+            self.refuse(from, (player, seq), abort.reason, context);
+            return Ok(());
+        }
+        if let Some(abort) = abort {
+            context.append_record(Record::Refuse { player, seq, abort });
+        }
+        self.sequences
+            .entry(player)
+            .and_modify(|sequence| sequence.appended = seq);
+        Ok(())
+    }
+
+    fn attempt_vote(
+        &self,
+        request: &VoteRequest,
+        may_wait: bool,
+        context: &mut LeaderContext<'_, '_>,
+    ) -> Result<(), Option<Blocker>> {
+        let (id, part) = (request.id, &request.part);
+        let is_present = part
+            .follower
+            .is_some_and(|identity| self.registry.find_identity(identity).is_some());
+        let seats_left = self.seats_left(part.follower, context).checked_sub(1);
+        let has_slot = is_present
+            || seats_left.is_some_and(|left| {
+                part.follower.is_none() || self.is_fair(part.rights.network, left)
+            });
+        let reason = match participant::prepare(request, has_slot, context) {
+            Ok(()) => return Ok(()),
+            Err(Obstacle::Wait(Some(_))) if self.yielding.contains(&id) => {
+                Rejection::Room(RoomFault::Conflict)
+            }
+            Err(Obstacle::Wait(blocker)) if may_wait => {
+                if let Some(holder) = blocker.and_then(|blocker| blocker.holder) {
+                    participant::ask_to_yield(id, holder, context);
+                }
+                return Err(blocker);
+            }
+            Err(Obstacle::Wait(blocker)) => reason_for_timeout(blocker),
+            Err(Obstacle::Refused(reason)) => reason,
+        };
+        context.append_record(Record::Prevent { id, reason });
+        Ok(())
+    }
+}
+
+fn reason_for_timeout(blocker: Option<Blocker>) -> Rejection {
+    blocker.map_or(Rejection::Room(RoomFault::Unavailable), |blocker| {
+        Rejection::Locked(blocker.node)
+    })
+}
+
+/// Returns the lock that a transaction in this room has to wait for.
+fn blocker(
+    player: PlayerId,
+    transaction: &Transaction,
+    context: &mut LeaderContext<'_, '_>,
+) -> Option<Blocker> {
+    let session_time = context.session_time();
+    let world = context
+        .log
+        .speculative_world()
+        .filter(|world| world.intents().has_locks())?;
+    world.blocker(session_time, &world.rights(player)?, transaction)
+}
+
+fn react(
+    player: PlayerId,
+    transaction: &Transaction,
+    context: &mut LeaderContext<'_, '_>,
+) -> Result<(), Blocker> {
+    let reactions = context.rules.react(
+        context.io.now,
+        context.log.latest_world(context.world),
+        player,
+        transaction,
+    );
+    append_unless_locked(reactions, context)
+}
+
+/// Appends all of the server's transactions, or none.
+fn append_unless_locked(
+    transactions: Vec<Transaction>,
+    context: &mut LeaderContext<'_, '_>,
+) -> Result<(), Blocker> {
+    if let Some(blocker) = transactions
+        .iter()
+        .find_map(|transaction| blocker(PlayerId::SERVER, transaction, context))
+    {
+        return Err(blocker);
+    }
+    for transaction in transactions {
+        context.append(Change::Transaction {
+            player: PlayerId::SERVER,
+            seq: ClientSeq::default(),
+            transaction,
+        });
+    }
+    Ok(())
+}
+
+/// Whether a join would be ordered before something that its player has seen. The leader waits
+/// instead of adopting the timestamp, because a client could otherwise advance all clocks.
+fn is_behind(seen: HlcTimestamp, context: &mut LeaderContext<'_, '_>) -> bool {
+    let now = context.io.cluster.stamp(context.io.now);
+    let is_plausible = seen.physical() < now.physical() + JOIN_WAIT_MAX;
+    is_plausible
+        && (now <= seen
+            || context
+                .latest()
+                .intents()
+                .open()
+                .any(|intent| intent.id.started <= seen))
+}

@@ -1,0 +1,166 @@
+//! The requests that wait for locked nodes, in the order of their arrival.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use synced_protocol::{
+    id::{ClientSeq, PlayerId, ServerId},
+    intent::TransactionId,
+    mutation::Transaction,
+    replica::LeaderRequest,
+    room_part::Operation,
+    time::Micros,
+};
+
+use crate::{config::APPEND_QUEUE_MEMORY_BYTES_MAX, room::transactions::participant::VoteRequest};
+
+/// The memory that any waiting request is charged, in bytes. It limits their number to 16,384.
+const REQUEST_BYTES_MIN: usize = 4_096;
+/// The maximum memory of one player's waiting proposals, in bytes.
+const PLAYER_BYTES_MAX: usize = 2 << 20;
+
+#[derive(Debug)]
+pub(super) enum Request {
+    Proposal {
+        from: ServerId,
+        player: PlayerId,
+        seq: ClientSeq,
+        transaction: Transaction,
+    },
+    Vote(VoteRequest),
+    /// A join that must follow what its player has seen in other rooms.
+    Join(ServerId, LeaderRequest),
+    /// A transaction of the operator, or an update of the world.
+    Server(Transaction),
+    /// The rules run again, because their changes were computed from values that may change.
+    Reaction(PlayerId, Transaction),
+    Tick,
+}
+
+impl Request {
+    const fn proposer(&self) -> Option<PlayerId> {
+        match self {
+            Self::Proposal { player, .. } => Some(*player),
+            _ => None,
+        }
+    }
+
+    fn memory_bytes(&self) -> usize {
+        REQUEST_BYTES_MIN.max(match self {
+            Self::Proposal { transaction, .. }
+            | Self::Server(transaction)
+            | Self::Reaction(_, transaction) => transaction.memory_bytes(),
+            Self::Vote(VoteRequest { part, .. }) => {
+                let nodes = part.scenes.iter().flat_map(|scene| &scene.nodes);
+                nodes
+                    .map(|node| node.spawn.memory_bytes())
+                    .chain(part.operations.iter().map(Operation::memory_bytes))
+                    .sum()
+            }
+            Self::Join(..) | Self::Tick => 0,
+        })
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Waiter {
+    pub(super) request: Request,
+    /// The transaction whose lock the request needs. Without one, the request is tried each time.
+    pub(super) holder: Option<TransactionId>,
+    /// The local time at which the request stops waiting.
+    pub(super) until: Micros,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct WaitList {
+    waiters: VecDeque<(Waiter, usize)>,
+    bytes: usize,
+    /// The memory of each player's proposals.
+    players: BTreeMap<PlayerId, usize>,
+}
+
+impl WaitList {
+    pub(super) fn is_empty(&self) -> bool {
+        self.waiters.is_empty()
+    }
+
+    pub(super) fn has_proposals_of(&self, player: PlayerId) -> bool {
+        self.players.contains_key(&player)
+    }
+
+    pub(super) fn has_tick(&self) -> bool {
+        self.waiters
+            .iter()
+            .any(|(waiter, _)| matches!(waiter.request, Request::Tick))
+    }
+
+    /// Whether a new request may wait.
+    pub(super) fn has_space_for(&self, request: &Request) -> bool {
+        let own = request
+            .proposer()
+            .and_then(|player| self.players.get(&player));
+        self.bytes < APPEND_QUEUE_MEMORY_BYTES_MAX
+            && own.is_none_or(|bytes| *bytes < PLAYER_BYTES_MAX)
+    }
+
+    pub(super) fn push(&mut self, waiter: Waiter) {
+        let bytes = waiter.request.memory_bytes();
+        self.push_charged((waiter, bytes));
+    }
+
+    /// Adds a waiter from [`Self::take`] again.
+    pub(super) fn push_charged(&mut self, (waiter, bytes): (Waiter, usize)) {
+        self.bytes += bytes;
+        if let Some(player) = waiter.request.proposer() {
+            *self.players.entry(player).or_default() += bytes;
+        }
+        self.waiters.push_back((waiter, bytes));
+    }
+
+    /// Removes all waiters, and returns each with its memory in bytes.
+    pub(super) fn take(&mut self) -> VecDeque<(Waiter, usize)> {
+        std::mem::take(self).waiters
+    }
+
+    /// Drops the proposals that a player's server has begun to send again.
+    pub(super) fn drop_proposals_from(&mut self, proposer: PlayerId, first: ClientSeq) {
+        let is_resent = |request: &Request| matches!(*request, Request::Proposal { player, seq, .. } if player == proposer && seq >= first);
+        if self
+            .waiters
+            .iter()
+            .any(|(waiter, _)| is_resent(&waiter.request))
+        {
+            self.remove(is_resent);
+        }
+    }
+
+    /// Returns the waiting request for a vote.
+    pub(super) fn vote_request(&self, id: TransactionId) -> Option<&Waiter> {
+        self.waiters
+            .iter()
+            .map(|(waiter, _)| waiter)
+            .find(|waiter| is_vote_on(&waiter.request, id))
+    }
+
+    /// Drops the request for a vote. Returns `false` if none is waiting.
+    pub(super) fn drop_vote_request(&mut self, id: TransactionId) -> bool {
+        let is_waiting = self.vote_request(id).is_some();
+        if is_waiting {
+            self.remove(|request| is_vote_on(request, id));
+        }
+        is_waiting
+    }
+
+    fn remove(&mut self, is_removed: impl Fn(&Request) -> bool) {
+        for charged in self
+            .take()
+            .into_iter()
+            .filter(|(waiter, _)| !is_removed(&waiter.request))
+        {
+            self.push_charged(charged);
+        }
+    }
+}
+
+fn is_vote_on(request: &Request, id: TransactionId) -> bool {
+    matches!(request, Request::Vote(request) if request.id == id)
+}

@@ -1,0 +1,139 @@
+//! Checks that a player could join the rooms that its transaction names.
+
+use synced_protocol::{
+    id::GroupId,
+    message::{SignedToken, TokenFault},
+    room::RoomRefusal,
+    room_part::{RoomFault, RoomPart},
+};
+use synced_world::Player;
+
+use super::Obstacle;
+use crate::{
+    directory::{
+        self,
+        change::DirectoryChange,
+        record::{GameReach, RoomRecord},
+    },
+    gateway::{
+        admission::{Grant, TokenVerdict},
+        attempts::{Attempt, Requesters},
+    },
+    room::{io::RoomIo, players::access::check_access},
+};
+
+/// Returns the claims of the token that a player presents now. The token of its join is not kept,
+/// and may have expired.
+pub(super) fn verify(
+    token: &SignedToken,
+    player: &Player,
+    io: &mut RoomIo<'_>,
+) -> Result<Grant, Obstacle<RoomFault>> {
+    if !io.config.rooms.is_enabled {
+        return Err(RoomFault::Refused(RoomRefusal::Disabled).into());
+    }
+    let grant = match io.gateway.port_mut().admission_mut().verify(&token.0, None) {
+        TokenVerdict::Valid(grant) => *grant,
+        TokenVerdict::Refused { fault, .. } => return Err(RoomFault::Token(fault).into()),
+        TokenVerdict::Undecided => return Err(Obstacle::Wait(None)),
+    };
+    let account = grant.admission.map(|admission| admission.account);
+    if account != player.admission().map(|admission| admission.account) {
+        return Err(RoomFault::Token(TokenFault::Invalid).into());
+    }
+    match io
+        .gateway
+        .port()
+        .bans()
+        .find(io.cluster.session_time(io.now), account, player.network())
+    {
+        Some(_) => Err(RoomFault::Banned.into()),
+        None => Ok(grant),
+    }
+}
+
+/// Returns the room that a part names, which may be the player's own.
+pub(super) fn find_room(
+    part: &RoomPart,
+    player: &Player,
+    grant: &Grant,
+    io: &mut RoomIo<'_>,
+) -> Result<GroupId, Obstacle<RoomFault>> {
+    let who = Requesters::new(
+        grant.admission.map(|admission| admission.account),
+        player.network(),
+    );
+    let reach = GameReach::new(io.game(), io.config.games());
+    // A transaction must not be a cheaper way to guess codes than a join.
+    if !io
+        .gateway
+        .port_mut()
+        .attempts_mut()
+        .take(io.now, who, Attempt::Guess)
+    {
+        return Err(RoomFault::Refused(RoomRefusal::TooManyAttempts).into());
+    }
+    let room = look_up(&part.room, &reach, io)?;
+    let port = io.gateway.port_mut();
+    port.attempts_mut().refund(who, Attempt::Guess);
+    if room.id == io.cluster.id() {
+        return Ok(room.id);
+    }
+    let settings = room.settings.as_deref();
+    check_access(
+        &part.password.0,
+        player.key_hash(),
+        grant,
+        who,
+        settings,
+        io.now,
+        port,
+    )
+    .map_err(RoomFault::Refused)?;
+    if reach.can_upgrade(room) {
+        // Players may never join a shared room, so a transaction also brings it to a new version.
+        directory::submit(
+            io.now,
+            DirectoryChange::Upgrade {
+                room: room.id,
+                version: io.game().version.clone(),
+            },
+            io.cluster,
+        );
+        Err(Obstacle::Wait(None))
+    } else if settings.map_or(&io.config.game, |settings| &settings.game) != io.game() {
+        Err(RoomFault::OtherVersion.into())
+    } else if !room.has_quorum(|server| io.cluster.is_up(server)) {
+        Err(RoomFault::Unavailable.into())
+    } else {
+        Ok(room.id)
+    }
+}
+
+fn look_up<'a>(
+    name: &str,
+    reach: &GameReach,
+    io: &RoomIo<'a>,
+) -> Result<&'a RoomRecord, RoomFault> {
+    let (state, code) = (io.directory.state(), name.parse().ok());
+    let found = match name {
+        "default" => state.room(GroupId::DEFAULT_ROOM),
+        _ => code
+            .and_then(|code| state.by_code(code))
+            .or_else(|| state.by_name(name, reach)),
+    };
+    let is_visible = |room: &&RoomRecord| {
+        room.settings
+            .as_ref()
+            .map_or(&io.config.game, |settings| &settings.game)
+            .name
+            == io.game().name
+    };
+    found.filter(is_visible).ok_or_else(|| {
+        if code.is_some_and(|code| state.was_closed(code)) {
+            RoomFault::Refused(RoomRefusal::Closed)
+        } else {
+            RoomFault::Unknown
+        }
+    })
+}

@@ -1,0 +1,246 @@
+//! Votes on the transactions of other rooms' players, and follows their outcomes.
+//!
+//! A participant answers only from its committed log. An answer is then true even if it comes from
+//! a leader that has been deposed.
+
+use synced_protocol::{
+    id::{GroupId, LogIndex, PlayerId, ServerId},
+    intent::{
+        Abort, Intent, IntentCopy, LocalPart, MessageBody, Outcome, Record, RemotePart,
+        Reservation, RoomRole, TransactionId, Vote,
+    },
+    mutation::{Limit, Rejection, Transaction},
+    room_part::RoomFault,
+    time::Micros,
+};
+use synced_world::{add_operations, import_scenes};
+
+use super::{Obstacle, age};
+use crate::{
+    cluster::outbox::Route,
+    config::CommitProtocol,
+    room::{context::LeaderContext, log::AppendError},
+};
+
+/// The age of an intent at which the participant starts to ask the home for the outcome.
+const INQUIRY_AGE: Micros = Micros::from_millis(200);
+
+/// A coordinator's request for this room's vote.
+#[derive(Debug)]
+pub(in crate::room) struct VoteRequest {
+    pub(in crate::room) id: TransactionId,
+    pub(in crate::room) coordinator: ServerId,
+    pub(in crate::room) part: Box<RemotePart>,
+    pub(in crate::room) rooms: Vec<GroupId>,
+}
+
+/// Appends the intent, unless the room has voted. `has_slot` tells whether the visitor could join.
+pub(in crate::room) fn prepare(
+    request: &VoteRequest,
+    has_slot: bool,
+    context: &mut LeaderContext<'_, '_>,
+) -> Result<(), Obstacle<Rejection>> {
+    if send_vote(request.id, context) {
+        return Ok(());
+    }
+    if !context.log.speculate(context.world, context.io) {
+        return Err(Obstacle::Wait(None));
+    }
+    if context.latest().intents().get(request.id).is_some() {
+        return Ok(());
+    }
+    if !has_slot {
+        return Err(Rejection::Room(RoomFault::Full).into());
+    }
+    let intent = intent_for(request, context)?;
+    let index = context
+        .log
+        .append_intent(intent, context.world, context.io)
+        .map_err(|error| match error {
+            AppendError::Busy => Obstacle::Wait(None),
+            AppendError::TooLarge => Obstacle::Refused(Rejection::TooLarge(Limit::MutationBytes)),
+        })?;
+    ask_voters_to_report(request, index, context);
+    Ok(())
+}
+
+fn intent_for(
+    request: &VoteRequest,
+    context: &mut LeaderContext<'_, '_>,
+) -> Result<Intent, Obstacle<Rejection>> {
+    let RemotePart {
+        rights,
+        follower,
+        operations,
+        scenes,
+        ..
+    } = &*request.part;
+    let (now, session_time) = (context.io.now, context.session_time());
+    let world = context
+        .log
+        .speculative_world()
+        .ok_or(Obstacle::Wait(None))?;
+    let mut transaction = Transaction::default();
+    let arrivals = add_operations(world, operations, &mut transaction)
+        .and_then(|()| import_scenes(world, scenes, &mut transaction));
+    if let Some(blocker) = world.blocker(session_time, rights, &transaction) {
+        return Err(Obstacle::Wait(Some(blocker)));
+    }
+    let arrivals = arrivals?;
+    if let Some(rules) = context.rules.scene_rules()
+        && let Some((index, _)) = (0..).zip(scenes).find(|(_, scene)| {
+            !scene
+                .nodes
+                .iter()
+                .all(|node| rules.can_spawn(node.spawn.origin))
+        })
+    {
+        return Err(Rejection::Room(RoomFault::CannotSpawn(index)).into());
+    }
+    if !transaction.steps.is_empty() {
+        world.with_visitor(rights, |world| {
+            context
+                .rules
+                .admit(now, world, 0, PlayerId::VISITOR, &mut transaction)
+        })?;
+    }
+    let reservation = follower.map(|identity| Reservation {
+        identity,
+        nodes: arrivals.owned,
+    });
+    Ok(Intent {
+        id: request.id,
+        part: LocalPart {
+            rights: rights.clone(),
+            transaction,
+        },
+        role: RoomRole::Participant {
+            rooms: request.rooms.clone(),
+            arrived: arrivals.roots,
+            reservation,
+        },
+    })
+}
+
+/// Lets the voters tell the coordinator that they hold a vote for yes. That saves the message delay
+/// from them to this leader, which is not needed if the coordinator is on this server.
+fn ask_voters_to_report(
+    request: &VoteRequest,
+    index: LogIndex,
+    context: &mut LeaderContext<'_, '_>,
+) {
+    let Some(Vote::Yes(arrived)) = context.latest().intents().vote(request.id) else {
+        return;
+    };
+    let cluster = &mut *context.io.cluster;
+    let (members, term) = (cluster.membership().members(), cluster.membership().term());
+    if context.io.config.rooms.commit_protocol == CommitProtocol::Parallel
+        && members.are_settled()
+        && members.voters.len() > 1
+        && request.coordinator != cluster.replica().server()
+    {
+        let quorum = (members.voters.len() / 2 + 1) as u8;
+        for replica in members.voters.clone() {
+            cluster.ask_to_report(
+                request.id,
+                request.coordinator,
+                IntentCopy {
+                    replica,
+                    term,
+                    index,
+                    quorum,
+                    arrived: arrived.clone(),
+                },
+            );
+        }
+    }
+}
+
+/// Sends the committed vote to the home. Returns `false` if there is none.
+pub(in crate::room) fn send_vote(id: TransactionId, context: &mut LeaderContext<'_, '_>) -> bool {
+    let vote = context.world.intents().vote(id);
+    vote.map(|vote| {
+        context
+            .io
+            .cluster
+            .send_to_room(id.home, Route::Leader, id, MessageBody::Vote(vote))
+    })
+    .is_some()
+}
+
+/// Appends the outcome that the home has logged.
+pub(in crate::room) fn resolve(
+    id: TransactionId,
+    is_committed: bool,
+    context: &mut LeaderContext<'_, '_>,
+) {
+    let is_open = context.latest().intents().get(id).is_some();
+    let is_appended = !is_open && context.world.intents().get(id).is_some();
+    // A commit is appended even without an intent. The home forgets the transaction once it has the
+    // answer, and a deposed leader, which may lack the intent, cannot commit the entry.
+    if is_committed && !is_appended {
+        context.append_record(Record::Resolve {
+            id,
+            outcome: Outcome::Committed {
+                arrived: Vec::new(),
+            },
+        });
+    } else if is_open {
+        let abort = Abort {
+            part: None,
+            reason: Rejection::Room(RoomFault::Unavailable),
+        };
+        context.append_record(Record::Resolve {
+            id,
+            outcome: Outcome::Aborted(abort),
+        });
+    }
+}
+
+/// Tells a younger transaction that holds a lock here not to wait in its other rooms. Every cycle
+/// of waiting transactions has such a pair, so no cycle lasts.
+pub(in crate::room) fn ask_to_yield(
+    waiting: TransactionId,
+    holder: TransactionId,
+    context: &mut LeaderContext<'_, '_>,
+) {
+    let rooms = context
+        .latest()
+        .intents()
+        .get(holder)
+        .filter(|_| waiting < holder)
+        .map(Intent::participants);
+    for room in rooms.into_iter().flatten() {
+        if room != context.io.cluster.id() {
+            context
+                .io
+                .cluster
+                .send_to_room(room, Route::Leader, holder, MessageBody::Yield);
+        }
+    }
+}
+
+/// Asks for the outcomes that are overdue. That also loads the home, and makes it elect a leader.
+pub(in crate::room) fn inquire(context: &mut LeaderContext<'_, '_>) {
+    let (world, own, session_time) = (
+        context.world,
+        context.io.cluster.id(),
+        context.session_time(),
+    );
+    for id in world
+        .intents()
+        .open()
+        .map(|intent| intent.id)
+        .filter(|id| id.home != own && age(*id, session_time) > INQUIRY_AGE)
+    {
+        // A room is closed only after its commits are resolved, or after it has lost its quorum.
+        if context.io.directory.state().was_removed(id.home) {
+            resolve(id, false, context);
+        } else {
+            context
+                .io
+                .cluster
+                .send_to_room(id.home, Route::AnyMember, id, MessageBody::Inquire);
+        }
+    }
+}

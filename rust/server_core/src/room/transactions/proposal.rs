@@ -1,0 +1,201 @@
+//! Turns a player's proposal into the home's intent, which contains the parts of all rooms.
+
+use synced_protocol::{
+    id::{ClientSeq, GroupId, PlayerId},
+    intent::{
+        Abort, ExportedScene, Intent, LocalPart, RemotePart, Rights, RoomRole, TransactionId,
+    },
+    limits::{MAX_MUTATION_MEMORY_BYTES, MAX_TRANSACTION_ROOMS},
+    mutation::{Limit, Mutation, Rejection, Transaction},
+    room_part::{RoomFault, RoomPart},
+};
+use synced_world::{Blocker, World, add_operations, export_scenes};
+
+use super::{Obstacle, access};
+use crate::room::context::LeaderContext;
+
+/// A part with the room that it names.
+#[derive(Debug, Clone, Copy)]
+struct Addressed<'a> {
+    index: u8,
+    room: GroupId,
+    part: &'a RoomPart,
+}
+
+/// Checks a proposal against the access to its rooms, the home's locks and the home's rules.
+pub(in crate::room) fn intent_for(
+    player: PlayerId,
+    seq: ClientSeq,
+    proposal: &Transaction,
+    context: &mut LeaderContext<'_, '_>,
+) -> Result<Intent, Obstacle<Abort>> {
+    if !context.log.speculate(context.world, context.io) {
+        return Err(Obstacle::Wait(None));
+    }
+    let world = context.latest();
+    if let Some(previous) = world
+        .intents()
+        .open()
+        .find(|intent| intent.part.rights.player == player)
+    {
+        return Err(Obstacle::Wait(Some(Blocker {
+            node: previous.part.transaction.first_node().unwrap_or_default(),
+            holder: Some(previous.id),
+        })));
+    }
+    let (known, rights) = world
+        .player(player)
+        .cloned()
+        .zip(world.rights(player))
+        .ok_or(at_home(Rejection::PlayerMissing(player)))?;
+    let (mut transaction, parts) = split(proposal).map_err(at_home)?;
+
+    let grant = access::verify(&parts[0].token, &known, context.io)
+        .map_err(|obstacle| in_part(0, obstacle))?;
+    let mut addressed: Vec<Addressed<'_>> = Vec::with_capacity(parts.len());
+    for (index, part) in (0..).zip(parts) {
+        let room = access::find_room(part, &known, &grant, context.io)
+            .map_err(|obstacle| in_part(index, obstacle))?;
+        let is_moving = part.is_destination || !part.transfers.is_empty();
+        if addressed.iter().any(|other| other.room == room)
+            || room == context.io.cluster.id() && is_moving
+        {
+            return Err(in_part(index, RoomFault::SameRoom.into()));
+        }
+        addressed.push(Addressed { index, room, part });
+    }
+    let own = addressed
+        .extract_if(.., |it| it.room == context.io.cluster.id())
+        .next();
+    if addressed.len() >= MAX_TRANSACTION_ROOMS {
+        return Err(at_home(Rejection::Room(RoomFault::TooManyRooms)).into());
+    }
+
+    let (now, session_time) = (context.io.now, context.session_time());
+    let world = context
+        .log
+        .speculative_world()
+        .ok_or(Obstacle::Wait(None))?;
+    let evaluated = own.map_or(Ok(()), |own| {
+        add_operations(world, &own.part.operations, &mut transaction).map_err(|reason| Abort {
+            part: Some(own.index),
+            reason,
+        })
+    });
+    let steps = transaction.steps.len();
+    let transfers = addressed.iter().flat_map(|it| &it.part.transfers);
+    transaction
+        .steps
+        .extend(transfers.map(|transfer| Mutation::Despawn {
+            node: transfer.node,
+        }));
+    if let Some(blocker) = world.blocker(session_time, &rights, &transaction) {
+        return Err(Obstacle::Wait(Some(blocker)));
+    }
+    evaluated?;
+    // The rules see a transfer as a despawn. They run first, because they may change the values
+    // that travel.
+    if !transaction.steps.is_empty() {
+        context
+            .rules
+            .admit(now, world, 0, player, &mut transaction)
+            .map_err(at_home)?;
+    }
+    transaction.steps.truncate(steps);
+
+    let visitor = Rights {
+        player: PlayerId::VISITOR,
+        acts_as_server: false,
+        network: known.network(),
+        roles: grant.roles,
+    };
+    let mut parts = Vec::with_capacity(addressed.len());
+    for Addressed { index, room, part } in addressed {
+        let scenes = export(world, &rights, (index, part), &mut transaction)?;
+        let follower = known.identity().filter(|_| part.is_destination);
+        parts.push(RemotePart {
+            room,
+            index,
+            rights: visitor.clone(),
+            follower,
+            operations: part.operations.clone(),
+            scenes,
+        });
+    }
+    let exported = parts
+        .iter()
+        .flat_map(|part| &part.scenes)
+        .flat_map(|scene| &scene.nodes);
+    if proposal.memory_bytes()
+        + exported
+            .map(|node| node.spawn.memory_bytes())
+            .sum::<usize>()
+        > MAX_MUTATION_MEMORY_BYTES
+    {
+        return Err(at_home(Rejection::TooLarge(Limit::MutationBytes)).into());
+    }
+    let cluster = &mut *context.io.cluster;
+    Ok(Intent {
+        id: TransactionId {
+            started: cluster.stamp(now),
+            home: cluster.id(),
+            term: cluster.membership().term(),
+        },
+        part: LocalPart {
+            rights,
+            transaction,
+        },
+        role: RoomRole::Home { seq, parts },
+    })
+}
+
+/// Separates the home's guards and steps from the parts, of which there is at least one.
+fn split(proposal: &Transaction) -> Result<(Transaction, Vec<&RoomPart>), Rejection> {
+    let (mut steps, mut parts) = (Vec::new(), Vec::new());
+    for step in &proposal.steps {
+        match step {
+            Mutation::InRoom(part) => parts.push(&**part),
+            // These steps do not name the nodes that they need.
+            Mutation::Simulate { .. } | Mutation::EndScene { .. } | Mutation::Reshape(_) => {
+                return Err(Rejection::TooLarge(Limit::Steps));
+            }
+            step => steps.push(step.clone()),
+        }
+    }
+    if !(1..=MAX_TRANSACTION_ROOMS).contains(&parts.len()) {
+        return Err(Rejection::Room(RoomFault::TooManyRooms));
+    }
+    Ok((
+        Transaction {
+            guards: proposal.guards.clone(),
+            steps,
+        },
+        parts,
+    ))
+}
+
+fn export(
+    world: &mut World,
+    rights: &Rights,
+    (index, part): (u8, &RoomPart),
+    transaction: &mut Transaction,
+) -> Result<Vec<ExportedScene>, Abort> {
+    export_scenes(world, rights, &part.transfers, transaction).map_err(|reason| Abort {
+        part: matches!(reason, Rejection::Room(_)).then_some(index),
+        reason,
+    })
+}
+
+const fn at_home(reason: Rejection) -> Abort {
+    Abort { part: None, reason }
+}
+
+const fn in_part(index: u8, obstacle: Obstacle<RoomFault>) -> Obstacle<Abort> {
+    match obstacle {
+        Obstacle::Wait(blocker) => Obstacle::Wait(blocker),
+        Obstacle::Refused(fault) => Obstacle::Refused(Abort {
+            part: Some(index),
+            reason: Rejection::Room(fault),
+        }),
+    }
+}

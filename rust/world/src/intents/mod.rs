@@ -1,0 +1,387 @@
+//! The replicated state of a room's transactions with other rooms. Only servers have it.
+
+pub(crate) mod locks;
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use synced_protocol::{
+    id::{ClientSeq, GroupId, NodeId, PlayerId},
+    identity::PlayerIdentity,
+    intent::{Intent, Locks, Outcome, Reservation, RoomRole, StoredIntent, TransactionId, Vote},
+    limits::RESERVATION_TIME,
+    mutation::{Mutation, Rejection},
+    room_part::RoomFault,
+    time::Micros,
+};
+
+use crate::{leaky_bucket::TouchBucket, shares::Amount};
+
+/// The vote on a transaction that is over, or whose deadline has passed.
+const TOO_LATE: Rejection = Rejection::Room(RoomFault::Unavailable);
+
+/// A lock that another transaction has to wait for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Blocker {
+    /// The locked node.
+    pub node: NodeId,
+    /// The transaction that holds the lock, or `None` if the node is reserved for a player.
+    pub holder: Option<TransactionId>,
+}
+
+#[derive(Debug)]
+struct OpenIntent {
+    intent: Intent,
+    locks: Locks,
+    /// An upper bound on what the part adds to the world.
+    growth: Amount,
+}
+
+/// The intents of a room, and what it must remember of finished transactions. All times are
+/// session times.
+#[derive(Debug, Default, Clone)]
+pub struct Intents {
+    open: BTreeMap<TransactionId, Arc<OpenIntent>>,
+    /// An entry is dropped after its deadline, which then refuses the intent by itself.
+    finished: BTreeMap<TransactionId, Rejection>,
+    committed: BTreeMap<TransactionId, Vec<GroupId>>,
+    last: BTreeMap<PlayerId, (ClientSeq, Option<Outcome>)>,
+    /// The sorted nodes of each reservation, and its end.
+    reserved: BTreeMap<PlayerIdentity, (Vec<NodeId>, Micros)>,
+    horizon: Micros,
+    sealed_until: Micros,
+    last_spawn_counter: u32,
+    /// All visitors share one leaky bucket.
+    touched: TouchBucket,
+}
+
+impl Intents {
+    /// The intents that are not resolved, the oldest first.
+    pub fn open(&self) -> impl Iterator<Item = &Intent> {
+        self.open.values().map(|open| &open.intent)
+    }
+
+    /// Returns an intent that is not resolved.
+    #[must_use]
+    pub fn get(&self, id: TransactionId) -> Option<&Intent> {
+        self.open.get(&id).map(|open| &open.intent)
+    }
+
+    /// Returns this participant's vote, or `None` if it may still accept the intent. Once the
+    /// transaction is resolved here, the vote reads as no.
+    #[must_use]
+    pub fn vote(&self, id: TransactionId) -> Option<Vote> {
+        match self.get(id).map(|intent| &intent.role) {
+            Some(RoomRole::Participant { arrived, .. }) => Some(Vote::Yes(arrived.clone())),
+            Some(RoomRole::Home { .. }) => Some(Vote::Yes(Vec::new())),
+            None if self.horizon > id.deadline() => Some(Vote::No(TOO_LATE)),
+            None => self.finished.get(&id).copied().map(Vote::No),
+        }
+    }
+
+    /// The committed transactions of this home that a participant may not have resolved, each with
+    /// all of its participants.
+    pub fn committed(&self) -> impl Iterator<Item = (TransactionId, &[GroupId])> {
+        self.committed
+            .iter()
+            .map(|(id, rooms)| (*id, rooms.as_slice()))
+    }
+
+    /// Whether a transaction is among the [committed](Self::committed) ones.
+    #[must_use]
+    pub fn is_committed(&self, id: TransactionId) -> bool {
+        self.committed.contains_key(&id)
+    }
+
+    /// Returns a player's last transaction between rooms, and its outcome if it has one.
+    #[must_use]
+    pub fn last_of(&self, player: PlayerId) -> Option<(ClientSeq, Option<&Outcome>)> {
+        self.last
+            .get(&player)
+            .map(|(seq, outcome)| (*seq, outcome.as_ref()))
+    }
+
+    /// Whether no other room depends on this one.
+    #[must_use]
+    pub fn is_idle(&self) -> bool {
+        self.open.is_empty() && self.committed.is_empty()
+    }
+
+    /// Whether any node may be locked.
+    #[must_use]
+    pub fn has_locks(&self) -> bool {
+        !self.open.is_empty() || !self.reserved.is_empty()
+    }
+
+    /// Whether an open intent writes or despawns a node.
+    #[must_use]
+    pub fn will_change(&self, node: NodeId) -> bool {
+        self.open
+            .values()
+            .any(|open| open.locks.written.binary_search(&node).is_ok())
+    }
+
+    /// The time of the latest vote or outcome.
+    #[must_use]
+    pub const fn horizon(&self) -> Micros {
+        self.horizon
+    }
+
+    /// The time until which the room accepts no intents.
+    #[must_use]
+    pub const fn sealed_until(&self) -> Micros {
+        self.sealed_until
+    }
+
+    /// The players for whom a committed transaction has reserved a slot.
+    pub fn reserved_for(&self, now: Micros) -> impl Iterator<Item = PlayerIdentity> {
+        self.reserved
+            .iter()
+            .filter(move |(_, (_, until))| now < *until)
+            .map(|(identity, _)| *identity)
+    }
+
+    /// Like [`reserved_for`](Self::reserved_for), but includes undecided transactions.
+    pub fn expected_players(&self, now: Micros) -> impl Iterator<Item = PlayerIdentity> {
+        let undecided = self
+            .open()
+            .filter_map(|intent| Some(reservation_of(intent)?.identity));
+        self.reserved_for(now).chain(undecided)
+    }
+
+    /// Returns the items of a snapshot. There are none if the room has never had a record.
+    pub fn stored(&self) -> impl Iterator<Item = StoredIntent> {
+        let totals = (self.horizon.max(self.sealed_until) > Micros::ZERO
+            || self.last_spawn_counter > 0)
+            .then_some(StoredIntent::Totals {
+                horizon: self.horizon,
+                sealed_until: self.sealed_until,
+                last_spawn_counter: self.last_spawn_counter,
+                touched_until: self.touched.empty_at(),
+            });
+        let open = self
+            .open
+            .values()
+            .map(|open| StoredIntent::Open(Box::new(open.intent.clone()), open.locks.clone()));
+        let finished = self
+            .finished
+            .iter()
+            .map(|(id, reason)| StoredIntent::Finished(*id, *reason));
+        let committed = self
+            .committed()
+            .map(|(id, rooms)| StoredIntent::Committed(id, rooms.to_vec()));
+        let last = self
+            .last
+            .iter()
+            .map(|(player, (seq, outcome))| StoredIntent::Last(*player, *seq, outcome.clone()));
+        let reserved = self.reserved.iter().map(|(&identity, (nodes, until))| {
+            StoredIntent::Reserved(
+                Reservation {
+                    identity,
+                    nodes: nodes.clone(),
+                },
+                *until,
+            )
+        });
+        totals
+            .into_iter()
+            .chain(open)
+            .chain(finished)
+            .chain(committed)
+            .chain(last)
+            .chain(reserved)
+    }
+}
+
+fn reservation_of(intent: &Intent) -> Option<&Reservation> {
+    match &intent.role {
+        RoomRole::Participant { reservation, .. } => reservation.as_ref(),
+        RoomRole::Home { .. } => None,
+    }
+}
+
+// Locks.
+impl Intents {
+    pub(crate) fn blocker(&self, now: Micros, wanted: &Locks) -> Option<Blocker> {
+        let by_intent = self.open.iter().find_map(|(id, open)| {
+            Some(Blocker {
+                node: locks::conflict(&open.locks, wanted)?,
+                holder: Some(*id),
+            })
+        });
+        by_intent.or_else(|| {
+            let mut reserved = self.reserved.values().filter(|(_, until)| now < *until);
+            let node = reserved.find_map(|(nodes, _)| {
+                [&wanted.written, &wanted.moved]
+                    .into_iter()
+                    .find_map(|wanted| locks::common(nodes, wanted))
+            })?;
+            Some(Blocker { node, holder: None })
+        })
+    }
+
+    pub(crate) fn locked_nodes(&self) -> impl Iterator<Item = NodeId> {
+        self.open
+            .values()
+            .flat_map(|open| locks::nodes(&open.locks))
+    }
+
+    /// The space that the open intents may need.
+    pub(crate) fn growth(&self) -> Amount {
+        self.open
+            .values()
+            .fold(Amount::default(), |sum, open| sum.plus(open.growth))
+    }
+
+    pub(crate) const fn last_spawn_counter(&self) -> u32 {
+        self.last_spawn_counter
+    }
+
+    pub(crate) const fn touched(&self) -> TouchBucket {
+        self.touched
+    }
+
+    /// Returns the numbers that a replica's digest covers.
+    pub(crate) fn summary(&self) -> [u64; 7] {
+        [
+            self.horizon.0,
+            self.last_spawn_counter.into(),
+            self.open.len() as u64,
+            self.finished.len() as u64,
+            self.committed.len() as u64,
+            self.last.len() as u64,
+            self.reserved.len() as u64,
+        ]
+    }
+}
+
+/// Returns an upper bound on what an intent adds to the world. The memory cost of any step exceeds
+/// its encoded size.
+pub(crate) fn growth_of(intent: &Intent) -> Amount {
+    let transaction = &intent.part.transaction;
+    let nodes = transaction
+        .steps
+        .iter()
+        .filter(|step| matches!(step, Mutation::Spawn(_)))
+        .count();
+    Amount {
+        nodes,
+        bytes: transaction.memory_bytes(),
+        memory_bytes: transaction.memory_bytes(),
+    }
+}
+
+// Changes.
+impl Intents {
+    pub(crate) fn restore(&mut self, item: StoredIntent) {
+        match item {
+            StoredIntent::Totals {
+                horizon,
+                sealed_until,
+                last_spawn_counter,
+                touched_until,
+            } => {
+                (self.horizon, self.sealed_until) = (horizon, sealed_until);
+                self.set_visitor(last_spawn_counter, TouchBucket::new(touched_until));
+            }
+            StoredIntent::Open(intent, locks) => self.add(*intent, locks),
+            StoredIntent::Finished(id, reason) => _ = self.finished.insert(id, reason),
+            StoredIntent::Committed(id, rooms) => _ = self.committed.insert(id, rooms),
+            StoredIntent::Last(player, seq, outcome) => self.set_last(player, seq, outcome),
+            StoredIntent::Reserved(Reservation { identity, nodes }, until) => {
+                _ = self.reserved.insert(identity, (nodes, until))
+            }
+        }
+    }
+
+    /// Records the time of a vote or an outcome, and drops what has expired.
+    pub(crate) fn advance(&mut self, now: Micros) {
+        self.horizon = self.horizon.max(now);
+        while let Some(oldest) = self.finished.first_entry()
+            && self.horizon > oldest.key().deadline()
+        {
+            oldest.remove();
+        }
+        self.expire_reservations(now);
+    }
+
+    pub(crate) fn expire_reservations(&mut self, now: Micros) {
+        self.reserved.retain(|_, (_, until)| now < *until);
+    }
+
+    pub(crate) fn add(&mut self, intent: Intent, locks: Locks) {
+        self.open.insert(
+            intent.id,
+            Arc::new(OpenIntent {
+                growth: growth_of(&intent),
+                intent,
+                locks,
+            }),
+        );
+    }
+
+    /// Votes no, unless the participant has voted.
+    pub(crate) fn prevent(&mut self, id: TransactionId, reason: Rejection) {
+        if self.vote(id).is_none() {
+            self.finished.insert(id, reason);
+        }
+    }
+
+    /// Removes and returns an intent, and remembers what its outcome requires.
+    pub(crate) fn resolve(
+        &mut self,
+        now: Micros,
+        id: TransactionId,
+        outcome: &Outcome,
+    ) -> Option<Intent> {
+        let open = self.open.remove(&id)?;
+        let intent =
+            Arc::try_unwrap(open).map_or_else(|shared| shared.intent.clone(), |open| open.intent);
+        let is_committed = matches!(outcome, Outcome::Committed { .. });
+        if let RoomRole::Home { seq, parts } = &intent.role {
+            self.set_last(intent.part.rights.player, *seq, Some(outcome.clone()));
+            if is_committed && !parts.is_empty() {
+                self.committed.insert(id, intent.participants());
+            }
+        } else {
+            self.prevent(id, TOO_LATE);
+        }
+        if let Some(Reservation { identity, nodes }) =
+            reservation_of(&intent).filter(|_| is_committed)
+        {
+            let mut nodes = nodes.clone();
+            nodes.sort_unstable();
+            self.reserved
+                .insert(*identity, (nodes, now + RESERVATION_TIME));
+        }
+        Some(intent)
+    }
+
+    pub(crate) fn forget(&mut self, id: TransactionId) {
+        self.committed.remove(&id);
+    }
+
+    pub(crate) fn take_reservation(
+        &mut self,
+        now: Micros,
+        identity: PlayerIdentity,
+    ) -> Option<Vec<NodeId>> {
+        self.expire_reservations(now);
+        self.reserved.remove(&identity).map(|(nodes, _)| nodes)
+    }
+
+    pub(crate) fn seal(&mut self, until: Micros) {
+        self.sealed_until = self.sealed_until.max(until);
+    }
+
+    pub(crate) fn set_last(&mut self, player: PlayerId, seq: ClientSeq, outcome: Option<Outcome>) {
+        self.last.insert(player, (seq, outcome));
+    }
+
+    pub(crate) fn forget_player(&mut self, player: PlayerId) {
+        self.last.remove(&player);
+    }
+
+    pub(crate) const fn set_visitor(&mut self, last_spawn_counter: u32, touched: TouchBucket) {
+        (self.last_spawn_counter, self.touched) = (last_spawn_counter, touched);
+    }
+}

@@ -1,0 +1,202 @@
+//! Copies spawned scenes from one world to another. Ids are unique only within a room, so the
+//! copies get new ones.
+
+use std::collections::BTreeMap;
+
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    intent::{ExportedNode, ExportedScene, Rights},
+    limits::MAX_TRANSACTION_STEPS,
+    mutation::{Limit, Mutation, Origin, Rejection, Spawn, Transaction},
+    room_part::{PartPath, RoomFault, SceneTransfer},
+    value::Value,
+};
+
+use super::paths::PathFinder;
+use crate::{effect::Effect, node::Node, tree::Tree, world::World};
+
+/// Appends a despawn for each transfer to the home's transaction, and returns the scenes as they
+/// are after its earlier steps. The world stays as it is.
+///
+/// # Errors
+/// Returns the [`Rejection`] of the transaction, or [`RoomFault::NotTransferable`].
+pub fn export_scenes(
+    world: &mut World,
+    rights: &Rights,
+    transfers: &[SceneTransfer],
+    transaction: &mut Transaction,
+) -> Result<Vec<ExportedScene>, Rejection> {
+    if transfers.is_empty() {
+        return Ok(Vec::new());
+    }
+    let earlier = transaction.clone();
+    transaction
+        .steps
+        .extend(transfers.iter().map(|transfer| Mutation::Despawn {
+            node: transfer.node,
+        }));
+    let (effects, _) = world.try_part(rights, transaction, usize::MAX, |_, effects| {
+        effects.to_vec()
+    })?;
+    let mut paths = PathFinder::new(world);
+    // Only a scene that declares nodes here can be missed in the other room.
+    let is_detectable = transfers
+        .iter()
+        .map(|transfer| Ok(paths.has_scene(&transfer.spawner_scene)? == Some(true)));
+    let is_detectable = is_detectable.collect::<Result<Vec<_>, Rejection>>()?;
+    let export_all = |tree: &Tree, earlier: &[Effect]| {
+        let mut despawned = effects[earlier.len()..]
+            .iter()
+            .filter_map(|effect| match effect {
+                Effect::Despawned { node } => tree.node(*node),
+                _ => None,
+            });
+        let export = |((index, transfer), is_detectable): ((u8, &SceneTransfer), bool)| {
+            // Each despawn lists the descendants first, and ends with its root.
+            let mut nodes: Vec<_> = despawned
+                .by_ref()
+                .take_while(|node| node.id() != transfer.node)
+                .collect();
+            nodes.extend(tree.node(transfer.node));
+            nodes.reverse();
+            if nodes.len().max(transfer.parts.len()) > MAX_TRANSACTION_STEPS {
+                return Err(Rejection::TooLarge(Limit::Steps));
+            }
+            Ok(ExportedScene {
+                parent: transfer.parent.clone(),
+                spawner_scene: if is_detectable {
+                    transfer.spawner_scene.clone()
+                } else {
+                    String::new()
+                },
+                nodes: in_spawn_order(&nodes, &transfer.parts, rights.player)
+                    .ok_or(Rejection::Room(RoomFault::NotTransferable(index)))?,
+            })
+        };
+        (0..)
+            .zip(transfers)
+            .zip(is_detectable)
+            .map(export)
+            .collect()
+    };
+    world.try_part(rights, &earlier, usize::MAX, export_all)?.0
+}
+
+/// Lists each scene followed by its parts. `nodes` has parents before children.
+fn in_spawn_order(
+    nodes: &[&Node],
+    parts: &[PartPath],
+    player: PlayerId,
+) -> Option<Vec<ExportedNode>> {
+    let export = |node: &Node, part| ExportedNode {
+        spawn: Spawn {
+            owner: PlayerId::SERVER,
+            ..node.entry().spawn
+        },
+        part,
+        is_owned: node.owner() == player,
+    };
+    let mut left: BTreeMap<_, _> = nodes.iter().map(|node| (node.id(), *node)).collect();
+    let mut exported = Vec::new();
+    for scene in nodes {
+        let Origin::Scene { spawner, .. } = scene.origin() else {
+            continue;
+        };
+        if spawner.within != NodeId::ROOT && nodes.iter().all(|node| node.id() != spawner.within) {
+            return None;
+        }
+        exported.push(export(left.remove(&scene.id())?, None));
+        for part in parts.iter().filter(|part| part.scene == scene.id()) {
+            let node = left.remove(&NodeId::derived(part.scene, &part.path));
+            exported.extend(node.map(|node| export(node, Some(part.clone()))));
+        }
+    }
+    (left.is_empty() && exported.first()?.spawn.node == nodes.first()?.id()).then_some(exported)
+}
+
+/// The new ids of transferred nodes.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Arrivals {
+    /// The root of each scene.
+    pub roots: Vec<NodeId>,
+    /// The nodes that the player owned in its room.
+    pub owned: Vec<NodeId>,
+}
+
+/// Appends the spawns of transferred scenes to a visitor's transaction.
+///
+/// # Errors
+/// Returns [`RoomFault::CannotSpawn`] if the room has other scenes open than that of a spawner, or
+/// [`Rejection::TooLarge`] if a limit is exceeded.
+pub fn import_scenes(
+    world: &World,
+    scenes: &[ExportedScene],
+    transaction: &mut Transaction,
+) -> Result<Arrivals, Rejection> {
+    let (mut ids, mut counter) = (BTreeMap::new(), world.last_visitor_counter());
+    for node in scenes.iter().flat_map(|scene| &scene.nodes) {
+        let id = if let Some(PartPath { scene, path }) = &node.part {
+            NodeId::derived(new_id(&ids, *scene), path)
+        } else {
+            counter = counter
+                .checked_add(1)
+                .ok_or(Rejection::TooLarge(Limit::Nodes))?;
+            NodeId::spawned(PlayerId::VISITOR, counter)
+        };
+        ids.insert(node.spawn.node, id);
+    }
+    let (mut paths, mut arrivals) = (PathFinder::new(world), Arrivals::default());
+    for (index, scene) in (0..).zip(scenes) {
+        if !scene.spawner_scene.is_empty() && paths.has_scene(&scene.spawner_scene)? == Some(false)
+        {
+            return Err(Rejection::Room(RoomFault::CannotSpawn(index)));
+        }
+        for (position, node) in scene.nodes.iter().enumerate() {
+            let mut spawn = renumbered(node, &ids);
+            if position == 0 {
+                spawn.parent = paths.parent(&scene.parent)?;
+                arrivals.roots.push(spawn.node);
+            }
+            arrivals.owned.extend(node.is_owned.then_some(spawn.node));
+            transaction.steps.push(Mutation::Spawn(spawn));
+        }
+    }
+    Ok(arrivals)
+}
+
+fn new_id(ids: &BTreeMap<NodeId, NodeId>, id: NodeId) -> NodeId {
+    ids.get(&id).copied().unwrap_or(id)
+}
+
+fn renumbered(node: &ExportedNode, ids: &BTreeMap<NodeId, NodeId>) -> Spawn {
+    let mut spawn = node.spawn.clone();
+    spawn.node = new_id(ids, spawn.node);
+    spawn.parent.anchor = new_id(ids, spawn.parent.anchor);
+    if let Origin::Scene { spawner, .. } = &mut spawn.origin {
+        spawner.within = new_id(ids, spawner.within);
+        // The name of a spawned scene ends with the two numbers of its id.
+        let base = spawn.name.rsplitn(3, '_').last().unwrap_or_default();
+        spawn.name = format!("{base}_{}_{}", PlayerId::VISITOR.0, spawn.node.counter());
+    }
+    for property in &mut spawn.properties {
+        renumber_references(&mut property.value, ids);
+    }
+    spawn
+}
+
+/// A reference to a spawned node that stays behind becomes null, because its id may belong to
+/// another node in the new room.
+fn renumber_references(value: &mut Value, ids: &BTreeMap<NodeId, NodeId>) {
+    match value {
+        Value::Node(id) if ids.contains_key(id) => *id = new_id(ids, *id),
+        Value::Node(id) if id.spawner().is_some() || id.is_part() => *value = Value::Nil,
+        Value::Array(items) => items
+            .iter_mut()
+            .for_each(|item| renumber_references(item, ids)),
+        Value::Dictionary(entries) => entries
+            .iter_mut()
+            .flat_map(|(key, value)| [key, value])
+            .for_each(|item| renumber_references(item, ids)),
+        _ => {}
+    }
+}

@@ -1,0 +1,393 @@
+//! Applies the records of transactions between rooms.
+//!
+//! An intent is a promise, so nothing may make its part fail later. The part is tried when the
+//! intent is logged. Until the outcome, its locks keep the nodes as they were, and the space that
+//! it needs stays free.
+
+use synced_protocol::{
+    hlc::HlcTimestamp,
+    id::{ClientSeq, LogIndex, NodeId, PlayerId},
+    intent::{Abort, Intent, LocalPart, Locks, Outcome, Record, Rights, RoomRole, StoredIntent},
+    limits::MAX_TRANSACTION_LOCKS,
+    message::{JoinKeyHash, PlayerEntry},
+    mutation::{Limit, Mutation, Receivers, Rejection, Transaction},
+    room::RoomRefusal,
+    room_part::RoomFault,
+    time::Micros,
+};
+
+use crate::{
+    effect::{ApplyOutcome, Effect},
+    intents::{Blocker, Intents, growth_of, locks},
+    leaky_bucket::TouchBucket,
+    permissions::Proposer,
+    player::Player,
+    shares::Amount,
+    transaction::TransactionExecutor,
+    tree::Tree,
+    world::World,
+};
+
+impl World {
+    /// The state of this room's transactions with other rooms. It is empty on a client.
+    #[must_use]
+    pub const fn intents(&self) -> &Intents {
+        &self.intents
+    }
+
+    /// Restores an item of [`Intents::stored`].
+    pub fn restore_intent(&mut self, item: StoredIntent) {
+        self.intents.restore(item);
+    }
+
+    /// Drops all transactions with other rooms, because this copy of the world continues alone.
+    pub fn abandon_intents(&mut self) {
+        self.intents = Intents::default();
+    }
+
+    /// Returns the permissions that a player or the server has now, or `None` for an unknown player.
+    #[must_use]
+    pub fn rights(&self, player: PlayerId) -> Option<Rights> {
+        (player == PlayerId::SERVER)
+            .then_some(Proposer::SERVER)
+            .or_else(|| self.proposer(player))
+            .map(Proposer::rights)
+    }
+
+    /// Runs `action` while the visitor is among the players, so that rules can look up its roles.
+    pub fn with_visitor<T>(&mut self, rights: &Rights, action: impl FnOnce(&Self) -> T) -> T {
+        let entry = PlayerEntry {
+            player: PlayerId::VISITOR,
+            name: String::new(),
+            hosts: false,
+            host_rights: false,
+            identity: None,
+            roles: rights.roles.clone(),
+        };
+        let visitor = Player {
+            network: rights.network,
+            ..Player::new(&entry, JoinKeyHash::default(), None)
+        };
+        self.players.insert(PlayerId::VISITOR, visitor);
+        let result = action(self);
+        self.players.remove(&PlayerId::VISITOR);
+        result
+    }
+
+    /// Returns a lock that a transaction has to wait for, at a session time. The world stays as it
+    /// is. A transaction that would be rejected waits only for the nodes that it names.
+    pub fn blocker(
+        &mut self,
+        now: Micros,
+        rights: &Rights,
+        transaction: &Transaction,
+    ) -> Option<Blocker> {
+        if !self.intents.has_locks() {
+            return None;
+        }
+        let named = self
+            .intents
+            .blocker(now, &locks::needed(&self.tree, transaction, &[]));
+        let is_structural = |step: &Mutation| {
+            matches!(
+                step,
+                Mutation::Despawn { .. } | Mutation::EndScene { .. } | Mutation::Spawn(_)
+            )
+        };
+        if named.is_some() || !transaction.steps.iter().any(is_structural) {
+            return named;
+        }
+        let available = self
+            .allowance(rights.player)
+            .1
+            .available(now, self.shared_touched);
+        let (wanted, _) = self
+            .dry_run(rights, transaction, available, |tree, effects| {
+                locks::needed(tree, transaction, effects)
+            })
+            .ok()?;
+        self.intents.blocker(now, &wanted)
+    }
+
+    /// Whether a player's departure would change a locked node, or a player that an intent names.
+    #[must_use]
+    pub fn is_needed_by_intent(&self, player: PlayerId) -> bool {
+        let names = |step: &Mutation| match *step {
+            Mutation::TransferOwnership { to, .. }
+            | Mutation::Call {
+                receivers: Receivers::Player(to),
+                ..
+            } => to == player,
+            _ => false,
+        };
+        let is_owned = |id| self.node(id).is_some_and(|node| node.owner() == player);
+        self.intents.open().any(|Intent { part, .. }| {
+            part.rights.player == player || part.transaction.steps.iter().any(names)
+        }) || self
+            .intents
+            .locked_nodes()
+            .any(|id| is_owned(id) || self.tree.ancestors(id).any(is_owned))
+    }
+
+    /// Applies the record at `log_index`, and appends its effects to `effects`. Returns the steps
+    /// that it ran, which clients receive as [`Change::Settled`](synced_protocol::message::Change).
+    ///
+    /// # Errors
+    /// Returns the [`Rejection`] if the steps of a committed intent fail, which indicates a bug.
+    pub fn apply_record(
+        &mut self,
+        log_index: LogIndex,
+        hlc: HlcTimestamp,
+        record: &Record,
+        effects: &mut Vec<Effect>,
+    ) -> Result<Option<LocalPart>, Rejection> {
+        if log_index <= self.log_index {
+            return Ok(None);
+        }
+        self.log_index = log_index;
+        self.run_record(hlc.physical(), record, effects)
+    }
+
+    pub(super) fn run_record(
+        &mut self,
+        now: Micros,
+        record: &Record,
+        effects: &mut Vec<Effect>,
+    ) -> Result<Option<LocalPart>, Rejection> {
+        if !matches!(record, Record::Seal(_)) {
+            self.intents.advance(now);
+        }
+        let mut part = None;
+        match record {
+            Record::Prepare(intent) => self.prepare(now, intent),
+            Record::Prevent { id, reason } => self.intents.prevent(*id, *reason),
+            Record::Refuse { player, seq, abort } => {
+                if self.use_seq(*player, *seq) {
+                    self.intents
+                        .set_last(*player, *seq, Some(Outcome::Aborted(*abort)));
+                }
+            }
+            Record::Resolve { id, outcome } => {
+                let intent = self.intents.resolve(now, *id, outcome);
+                part = intent
+                    .filter(|_| matches!(outcome, Outcome::Committed { .. }))
+                    .map(|intent| intent.part);
+            }
+            Record::Forget(ids) => ids.iter().for_each(|id| self.intents.forget(*id)),
+            Record::Claim(player) => part = self.claim(now, *player),
+            Record::Seal(until) => self.intents.seal(*until),
+        }
+        let Some(mut part) = part.filter(|part| !part.transaction.steps.is_empty()) else {
+            return Ok(None);
+        };
+        part.transaction.guards.clear();
+        self.settle(&part, effects).map(|_| Some(part))
+    }
+
+    /// Runs a committed part. Its rate limits and quotas were checked with its intent.
+    pub(super) fn settle(
+        &mut self,
+        part: &LocalPart,
+        effects: &mut Vec<Effect>,
+    ) -> Result<ApplyOutcome, Rejection> {
+        let (savepoint, effects_before) = (self.tree.savepoint(), effects.len());
+        self.tree.limit_touched(None);
+        self.tree.waive_quotas(true);
+        let proposer = Proposer::with_rights(&part.rights);
+        let result = TransactionExecutor::new(
+            &mut self.tree,
+            &self.players,
+            proposer,
+            0,
+            self.log_index,
+            effects,
+        )
+        .execute(&part.transaction);
+        self.tree.waive_quotas(false);
+        self.finish(savepoint, result, effects, effects_before)
+            .map(|_| ApplyOutcome::Applied)
+    }
+
+    /// Checks that a transaction, which has just run, respects the locks and the reserved space.
+    /// `left_before` is the space that was free before it.
+    pub(super) fn check_intents(
+        &mut self,
+        now: Micros,
+        transaction: &Transaction,
+        effects: &[Effect],
+        left_before: Amount,
+    ) -> Result<(), Rejection> {
+        self.intents.expire_reservations(now);
+        if let Some(blocker) = self
+            .intents
+            .blocker(now, &locks::needed(&self.tree, transaction, effects))
+        {
+            return Err(Rejection::Locked(blocker.node));
+        }
+        self.tree
+            .left()
+            .check_covers(self.intents.growth().min(left_before))
+    }
+
+    fn prepare(&mut self, now: Micros, intent: &Intent) {
+        let player = intent.part.rights.player;
+        match intent.role {
+            RoomRole::Home { seq, .. } if self.use_seq(player, seq) => {
+                let outcome = self
+                    .lock(now, intent)
+                    .err()
+                    .map(|reason| Outcome::Aborted(Abort { part: None, reason }));
+                self.intents.set_last(player, seq, outcome);
+            }
+            RoomRole::Participant { .. } if self.intents.vote(intent.id).is_none() => {
+                if let Err(reason) = self.lock(now, intent) {
+                    self.intents.prevent(intent.id, reason);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Tries the part of an intent, and adds the intent if the part can run.
+    fn lock(&mut self, now: Micros, intent: &Intent) -> Result<(), Rejection> {
+        if now < self.intents.sealed_until() {
+            return Err(Rejection::Room(RoomFault::Refused(RoomRefusal::Closed)));
+        }
+        let LocalPart {
+            rights,
+            transaction,
+        } = &intent.part;
+        let (counter, mut bucket) = self.allowance(rights.player);
+        let available = bucket.available(now, self.shared_touched);
+        let tried = self.try_part(rights, transaction, available, |tree, effects| {
+            locks::needed(tree, transaction, effects)
+        });
+        bucket.fill(now, self.tree.touched(), &mut self.shared_touched);
+        self.set_allowance(
+            rights.player,
+            tried.as_ref().map_or(counter, |(_, counter)| *counter),
+            bucket,
+        );
+        let (mut wanted, _): (Locks, _) = tried?;
+        locks::add_ancestors(&mut wanted, &self.tree);
+        if locks::nodes(&wanted).count() > MAX_TRANSACTION_LOCKS {
+            return Err(Rejection::TooLarge(Limit::TouchedNodes));
+        }
+        if let Some(blocker) = self.intents.blocker(now, &wanted) {
+            return Err(Rejection::Locked(blocker.node));
+        }
+        self.tree
+            .left()
+            .check_covers(self.intents.growth().plus(growth_of(intent)))?;
+        self.intents.add(intent.clone(), wanted);
+        Ok(())
+    }
+
+    /// Like [`Self::dry_run`], within the size that an intent may have.
+    pub(crate) fn try_part<T>(
+        &mut self,
+        rights: &Rights,
+        transaction: &Transaction,
+        touched_max: usize,
+        inspect: impl FnOnce(&Tree, &[Effect]) -> T,
+    ) -> Result<(T, u32), Rejection> {
+        let result = self.dry_run(
+            rights,
+            transaction,
+            touched_max.min(MAX_TRANSACTION_LOCKS),
+            inspect,
+        );
+        result.map_err(|reason| match reason {
+            Rejection::TooMany if touched_max >= MAX_TRANSACTION_LOCKS => {
+                Rejection::TooLarge(Limit::TouchedNodes)
+            }
+            reason => reason,
+        })
+    }
+
+    /// Runs a transaction, lets `inspect` see the result, and rolls it back. Also returns the spawn
+    /// counter after the transaction.
+    fn dry_run<T>(
+        &mut self,
+        rights: &Rights,
+        transaction: &Transaction,
+        touched_max: usize,
+        inspect: impl FnOnce(&Tree, &[Effect]) -> T,
+    ) -> Result<(T, u32), Rejection> {
+        let (savepoint, mut effects, (counter, _)) = (
+            self.tree.savepoint(),
+            Vec::new(),
+            self.allowance(rights.player),
+        );
+        self.tree.limit_touched(Some(touched_max));
+        let proposer = Proposer::with_rights(rights);
+        let result = TransactionExecutor::new(
+            &mut self.tree,
+            &self.players,
+            proposer,
+            counter,
+            self.log_index,
+            &mut effects,
+        )
+        .execute(transaction);
+        let result = result.map(|counter| (inspect(&self.tree, &effects), counter));
+        self.tree.roll_back(savepoint);
+        result
+    }
+
+    /// Returns the counter of the last scene that was transferred into this room. A restored world
+    /// has such scenes, but not their counter.
+    pub(crate) fn last_visitor_counter(&self) -> u32 {
+        let ids =
+            NodeId::spawned(PlayerId::VISITOR, 0)..=NodeId::spawned(PlayerId::VISITOR, u32::MAX);
+        self.tree
+            .last_node_in(ids)
+            .map_or(0, NodeId::counter)
+            .max(self.intents.last_spawn_counter())
+    }
+
+    /// Returns the spawn counter and the leaky bucket of a player or of the visitors.
+    fn allowance(&self, player: PlayerId) -> (u32, TouchBucket) {
+        match self.players.get(&player) {
+            Some(known) => (known.last_spawn_counter, known.touched),
+            None if player == PlayerId::VISITOR => {
+                (self.intents.last_spawn_counter(), self.intents.touched())
+            }
+            None => (u32::MAX, TouchBucket::default()),
+        }
+    }
+
+    fn set_allowance(&mut self, player: PlayerId, counter: u32, bucket: TouchBucket) {
+        match self.players.get_mut(&player) {
+            Some(known) => (known.last_spawn_counter, known.touched) = (counter, bucket),
+            None => self.intents.set_visitor(counter, bucket),
+        }
+    }
+
+    /// Records a player's proposal. Returns `false` for a duplicate or an unknown player.
+    fn use_seq(&mut self, player: PlayerId, seq: ClientSeq) -> bool {
+        let known = self
+            .players
+            .get_mut(&player)
+            .filter(|known| known.last_seq < seq);
+        known.map(|known| known.last_seq = seq).is_some()
+    }
+
+    /// Returns the steps that give a player the nodes of its reservation.
+    fn claim(&mut self, now: Micros, to: PlayerId) -> Option<LocalPart> {
+        let nodes = self
+            .intents
+            .take_reservation(now, self.player(to)?.identity?)?;
+        let steps = nodes
+            .into_iter()
+            .filter(|node| self.node(*node).is_some())
+            .map(|node| Mutation::TransferOwnership { node, to });
+        Some(LocalPart {
+            rights: Proposer::SERVER.rights(),
+            transaction: Transaction {
+                guards: Vec::new(),
+                steps: steps.collect(),
+            },
+        })
+    }
+}
