@@ -4,6 +4,7 @@ use std::sync::mpsc::Sender;
 
 use synced_protocol::{
     id::{ClientSeq, NodeId, PropertyId},
+    identity::SignedToken,
     mutation::Transaction,
     time::Micros,
     value::Value,
@@ -18,6 +19,9 @@ pub enum SessionCommand {
     /// Propose a transaction. The game assigns sequence numbers itself, so that it can apply the
     /// change before the server responds. Numbering restarts at 1 after each
     /// [`SessionEvent::Joined`](crate::event::SessionEvent::Joined) that is not a resume.
+    ///
+    /// Only one transaction between rooms is sent at a time. A second one waits for the outcome of
+    /// the first, and all later proposals wait behind it. The session fills in the token.
     Propose {
         /// The sequence number, which is one more than that of the previous proposal.
         seq: ClientSeq,
@@ -65,11 +69,13 @@ pub enum SessionCommand {
     },
     /// Report whether the player is away from the game. An away player hands over the host role.
     SetAway(bool),
+    /// Replace the player's token, for later connections and later transactions between rooms.
+    SetToken(SignedToken),
     /// The game's frame has ended. No more commands follow until the next frame.
     EndFrame,
     /// Send a copy of the world to this channel, as soon as all earlier proposals are decided or
     /// the session ends. Replaces an unanswered request. Without a world, the channel is closed.
     CopyWorld(Sender<World>),
-    /// Leave the session permanently.
+    /// Leave the session permanently. Proposals that cannot be sent yet are dropped.
     Leave,
 }

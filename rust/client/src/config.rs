@@ -1,6 +1,7 @@
 //! Configuration of a session.
 
 use synced_protocol::{
+    hlc::HlcTimestamp,
     input::Precision,
     message::{DeviceKey, Game, ResumeToken, SignedToken},
     room::RoomRequest,
@@ -25,6 +26,9 @@ pub struct SessionConfig {
     /// The secret from which a server derives the identity of a player without an account. Use a
     /// different key for each server, because the server learns it.
     pub device: Option<DeviceKey>,
+    /// The latest timestamp that the player has [seen](crate::Session::seen) in earlier sessions with
+    /// the same servers, or zero. The room that the player joins is at least as recent.
+    pub seen: HlcTimestamp,
     /// The secret that identifies the player who hosts the server.
     pub host_token: Option<ResumeToken>,
     /// Settings for sending live data.
@@ -51,6 +55,7 @@ impl SessionConfig {
             token: SignedToken::default(),
             room: RoomRequest::Default,
             device: None,
+            seen: HlcTimestamp::default(),
             host_token: None,
             live: LiveConfig::default(),
             playout: PlayoutConfig::default(),

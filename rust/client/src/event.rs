@@ -4,6 +4,7 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
     input::{HandJoints, InputFrame, Pose},
+    intent::Outcome,
     link::CloseReason,
     message::{NodeEntry, PlayerEntry, Refusal, ServerEntry},
     mutation::{ParentRef, Rejection, Spawn},
@@ -141,6 +142,25 @@ pub enum SessionEvent {
         seq: ClientSeq,
         /// The reason.
         reason: Rejection,
+    },
+
+    /// One of this player's transactions between rooms is certain to commit. This is sent at most
+    /// once, before its [`Outcome`](Self::Outcome), and may be omitted.
+    Decided {
+        /// The proposal's sequence number.
+        seq: ClientSeq,
+        /// The time of the decision.
+        hlc: HlcTimestamp,
+    },
+    /// One of this player's transactions between rooms has ended, possibly after later proposals.
+    /// Each gets exactly one outcome unless the session ends, and never [`Rejected`](Self::Rejected)
+    /// or [`OutcomeUnknown`](Self::OutcomeUnknown). If it is committed, the preceding events
+    /// include its changes to this room.
+    Outcome {
+        /// The proposal's sequence number.
+        seq: ClientSeq,
+        /// The outcome.
+        outcome: Box<Outcome>,
     },
 
     /// The client missed more commits than the server buffers. The preceding commit contained their
@@ -299,7 +319,8 @@ pub struct CommitEnd {
     pub log_index: LogIndex,
     /// The time at which the leader appended the entry.
     pub hlc: HlcTimestamp,
-    /// The sequence number of the proposal, if this player proposed the commit.
+    /// The sequence number of the proposal, if this player proposed the commit. It is `None` for a
+    /// transaction between rooms.
     pub own: Option<ClientSeq>,
     /// The local time at which the commit arrived.
     pub received_at: Micros,

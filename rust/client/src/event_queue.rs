@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use synced_protocol::{
+    intent::Outcome,
     memory::{NODE_BYTES, PROPERTY_BYTES},
     value::Value,
 };
@@ -87,6 +88,12 @@ pub(crate) fn memory_bytes(event: &SessionEvent) -> usize {
             size_of_val(&**room) + room.name.len() + room.region.len() + each.sum::<usize>()
         }
         SessionEvent::Joints { joints, .. } => size_of_val(&**joints),
+        SessionEvent::Outcome { outcome, .. } => match &**outcome {
+            Outcome::Committed { arrived } => {
+                size_of::<Outcome>() + size_of_val(arrived.as_slice())
+            }
+            Outcome::Aborted(_) => size_of::<Outcome>(),
+        },
         SessionEvent::Stats(stats) => size_of_val(&**stats),
         _ => 0,
     };

@@ -35,6 +35,8 @@ pub(crate) struct PendingProposal {
     pub(crate) proposed_at: Micros,
     /// Whether a predicted rejection has already been reported to the game.
     pub(crate) is_rejection_reported: bool,
+    /// Whether the proposal is a transaction between rooms, which ends with an outcome.
+    pub(crate) is_between_rooms: bool,
     wire_seq: ClientSeq,
     frame: Bytes,
 }
@@ -43,7 +45,15 @@ pub(crate) struct PendingProposal {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct NeverSent;
 
-/// Undecided proposals in order; the first `sent` of them are in flight.
+/// The transaction between rooms that is in flight.
+#[derive(Debug, Clone, Copy)]
+struct BetweenRooms {
+    wire_seq: ClientSeq,
+    is_decision_reported: bool,
+}
+
+/// Undecided proposals in order; the first `sent` of them are in flight. A transaction between
+/// rooms stays until its outcome, which can follow the decisions on later proposals.
 #[derive(Debug)]
 pub(crate) struct Proposals {
     queue: VecDeque<PendingProposal>,
@@ -52,6 +62,7 @@ pub(crate) struct Proposals {
     last_wire_seq: ClientSeq,
     /// The highest sequence number that was sent on any connection.
     last_sent: ClientSeq,
+    between_rooms: Option<BetweenRooms>,
     rate_limit: TokenBucket,
     byte_rate_limit: TokenBucket,
 }
@@ -64,6 +75,7 @@ impl Default for Proposals {
             bytes: 0,
             last_wire_seq: ClientSeq(0),
             last_sent: ClientSeq(0),
+            between_rooms: None,
             rate_limit: TokenBucket::new(
                 RateLimit::new(PROPOSALS_PER_SECOND_MAX, PROPOSAL_BURST_MAX),
                 Micros::ZERO,
@@ -85,6 +97,7 @@ impl Proposals {
         transaction: Transaction,
     ) -> Result<(), Rejection> {
         validation::check_transaction(&transaction)?;
+        let is_between_rooms = transaction.is_between_rooms();
         let wire_seq = self.last_wire_seq.next();
         let message = ClientMessage::Propose {
             seq: wire_seq,
@@ -104,6 +117,7 @@ impl Proposals {
             seq,
             proposed_at: now,
             is_rejection_reported: false,
+            is_between_rooms,
             wire_seq,
             frame,
         });
@@ -141,6 +155,12 @@ impl Proposals {
             return None;
         }
         let (frame, wire_seq) = (next.frame.clone(), next.wire_seq);
+        if next.is_between_rooms {
+            self.between_rooms.get_or_insert(BetweenRooms {
+                wire_seq,
+                is_decision_reported: false,
+            });
+        }
         self.rate_limit.take(now, 1);
         self.byte_rate_limit.take(now, frame.len());
         self.last_sent = self.last_sent.max(wire_seq);
@@ -154,18 +174,29 @@ impl Proposals {
     }
 
     /// Returns the time at which the next frame may be sent, or `None` if nothing is queued or the
-    /// window is full.
+    /// next proposal waits for a decision.
     pub(crate) fn poll_deadline(&self) -> Option<Micros> {
         let next = self.next()?;
         let bytes_at = self.byte_rate_limit.ready_at(next.frame.len());
         Some(bytes_at.max(self.rate_limit.ready_at(1)))
     }
 
-    /// Returns the game's sequence number for an undecided proposal, or `None` if it was already
-    /// decided.
-    pub(crate) fn find(&self, wire_seq: ClientSeq) -> Result<Option<ClientSeq>, NeverSent> {
+    /// Returns an undecided proposal, or `None` if it was already decided.
+    pub(crate) fn find(&self, wire_seq: ClientSeq) -> Result<Option<&PendingProposal>, NeverSent> {
         self.check_sent(wire_seq)?;
-        Ok(self.index_of(wire_seq).map(|index| self.queue[index].seq))
+        Ok(self.index_of(wire_seq).map(|index| &self.queue[index]))
+    }
+
+    /// The wire sequence number of the transaction between rooms that is in flight.
+    pub(crate) fn between_rooms(&self) -> Option<ClientSeq> {
+        self.between_rooms.map(|sent| sent.wire_seq)
+    }
+
+    /// Records that the transaction between rooms is certain to commit. Returns whether that is new.
+    pub(crate) fn mark_decision_reported(&mut self) -> bool {
+        self.between_rooms
+            .as_mut()
+            .is_some_and(|sent| !std::mem::replace(&mut sent.is_decision_reported, true))
     }
 
     /// Removes a decided proposal. Returns `None` if it was already removed.
@@ -194,18 +225,18 @@ impl Proposals {
         self.bytes = self.queue.iter().map(|pending| pending.frame.len()).sum();
     }
 
-    /// Handles a new connection. The server has decided all proposals up to `last_wire_seq`, so
+    /// Handles a new connection. The log has all proposals up to `last_wire_seq`, so
     /// later proposals are resent.
     pub(crate) fn resume(&mut self, last_wire_seq: ClientSeq) {
         self.sent = self.decided_up_to(last_wire_seq);
     }
 
-    /// Removes the oldest proposal, if its number is at most `last_wire_seq`.
+    /// Removes the oldest proposal that is not between rooms, if its number is at most
+    /// `last_wire_seq`.
     pub(crate) fn pop_decided(&mut self, last_wire_seq: ClientSeq) -> Option<PendingProposal> {
-        if self.queue.front()?.wire_seq > last_wire_seq {
-            return None;
-        }
-        self.remove(0)
+        let mut logged = self.queue.range(..self.decided_up_to(last_wire_seq));
+        let index = logged.position(|pending| !pending.is_between_rooms)?;
+        self.remove(index)
     }
 
     /// Fails if no proposal with this number was ever sent.
@@ -219,7 +250,11 @@ impl Proposals {
 
     fn next(&self) -> Option<&PendingProposal> {
         let next = self.queue.get(self.sent)?;
-        (self.sent < PROPOSALS_IN_FLIGHT_MAX).then_some(next)
+        let is_second = next.is_between_rooms
+            && self
+                .between_rooms()
+                .is_some_and(|first| first != next.wire_seq);
+        (self.sent < PROPOSALS_IN_FLIGHT_MAX && !is_second).then_some(next)
     }
 
     fn decided_up_to(&self, wire_seq: ClientSeq) -> usize {
@@ -237,6 +272,8 @@ impl Proposals {
     fn remove(&mut self, index: usize) -> Option<PendingProposal> {
         let pending = self.queue.remove(index)?;
         self.bytes -= pending.frame.len();
+        self.between_rooms
+            .take_if(|sent| sent.wire_seq == pending.wire_seq);
         self.sent -= usize::from(index < self.sent);
         Some(pending)
     }
@@ -357,7 +394,10 @@ mod tests {
         assert_eq!(add(4, setting(vec![deep])), too_large(Limit::ValueDepth));
         assert_eq!(add(5, despawn()), Ok(()));
         assert_eq!(wire_seqs(&mut proposals), [1, 2]);
-        assert_eq!(proposals.find(ClientSeq(2)), Ok(Some(ClientSeq(5))));
+        assert_eq!(
+            proposals.find(ClientSeq(2)).unwrap().unwrap().seq,
+            ClientSeq(5)
+        );
     }
 
     #[test]

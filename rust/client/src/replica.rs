@@ -26,6 +26,10 @@ pub(crate) fn apply(
     mut emit: impl FnMut(SessionEvent),
 ) -> Result<(), Diverged> {
     effects.clear();
+    // A record could change the world without any event.
+    if matches!(commit.entry.change, Change::BetweenRooms(_)) {
+        return Err(Diverged);
+    }
     // Servers only publish entries that were applied.
     match world.apply(commit.log_index, &commit.entry, effects) {
         Ok(ApplyOutcome::Applied) => {}
@@ -40,6 +44,17 @@ pub(crate) fn apply(
         } => {
             let players = (player, me);
             emit_transaction(commit.log_index, players, transaction, effects, &mut emit);
+            emit_reshaped(world, effects, &mut emit);
+        }
+        Change::Settled(part) => {
+            let players = (part.rights.player, me);
+            emit_transaction(
+                commit.log_index,
+                players,
+                part.transaction,
+                effects,
+                &mut emit,
+            );
             emit_reshaped(world, effects, &mut emit);
         }
         Change::PlayerJoined { player, .. } => {
@@ -59,7 +74,7 @@ pub(crate) fn apply(
             emit_final_values(world, commit.log_index, effects, &mut emit)
         }
         // Servers do not send these entries to clients.
-        Change::TokenUsed { .. } | Change::Restore { .. } => {}
+        Change::TokenUsed { .. } | Change::Restore { .. } | Change::BetweenRooms(_) => {}
     }
     // Emit these last, because a body that the same commit puts to rest ends up without a
     // simulator.
@@ -160,7 +175,10 @@ fn emit_transaction(
                     caller,
                 })))
             }
-            Mutation::Simulate { .. } | Mutation::Call { .. } | Mutation::Reshape(_) => {}
+            Mutation::Simulate { .. }
+            | Mutation::Call { .. }
+            | Mutation::Reshape(_)
+            | Mutation::InRoom(_) => {}
         }
     }
 }

@@ -7,7 +7,9 @@ use std::{collections::VecDeque, fmt};
 
 use rtrb::{Consumer, Producer, PushError, RingBuffer};
 use synced_protocol::{
+    hlc::HlcTimestamp,
     id::{ClientSeq, NodeId, PropertyId},
+    identity::SignedToken,
     link::{Event, Logic, Output},
     mutation::Transaction,
     time::Micros,
@@ -16,7 +18,7 @@ use synced_protocol::{
 
 use crate::{
     command::SessionCommand,
-    event::SessionEvent,
+    event::{CommitEnd, SessionEvent},
     event_queue::memory_bytes,
     feed::TrackerFeed,
     limits::{COMMAND_RING, EVENT_RETRY, EVENT_RING, EVENT_RING_MEMORY_MAX},
@@ -39,6 +41,7 @@ pub fn session_channel(
         commit: VecDeque::with_capacity(EVENT_RING),
         is_commit_open: false,
         last_seq: ClientSeq(0),
+        seen: session.seen(),
         unflushed: false,
         wake: Box::new(wake),
     };
@@ -64,6 +67,7 @@ pub struct SessionChannel {
     /// Whether the end of the commit has not arrived yet.
     is_commit_open: bool,
     last_seq: ClientSeq,
+    seen: HlcTimestamp,
     unflushed: bool,
     wake: Box<dyn Fn() + Send>,
 }
@@ -127,6 +131,17 @@ impl SessionChannel {
         self.push(SessionCommand::SetAway(is_away));
     }
 
+    /// Replaces the player's token, for later connections and later transactions between rooms.
+    pub fn set_token(&mut self, token: SignedToken) {
+        self.push(SessionCommand::SetToken(token));
+    }
+
+    /// Like [`Session::seen`], for the events that were returned so far.
+    #[must_use]
+    pub const fn seen(&self) -> HlcTimestamp {
+        self.seen
+    }
+
     /// Requests a [copy of the world](SessionCommand::CopyWorld).
     pub fn copy_world(&mut self, receiver: std::sync::mpsc::Sender<synced_world::World>) {
         self.push(SessionCommand::CopyWorld(receiver));
@@ -151,6 +166,16 @@ impl SessionChannel {
     /// Returns the next event. A commit's events are withheld until all of them have arrived, so
     /// the game never has to wait in the middle of a commit.
     pub fn next_event(&mut self) -> Option<SessionEvent> {
+        let event = self.pop_event()?;
+        if let SessionEvent::CommitEnd(CommitEnd { hlc, .. }) | SessionEvent::Decided { hlc, .. } =
+            event
+        {
+            self.seen = self.seen.max(hlc);
+        }
+        Some(event)
+    }
+
+    fn pop_event(&mut self) -> Option<SessionEvent> {
         if self.commit.is_empty() {
             let event = self.events.pop().ok()?;
             if !event.is_part_of_commit() {

@@ -2,12 +2,16 @@
 //! connection on a violation.
 
 use synced_protocol::{
-    limits::{MAX_MUTATION_MEMORY_BYTES, MAX_VALUE_BYTES, MAX_VALUE_DEPTH, MAX_VALUE_MEMORY_BYTES},
+    limits::{
+        MAX_MUTATION_MEMORY_BYTES, MAX_TRANSACTION_ROOMS, MAX_VALUE_BYTES, MAX_VALUE_DEPTH,
+        MAX_VALUE_MEMORY_BYTES,
+    },
     mutation::{Limit, Mutation, Rejection, Transaction},
+    room_part::{Operation, RoomFault},
     value::Value,
 };
 
-/// Checks all values of a transaction, and its memory.
+/// Checks all values of a transaction, its number of rooms, and its memory.
 pub(crate) fn check_transaction(transaction: &Transaction) -> Result<(), Rejection> {
     transaction.steps.iter().try_for_each(|step| match step {
         Mutation::Spawn(spawn) => spawn
@@ -23,12 +27,22 @@ pub(crate) fn check_transaction(transaction: &Transaction) -> Result<(), Rejecti
             .filter_map(|shape| shape.value.as_ref())
             .try_for_each(check_value),
         Mutation::Call { arguments, .. } => arguments.iter().try_for_each(check_value),
+        Mutation::InRoom(part) => part
+            .operations
+            .iter()
+            .flat_map(Operation::values)
+            .try_for_each(check_value),
         Mutation::Despawn { .. }
         | Mutation::Reparent { .. }
         | Mutation::TransferOwnership { .. }
         | Mutation::Simulate { .. }
         | Mutation::EndScene { .. } => Ok(()),
     })?;
+    // Only the server knows whether one of the parts names the player's own room.
+    let is_part = |step: &&Mutation| matches!(step, Mutation::InRoom(_));
+    if transaction.steps.iter().filter(is_part).count() > MAX_TRANSACTION_ROOMS {
+        return Err(Rejection::Room(RoomFault::TooManyRooms));
+    }
     if transaction.memory_bytes() > MAX_MUTATION_MEMORY_BYTES {
         return Err(Rejection::TooLarge(Limit::MutationBytes));
     }

@@ -35,6 +35,9 @@ impl Session {
     }
 
     pub(super) fn propose(&mut self, seq: ClientSeq, transaction: Transaction) {
+        if transaction.is_between_rooms() {
+            return self.propose_between_rooms(seq, transaction);
+        }
         let predicted = self.predict(&transaction);
         if let Err(reason) = self.proposals.add(self.now, seq, transaction) {
             return self.emit_rejected(seq, reason);
@@ -54,6 +57,7 @@ impl Session {
     pub(super) fn handle_rejected(&mut self, wire_seq: ClientSeq, reason: Rejection) {
         match self.proposals.resolve(wire_seq) {
             Ok(Some(pending)) if pending.is_rejection_reported => {}
+            Ok(Some(pending)) if pending.is_between_rooms => self.emit_aborted(pending.seq, reason),
             Ok(Some(pending)) => self.emit_rejected(pending.seq, reason),
             Ok(None) => {}
             Err(NeverSent) => self.protocol_error(),
@@ -66,7 +70,11 @@ impl Session {
         }
         let wire_seq = self.own_seq(&commit.entry.change);
         let own = wire_seq.map_or(Ok(None), |wire_seq| self.proposals.find(wire_seq));
-        let (Ok(own), true) = (own, commit.log_index > self.log_index()) else {
+        let own = own.map(|own| own.map(|pending| pending.seq));
+        // A transaction between rooms is never committed as it was proposed.
+        let is_valid = commit.log_index > self.log_index()
+            && (wire_seq.is_none() || wire_seq != self.proposals.between_rooms());
+        let (Ok(own), true) = (own, is_valid) else {
             self.protocol_error();
             return;
         };
@@ -111,6 +119,7 @@ impl Session {
 
     fn after_commit(&mut self, end: &CommitEnd) {
         self.meter.counters.commits += 1;
+        self.see(end.hlc);
         // Commits that were missed while disconnected would distort the latency statistics.
         let ordered_at = end.hlc.physical();
         if let Some(clock) = self.clock.as_ref().filter(|_| ordered_at >= self.up_since) {

@@ -184,6 +184,7 @@ impl Session {
                 .map(|token| Resume { token, cursor }),
             token: self.config.token.clone(),
             device: self.config.device,
+            seen: self.seen(),
             room: self.room.request(),
         }
     }

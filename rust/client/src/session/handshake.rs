@@ -27,6 +27,8 @@ impl Session {
             Phase::HelloSent { .. } => self.handle_first_frame(connection, bytes),
             Phase::Joining(_) => match decode(bytes) {
                 Ok(ServerMessage::Snapshot(part)) => self.handle_snapshot_part(connection, part),
+                // The outcome follows the snapshot.
+                Ok(ServerMessage::Decided { .. }) => {}
                 Ok(ServerMessage::Leader(message)) => self.redirected(connection, &message),
                 Ok(ServerMessage::Welcome(welcome)) if self.connections.welcomed(connection) => {
                     self.welcomed(connection, welcome);
@@ -36,6 +38,8 @@ impl Session {
             },
             Phase::Up { .. } => match decode(bytes) {
                 Ok(ServerMessage::Commit(commit)) => self.handle_commit(commit),
+                Ok(ServerMessage::Decided { seq, hlc }) => self.handle_decided(seq, hlc),
+                Ok(ServerMessage::Outcome { seq, outcome }) => self.handle_outcome(seq, outcome),
                 Ok(ServerMessage::Rejected { seq, reason, .. }) => {
                     self.handle_rejected(seq, reason)
                 }
@@ -211,6 +215,7 @@ impl Session {
         let before = self.replica.take().unwrap_or_default();
         world_diff::emit_diff(&before, &world, |event| events.push_back(event));
         self.downstream.replaced(&world);
+        self.see(hlc);
         if let Some(player) = self.identity.map(|identity| identity.player) {
             self.upstream.replaced(player, &before, &world);
         }
@@ -227,6 +232,7 @@ impl Session {
 
     fn session_up(&mut self, connection: ConnectionId, welcome: &Welcome) {
         self.phase = Phase::Up { connection };
+        self.abort_if_skipped(welcome);
         self.proposals.resume(welcome.last_seq);
         self.interests.connected();
         self.presence.connected();

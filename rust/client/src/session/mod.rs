@@ -16,6 +16,7 @@
 //! other servers, which report when the current server may have failed. If the current server then
 //! fails to respond, the session continues on another server.
 
+mod between_rooms;
 mod confirmed_lane;
 mod connection;
 mod discovery;
@@ -239,6 +240,7 @@ impl Session {
             SessionCommand::EndFrame if self.proposals.has_unsent() => {}
             SessionCommand::EndFrame => self.upstream.end_frame(self.now),
             SessionCommand::SetAway(is_away) => self.presence.set_away(is_away),
+            SessionCommand::SetToken(token) => self.config.token = token,
             SessionCommand::CopyWorld(receiver) => self.want_world_copy(receiver),
             SessionCommand::Leave => self.leave(),
         }

@@ -2,7 +2,7 @@
 
 use crate::common::{
     authored_cup, connected, cup, game, give, paint,
-    scripted::{ME, OTHER, commit, resumed, snapshot, transaction, welcome},
+    scripted::{ME, OTHER, commit, in_rooms, resumed, snapshot, transaction, welcome},
 };
 use bytes::Bytes;
 use proptest::prelude::*;
@@ -15,6 +15,7 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
     input::{InputFrame, Precision},
+    intent::{LocalPart, Outcome, Rights},
     link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Output},
     live::{LiveWriter, Pong, encode_pong, relay_header},
     message::{
@@ -54,7 +55,7 @@ fn messages() -> impl Strategy<Value = ServerMessage> {
         host_rights: false,
         identity: None,
     };
-    let change = (any::<bool>(), 0..5_u64, 0..7_u8).prop_map(move |(mine, seq, kind)| {
+    let change = (any::<bool>(), 0..5_u64, 0..8_u8).prop_map(move |(mine, seq, kind)| {
         let player = if mine { ME } else { OTHER };
         match kind {
             0 => transaction(player, seq, Mutation::Spawn(authored_cup())),
@@ -73,6 +74,17 @@ fn messages() -> impl Strategy<Value = ServerMessage> {
                     final_value(NodeId::spawned(player, 1), seq),
                 ],
             },
+            6 => Change::Settled(Box::new(LocalPart {
+                rights: Rights {
+                    player: PlayerId(seq as u32 + 5),
+                    ..Rights::default()
+                },
+                transaction: if mine {
+                    in_rooms(1)
+                } else {
+                    give(node, ME).into()
+                },
+            })),
             _ => Change::PlayerJoined {
                 player: entry(PlayerId(seq as u32)),
                 key_hash: JoinKeyHash::default(),
@@ -90,6 +102,14 @@ fn messages() -> impl Strategy<Value = ServerMessage> {
         }),
         4 => leaders().prop_map(ServerMessage::Leader),
         1 => Just(ServerMessage::Refused(Refusal::NameTooLong)),
+        1 => (0..5_u64, any::<u64>()).prop_map(|(seq, hlc)| ServerMessage::Decided {
+            seq: ClientSeq(seq),
+            hlc: HlcTimestamp(hlc),
+        }),
+        1 => (0..5_u64).prop_map(|seq| ServerMessage::Outcome {
+            seq: ClientSeq(seq),
+            outcome: Outcome::Committed { arrived: vec![NodeId(seq)] },
+        }),
         2 => (0..20_u64, any::<bool>()).prop_map(|(index, last)| {
             let mut part = snapshot(index);
             part.last = last;
@@ -234,7 +254,10 @@ impl TestDriver {
             }
             Input::Propose(colour) => {
                 self.seq += 1;
-                let transaction = Box::new(paint(authored_cup().node, colour.into()).into());
+                let transaction = Box::new(match colour % 3 {
+                    0 => in_rooms(1),
+                    _ => paint(authored_cup().node, colour.into()).into(),
+                });
                 let seq = ClientSeq(self.seq);
                 self.command(SessionCommand::Propose { seq, transaction })
             }

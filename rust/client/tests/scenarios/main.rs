@@ -11,6 +11,7 @@ mod common;
 
 mod allocations;
 mod arbitrary_input;
+mod between_rooms;
 mod confirmed_lane;
 mod end_of_frame;
 mod events;

@@ -13,6 +13,7 @@ use synced_protocol::{
     control::{self, FirstFrame},
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, PlayerId, ServerId},
+    intent::Outcome,
     link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Output, Target},
     live::{Datagram, Pong},
     message::{ClientMessage, Leader, LiveEntry, LivePose, ServerMessage, Welcome},
@@ -27,6 +28,10 @@ use synced_world::World;
 pub struct Received {
     pub confirmed: BTreeMap<ClientSeq, LogIndex>,
     pub rejected: BTreeMap<ClientSeq, Rejection>,
+    /// When each transaction between rooms was reported as certain to commit.
+    pub decided: BTreeMap<ClientSeq, Micros>,
+    /// The outcomes of transactions between rooms, with their time of arrival.
+    pub outcomes: BTreeMap<ClientSeq, (Micros, Outcome)>,
     /// The number of proposals whose outcome is unknown, because a snapshot replaced their commits.
     pub unknown: usize,
     /// Commits, with their time of arrival.
@@ -95,6 +100,10 @@ impl Player {
         self.session.world().unwrap()
     }
 
+    pub fn seen(&self) -> HlcTimestamp {
+        self.session.seen()
+    }
+
     /// Returns the server that serves this player.
     pub fn home(&self) -> Option<ServerId> {
         self.home
@@ -108,9 +117,10 @@ impl Player {
             confirmed,
             rejected,
             unknown,
+            outcomes,
             ..
         } = &self.received;
-        self.last_seq.0 as usize - confirmed.len() - rejected.len() - unknown
+        self.last_seq.0 as usize - confirmed.len() - rejected.len() - outcomes.len() - unknown
     }
 
     pub fn command(&mut self, now: Micros, command: SessionCommand) {
@@ -175,11 +185,14 @@ impl Player {
                 !self.received.confirmed.contains_key(&seq),
                 "{seq} was confirmed before"
             ),
-            ServerMessage::Commit(_) | ServerMessage::Refused(_) => {}
+            ServerMessage::Commit(_)
+            | ServerMessage::Refused(_)
+            | ServerMessage::Decided { .. }
+            | ServerMessage::Outcome { .. } => {}
         }
     }
 
-    fn record_event(&mut self, event: SessionEvent) {
+    fn record_event(&mut self, now: Micros, event: SessionEvent) {
         let received = &mut self.received;
         match event {
             // A snapshot is reported as one commit.
@@ -193,6 +206,15 @@ impl Player {
                     .extend(end.own.map(|seq| (seq, end.log_index)));
             }
             SessionEvent::Rejected { seq, reason } => drop(received.rejected.insert(seq, reason)),
+            SessionEvent::Decided { seq, .. } => drop(received.decided.insert(seq, now)),
+            SessionEvent::Outcome { seq, outcome } => {
+                let is_aborted = matches!(*outcome, Outcome::Aborted(_));
+                assert!(
+                    !(is_aborted && received.decided.contains_key(&seq)),
+                    "{seq} was decided, and then aborted"
+                );
+                received.outcomes.insert(seq, (now, *outcome));
+            }
             SessionEvent::OutcomeUnknown { .. } => received.unknown += 1,
             SessionEvent::Ended(reason) => received.ended = Some(reason),
             _ => {}
@@ -230,7 +252,7 @@ impl Logic for Player {
         }
         self.session.handle(now, event);
         while let Some(event) = self.session.poll_event() {
-            self.record_event(event);
+            self.record_event(now, event);
         }
     }
 

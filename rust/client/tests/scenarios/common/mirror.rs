@@ -9,6 +9,7 @@ use synced_client::{
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
     input::{HandJoints, InputFrame, Pose},
+    intent::Outcome,
     message::ServerEntry,
     mutation::{ParentRef, Rejection},
     room::RoomInfo,
@@ -33,6 +34,8 @@ pub struct Mirror {
     pub delays: BTreeMap<PlayerId, Micros>,
     pub joins: Vec<Joined>,
     pub decisions: BTreeMap<ClientSeq, Decision>,
+    pub decided: Vec<ClientSeq>,
+    pub outcomes: Vec<(ClientSeq, Outcome)>,
     pub calls: Vec<String>,
     pub commits: Vec<CommitEnd>,
     /// How often commits were skipped.
@@ -99,6 +102,8 @@ impl Mirror {
             SessionEvent::CommitsSkipped => self.skips += 1,
             SessionEvent::Rejected { seq, reason } => self.decide(seq, Decision::Rejected(reason)),
             SessionEvent::OutcomeUnknown { seq } => self.decide(seq, Decision::Unknown),
+            SessionEvent::Decided { seq, .. } => self.decided.push(seq),
+            SessionEvent::Outcome { seq, outcome } => self.outcomes.push((seq, *outcome)),
             SessionEvent::Stats(stats) => self.stats = *stats,
             SessionEvent::LiveValue {
                 node,

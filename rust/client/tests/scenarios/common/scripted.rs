@@ -198,6 +198,7 @@ pub fn welcome(player: PlayerId, log_index: u64) -> Welcome {
         global_data_update_interval: Micros::from_secs(1),
         leader: Leader::standalone(),
         room: None,
+        last_between_rooms: None,
     }
 }
 
@@ -241,6 +242,14 @@ pub fn transaction(player: PlayerId, seq: u64, transaction: impl Into<Transactio
         player,
         seq: ClientSeq(seq),
         transaction: transaction.into(),
+    }
+}
+
+/// A transaction with `count` empty parts.
+pub fn in_rooms(count: usize) -> Transaction {
+    Transaction {
+        guards: Vec::new(),
+        steps: vec![Mutation::InRoom(Box::default()); count],
     }
 }
 
