@@ -36,6 +36,8 @@ fn every_limit_in_the_specification_matches_the_code() {
         limits::MAX_ROLES,
         limits::MAX_ROLE_BYTES,
         limits::MAX_TRANSACTION_STEPS,
+        limits::MAX_TRANSACTION_ROOMS,
+        limits::MAX_TRANSACTION_LOCKS,
         limits::MAX_PROPOSALS_IN_FLIGHT,
         limits::MAX_CALL_ARGUMENTS,
         limits::MAX_NODE_BYTES,
@@ -67,6 +69,8 @@ fn every_limit_in_the_specification_matches_the_code() {
     for (name, time) in [
         ("MAX_FRAME_AGE", input::MAX_FRAME_AGE),
         ("MAX_VALUE_AGE", live::MAX_VALUE_AGE),
+        ("TRANSACTION_TIME_MAX", limits::TRANSACTION_TIME_MAX),
+        ("RESERVATION_TIME", limits::RESERVATION_TIME),
     ] {
         let row = format!("| `{name}` | {} |", time.0);
         assert!(

@@ -3,6 +3,7 @@
 use synced_protocol::{
     control::{self, FirstFrame},
     error::DecodeError,
+    hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, PlayerId, ServerId, Term},
     message::{
         ClientMessage, Game, Hello, JoinKey, Leader, Refusal, Resume, ResumeToken, ServerEntry,
@@ -15,7 +16,7 @@ use synced_protocol::{
 
 use crate::golden::{assert_frame, assert_no_tag, dump, hex};
 
-const PREFACE: &str = "53 59 4e 44  06 00 # SYND, version 6\n";
+const PREFACE: &str = "53 59 4e 44  07 00 # SYND, version 7\n";
 const HELLO: &str = "
     00              # Hello
     03 637570       # game name
@@ -26,6 +27,7 @@ const HELLO: &str = "
     02 612e         # signed token
     00              # room: default
     00              # device key: none
+    fb 0103         # seen
 ";
 
 fn game(version: &str) -> Game {
@@ -43,6 +45,7 @@ fn hello(resume: Option<Resume>) -> ClientMessage {
         resume,
         token: SignedToken("a.".to_owned()),
         device: None,
+        seen: HlcTimestamp(0x0301),
         room: RoomRequest::Default,
     })
 }
@@ -93,7 +96,7 @@ fn new_and_resuming_hellos_match_golden_bytes() {
          303132333435363738396162636465666768696a6b6c6d6e # token
          fb 2c01                                 # cursor
          02 612e                                 # signed token
-         00 00                                   # default room, no device key",
+         00 00 fb 0103                           # default room, no device key, seen",
     );
 }
 
@@ -111,6 +114,7 @@ fn a_welcome_matches_golden_bytes() {
         global_data_update_interval: Micros::from_secs(1),
         leader: Leader::standalone(),
         room: None,
+        last_between_rooms: Some(ClientSeq(9)),
     };
     assert_frame(
         &ServerMessage::Welcome(welcome),
@@ -125,7 +129,8 @@ fn a_welcome_matches_golden_bytes() {
          fa                                      # last spawn counter
          fc 40420f00                             # global data update interval
          00 00  01 00  01  00  00  00            # leader: standalone
-         00                                      # room: default",
+         00                                      # room: default
+         01 09                                   # last between rooms",
     );
 }
 

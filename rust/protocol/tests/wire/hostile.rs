@@ -20,6 +20,7 @@ use synced_protocol::{
 
 use crate::rooms;
 use crate::{
+    between_rooms,
     golden::{dump, hex},
     mutations::cup,
 };
@@ -71,6 +72,7 @@ fn frames() -> Vec<Vec<u8>> {
         resume: None,
         token: SignedToken::default(),
         device: None,
+        seen: Default::default(),
         room: RoomRequest::Default,
     });
     let refused = ServerMessage::Refused(Refusal::Game {
@@ -86,6 +88,9 @@ fn frames() -> Vec<Vec<u8>> {
         control::encode(&leader_status()),
         control::encode(&rooms::quick_match()),
         control::encode(&rooms::list()),
+        control::encode(&between_rooms::proposal()),
+        control::encode(&between_rooms::committed()),
+        control::encode(&between_rooms::prepare_in_home()),
     ]
     .map(|frame| frame.unwrap().to_vec())
     .to_vec()

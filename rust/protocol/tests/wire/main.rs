@@ -7,6 +7,7 @@
 
 mod allocations;
 mod batches;
+mod between_rooms;
 mod datagrams;
 mod document;
 mod golden;

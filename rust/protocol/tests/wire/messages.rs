@@ -243,5 +243,5 @@ fn each_change_in_a_commit_matches_golden_bytes() {
         }),
         "03 05 06  07  02  02 aabb  01",
     );
-    assert_no_tag::<ServerMessage>("03 05 06 08");
+    assert_no_tag::<ServerMessage>("03 05 06 0a");
 }

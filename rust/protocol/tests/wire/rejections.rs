@@ -4,6 +4,9 @@ use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
     message::ServerMessage,
     mutation::{Limit, Rejection},
+    refusal::TokenFault,
+    room::RoomRefusal,
+    room_part::RoomFault,
     short_text::{Reason, Role},
 };
 
@@ -43,11 +46,12 @@ fn each_rejection_reason_matches_golden_bytes() {
         ),
         (Rejection::NotDespawnable(node), "0f fb fc00"),
         (Rejection::InvalidBodyValue(node), "10 fb fc00"),
+        (Rejection::Locked(node), "11 fb fc00"),
     ];
     for (reason, golden) in reasons {
         assert_rejection(reason, golden);
     }
-    assert_no_tag::<ServerMessage>(&[REJECTED, "11"].concat());
+    assert_no_tag::<ServerMessage>(&[REJECTED, "13"].concat());
 }
 
 #[test]
@@ -73,4 +77,30 @@ fn each_limit_matches_golden_bytes() {
         assert_rejection(Rejection::TooLarge(limit), golden);
     }
     assert_no_tag::<ServerMessage>(&[REJECTED, "0a 0f"].concat());
+}
+
+#[test]
+fn each_room_fault_matches_golden_bytes() {
+    let faults = [
+        (RoomFault::TooManyRooms, "12 00"),
+        (RoomFault::Unknown, "12 01"),
+        (RoomFault::SameRoom, "12 02"),
+        (RoomFault::Refused(RoomRefusal::WrongPassword), "12 03 02"),
+        (RoomFault::Token(TokenFault::Expired), "12 04 01"),
+        (RoomFault::Banned, "12 05"),
+        (RoomFault::OtherVersion, "12 06"),
+        (RoomFault::Full, "12 07"),
+        (RoomFault::Unavailable, "12 08"),
+        (RoomFault::Conflict, "12 09"),
+        (RoomFault::PathMissing(0xfc), "12 0a fc"),
+        (RoomFault::PropertyMissing(1), "12 0b 01"),
+        (RoomFault::NotANumber(1), "12 0c 01"),
+        (RoomFault::RequirementFailed(1), "12 0d 01"),
+        (RoomFault::NotTransferable(1), "12 0e 01"),
+        (RoomFault::CannotSpawn(1), "12 0f 01"),
+    ];
+    for (fault, golden) in faults {
+        assert_rejection(Rejection::Room(fault), golden);
+    }
+    assert_no_tag::<ServerMessage>(&[REJECTED, "12 10"].concat());
 }

@@ -18,7 +18,7 @@ use synced_protocol::{
 
 use crate::golden::{dump, hex};
 
-fn assert_replica<M: Message + PartialEq + Debug>(message: &M, golden: &str) {
+pub(crate) fn assert_replica<M: Message + PartialEq + Debug>(message: &M, golden: &str) {
     let golden = hex(golden);
     let encoded = replica::encode(message).unwrap();
     assert_eq!(dump(&encoded), dump(&golden), "{message:?}");
