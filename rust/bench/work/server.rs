@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use synced_protocol::{
     control,
+    hlc::HlcTimestamp,
     id::{ClientSeq, NodeId, PlayerId},
     link::{ConnectionId, Event, Logic, Output},
     message::{ClientMessage, Hello, JoinKey, SignedToken},
@@ -79,6 +80,7 @@ impl ServerFixture {
             resume: None,
             token: SignedToken::default(),
             device: None,
+            seen: HlcTimestamp::ZERO,
             room: RoomRequest::Default,
         };
         let bytes = control::encode_first(&ClientMessage::Hello(hello)).unwrap();

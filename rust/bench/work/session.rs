@@ -154,6 +154,7 @@ impl SessionFixture {
 
 fn welcome() -> Welcome {
     Welcome {
+        last_between_rooms: None,
         player: ME,
         incarnation: 3,
         token: ResumeToken([7; 24]),

@@ -18,6 +18,7 @@ use rustls::{
 };
 use synced_protocol::{
     control::{self, FirstFrame},
+    hlc::HlcTimestamp,
     link::CloseCode,
     message::{ClientMessage, Hello, Resume, ServerMessage, SignedToken, Welcome},
     room::RoomRequest,
@@ -189,6 +190,7 @@ pub(crate) fn hello(name: &str, resume: Option<Resume>) -> ClientMessage {
         resume,
         token: SignedToken::default(),
         device: None,
+        seen: HlcTimestamp::ZERO,
         room: RoomRequest::Default,
     })
 }

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use synced_bench::spawn_own;
 use synced_protocol::{
     control,
+    hlc::HlcTimestamp,
     id::{ClientSeq, NodeId, PlayerId, PropertyId},
     link::{CloseCode, ConnectionId, Event, Logic, Output, Target as LinkTarget},
     message::{Change, ClientMessage, Game, Hello, JoinKey, ServerMessage, SignedToken},
@@ -143,6 +144,7 @@ impl Writer {
             resume: None,
             token: SignedToken::default(),
             device: None,
+            seen: HlcTimestamp::ZERO,
             room: RoomRequest::Default,
         };
         self.send(control::encode_first(&ClientMessage::Hello(hello)));

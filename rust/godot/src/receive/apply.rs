@@ -180,6 +180,7 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::Welcomed(player) => {
             session.with(|state| state.connection_mut().welcomed(player))
         }
+        SessionEvent::Decided { .. } | SessionEvent::Outcome { .. } => {}
         SessionEvent::Joined(joined) => lifecycle::joined(session, &joined),
         SessionEvent::ServerChanged { server, .. } => lifecycle::server_changed(session, server),
         SessionEvent::Reconnecting { attempt, reason } => {

@@ -31,6 +31,7 @@ impl RoomSettings {
             close_after: self.close_after_ms.0,
             unload_after: self.unload_after_ms.0,
             replace_after: self.replace_after_ms.0,
+            ..RoomsConfig::DEFAULT
         }
     }
 }

@@ -85,6 +85,7 @@ impl HostileServer {
         (self.connection, _) = self.frames.recv_timeout(HELLO_TIME_MAX).map_err(failure)?;
         _ = self.apply(joined(VICTIM, false));
         let welcome = ServerMessage::Welcome(Welcome {
+            last_between_rooms: None,
             player: VICTIM,
             incarnation: 1,
             token: ResumeToken([0; 24]),

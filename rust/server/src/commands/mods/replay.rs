@@ -196,6 +196,7 @@ fn describe_mutation(world: &World, mutation: &Mutation, text: &mut String) {
         Mutation::Call { node, method, .. } => write!(text, "calls {}.{method}()", name(*node)),
         Mutation::Simulate { .. } => write!(text, "simulates bodies"),
         Mutation::EndScene { .. } => write!(text, "ends a scene"),
+        Mutation::InRoom(part) => write!(text, "changes the room {:?}", part.room),
         Mutation::Reshape(reshape) => write!(text, "reshapes {}", name(reshape.node)),
     };
 }

@@ -4,6 +4,7 @@ use std::{collections::VecDeque, mem, sync::mpsc};
 
 use synced_protocol::{
     control::{self, FirstFrame},
+    hlc::HlcTimestamp,
     link::{CloseReason, ConnectionId, Event, Logic, Output, Target},
     message::{ClientMessage, Game, Hello, JoinKey, Refusal, ServerMessage, SignedToken},
     room::RoomRequest,
@@ -36,6 +37,7 @@ impl Player {
             resume: None,
             token: self.token.clone(),
             device: None,
+            seen: HlcTimestamp::ZERO,
             room: self.room.clone(),
         })
     }

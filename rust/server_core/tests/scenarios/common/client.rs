@@ -153,6 +153,9 @@ impl Client {
                 reason,
             } => self.rejected.push((seq, log_index, reason)),
             ServerMessage::Rooms(rooms) => self.rooms = rooms,
+            ServerMessage::Decided { .. } | ServerMessage::Outcome { .. } => {
+                panic!("these clients have only one room")
+            }
             ServerMessage::Leader(leader) => self.leader_updates.push(leader),
         }
     }

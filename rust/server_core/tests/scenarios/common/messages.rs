@@ -1,6 +1,7 @@
 //! Builders for messages of clients.
 
 use synced_protocol::{
+    hlc::HlcTimestamp,
     id::{NodeId, PlayerId, PropertyId},
     live::{Fit, LiveWriter},
     message::{Hello, JoinKey, SignedToken},
@@ -26,6 +27,7 @@ pub fn hello(name: &str) -> Hello {
         resume: None,
         token: SignedToken::default(),
         device: None,
+        seen: HlcTimestamp::ZERO,
         room: RoomRequest::Default,
     }
 }
