@@ -94,9 +94,23 @@ public sealed record SyncedNode(Node Native)
     public event System.Action Despawned { add => Native.Connect("despawned", Callable.From(value)); remove => Native.Disconnect("despawned", Callable.From(value)); }
 }
 
+public sealed record SyncedRoomTransaction(RefCounted Native)
+{
+    public SyncedRoomTransaction AddToProperty(string path, string property, Variant value) => Native.Call("add_to_property", path, property, value).As<RefCounted>() is { } native ? new(native) : null;
+    public SyncedRoomTransaction CallMethod(string path, StringName method, Array args = null) => Native.Call("call_method", path, method, args ?? new()).As<RefCounted>() is { } native ? new(native) : null;
+    public long Commit() => Native.Call("commit").As<long>();
+    public SyncedRoomTransaction Despawn(string path) => Native.Call("despawn", path).As<RefCounted>() is { } native ? new(native) : null;
+    public SyncedRoomTransaction RequireAtLeast(string path, string property, Variant value) => Native.Call("require_at_least", path, property, value).As<RefCounted>() is { } native ? new(native) : null;
+    public SyncedRoomTransaction RequireAtMost(string path, string property, Variant value) => Native.Call("require_at_most", path, property, value).As<RefCounted>() is { } native ? new(native) : null;
+    public SyncedRoomTransaction RequireEqual(string path, string property, Variant value) => Native.Call("require_equal", path, property, value).As<RefCounted>() is { } native ? new(native) : null;
+    public SyncedRoomTransaction RequireExists(string path) => Native.Call("require_exists", path).As<RefCounted>() is { } native ? new(native) : null;
+    public SyncedRoomTransaction SetProperty(string path, string property, Variant value) => Native.Call("set_property", path, property, value).As<RefCounted>() is { } native ? new(native) : null;
+}
+
 public static class SyncedSession
 {
     public const long PrecisionUnrounded = -1;
+    public const long VisitorId = 2147483647;
     public const long StateOffline = 0;
     public const long StateConnecting = 1;
     public const long StateJoined = 2;
@@ -112,6 +126,7 @@ public static class SyncedSession
     public static long LivePrecision { get => Native.Get("live_precision").As<long>(); set => Native.Set("live_precision", value); }
     public static long StandbyConnections { get => Native.Get("standby_connections").As<long>(); set => Native.Set("standby_connections", value); }
     public static long ApplyBudgetUsec { get => Native.Get("apply_budget_usec").As<long>(); set => Native.Set("apply_budget_usec", value); }
+    public static Signal ChangeRoom(string room, Array carriedNodes = null, Dictionary options = null) => Native.Call("change_room", room, carriedNodes ?? new(), options ?? new()).As<Signal>();
     public static Error ConnectToServer(string url, Dictionary options = null) => Native.Call("connect_to_server", url, options ?? new()).As<Error>();
     public static Signal CreateRoom(Dictionary options = null) => Native.Call("create_room", options ?? new()).As<Signal>();
     public static long GetClockOffsetUsec() => Native.Call("get_clock_offset_usec").As<long>();
@@ -137,6 +152,7 @@ public static class SyncedSession
     public static bool HasReturned() => Native.Call("has_returned").As<bool>();
     public static Error Host(Dictionary options = null) => Native.Call("host", options ?? new()).As<Error>();
     public static bool IsAway() => Native.Call("is_away").As<bool>();
+    public static bool IsChangingRoom() => Native.Call("is_changing_room").As<bool>();
     public static bool IsHost() => Native.Call("is_host").As<bool>();
     public static bool IsHosting() => Native.Call("is_hosting").As<bool>();
     public static bool IsJoined() => Native.Call("is_joined").As<bool>();
@@ -150,6 +166,7 @@ public static class SyncedSession
     public static Error SaveWorld(string path) => Native.Call("save_world", path).As<Error>();
     public static void SetAway(bool away) => Native.Call("set_away", away);
     public static Error SetNetworkConditions(Dictionary conditions) => Native.Call("set_network_conditions", conditions).As<Error>();
+    public static void SetToken(string token) => Native.Call("set_token", token);
     public static Error SimulateOutage(double durationMsec) => Native.Call("simulate_outage", durationMsec).As<Error>();
     public static event System.Action<long> SessionJoined { add => Native.Connect("session_joined", Callable.From(value)); remove => Native.Disconnect("session_joined", Callable.From(value)); }
     public static event System.Action<string> SessionFailed { add => Native.Connect("session_failed", Callable.From(value)); remove => Native.Disconnect("session_failed", Callable.From(value)); }
@@ -164,6 +181,7 @@ public static class SyncedSession
     public static event System.Action<long> PlayerReturned { add => Native.Connect("player_returned", Callable.From(value)); remove => Native.Disconnect("player_returned", Callable.From(value)); }
     public static event System.Action<long> HostChanged { add => Native.Connect("host_changed", Callable.From(value)); remove => Native.Disconnect("host_changed", Callable.From(value)); }
     public static event System.Action<long> PlayerLeft { add => Native.Connect("player_left", Callable.From(value)); remove => Native.Disconnect("player_left", Callable.From(value)); }
+    public static event System.Action<long> TransactionDecided { add => Native.Connect("transaction_decided", Callable.From(value)); remove => Native.Disconnect("transaction_decided", Callable.From(value)); }
     public static event System.Action<long> MutationConfirmed { add => Native.Connect("mutation_confirmed", Callable.From(value)); remove => Native.Disconnect("mutation_confirmed", Callable.From(value)); }
     public static event System.Action<long, string, string> MutationRejected { add => Native.Connect("mutation_rejected", Callable.From(value)); remove => Native.Disconnect("mutation_rejected", Callable.From(value)); }
     public static event System.Action<string> CaptureStarted { add => Native.Connect("capture_started", Callable.From(value)); remove => Native.Disconnect("capture_started", Callable.From(value)); }
@@ -189,7 +207,6 @@ public sealed record SyncedSpawner(Node Native)
 
 public sealed record SyncedTrajectory(RefCounted Native)
 {
-    public SyncedTrajectory() : this(ClassDB.Instantiate("SyncedTrajectory").As<RefCounted>()) { }
     public long[] TimesUsec { get => Native.Get("times_usec").As<long[]>(); }
     public Vector3[] Positions { get => Native.Get("positions").As<Vector3[]>(); }
     public Vector4[] Rotations { get => Native.Get("rotations").As<Vector4[]>(); }
@@ -206,12 +223,14 @@ public sealed record SyncedTransaction(RefCounted Native)
     public SyncedTransaction CallMethod(SyncedNode node, StringName method, Array args = null) => Native.Call("call_method", node.Native, method, args ?? new()).As<RefCounted>() is { } native ? new(native) : null;
     public long Commit() => Native.Call("commit").As<long>();
     public SyncedTransaction Despawn(SyncedNode node) => Native.Call("despawn", node.Native).As<RefCounted>() is { } native ? new(native) : null;
+    public SyncedRoomTransaction InRoom(string room, string password = "") => Native.Call("in_room", room, password).As<RefCounted>() is { } native ? new(native) : null;
     public SyncedTransaction Reparent(SyncedNode node, Node newParent) => Native.Call("reparent", node.Native, newParent).As<RefCounted>() is { } native ? new(native) : null;
     public SyncedTransaction RequireExists(SyncedNode node) => Native.Call("require_exists", node.Native).As<RefCounted>() is { } native ? new(native) : null;
     public SyncedTransaction RequireOwner(SyncedNode node, long playerId) => Native.Call("require_owner", node.Native, playerId).As<RefCounted>() is { } native ? new(native) : null;
     public SyncedTransaction RequireVersion(SyncedNode node, string property, long version) => Native.Call("require_version", node.Native, property, version).As<RefCounted>() is { } native ? new(native) : null;
     public SyncedTransaction SetProperty(SyncedNode node, string property, Variant value) => Native.Call("set_property", node.Native, property, value).As<RefCounted>() is { } native ? new(native) : null;
     public SyncedTransaction TransferOwnership(SyncedNode node, long playerId) => Native.Call("transfer_ownership", node.Native, playerId).As<RefCounted>() is { } native ? new(native) : null;
+    public SyncedTransaction TransferToRoom(SyncedNode node, string room, string parentPath = "", string password = "") => Native.Call("transfer_to_room", node.Native, room, parentPath, password).As<RefCounted>() is { } native ? new(native) : null;
 }
 
 public sealed record SyncedXRTools(Node Native)

@@ -5,6 +5,7 @@
 //! last run are in `target/runs`.
 
 mod apply;
+mod between_rooms;
 mod bodies;
 mod calls;
 mod carrying;

@@ -110,6 +110,29 @@ fn a_player_with_the_guides_token_joins_and_others_are_refused_with_a_reason() -
 }
 
 #[test]
+fn a_renewed_token_opens_another_room() -> Outcome {
+    let server = GuardedServer::start("tokens-renewed")?;
+    let [mut ann, mut ben] = server.players()?;
+    let code: String = ben.get(&format!(
+        "await SyncedSession.create_room({{server_url = {:?}, token = {:?}}})",
+        server.url,
+        signed(&server.folder, "synced token --player ben")?
+    ))?;
+    server.connect(
+        &mut ann,
+        &signed(&server.folder, "synced token --player anna --room default")?,
+    )?;
+    ann.until("SyncedSession.is_joined()")?;
+    let change = format!(
+        "[(await SyncedSession.change_room({code:?})).get(\"code\", \"\"), SyncedSession.get_fault()]"
+    );
+    assert_eq!(ann.get::<[String; 2]>(&change)?, ["", "room_not_allowed"]);
+    ann.run(&format!("SyncedSession.set_token({:?})", server.token))?;
+    assert_eq!(ann.get::<[String; 2]>(&change)?, [&code, ""]);
+    server.end([ann, ben])
+}
+
+#[test]
 fn only_players_with_the_required_role_can_write_a_node() -> Outcome {
     let server = GuardedServer::start("roles")?;
     let mut players = server.players()?;

@@ -67,6 +67,10 @@ impl NodeClass for Gd<SyncedNode> {
         self.bind().spawned_with()
     }
 
+    fn assigned(&self) -> Option<SpawnedPart> {
+        self.bind().assigned().cloned()
+    }
+
     fn mark_despawned(&self) {
         self.clone().bind_mut().mark_despawned();
     }

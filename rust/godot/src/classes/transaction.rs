@@ -1,16 +1,27 @@
-//! `SyncedTransaction`.
+//! `SyncedTransaction` and `SyncedRoomTransaction`, which refer to each other.
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
-    id::{LogIndex, NodeId, PlayerId, PropertyId},
+    id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
     mutation::{Guard, Mutation, Receivers},
+    room_part::{Action, Comparison, Operation},
+    value::Value,
 };
 
 use super::{context, handles, node::SyncedNode, optional::OptionalArray};
 use crate::{
-    engine::{property_path::PropertyPath, variant},
+    engine::{
+        directory::NodeDirectory,
+        hierarchy,
+        property_path::PropertyPath,
+        variant::{self, Unsupported},
+    },
     scene::{report, tree},
-    send::{call, written},
+    send::{
+        call,
+        room_parts::{self, RoomParts},
+        written,
+    },
     state::{OptimisticChange, Proposal},
 };
 
@@ -27,10 +38,15 @@ use crate::{
 /// buy.transfer_ownership(sword, SyncedSession.get_player_id())
 /// buy.commit()
 /// ```
+/// A transaction can span up to eight rooms of a server. See [method in_room] and
+/// [method transfer_to_room].
 #[derive(GodotClass)]
 #[class(init, base = RefCounted)]
 pub(crate) struct SyncedTransaction {
     proposal: Proposal,
+    rooms: RoomParts,
+    /// The results of `in_room`. They keep this object alive, so it must not keep them alive.
+    room_objects: Vec<(String, InstanceId)>,
     /// The first error. If set, the transaction is not sent.
     fault: Option<String>,
     base: Base<RefCounted>,
@@ -156,31 +172,113 @@ impl SyncedTransaction {
         }
     }
 
+    /// Returns the part of this transaction for another room of the same server. `room` is a code,
+    /// a name, or `"default"`. The same room gives the same object. The player must be allowed to
+    /// join that room, and needs its `password` if it has one. A persistent room is loaded if
+    /// necessary.
+    /// ```gdscript
+    /// var withdrawal := SyncedTransaction.new()
+    /// withdrawal.set_property(purse, "coins", coins + 5)
+    /// withdrawal.in_room("vault") \
+    ///         .require_at_least("Main/Vault", "coins", 5) \
+    ///         .add_to_property("Main/Vault", "coins", -5)
+    /// withdrawal.commit()
+    /// ```
+    /// Either all rooms apply their changes, or none does. The message of a rejection names the
+    /// room.
+    #[func]
+    fn in_room(
+        &mut self,
+        room: GString,
+        #[opt(default = "")] password: GString,
+    ) -> Gd<SyncedRoomTransaction> {
+        let room = room.to_string();
+        self.room_objects
+            .retain(|(_, object)| object.lookup_validity());
+        let known = self
+            .room_objects
+            .iter()
+            .find(|(other, _)| room_parts::is_same_room(other, &room));
+        let mut object = match known {
+            Some((_, object)) => Gd::from_instance_id(*object),
+            None => {
+                let object = Gd::from_init_fn(|base| SyncedRoomTransaction {
+                    whole: self.to_gd(),
+                    room: room.clone(),
+                    password: String::new(),
+                    base,
+                });
+                self.room_objects.push((room, object.instance_id()));
+                object
+            }
+        };
+        if !password.is_empty() {
+            object.bind_mut().password = password.to_string();
+        }
+        object
+    }
+
+    /// Moves a spawned scene to another room, with its synced state and the descendants that
+    /// [method despawn] would remove. Whatever fails, the scene is in exactly one room. `node` is
+    /// the [SyncedNode] of the scene's root, and the player must be allowed to despawn it. `room`
+    /// and `password` are the same as for [method in_room].
+    ///
+    /// The other room needs a [SyncedSpawner] at the same path, with the same scenes. `parent_path`
+    /// is the path of the new parent, relative to `/root`. If it is empty, the spawner's spawn
+    /// parent is used. The scene arrives unowned, with a new name and a new id.
+    ///
+    /// A synced pose stays the same in global coordinates, as far as this game can tell: a new
+    /// parent that is not in this game's tree counts as being at the origin. To choose another
+    /// pose, add [method set_property].
+    #[func]
+    fn transfer_to_room(
+        &mut self,
+        node: Gd<SyncedNode>,
+        room: GString,
+        #[opt(default = "")] parent_path: GString,
+        #[opt(default = "")] password: GString,
+    ) -> Gd<Self> {
+        if self.id_of(&node).is_some() {
+            self.rooms.transfer(
+                handles::node(&node),
+                &room.to_string(),
+                &password.to_string(),
+                &parent_path.to_string(),
+            );
+        }
+        self.to_gd()
+    }
+
     /// Proposes the transaction and clears this object. Returns the proposal's sequence number. If
     /// there is no session or the transaction cannot be sent, prints an error and returns `0`.
     #[func]
     fn commit(&mut self) -> i64 {
-        let proposal = std::mem::take(&mut self.proposal);
-        if let Some(fault) = self.fault.take() {
-            godot_error!("SyncedTransaction.commit: nothing was sent. {fault}");
-            return 0;
-        }
-        if proposal.transaction.steps.is_empty() {
-            godot_error!(
-                "SyncedTransaction.commit: nothing was sent, because the transaction has no changes"
-            );
-            return 0;
-        }
-        written::flush(&context::session(), proposal.transaction.first_node());
-        match context::session().with(|state| state.propose(proposal)) {
-            Some(seq) => seq.0.cast_signed(),
-            None => {
-                godot_error!(
-                    "SyncedTransaction.commit: there is no session. Wait for SyncedSession.session_joined."
-                );
+        match self.send() {
+            Ok(seq) => seq.0.cast_signed(),
+            Err(fault) => {
+                godot_error!("SyncedTransaction.commit: {fault}");
                 0
             }
         }
+    }
+
+    fn send(&mut self) -> Result<ClientSeq, String> {
+        let (mut proposal, rooms) = (
+            std::mem::take(&mut self.proposal),
+            std::mem::take(&mut self.rooms),
+        );
+        let not_sent = |fault| format!("nothing was sent. {fault}");
+        if let Some(fault) = self.fault.take() {
+            return Err(not_sent(fault));
+        }
+        let session = context::session();
+        written::flush(&session, proposal.transaction.first_node());
+        rooms.add_to(&session, &mut proposal).map_err(not_sent)?;
+        if proposal.transaction.steps.is_empty() {
+            return Err("nothing was sent, because the transaction has no changes".to_owned());
+        }
+        let seq = session.with(|state| state.propose(proposal));
+        seq.ok_or_else(|| "there is no session. Wait for SyncedSession.session_joined.".to_owned())
     }
 
     fn guard(&mut self, node: &Gd<SyncedNode>, build: impl FnOnce(NodeId) -> Guard) -> Gd<Self> {
@@ -229,6 +327,145 @@ impl SyncedTransaction {
         self.fail(format!(
             "{method}: \"{property}\" is not a synced property of {name}"
         ))
+    }
+}
+
+/// The requirements and changes of a [SyncedTransaction] for another room.
+///
+/// Get it from [method SyncedTransaction.in_room]. This game does not have the other room's nodes,
+/// so they are named by the path of their root, relative to `/root`. Values cannot refer to nodes.
+///
+/// The player acts as a visitor, who owns nothing and is not the host. A property can therefore be
+/// changed only if its node's [member SyncedNode.write_access] is Anyone or a role of the player.
+/// Requirements see the state before the transaction, and changes are applied in order.
+#[derive(GodotClass)]
+#[class(no_init, base = RefCounted)]
+pub(crate) struct SyncedRoomTransaction {
+    whole: Gd<SyncedTransaction>,
+    room: String,
+    password: String,
+    base: Base<RefCounted>,
+}
+
+#[godot_api]
+impl SyncedRoomTransaction {
+    /// Requires that the room has a synced node at this path.
+    #[func]
+    fn require_exists(&mut self, path: GString) -> Gd<Self> {
+        self.add(&path, Ok(Action::RequireExists))
+    }
+
+    /// Requires that a synced property has this value. An int equals a float of the same value.
+    #[func]
+    fn require_equal(&mut self, path: GString, property: GString, value: Variant) -> Gd<Self> {
+        self.for_property(&path, &property, &value, |property, value| {
+            Action::Require {
+                property,
+                comparison: Comparison::Equal,
+                value,
+            }
+        })
+    }
+
+    /// Requires that a synced property is a number that is not less than `value`.
+    #[func]
+    fn require_at_least(&mut self, path: GString, property: GString, value: Variant) -> Gd<Self> {
+        self.for_property(&path, &property, &value, |property, value| {
+            Action::Require {
+                property,
+                comparison: Comparison::AtLeast,
+                value,
+            }
+        })
+    }
+
+    /// Requires that a synced property is a number that is not greater than `value`.
+    #[func]
+    fn require_at_most(&mut self, path: GString, property: GString, value: Variant) -> Gd<Self> {
+        self.for_property(&path, &property, &value, |property, value| {
+            Action::Require {
+                property,
+                comparison: Comparison::AtMost,
+                value,
+            }
+        })
+    }
+
+    /// Sets a synced property.
+    #[func]
+    fn set_property(&mut self, path: GString, property: GString, value: Variant) -> Gd<Self> {
+        self.for_property(&path, &property, &value, |property, value| Action::Set {
+            property,
+            value,
+        })
+    }
+
+    /// Adds a number, which may be negative, to a synced property. An int property takes only ints.
+    #[func]
+    fn add_to_property(&mut self, path: GString, property: GString, value: Variant) -> Gd<Self> {
+        self.for_property(&path, &property, &value, |property, value| Action::Add {
+            property,
+            value,
+        })
+    }
+
+    /// Calls a method for all players of the room. They run it only if it is marked with
+    /// `@rpc("any_peer")`. Its sender is [constant SyncedSession.VISITOR_ID].
+    #[func]
+    fn call_method(
+        &mut self,
+        path: GString,
+        method: StringName,
+        #[opt(default = &OptionalArray::default())] args: OptionalArray,
+    ) -> Gd<Self> {
+        let (method, arguments) = (
+            method.to_string(),
+            variant::to_values(&args, &NodeDirectory::default()),
+        );
+        self.add(
+            &path,
+            arguments.map(|arguments| Action::Call { method, arguments }),
+        )
+    }
+
+    /// Removes the node, as [method SyncedNode.despawn] does.
+    #[func]
+    fn despawn(&mut self, path: GString) -> Gd<Self> {
+        self.add(&path, Ok(Action::Despawn))
+    }
+
+    /// Commits the whole transaction, as [method SyncedTransaction.commit] does.
+    #[func]
+    fn commit(&mut self) -> i64 {
+        self.whole.bind_mut().commit()
+    }
+
+    fn for_property(
+        &mut self,
+        path: &GString,
+        property: &GString,
+        value: &Variant,
+        build: impl FnOnce(String, Value) -> Action,
+    ) -> Gd<Self> {
+        let property = PropertyPath::parse(&property.to_string()).canonical();
+        // An empty directory refuses every node, whose id would mean nothing in the other room.
+        let value = variant::to_value(value, &NodeDirectory::default());
+        self.add(path, value.map(|value| build(property, value)))
+    }
+
+    fn add(&mut self, path: &GString, action: Result<Action, Unsupported>) -> Gd<Self> {
+        let (mut whole, path) = (
+            self.whole.bind_mut(),
+            hierarchy::below_root(&path.to_string()),
+        );
+        let place = format!("room \"{}\", {path}", self.room);
+        match action {
+        Ok(action) => whole.rooms.part(&self.room, &self.password).operations.push(Operation { path, action }),
+        Err(Unsupported::UnsyncedNode) => _ = whole.fail(format!("{place}: a value for another room cannot refer to a node. Pass the node's path instead")),
+        Err(fault) => _ = whole.fail(format!("{place}: {fault}")),
+    }
+        drop(whole);
+        self.to_gd()
     }
 }
 

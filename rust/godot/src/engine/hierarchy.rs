@@ -8,8 +8,12 @@ use godot::{
 /// A node's path below the tree's root, which is the same on every machine that has loaded the same
 /// scene.
 pub(crate) fn path_from_root(node: &Node) -> String {
-    let path = node.get_path().to_string();
-    path.strip_prefix("/root/").unwrap_or(&path).to_owned()
+    below_root(&node.get_path().to_string())
+}
+
+/// Makes a path relative to the tree's root, if it is absolute.
+pub(crate) fn below_root(path: &str) -> String {
+    path.strip_prefix("/root/").unwrap_or(path).to_owned()
 }
 
 /// A node and its ancestors, nearest first.

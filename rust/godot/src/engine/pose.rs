@@ -77,6 +77,42 @@ impl GlobalPose {
         };
         node.clone().set("global_transform", &transform);
     }
+
+    /// The value that a local pose property of `node` needs to keep the node's global pose below
+    /// `parent`. A missing parent counts as being at the origin. `None` if the present value does
+    /// that.
+    pub(crate) fn local_value(
+        node: &Gd<Node>,
+        parent: Option<&Gd<Node>>,
+        path: &str,
+    ) -> Option<Variant> {
+        let pose = Self::of(node).filter(|_| {
+            node.get_parent().as_ref() != parent && !node.get("top_level").booleanize()
+        })?;
+        // A stand-in converts the transform, because moving the node itself would disturb its body.
+        let stand_in: Gd<Node> = match (pose, parent.and_then(Self::of)) {
+            (Self::Spatial(pose), above) => {
+                let mut stand_in = Node3D::new_alloc();
+                stand_in.set("rotation_order", &node.get("rotation_order"));
+                stand_in.set_transform(match above {
+                    Some(Self::Spatial(above)) => above.affine_inverse() * pose,
+                    _ => pose,
+                });
+                stand_in.upcast()
+            }
+            (Self::Planar(pose), above) => {
+                let mut stand_in = Node2D::new_alloc();
+                stand_in.set_transform(match above {
+                    Some(Self::Planar(above)) => above.affine_inverse() * pose,
+                    _ => pose,
+                });
+                stand_in.upcast()
+            }
+        };
+        let value = stand_in.get_indexed(PropertyPath::parse(path).property());
+        stand_in.free();
+        Some(value)
+    }
 }
 
 /// Sets a global property of a node that is not in the tree yet, as if the node were a child of

@@ -13,6 +13,7 @@ use crate::{state::Shared, tracker::DeviceEvents};
 #[derive(Debug, Default, Clone)]
 pub(crate) struct Features {
     pub grabs: Shared<Grabs>,
+    pub carried: Shared<grab::CarriedHolds>,
     pub xr_tools: Shared<XrTools>,
     pub device_events: Shared<DeviceEvents>,
 }

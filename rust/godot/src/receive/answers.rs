@@ -1,7 +1,7 @@
 //! Applies confirmations and rejections of this player's proposals.
 
 use godot::prelude::*;
-use synced_client::event::CommitEnd;
+
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
     mutation::Rejection,
@@ -20,8 +20,7 @@ use crate::{
     },
 };
 
-pub(super) fn confirmed(session: &SessionHandle, end: &CommitEnd) {
-    let Some(seq) = end.own else { return };
+pub(super) fn confirmed(session: &SessionHandle, seq: ClientSeq) {
     let changes = session.with(|state| state.resolve(seq));
     for change in &changes {
         match *change {
@@ -53,7 +52,13 @@ pub(super) fn predicted(session: &SessionHandle, seq: ClientSeq, at: PropertyKey
     });
 }
 
-pub(super) fn rejected(session: &SessionHandle, seq: ClientSeq, reason: Rejection) {
+/// `in_other_room` returns the message if the reason is that of another room.
+pub(super) fn rejected(
+    session: &SessionHandle,
+    seq: ClientSeq,
+    reason: Rejection,
+    in_other_room: impl FnOnce(&[OptimisticChange]) -> Option<String>,
+) {
     let changes = session.with(|state| state.resolve(seq));
     // Another player declared this scene node first. The game does not need to be notified.
     if let [OptimisticChange::Declare(node)] = changes.as_slice() {
@@ -71,9 +76,12 @@ pub(super) fn rejected(session: &SessionHandle, seq: ClientSeq, reason: Rejectio
     let mut nodes: Vec<_> = meant.map(OptimisticChange::node).collect();
     nodes.dedup();
     let code = GString::from(reason.code());
-    let described = describe(session, reason, &nodes);
+    let in_other_room = in_other_room(&changes);
+    let is_here = in_other_room.is_none();
+    let described = in_other_room.unwrap_or_else(|| describe(session, reason, &nodes));
     let message = GString::from(&described);
     if let Rejection::NotDespawnable(node) = reason
+        && is_here
         && session.with(|state| {
             state
                 .reported_mut()
@@ -236,6 +244,7 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
         OptimisticChange::Call(_)
         | OptimisticChange::AuthorityCall(..)
         | OptimisticChange::Step(_)
+        | OptimisticChange::InRoom(_)
         | OptimisticChange::GiveAway(_)
         | OptimisticChange::Simulate(..) => {}
     }

@@ -6,7 +6,8 @@ use synced_protocol::{id::NodeId, time::Micros};
 use synced_transport::clock;
 
 use super::{
-    answers, host_role, lifecycle, nodes, reparent_limit::ReparentLimit, rpc_call, script_free,
+    answers, between_rooms, host_role, lifecycle, nodes, reparent_limit::ReparentLimit, rpc_call,
+    script_free,
 };
 use crate::{
     scene::{
@@ -180,7 +181,6 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::Welcomed(player) => {
             session.with(|state| state.connection_mut().welcomed(player))
         }
-        SessionEvent::Decided { .. } | SessionEvent::Outcome { .. } => {}
         SessionEvent::Joined(joined) => lifecycle::joined(session, &joined),
         SessionEvent::ServerChanged { server, .. } => lifecycle::server_changed(session, server),
         SessionEvent::Reconnecting { attempt, reason } => {
@@ -210,7 +210,9 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         }
         SessionEvent::Called(called) => rpc_call::run(session, &called),
         SessionEvent::CommitEnd(end) => {
-            answers::confirmed(session, &end);
+            if let Some(seq) = end.own {
+                answers::confirmed(session, seq);
+            }
             host_role::announce_if_new(session);
         }
         SessionEvent::PredictedValue {
@@ -219,7 +221,9 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
             property,
             value,
         } => answers::predicted(session, seq, PropertyKey { node, property }, &value),
-        SessionEvent::Rejected { seq, reason } => answers::rejected(session, seq, reason),
+        SessionEvent::Rejected { seq, reason } => answers::rejected(session, seq, reason, |_| None),
+        SessionEvent::Decided { seq, .. } => between_rooms::decided(session, seq),
+        SessionEvent::Outcome { seq, outcome } => between_rooms::ended(session, seq, *outcome),
         SessionEvent::CommitsSkipped => lifecycle::changes_skipped(session),
         SessionEvent::OutcomeUnknown { seq } => answers::unknown(session, seq),
         // Applied by `run` and `script_free`.

@@ -4,7 +4,9 @@ use synced_client::event::EndReason;
 use synced_protocol::{
     link::{CloseCode, CloseReason},
     message::{Refusal, TokenFault},
+    mutation::Rejection,
     room::RoomRefusal,
+    room_part::RoomFault,
 };
 
 /// The code for an option that the addon or the server does not accept.
@@ -27,6 +29,19 @@ pub(super) const fn end_code(reason: &EndReason) -> &'static str {
         EndReason::Closed(reason) => close_code(reason),
         EndReason::Expired => "expired",
         EndReason::Refused(Refusal::Room(refusal)) => room_code(*refusal),
+    }
+}
+
+/// The code that `SyncedSession.get_fault()` returns after a room change was refused. A cause that
+/// can also stop a join has the same code as there.
+pub(super) const fn change_code(reason: Rejection) -> &'static str {
+    match reason {
+        Rejection::Room(RoomFault::Unknown) => room_code(RoomRefusal::UnknownCode),
+        Rejection::Room(RoomFault::Refused(refusal)) => room_code(refusal),
+        Rejection::Room(RoomFault::Token(fault)) => token_code(fault),
+        Rejection::Room(RoomFault::Banned) => "banned",
+        Rejection::Room(RoomFault::Full) => "full",
+        reason => reason.code(),
     }
 }
 

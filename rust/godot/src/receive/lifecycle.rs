@@ -6,7 +6,9 @@ use synced_protocol::{
     id::{PlayerId, ServerId},
     link::CloseReason,
     message::PlayerEntry,
+    time::Micros,
 };
+use synced_transport::clock;
 
 use super::{
     fault::{close_code, describe, end_code},
@@ -15,8 +17,11 @@ use super::{
 use crate::{
     engine::{hierarchy, room},
     scene::binding::{self, BindingTime},
-    state::SessionHandle,
+    state::{ChangeStage, SessionHandle},
 };
+
+/// How long a player who has changed rooms waits for the ownership of the carried nodes.
+const CLAIM_TIME_MAX: Micros = Micros::from_secs(5);
 
 pub(super) fn joined(session: &SessionHandle, joined: &Joined) {
     session.with(|state| state.joined(joined));
@@ -29,7 +34,18 @@ pub(super) fn joined(session: &SessionHandle, joined: &Joined) {
 }
 
 /// Tells the game that it has joined.
-pub(super) fn finish_join(session: &SessionHandle) {
+pub(crate) fn finish_join(session: &SessionHandle) {
+    // A handler of `session_joined` must find a carried avatar owned, or it would spawn another.
+    let is_postponed = session.with(|state| {
+        let change = state.room_requests_mut().change_mut();
+        let change = change.filter(|change| change.stage() == ChangeStage::Joining);
+        change
+            .map(|change| change.set_stage(ChangeStage::Claiming(clock::now() + CLAIM_TIME_MAX)))
+            .is_some()
+    });
+    if is_postponed {
+        return;
+    }
     let (answer, code) = session.with(|state| {
         (
             state.room_requests_mut().take_entry(),
@@ -90,7 +106,13 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
     let (unanswered, roots) =
         session.with(|state| (state.proposals_mut().take_all(), state.end_session()));
     // Taken before any signal, because a handler may already request another room.
-    let answer = session.with(|state| state.room_requests_mut().take_entry());
+    let answer = session.with(|state| {
+        let requests = state.room_requests_mut();
+        if let Some(change) = requests.change_mut() {
+            change.session_ended();
+        }
+        requests.take_entry()
+    });
     for mut root in roots {
         if root.is_instance_valid() {
             root.queue_free();

@@ -2,6 +2,7 @@
 
 mod answers;
 pub(crate) mod apply;
+mod between_rooms;
 pub(crate) mod fault;
 mod host_role;
 pub(crate) mod lifecycle;

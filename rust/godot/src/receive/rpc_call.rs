@@ -115,6 +115,7 @@ pub(crate) fn invoke(
 fn name_of(caller: PlayerId) -> String {
     match caller {
         PlayerId::SERVER => "the server".to_owned(),
+        PlayerId::VISITOR => "a player in another room".to_owned(),
         player => player.to_string(),
     }
 }

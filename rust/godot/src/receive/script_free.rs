@@ -59,6 +59,7 @@ pub(super) fn apply(
         }
         SessionEvent::CommitEnd(end) => {
             state.replicated_mut().set_log_index(end.log_index);
+
             state
                 .frame_stats_mut()
                 .commit_applied(now - end.received_at);

@@ -1,7 +1,7 @@
 //! Removes nodes from the session for every player. Only the host may do this.
 
 use synced_protocol::{
-    id::{ClientSeq, NodeId},
+    id::{ClientSeq, NodeId, PlayerId},
     mutation::Mutation,
 };
 
@@ -50,7 +50,10 @@ fn is_forbidden(state: &SessionState, id: NodeId) -> bool {
 }
 
 /// In a hosting game, whether a guest of this session spawned the scene. The players of a saved
-/// world have lower ids than the host, and the guests have higher ones.
+/// world have lower ids than the host, and the guests have higher ones. A scene that came from
+/// another room can only be part of a saved world.
 pub(super) fn is_spawned_by_guest(state: &SessionState, scene: NodeId) -> bool {
-    scene.spawner() > Some(state.connection().me())
+    scene
+        .spawner()
+        .is_some_and(|by| by > state.connection().me() && by != PlayerId::VISITOR)
 }

@@ -92,12 +92,19 @@ fn assign(
         spawner.class().assign(SpawnerId::part(scene, file, &path));
     }
     let nodes = parts.nodes.into_iter().enumerate().map(|(index, node)| {
+        let path = root.get_path_to(node.node()).to_string();
         let id = if index == 0 {
             scene
         } else {
-            NodeId::derived(scene, &root.get_path_to(node.node()).to_string())
+            NodeId::derived(scene, &path)
         };
-        node.class().assign(SpawnedPart { id, scene, owner });
+        node.class().assign(SpawnedPart {
+            id,
+            scene,
+            owner,
+            index,
+            path,
+        });
         (id, node)
     });
     SceneInstance {

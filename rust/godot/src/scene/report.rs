@@ -91,6 +91,11 @@ fn admits_remote_error(session: &SessionHandle, key: impl Hash) -> bool {
 
 /// Replaces each node id in a rejection message with the node's path.
 pub(crate) fn with_paths(session: &SessionHandle, text: &str) -> String {
+    replace_ids(text, |id| session.with(|state| tree::path_of(state, id)))
+}
+
+/// Replaces each node id in a rejection message with the result of `name`.
+pub(crate) fn replace_ids(text: &str, mut name: impl FnMut(NodeId) -> String) -> String {
     // Must match the `Display` output of `NodeId`.
     const PREFIX: &str = "node ";
     const DIGITS: usize = 16;
@@ -101,9 +106,7 @@ pub(crate) fn with_paths(session: &SessionHandle, text: &str) -> String {
             .split_at_checked(DIGITS)
             .and_then(|(digits, rest)| Some((NodeId(u64::from_str_radix(digits, 16).ok()?), rest)));
         match id {
-            Some((id, rest)) => {
-                replaced.extend([&*session.with(|state| tree::path_of(state, id)), rest])
-            }
+            Some((id, rest)) => replaced.extend([&name(id), rest]),
             None => replaced.extend([PREFIX, part]),
         }
     }

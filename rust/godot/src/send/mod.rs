@@ -4,6 +4,7 @@ pub(crate) mod call;
 pub(crate) mod change_detection;
 mod jumps;
 pub(crate) mod propose;
+pub(crate) mod room_parts;
 pub(crate) mod spawn;
 pub(crate) mod teleport;
 pub(crate) mod written;

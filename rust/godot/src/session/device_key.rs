@@ -18,6 +18,7 @@ use synced_protocol::message::DeviceKey;
 use synced_transport::{ServerAddress, Trust};
 
 use super::options::Options;
+use crate::state::server_name;
 
 /// Selects a profile if the game does not.
 const PROFILE_VARIABLE: &str = "SYNCED_NODE_IDENTITY";
@@ -47,30 +48,13 @@ pub(crate) fn of_profile(options: &Options, folder: &Path) -> Result<Option<Devi
     Ok(key.ok())
 }
 
-/// Derives the key for one server, from the fingerprints that the client insists on, or else from
-/// all host names of the address. Another server cannot be reached under the same description.
+/// Derives the key for one server.
 pub(crate) fn for_server(
     DeviceKey(key): DeviceKey,
     address: &ServerAddress,
     trust: &Trust,
 ) -> DeviceKey {
-    let trusted = match trust {
-        Trust::Fingerprint(fingerprint) => Some(*fingerprint),
-        _ => None,
-    };
-    let pins = address.fingerprint().into_iter().chain(trusted);
-    let mut names: Vec<_> = pins.map(|pin| format!("pin {pin}")).collect();
-    if names.is_empty() {
-        names.extend(
-            address
-                .hosts()
-                .iter()
-                .map(|host| format!("host {}", host.host().to_ascii_lowercase())),
-        );
-    }
-    names.sort_unstable();
-    names.dedup();
-    derive(&key, &names.join(","))
+    derive(&key, &server_name(address, trust))
 }
 
 fn load(folder: &Path, name: &str) -> io::Result<DeviceKey> {

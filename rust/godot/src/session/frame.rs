@@ -4,7 +4,7 @@
 use synced_protocol::time::Micros;
 use synced_transport::clock;
 
-use super::{alloc_count::allocations, retry::RetryPass, saved_world, server_log};
+use super::{alloc_count::allocations, retry::RetryPass, room_change, saved_world, server_log};
 use crate::{
     features::{
         Features,
@@ -133,6 +133,7 @@ impl LateFrame {
     fn run_features(&mut self, session: &SessionHandle, features: &Features) {
         self.tracking
             .run(session, &features.xr_tools, &features.device_events);
+        room_change::run(session, features);
         self.grabs.run(session, &features.grabs);
         self.xr_tools.run(session, &features.xr_tools);
         self.inherited

@@ -10,8 +10,6 @@ use synced_protocol::{
 use synced_server_core::{ModRules, RuleFactory, copies_of};
 use synced_world::World;
 
-use super::options::Options;
-
 /// The mods listed in the `mods` option, with their paths.
 #[derive(Debug)]
 pub(crate) struct GameMods(Vec<(String, Mod)>);
@@ -19,9 +17,9 @@ pub(crate) struct GameMods(Vec<(String, Mod)>);
 impl GameMods {
     /// # Errors
     /// Returns a message that names the mod that cannot be loaded, and the reason.
-    pub(crate) fn load(options: &Options<'_>) -> Result<Self, String> {
-        let paths = options.texts("mods")?.into_iter();
-        let mods: Result<_, _> = paths.map(|path| Ok((path.clone(), load(&path)?))).collect();
+    pub(crate) fn load(paths: &[String]) -> Result<Self, String> {
+        let paths = paths.iter();
+        let mods: Result<_, _> = paths.map(|path| Ok((path.clone(), load(path)?))).collect();
         mods.map(Self)
     }
 

@@ -7,10 +7,7 @@ use std::{
 };
 
 use synced_client::{
-    RoomBrowser,
-    config::SessionConfig,
-    session::{PredictedRules, Session},
-    session_channel::session_channel,
+    RoomBrowser, config::SessionConfig, session::Session, session_channel::session_channel,
 };
 use synced_protocol::{
     id::LogIndex,
@@ -28,8 +25,8 @@ use synced_transport::{
 };
 use synced_world::World;
 
-use super::{device_key, saved_world, server_log};
-use crate::state::{HostedWorld, NetworkThreads};
+use super::{device_key, mods::GameMods, saved_world, server_log};
+use crate::state::{HostedWorld, NetworkThreads, Route, SeenTimes};
 
 /// Why a session could not start.
 #[derive(Debug)]
@@ -71,22 +68,18 @@ pub(crate) struct HostOptions {
     pub world_file: Option<String>,
 }
 
-/// Starts a client for the server at `address`. Does not wait for the connection.
-pub(crate) fn connect(
-    address: ServerAddress,
-    trust: Trust,
-    timeout: Duration,
-    conditioner: Option<NetworkConditioner>,
-    mut session: SessionConfig,
-    predicted: Option<Box<dyn PredictedRules>>,
-) -> Result<NetworkThreads, StartFault> {
+/// Starts a client. Does not wait for the connection.
+pub(crate) fn connect(route: Route, seen: &SeenTimes) -> Result<NetworkThreads, StartFault> {
+    let predicted = GameMods::load(&route.mods)?.into_prediction();
+    let mut session = route.config.clone();
+    session.seen = seen.of(&route);
     session.device = session
         .device
-        .map(|key| device_key::for_server(key, &address, &trust));
-    let mut config = ClientEndpointConfig::new(address.clone());
-    config.trust = trust;
-    config.connect_timeout = timeout;
-    config.conditioner = conditioner;
+        .map(|key| device_key::for_server(key, &route.address, &route.trust));
+    let mut config = ClientEndpointConfig::new(route.address.clone());
+    config.trust = route.trust.clone();
+    config.connect_timeout = route.timeout;
+    config.conditioner = route.conditioner.clone();
     let endpoint = ClientEndpoint::new(config)?;
     let waker = Waker::new();
     let wake = waker.clone();
@@ -96,7 +89,7 @@ pub(crate) fn connect(
     }
     let (channel, logic) = session_channel(session, move || wake.wake());
     let client = endpoint.spawn(logic, waker)?;
-    Ok(NetworkThreads::new(channel, client, address))
+    Ok(NetworkThreads::new(channel, client, route))
 }
 
 /// Starts fetching a list of rooms from the server at `address`.
@@ -144,14 +137,7 @@ pub(crate) fn host(
     let invite = address(reachable_ip(options.listen.ip()), port)?.pinned(fingerprint);
     let near = address(loopback(options.listen.ip()), port)?.pinned(fingerprint);
     // There is no network between a host and its own server, so no conditions are emulated.
-    let threads = connect(
-        near,
-        Trust::default(),
-        CONNECT_TIME_MAX,
-        None,
-        session,
-        None,
-    )?;
+    let threads = connect(near_route(near, None, session), &SeenTimes::default())?;
     Ok(threads.with_server(server, invite, HostedWorld { game, despawned }))
 }
 
@@ -161,13 +147,13 @@ pub(crate) fn host_or_join(
     identity_dir: &Path,
     conditioner: NetworkConditioner,
     session: SessionConfig,
+    seen: &SeenTimes,
 ) -> Result<NetworkThreads, StartFault> {
     let listen = options.listen;
     match host(options, identity_dir, session.clone()) {
         Err(StartFault::PortTaken(_)) => {
             let near = address(loopback(listen.ip()), listen.port())?;
-            let (trust, conditioner) = (Trust::default(), Some(conditioner));
-            connect(near, trust, CONNECT_TIME_MAX, conditioner, session, None)
+            connect(near_route(near, Some(conditioner), session), seen)
         }
         started => started,
     }
@@ -175,6 +161,22 @@ pub(crate) fn host_or_join(
 
 /// The timeout for connecting to a server on this machine.
 const CONNECT_TIME_MAX: Duration = Duration::from_secs(5);
+
+/// The route to a server on this machine.
+fn near_route(
+    address: ServerAddress,
+    conditioner: Option<NetworkConditioner>,
+    config: SessionConfig,
+) -> Route {
+    Route {
+        address,
+        trust: Trust::default(),
+        timeout: CONNECT_TIME_MAX,
+        conditioner,
+        config,
+        mods: Vec::new(),
+    }
+}
 
 fn start_server(config: ServerConfig, saved: Option<World>) -> Result<Server, StartFault> {
     let server = match saved.filter(|world| world.log_index() > LogIndex::ZERO) {

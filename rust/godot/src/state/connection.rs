@@ -13,6 +13,7 @@ use synced_protocol::{
 
 use super::{
     presence::{AwayReason, Presence},
+    route::SeenTimes,
     threads::NetworkThreads,
 };
 
@@ -46,6 +47,8 @@ pub(crate) struct SessionConnection {
     notified_scene: Option<Option<InstanceId>>,
     /// Why the connection was last lost or refused. Empty if there was no error.
     fault: &'static str,
+    /// What the sessions that have ended have seen.
+    seen_before: SeenTimes,
 }
 
 impl SessionConnection {
@@ -97,6 +100,22 @@ impl SessionConnection {
 
     pub(crate) const fn threads(&self) -> Option<&NetworkThreads> {
         self.threads.as_ref()
+    }
+
+    pub(crate) const fn threads_mut(&mut self) -> Option<&mut NetworkThreads> {
+        self.threads.as_mut()
+    }
+
+    pub(crate) const fn seen_before(&self) -> &SeenTimes {
+        &self.seen_before
+    }
+
+    /// Asks the server to end the session.
+    pub(crate) fn leave(&mut self) {
+        if let Some(channel) = self.channel() {
+            channel.leave();
+            channel.flush();
+        }
     }
 
     /// The queues to and from the client thread.
@@ -207,6 +226,7 @@ impl SessionConnection {
             .extract_if(.., |threads| threads.is_finished())
             .for_each(NetworkThreads::finish);
         if let Some(threads) = self.threads.take() {
+            self.seen_before.record(threads.route(), threads.seen());
             threads.stop();
             self.retired.push(threads);
         }

@@ -15,12 +15,16 @@ pub(crate) type NodeHandle = Handle<dyn NodeClass>;
 pub(crate) type SpawnerHandle = Handle<dyn SpawnerClass>;
 
 /// The identity assigned to a node of a spawned scene before it enters the tree.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(crate) struct SpawnedPart {
     pub id: NodeId,
     /// The id of the scene's root.
     pub scene: NodeId,
     pub owner: PlayerId,
+    /// The position among the scene's nodes, in spawn order.
+    pub index: usize,
+    /// The path below the scene's root from which the id of a part is derived.
+    pub path: String,
 }
 
 /// The methods of `SyncedNode`. They run no scripts.
@@ -35,6 +39,8 @@ pub(crate) trait NodeClass {
     fn assign(&self, spawned: SpawnedPart);
     /// The root of the spawned scene that contains the node.
     fn spawned_with(&self) -> Option<NodeId>;
+    /// The identity from [`Self::assign`].
+    fn assigned(&self) -> Option<SpawnedPart>;
     fn mark_despawned(&self);
     /// Whether the session has despawned the node, which is about to be freed.
     fn is_despawned(&self) -> bool;

@@ -44,6 +44,25 @@ pub(crate) enum OptimisticChange {
     AuthorityCall(NodeId, Box<str>),
     /// A step of a `SyncedTransaction`, which is applied only once it is confirmed.
     Step(NodeId),
+    /// A part of a transaction between rooms. It changes nothing here, and explains a rejection.
+    InRoom(Box<PartLabel>),
+}
+
+/// What a script has asked of another room, for messages.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct PartLabel {
+    pub room: String,
+    pub operations: Vec<OperationLabel>,
+    /// Describes each transfer.
+    pub transfers: Vec<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct OperationLabel {
+    pub path: String,
+    /// The property or the method, or an empty string.
+    pub member: String,
+    pub is_guard: bool,
 }
 
 impl OptimisticChange {
@@ -80,6 +99,7 @@ impl OptimisticChange {
             | Self::Call(node)
             | Self::AuthorityCall(node, _)
             | Self::Step(node) => *node,
+            Self::InRoom(_) => NodeId::ROOT,
         }
     }
 }
@@ -116,6 +136,8 @@ pub(crate) struct PendingProposals {
     queue: VecDeque<(ClientSeq, Vec<OptimisticChange>)>,
     /// The number of queued changes per node, so that queries about other nodes skip the queue.
     counts: HashMap<NodeId, u32>,
+    /// The last proposal for which `transaction_decided` was emitted.
+    decided: Option<ClientSeq>,
 }
 
 impl PendingProposals {
@@ -140,6 +162,11 @@ impl PendingProposals {
             }
         }
         changes
+    }
+
+    /// Records that a transaction between rooms is certain to commit. Returns whether that is news.
+    pub(crate) fn decide(&mut self, seq: ClientSeq) -> bool {
+        self.decided.replace(seq) != Some(seq)
     }
 
     /// Whether a pending proposal changes the node.
@@ -181,6 +208,7 @@ impl PendingProposals {
             changes.any(|change| !change.is_automatic())
         };
         self.counts.clear();
+        self.decided = None;
         let pending = self
             .queue
             .drain(..)

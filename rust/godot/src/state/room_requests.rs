@@ -5,6 +5,8 @@ use synced_client::{RoomBrowser, event::EndReason};
 use synced_protocol::{link::CloseReason, room::RoomInfo};
 use synced_transport::DriverHandle;
 
+use super::room_change::{ChangeStage, RoomChange};
+
 const SIGNAL: &str = "answered";
 /// The maximum number of lists that are being fetched at once. Each takes a thread.
 const LISTS_MAX: usize = 8;
@@ -36,6 +38,7 @@ impl RoomAnswer {
 #[derive(Debug, Default)]
 pub(crate) struct RoomRequests {
     entry: Option<RoomAnswer>,
+    change: Option<(RoomAnswer, RoomChange)>,
     lists: Vec<(RoomAnswer, DriverHandle<RoomBrowser>)>,
 }
 
@@ -47,6 +50,29 @@ impl RoomRequests {
 
     pub(crate) const fn take_entry(&mut self) -> Option<RoomAnswer> {
         self.entry.take()
+    }
+
+    pub(crate) fn begin_change(&mut self, answer: RoomAnswer, change: RoomChange) {
+        self.change = Some((answer, change));
+    }
+
+    pub(crate) fn change(&self) -> Option<&RoomChange> {
+        self.change.as_ref().map(|(_, change)| change)
+    }
+
+    pub(crate) fn change_mut(&mut self) -> Option<&mut RoomChange> {
+        self.change.as_mut().map(|(_, change)| change)
+    }
+
+    /// Moves the room change, if there is one, to a stage.
+    pub(crate) fn advance_change(&mut self, stage: ChangeStage) {
+        if let Some(change) = self.change_mut() {
+            change.set_stage(stage);
+        }
+    }
+
+    pub(crate) const fn take_change(&mut self) -> Option<(RoomAnswer, RoomChange)> {
+        self.change.take()
     }
 
     pub(crate) const fn may_begin_list(&self) -> bool {

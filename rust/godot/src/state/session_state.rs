@@ -105,6 +105,10 @@ impl SessionState {
         &mut self.connection
     }
 
+    pub(crate) const fn room_requests(&self) -> &RoomRequests {
+        &self.room_requests
+    }
+
     pub(crate) const fn room_requests_mut(&mut self) -> &mut RoomRequests {
         &mut self.room_requests
     }

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use synced_client::session_channel::{NetworkSession, SessionChannel};
-use synced_protocol::time::Micros;
+use synced_protocol::{hlc::HlcTimestamp, message::SignedToken, time::Micros};
 use synced_server_core::Server;
 use synced_transport::{ServerAddress, TransportStats, clock};
 
-use super::world_saves::HostedWorld;
+use super::{route::Route, world_saves::HostedWorld};
 
 /// How long an exiting game waits for its last message to be sent.
 const LEAVE_TIME_MAX: Micros = Micros::from_millis(300);
@@ -19,7 +19,7 @@ pub(crate) struct NetworkThreads {
     channel: SessionChannel,
     client: synced_transport::DriverHandle<NetworkSession>,
     host: Option<HostedServer>,
-    address: ServerAddress,
+    route: Route,
 }
 
 #[derive(Debug)]
@@ -30,17 +30,17 @@ struct HostedServer {
 }
 
 impl NetworkThreads {
-    /// Wraps the thread of a client that connects to `address`.
+    /// Wraps the thread of a client that connects by `route`.
     pub(crate) const fn new(
         channel: SessionChannel,
         client: synced_transport::DriverHandle<NetworkSession>,
-        address: ServerAddress,
+        route: Route,
     ) -> Self {
         Self {
             channel,
             client,
             host: None,
-            address,
+            route,
         }
     }
 
@@ -82,7 +82,21 @@ impl NetworkThreads {
     pub(crate) fn invite(&self) -> &ServerAddress {
         self.host
             .as_ref()
-            .map_or(&self.address, |host| &host.invite)
+            .map_or(&self.route.address, |host| &host.invite)
+    }
+
+    pub(crate) const fn route(&self) -> &Route {
+        &self.route
+    }
+
+    pub(super) const fn seen(&self) -> HlcTimestamp {
+        self.channel.seen()
+    }
+
+    /// Replaces the token for later transactions and room changes.
+    pub(crate) fn set_token(&mut self, token: SignedToken) {
+        self.channel.set_token(token.clone());
+        self.route.config.token = token;
     }
 
     pub(crate) fn transport_stats(&self) -> std::sync::Arc<TransportStats> {

@@ -34,13 +34,14 @@ static func _class(name: String) -> String:
 	var first := "%s() : this(ClassDB.Instantiate(\"%s\").As<%s>()) { }" % [name, name, base]
 	var prefix := "\n    public "
 	var members := _properties(name) + _methods(name) + ClassDB.class_get_signal_list(name, true).map(_event)
+	var constructors := [first] if ClassDB.can_instantiate(name) else []
 	if Engine.has_singleton(name):
 		head = "static class " + name
-		first = "GodotObject Native { get; } = Engine.GetSingleton(\"%s\");" % name
+		constructors = ["GodotObject Native { get; } = Engine.GetSingleton(\"%s\");" % name]
 		prefix += "static "
 	var constants := Array(ClassDB.class_get_integer_constant_list(name, true)).map(func(constant: String) -> String:
 		return "\n    public const long %s = %d;" % [constant.to_pascal_case(), ClassDB.class_get_integer_constant(name, constant)])
-	return "\npublic %s\n{%s%s%s\n}\n" % [head, "".join(constants), prefix, prefix.join([first] + members)]
+	return "\npublic %s\n{%s%s%s\n}\n" % [head, "".join(constants), prefix, prefix.join(constructors + members)]
 
 
 static func _properties(name: String) -> Array:
@@ -80,7 +81,7 @@ static func _method(method: Dictionary) -> String:
 			default = " = null"
 			arguments.append(name + " ?? new()")
 		else:
-			default = "" if index < required else " = %s" % method.default_args[index - required]
+			default = "" if index < required else " = " + var_to_str(method.default_args[index - required])
 			arguments.append(name)
 		parameters.append("%s %s%s" % [argument.class_name if _is_wrapped(argument.class_name) else _type(argument), name, default])
 	var type := _type(method.return)

@@ -207,7 +207,7 @@ impl SyncedNode {
 
     fn known_owner(&self, state: &SessionState) -> Option<PlayerId> {
         let replicated = self.id.and_then(|id| state.replicated().get(id));
-        let spawned = self.spawned.filter(|_| !self.is_despawned);
+        let spawned = self.spawned.as_ref().filter(|_| !self.is_despawned);
         replicated
             .map(|node| node.owner())
             .or(spawned.map(|spawned| spawned.owner))

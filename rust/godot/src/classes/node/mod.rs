@@ -253,13 +253,17 @@ impl SyncedNode {
     }
 
     /// Assigns the node's identity before it enters the tree as part of a spawned scene.
-    pub(crate) const fn assign(&mut self, spawned: SpawnedPart) {
+    pub(crate) fn assign(&mut self, spawned: SpawnedPart) {
         self.spawned = Some(spawned);
+    }
+
+    pub(crate) const fn assigned(&self) -> Option<&SpawnedPart> {
+        self.spawned.as_ref()
     }
 
     /// The root of the spawned scene that the node is part of.
     pub(crate) fn spawned_with(&self) -> Option<NodeId> {
-        self.spawned.map(|spawned| spawned.scene)
+        self.spawned.as_ref().map(|spawned| spawned.scene)
     }
 
     pub(crate) const fn mark_despawned(&mut self) {

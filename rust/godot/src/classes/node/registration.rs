@@ -103,7 +103,7 @@ impl SyncedNode {
         if let Some(fault) = self.role_fault() {
             report::error(&self.to_gd(), &fault);
         }
-        let id = match self.spawned {
+        let id = match &self.spawned {
             Some(spawned) => {
                 let parent = root.get_parent().filter(|_| spawned.id == spawned.scene);
                 self.home_parent = parent.map(|parent| parent.instance_id());

@@ -44,7 +44,8 @@ impl SyncedSession {
     /// The codes for rooms are `malformed_code`, `room_not_found`, `room_closed` (also during
     /// play), `wrong_password`, `too_many_attempts`, `too_many_rooms`, `room_not_allowed` (by the
     /// token), `rooms_disabled`, `rooms_unavailable` and `invalid_option`. A full room gives
-    /// `full`, and a room of another version gives `other_version`.
+    /// `full`, and a room of another version gives `other_version`. A refused [method change_room]
+    /// can also give a code of [signal mutation_rejected].
     #[func]
     fn get_fault(&self) -> GString {
         let state = self.state.borrow();
@@ -76,7 +77,8 @@ impl SyncedSession {
     /// Returns the caller's player id inside a method that was called by
     /// [method SyncedNode.call_synced]. The server sets the id, so a player cannot forge it.
     ///
-    /// Returns `0` outside such a call, after an `await`, and in calls made by a mod.
+    /// Returns `0` outside such a call, after an `await`, and in calls made by a mod. Returns
+    /// [constant VISITOR_ID] in a call from another room.
     #[func]
     fn get_remote_sender_id(&self) -> i64 {
         let state = self.state.borrow();

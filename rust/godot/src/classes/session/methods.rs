@@ -24,7 +24,7 @@ use crate::{
         options::Options,
         saved_world,
     },
-    state::SessionState,
+    state::{ChangeStage, SessionState},
     tracker,
 };
 
@@ -155,6 +155,7 @@ impl SyncedSession {
                 &identity_dir(),
                 session.emulated_network.begin_session()?,
                 config,
+                session.state.borrow().connection().seen_before(),
             )
         })
     }
@@ -198,15 +199,15 @@ impl SyncedSession {
     }
 
     /// Leaves the session. Spawned nodes are removed, and the scene's own nodes remain.
-    /// [signal session_left] is emitted afterwards.
+    /// [signal session_left] is emitted afterwards. Also cancels [method change_room].
     #[func(gd_self)]
     fn leave(_this: Gd<Self>) {
         written::flush(&context::session(), None);
         context::session().with(|state| {
-            if let Some(channel) = state.connection_mut().channel() {
-                channel.leave();
-                channel.flush();
-            }
+            state.connection_mut().leave();
+            state
+                .room_requests_mut()
+                .advance_change(ChangeStage::Failed);
         });
     }
 }
@@ -221,6 +222,7 @@ impl SyncedSession {
             .device_events
             .with(|events| std::mem::take(events).listen(false, false));
         features.grabs.with(std::mem::take);
+        features.carried.with(std::mem::take);
         features.xr_tools.with(std::mem::take);
         let mut state = context::session().with(std::mem::take);
         let connection = std::mem::take(state.connection_mut());
@@ -251,7 +253,7 @@ fn host_options(options: &Options, state: &SessionState) -> Result<HostOptions, 
             0..=3_600_000,
         )?),
         players_max: options.integer("players_max", 64, 1..=1_024)? as u32,
-        mods: GameMods::load(options)?.into_rules(),
+        mods: GameMods::load(&options.texts("mods")?)?.into_rules(),
         spawn_access: state.scene().spawn_access().clone(),
         world_file: options
             .has("world_file")

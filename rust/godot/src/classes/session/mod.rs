@@ -10,7 +10,7 @@ mod rooms;
 mod start;
 
 use godot::{classes::Node, prelude::*};
-use synced_protocol::time::Micros;
+use synced_protocol::{id::PlayerId, time::Micros};
 
 use crate::{
     features::Features,
@@ -118,6 +118,11 @@ impl SyncedSession {
     #[constant]
     pub const PRECISION_UNROUNDED: i64 = settings::PRECISION_UNROUNDED;
 
+    /// The result of [method get_remote_sender_id] in a call that a player has made from another
+    /// room. See [method SyncedRoomTransaction.call_method].
+    #[constant]
+    pub const VISITOR_ID: i64 = PlayerId::VISITOR.0 as i64;
+
     /// Emitted when this player has joined the session and its state has been applied to the scene.
     #[signal]
     pub(crate) fn session_joined(player_id: i64);
@@ -154,7 +159,8 @@ impl SyncedSession {
     #[signal]
     pub(crate) fn server_changed(server_id: i64);
 
-    /// Emitted when this player has left the session.
+    /// Emitted when this player has left the session. Also emitted in the middle of
+    /// [method change_room]: see [method is_changing_room].
     #[signal]
     pub(crate) fn session_left();
 
@@ -181,6 +187,12 @@ impl SyncedSession {
     /// Emitted when a player has permanently left the session.
     #[signal]
     pub(crate) fn player_left(player_id: i64);
+
+    /// Emitted when one of this player's transactions between rooms is certain to be applied in all
+    /// of its rooms. [signal mutation_confirmed] follows once its changes are visible in this room.
+    /// See [method SyncedTransaction.in_room].
+    #[signal]
+    pub(crate) fn transaction_decided(sequence: i64);
 
     /// Emitted when one of this player's proposals is confirmed. Every player sees the change, and
     /// it is never reverted.

@@ -1,9 +1,9 @@
-//! `SyncedSession`: creating, joining and listing rooms.
+//! `SyncedSession`: creating, joining, changing and listing rooms.
 
 use godot::{global::Error, prelude::*};
 use synced_client::{RoomBrowser, event::EndReason};
 use synced_protocol::{
-    message::{Refusal, RoomQuery},
+    message::{Refusal, RoomQuery, SignedToken},
     room::{InvalidOption, InvalidRoomCode, RoomCode, RoomRefusal, RoomRequest},
 };
 use synced_transport::DriverHandle;
@@ -13,10 +13,13 @@ use super::{
     start::{self, CONNECT_OPTIONS},
 };
 use crate::{
-    classes::{context, driver, optional::OptionalDictionary},
+    classes::{
+        context, driver,
+        optional::{OptionalArray, OptionalDictionary},
+    },
     engine::room,
     receive::{fault, room_lists},
-    session::{network, options::Options, room_options},
+    session::{network, options::Options, room_change, room_options},
     state::{ConnectionState, RoomAnswer},
 };
 
@@ -189,6 +192,81 @@ impl SyncedSession {
                 Self::answer_soon(this, &no_rooms)
             }
         }
+    }
+
+    /// Takes this player to another room of the same server, together with the spawned scenes in
+    /// `carried_nodes`, which are [SyncedNode]s or their roots. `room` is a code, the name of an
+    /// existing room, or `"default"`.
+    /// ```gdscript
+    /// var arrival: Dictionary = await SyncedSession.change_room("KWDMXB", [sword])
+    /// if arrival:
+    ///     sword = arrival.nodes[0]
+    /// else:
+    ///     print("The portal is closed: ", SyncedSession.get_fault())
+    /// ```
+    /// One transaction moves the scenes, as [method SyncedTransaction.transfer_to_room] does, and
+    /// reserves a player slot. The player then leaves, and joins with the same identity, token and
+    /// options. [signal session_left] and [signal session_joined] are emitted as usual. The current
+    /// scene stays as it is, unless a handler of [signal session_left] changes or reloads it.
+    ///
+    /// The result has the keys `code`, which is empty for the default room, and `nodes`: the new
+    /// [SyncedNode] of each carried scene, or `null` if that scene has been despawned or its
+    /// spawner or parent is still missing after five seconds. The player owns the nodes that they
+    /// owned before. A node that a [SyncedGrab] held returns to the same hand, if the player has
+    /// that hand again within five seconds.
+    ///
+    /// On failure, the result is empty and [method get_fault] gives the cause. If the other room
+    /// refuses, [signal mutation_rejected] is emitted, and the player and the nodes stay. If the
+    /// connection fails, [signal session_failed] is emitted, and the nodes are in one of the two
+    /// rooms.
+    ///
+    /// Options: `password`; `parent_path`: the new parent of the scenes (their spawner's spawn
+    /// parent).
+    #[func(gd_self)]
+    fn change_room(
+        this: Gd<Self>,
+        room: GString,
+        #[opt(default = &OptionalArray::default())] carried_nodes: OptionalArray,
+        #[opt(default = &OptionalDictionary::default())] options: OptionalDictionary,
+    ) -> Signal {
+        let session = context::session();
+        match room_change::begin(
+            &session,
+            &context::features(),
+            &room.to_string(),
+            &carried_nodes,
+            &options,
+        ) {
+            Ok(answer) => answer.signal(),
+            Err(message) => {
+                godot_error!("SyncedSession.change_room: {message}");
+                session.with(|state| state.connection_mut().set_fault(fault::INVALID_OPTION));
+                Self::answer_soon(this, &VarDictionary::new().to_variant())
+            }
+        }
+    }
+
+    /// Returns `true` from a call of [method change_room] until its result. Use it to tell a room
+    /// change from the end of play in a handler of [signal session_left].
+    #[func]
+    fn is_changing_room(&self) -> bool {
+        self.state.borrow().room_requests().change().is_some()
+    }
+
+    /// Replaces this session's token with a renewed one. Other rooms check the token in each
+    /// transaction and each [method change_room], so renew it before it expires. Does nothing
+    /// without a session.
+    #[func]
+    fn set_token(&self, token: GString) {
+        let token = SignedToken(token.to_string().trim().to_owned());
+        self.state.with(|state| {
+            if let Some(change) = state.room_requests_mut().change_mut() {
+                change.set_token(token.clone());
+            }
+            if let Some(threads) = state.connection_mut().threads_mut() {
+                threads.set_token(token);
+            }
+        });
     }
 
     /// Returns the code that other players pass to [method join_room]. Empty without a session, and

@@ -15,14 +15,12 @@ use super::SyncedSession;
 use crate::{
     classes::{context, driver},
     session::{
-        device_key,
-        mods::GameMods,
-        monitors,
+        device_key, monitors,
         network::{self, StartFault},
         options::Options,
         settings::{StreamProperties, StreamSettings, standby_connections},
     },
-    state::NetworkThreads,
+    state::{NetworkThreads, Route},
 };
 
 /// The options of every method that connects to a server.
@@ -118,10 +116,15 @@ impl SyncedSession {
         config.retry.first_connect = options.boolean("retry", false)?;
         config.token = token(options)?;
         config.room = room;
-        let predicted = GameMods::load(options)?.into_prediction();
-        let conditioner = Some(self.emulated_network.begin_session()?);
-        let trust = trust(options)?;
-        network::connect(address, trust, timeout, conditioner, config, predicted)
+        let route = Route {
+            address,
+            timeout,
+            config,
+            mods: options.texts("mods")?,
+            conditioner: Some(self.emulated_network.begin_session()?),
+            trust: trust(options)?,
+        };
+        network::connect(route, self.state.borrow().connection().seen_before())
     }
 
     pub(super) fn game(&self) -> Game {

@@ -84,6 +84,10 @@ impl Hold {
         &self.hand
     }
 
+    pub(super) const fn offset(&self) -> Transform3D {
+        self.offset
+    }
+
     pub(super) const fn is_automatic(&self) -> bool {
         self.is_automatic
     }

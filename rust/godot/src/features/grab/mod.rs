@@ -6,6 +6,7 @@
 
 mod actions;
 mod auto_grab;
+mod carry_over;
 mod grabs;
 mod handle;
 mod hold;
@@ -15,6 +16,7 @@ mod pass;
 mod throw;
 
 pub(crate) use actions::{begin, end, entered, left};
+pub(crate) use carry_over::CarriedHolds;
 pub(crate) use grabs::Grabs;
 pub(crate) use handle::{GrabClass, GrabHandle};
 pub(crate) use ownership_status::{OwnershipStatus, can_be_taken, is_free};

@@ -1,0 +1,226 @@
+//! Takes the player to another room: a transaction moves the carried scenes and reserves a player
+//! slot, and the player then leaves and joins like any other.
+
+use godot::prelude::*;
+use synced_protocol::{
+    room::{Password, RoomOptions, RoomRequest},
+    time::Micros,
+};
+use synced_transport::clock;
+
+use super::{
+    network::{self, StartFault},
+    options::Options,
+    settings::StreamSettings,
+};
+use crate::{
+    engine::room,
+    features::{Features, grab::CarriedHolds},
+    receive::{fault, lifecycle},
+    send::{room_parts::RoomParts, spawn, written},
+    state::{
+        ChangeStage, NodeHandle, Proposal, RoomAnswer, RoomChange, SessionHandle, SessionState,
+    },
+};
+
+/// How long the game has after `session_joined` to open the scene that the carried nodes need.
+const ARRIVAL_TIME_MAX: Micros = Micros::from_secs(5);
+
+/// Proposes the transaction, and returns the source of the result. Runs getters.
+///
+/// # Errors
+/// Returns a message if the arguments are invalid or the player cannot change rooms now.
+pub(crate) fn begin(
+    session: &SessionHandle,
+    features: &Features,
+    room: &str,
+    nodes: &VarArray,
+    options: &VarDictionary,
+) -> Result<RoomAnswer, String> {
+    let options = Options::new(options, &["password", "parent_path"])?;
+    let (password, parent) = (
+        options.text("password", "")?,
+        options.text("parent_path", "")?,
+    );
+    spawn::propose_returned(session);
+    written::flush(session, None);
+    let nodes = session.with(|state| {
+        check_player(state)?;
+        nodes
+            .iter_shared()
+            .map(|node| synced_node(state, &node))
+            .collect::<Option<Vec<_>>>()
+            .ok_or("each carried node must be a SyncedNode in the tree, or the root of one")
+    })?;
+    let (mut parts, mut proposal) = (RoomParts::default(), Proposal::default());
+    parts.part(room, &password).is_destination = true;
+    for node in &nodes {
+        parts.transfer(node.clone(), room, &password, &parent);
+    }
+    parts.add_to(session, &mut proposal)?;
+    session.with(|state| {
+        let ids = nodes
+            .iter()
+            .map(|node| state.directory().id_of(node.instance_id_unchecked()));
+        let carried: Option<Vec<_>> = ids.map(|id| state.scene().alive(id?)).collect();
+        let carried = carried.ok_or("a carried node has been freed")?;
+        let were_owned = carried
+            .iter()
+            .map(|node| node.is_held_by(state.connection().me()))
+            .collect();
+        let roots: Vec<_> = carried.iter().map(|node| node.root().clone()).collect();
+        features
+            .carried
+            .with(|holds| holds.leave(state, &features.grabs.borrow(), &roots));
+        let mut route = state
+            .connection()
+            .threads()
+            .ok_or(NO_SESSION)?
+            .route()
+            .clone();
+        route.config.room = destination(room, Password(password));
+        let seq = state.propose(proposal).ok_or(NO_SESSION)?;
+        let (answer, change) = (RoomAnswer::new(), RoomChange::new(seq, route, were_owned));
+        state
+            .room_requests_mut()
+            .begin_change(answer.clone(), change);
+        Ok(answer)
+    })
+}
+
+const NO_SESSION: &str = "there is no session. Call join_room() instead";
+
+fn check_player(state: &SessionState) -> Result<(), &'static str> {
+    if state.room_requests().change().is_some() {
+        return Err("the player is already changing rooms. Check is_changing_room() first");
+    }
+    let me = state.roster().players().get(&state.connection().me());
+    match me.ok_or(NO_SESSION)?.identity {
+        Some(_) => Ok(()),
+        None => Err(
+            "the other room cannot recognize a player without an identity. Connect without identity = false, or with a token",
+        ),
+    }
+}
+
+fn synced_node(state: &SessionState, node: &Variant) -> Option<NodeHandle> {
+    state.synced_node(state.directory().id_of(node.object_id()?)?)
+}
+
+/// The request that joins the room which a transaction finds by this text.
+fn destination(room: &str, password: Password) -> RoomRequest {
+    match room.parse() {
+        Ok(code) => RoomRequest::Code { code, password },
+        Err(_) if room == "default" => RoomRequest::Default,
+        Err(_) => RoomRequest::JoinOrCreate(Box::new(RoomOptions {
+            name: room.to_owned(),
+            password,
+            ..RoomOptions::default()
+        })),
+    }
+}
+
+/// Advances the room change. Runs once per frame, after the game's scripts.
+pub(super) fn run(session: &SessionHandle, features: &Features) {
+    match session.with(|state| state.room_requests().change().map(|it| it.stage())) {
+        Some(ChangeStage::Committed) => {
+            written::flush(session, None);
+            session.with(|state| {
+                state.connection_mut().leave();
+                state
+                    .room_requests_mut()
+                    .advance_change(ChangeStage::Leaving);
+            });
+        }
+        Some(ChangeStage::Left) => {
+            if let Err(StartFault::Other(message) | StartFault::PortTaken(message)) =
+                session.with(join)
+            {
+                godot_error!("SyncedSession.change_room: {message}");
+            }
+        }
+        Some(ChangeStage::Claiming(until)) if clock::now() >= until || session.with(owns_all) => {
+            let stage = ChangeStage::Arriving(clock::now() + ARRIVAL_TIME_MAX);
+            session.with(|state| state.room_requests_mut().advance_change(stage));
+            session.as_shared_code(|| lifecycle::finish_join(session));
+        }
+        Some(ChangeStage::Arriving(until)) if clock::now() >= until || session.with(shows_all) => {
+            arrive(session, features)
+        }
+        Some(ChangeStage::Failed) => {
+            if let Some((answer, _)) = session.with(|state| state.room_requests_mut().take_change())
+            {
+                answer.give(VarDictionary::new().to_variant());
+            }
+        }
+        _ => {}
+    }
+    CarriedHolds::run(&features.carried, session, &features.grabs);
+}
+
+fn join(state: &mut SessionState) -> Result<(), StartFault> {
+    let route = state.room_requests().change().map(|it| it.route().clone());
+    state
+        .room_requests_mut()
+        .advance_change(ChangeStage::Failed);
+    // A handler of `session_left` may have started another session.
+    let Some(route) = route.filter(|_| state.connection().is_offline()) else {
+        return Ok(());
+    };
+    let (live, playout) = (route.config.live, route.config.playout);
+    state.connection_mut().set_fault(fault::INVALID_OPTION);
+    let threads = network::connect(route, state.connection().seen_before())?;
+    state.connection_mut().begin(threads);
+    state
+        .clock_mut()
+        .begin(StreamSettings { live, playout }.initial_delay());
+    // Such a handler may also have changed the scene, whose scripts may ask for a session again.
+    state.scene_reopened();
+    state
+        .room_requests_mut()
+        .advance_change(ChangeStage::Joining);
+    Ok(())
+}
+
+fn owns_all(state: &mut SessionState) -> bool {
+    let change = state.room_requests().change();
+    let reserved = change.into_iter().flat_map(RoomChange::reserved);
+    let mut present = reserved.filter_map(|id| state.replicated().get(id));
+    present.all(|node| state.connection().is_mine(node.owner()))
+}
+
+/// Whether each carried scene is in the local scene, unless the room has despawned it.
+fn shows_all(state: &mut SessionState) -> bool {
+    let change = state.room_requests().change();
+    let mut arrived = change.into_iter().flat_map(RoomChange::arrived);
+    arrived.all(|id| {
+        !state.replicated().contains(*id)
+            || state
+                .scene()
+                .alive(*id)
+                .is_some_and(|node| node.binding().is_some())
+    })
+}
+
+fn arrive(session: &SessionHandle, features: &Features) {
+    let Some((answer, change)) = session.with(|state| state.room_requests_mut().take_change())
+    else {
+        return;
+    };
+    session.with(|state| {
+        features
+            .carried
+            .with(|holds| holds.arrive(state, &features.grabs.borrow(), change.arrived()))
+    });
+    CarriedHolds::run(&features.carried, session, &features.grabs);
+    let mut result = VarDictionary::new();
+    session.with(|state| {
+        let nodes = change.arrived().iter().map(|id| state.synced_node(*id));
+        let nodes: VarArray = nodes
+            .map(|node| node.map_or_else(Variant::nil, |node| node.to_variant()))
+            .collect();
+        result.set("code", &room::code(state.connection().room()).to_variant());
+        result.set("nodes", &nodes.to_variant());
+    });
+    answer.give(result.to_variant());
+}

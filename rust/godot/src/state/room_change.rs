@@ -1,0 +1,86 @@
+//! The progress of `SyncedSession.change_room()`.
+
+use synced_protocol::{
+    id::{ClientSeq, NodeId},
+    message::SignedToken,
+    time::Micros,
+};
+
+use super::route::Route;
+
+/// The stages of a room change, in order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ChangeStage {
+    /// The transaction that moves the nodes and reserves a player slot is pending.
+    Proposed(ClientSeq),
+    Committed,
+    Leaving,
+    Left,
+    Joining,
+    /// The player has joined, and waits until this time for the ownership of the nodes. The game
+    /// has not been told yet.
+    Claiming(Micros),
+    /// The game has been told, and has until this time to open the nodes' spawners and parents.
+    Arriving(Micros),
+    Failed,
+}
+
+/// A room change in progress.
+#[derive(Debug)]
+pub(crate) struct RoomChange {
+    stage: ChangeStage,
+    /// The route to the new room.
+    route: Route,
+    /// Whether the player owned each carried scene.
+    were_owned: Vec<bool>,
+    /// The new id of each carried scene, once the transaction is committed.
+    arrived: Vec<NodeId>,
+}
+
+impl RoomChange {
+    pub(crate) const fn new(seq: ClientSeq, route: Route, were_owned: Vec<bool>) -> Self {
+        Self {
+            stage: ChangeStage::Proposed(seq),
+            route,
+            were_owned,
+            arrived: Vec::new(),
+        }
+    }
+
+    pub(crate) const fn stage(&self) -> ChangeStage {
+        self.stage
+    }
+
+    pub(crate) const fn set_stage(&mut self, stage: ChangeStage) {
+        self.stage = stage;
+    }
+
+    pub(crate) const fn route(&self) -> &Route {
+        &self.route
+    }
+
+    pub(crate) fn set_token(&mut self, token: SignedToken) {
+        self.route.config.token = token;
+    }
+
+    pub(crate) fn arrived(&self) -> &[NodeId] {
+        &self.arrived
+    }
+
+    /// The arrived scenes that the new room gives to the player.
+    pub(crate) fn reserved(&self) -> impl Iterator<Item = NodeId> {
+        let scenes = self.arrived.iter().zip(&self.were_owned);
+        scenes.filter_map(|(id, was_owned)| was_owned.then_some(*id))
+    }
+
+    pub(crate) fn committed(&mut self, arrived: Vec<NodeId>) {
+        (self.stage, self.arrived) = (ChangeStage::Committed, arrived);
+    }
+
+    pub(crate) const fn session_ended(&mut self) {
+        self.stage = match self.stage {
+            ChangeStage::Committed | ChangeStage::Leaving => ChangeStage::Left,
+            _ => ChangeStage::Failed,
+        };
+    }
+}
