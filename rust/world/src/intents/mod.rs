@@ -209,14 +209,17 @@ impl Intents {
             })
         });
         by_intent.or_else(|| {
-            let mut reserved = self.reserved.values().filter(|(_, until)| now < *until);
-            let node = reserved.find_map(|(nodes, _)| {
-                [&wanted.written, &wanted.moved]
-                    .into_iter()
-                    .find_map(|wanted| locks::common(nodes, wanted))
-            })?;
+            let node = [&wanted.written, &wanted.moved]
+                .into_iter()
+                .find_map(|nodes| self.reserved_among(now, nodes))?;
             Some(Blocker { node, holder: None })
         })
+    }
+
+    /// Returns one of these sorted nodes that is reserved for a player.
+    pub(crate) fn reserved_among(&self, now: Micros, nodes: &[NodeId]) -> Option<NodeId> {
+        let mut reserved = self.reserved.values().filter(|(_, until)| now < *until);
+        reserved.find_map(|(reserved, _)| locks::common(reserved, nodes))
     }
 
     pub(crate) fn locked_nodes(&self) -> impl Iterator<Item = NodeId> {

@@ -276,6 +276,10 @@ impl World {
         if let Some(blocker) = self.intents.blocker(now, &wanted) {
             return Err(Rejection::Locked(blocker.node));
         }
+        // A claim waits for no lock, and the new owner could take away the right to call a node.
+        if let Some(node) = self.intents.reserved_among(now, &wanted.read) {
+            return Err(Rejection::Locked(node));
+        }
         self.tree
             .left()
             .check_covers(self.intents.growth().plus(growth_of(intent)))?;

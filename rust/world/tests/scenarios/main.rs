@@ -14,6 +14,7 @@ mod despawning;
 mod final_values;
 mod histories;
 mod host_role;
+mod intents;
 mod limits;
 mod memory;
 mod reshaping;
