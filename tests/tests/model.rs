@@ -66,7 +66,7 @@ fn has(code: &str, function: &str) -> bool {
 fn functions_and_definitions_in_the_models_readme_exist() {
     let readme = read("tests/model/README.md").unwrap();
     let rows: Vec<ModelRow<'_>> = readme.lines().filter_map(ModelRow::parse).collect();
-    for module in ["Failover", "Hlc", "Progress", "Rounds"] {
+    for module in ["Failover", "Hlc", "Progress", "Rounds", "Transactions"] {
         assert!(
             rows.iter().any(|row| row.module == module),
             "the README has no row for {module}"
