@@ -9,17 +9,16 @@ use synced_tests::{
 
 use crate::scene_rules;
 
-/// The scene keeps its name, under which the scene rules know it.
-const OPEN: &str = "world.free()
-world = load(\"res://things/portals.tscn\").instantiate()
-player.add_child(world)";
-const VAULT: &str = "\"Player/Portals/Vault\"";
+const VAULT: &str = "\"Player/World/Vault\"";
 
 /// Starts players in the default room. They reach other rooms by the same emulated network.
-fn players<const N: usize>(session: &GameSession, names: [&str; N]) -> Outcome<[Player; N]> {
-    let mut players = session.join_all(names, "nothing")?;
+fn players<const N: usize>(
+    session: &GameSession,
+    names: [&str; N],
+    scene: &str,
+) -> Outcome<[Player; N]> {
+    let mut players = session.join_all(names, scene)?;
     for player in &mut players {
-        player.run(OPEN)?;
         player.run("ProjectSettings.set_setting(\"synced_node/rooms/server_url\", SyncedSession.get_invite_url())")?;
     }
     Ok(players)
@@ -94,7 +93,7 @@ fn a_vault_in_another_room_pays_or_refuses_with_a_reason_and_is_loaded_on_demand
         .set("world_dir", worlds.display())
         .set("rooms_unload_after_ms", 100);
     let session = GameSession::begin_with("between-rooms-vault", &options)?;
-    let [mut ann, mut ben] = players(&session, ["ann", "ben"])?;
+    let [mut ann, mut ben] = players(&session, ["ann", "ben"], "portals")?;
     let bank = "join_or_create_room(\"bank\", {password = \"pw\", persistent = true})";
     enter(&mut ben, bank)?;
     ben.run("add_synced(\"Purse\", Purse.new(), {})")?;
@@ -108,24 +107,24 @@ tx.in_room(\"bank\").add_to_property(\"/root/\" + {VAULT}, \"value\", -{coins})"
         )
     };
     let calls = format!(
-        "{room}.call_method(\"Player/Portals/Purse\", \"fine\").call_method(\"Player/Portals/Purse\", \"pay\", [5])"
+        "{room}.call_method(\"Player/World/Purse\", \"fine\").call_method(\"Player/World/Purse\", \"pay\", [5])"
     );
     assert_commits(&mut ann, &format!("{}\n{calls}", withdraw(5)))?;
     ben.until("thing(\"Vault\").value == 3")?;
     assert!(ben.get::<bool>("purse(\"Purse\").calls == [[\"pay 5\", SyncedSession.VISITOR_ID]]")?);
 
-    let at = |place: &str| format!("room \"bank\", Player/Portals/{place}: ");
+    let at = |place: &str| format!("room \"bank\", Player/World/{place}: ");
     for (statements, code, start) in [
         (withdraw(5), "guard_failed", at("Vault:value")),
         (
             format!(
-                "{room}.set_property({VAULT}, \"value\", 0).set_property(\"Player/Portals/Door\", \"label\", \"open\")"
+                "{room}.set_property({VAULT}, \"value\", 0).set_property(\"Player/World/Door\", \"label\", \"open\")"
             ),
             "server_only",
             at("Door:label"),
         ),
         (
-            format!("{room}.require_exists({VAULT}).despawn(\"Player/Portals/Safe\")"),
+            format!("{room}.require_exists({VAULT}).despawn(\"Player/World/Safe\")"),
             "node_missing",
             at("Safe"),
         ),
@@ -152,7 +151,7 @@ tx.in_room(\"bank\").add_to_property(\"/root/\" + {VAULT}, \"value\", -{coins})"
             "room \"ZZZZZZ\": ".into(),
         ),
         (
-            format!("for i in 8: tx.in_room(str(i)).require_exists({VAULT})"),
+            format!("for i in 9: tx.in_room(str(i)).require_exists({VAULT})"),
             "too_many_rooms",
             String::new(),
         ),
@@ -174,7 +173,7 @@ tx.in_room(\"bank\").add_to_property(\"/root/\" + {VAULT}, \"value\", -{coins})"
 #[test]
 fn a_transferred_scene_keeps_its_parts_state_and_pose_for_every_player() -> Outcome {
     let session = GameSession::begin_dedicated("between-rooms-transfer")?;
-    let [mut ann, mut ben, mut cat] = players(&session, ["ann", "ben", "cat"])?;
+    let [mut ann, mut ben, mut cat] = players(&session, ["ann", "ben", "cat"], "portals")?;
     let code = enter(&mut cat, "create_room()")?;
     for (scene, label) in [("carrier", "avatar"), ("carrier", "bag"), ("thing", "gem")] {
         ann.run(&spawn(scene, label))?;
@@ -189,7 +188,7 @@ one(\"bag\").get_node(\"Holster\").color = Color.RED
 one(\"gem\").value = one(\"bag\")
 one(\"bag\").global_position = Vector3(2, 3, 4)
 one(\"gem\").position = Vector3.UP
-tx.transfer_to_room(one(\"bag\").synced, {code:?}, \"Player/Portals/Deck\")"
+tx.transfer_to_room(one(\"bag\").synced, {code:?}, \"Player/World/Deck\")"
     );
     assert_commits(&mut ann, &transfer)?;
     for player in [&mut ann, &mut ben] {
@@ -205,7 +204,7 @@ tx.transfer_to_room(one(\"bag\").synced, {code:?}, \"Player/Portals/Deck\")"
         assert_eq!(seen, json!([true, true, true, true, 0]));
     }
     // The scene is like any other: it can be pooled, and sent on.
-    there[1].run("one(\"bag\").synced.request_ownership()\nvar bag := one(\"bag\")\nbag.get_parent().remove_child(bag)\nawait seconds(0.1)\nworld.add_child(bag)")?;
+    there[1].run("one(\"bag\").synced.request_ownership()\nawait SyncedSession.mutation_confirmed\nvar bag := one(\"bag\")\nbag.get_parent().remove_child(bag)\nawait seconds(0.1)\nworld.add_child(bag)")?;
     there[0].until("is_below(\"bag\", world)")?;
     wait_for_same_tree(&mut there)?;
     assert_commits(
@@ -232,7 +231,7 @@ tx.transfer_to_room(one(\"bag\").synced, {code:?}, \"Player/Portals/Deck\")"
         &mut ann,
         &format!("tx.transfer_to_room(one(\"avatar\").synced, {other:?})"),
         "cannot_spawn",
-        &format!("room {other:?}, transfer of /root/Player/Portals/Carrier_"),
+        &format!("room {other:?}, transfer of /root/Player/World/Carrier_"),
     )?;
     assert!(ann.get::<bool>("is_below(\"avatar\", world)")?);
     ann.quit_expecting(&[
@@ -251,10 +250,14 @@ fn the_other_rooms_scene_rules_decide_what_arrives() -> Outcome {
         .set("scene_rules_file", rules.display())
         .set("host_rights", true);
     let session = GameSession::begin_with("between-rooms-rules", &options)?;
-    let [mut ann, mut ben] = players(&session, ["ann", "ben"])?;
+    let [mut ann, mut ben] = players(&session, ["ann", "ben"], "nothing")?;
     let code = enter(&mut ben, "create_room()")?;
     let transfer = |label: &str| format!("tx.transfer_to_room(one({label:?}).synced, {code:?})");
-    ann.run(&spawn("carrier", "bag"))?;
+    for player in [&mut ann, &mut ben] {
+        // The scene rules know the scene by its own name.
+        player.run("player.add_child(load(\"res://things/portals.tscn\").instantiate())")?;
+    }
+    ann.run("player.get_node(\"Portals/SyncedSpawner\").spawn(\"res://things/carrier.tscn\", {label = \"bag\"})")?;
     assert_commits(
         &mut ann,
         &format!(
@@ -264,25 +267,28 @@ fn the_other_rooms_scene_rules_decide_what_arrives() -> Outcome {
     )?;
     ben.until("one(\"bag\") != null and one(\"bag\").get_node(\"Holster\").color == Color.RED")?;
     // Only a room's host may mint.
-    ann.run("world.get_node(\"Mint\").spawn(\"res://things/thing.tscn\", {label = \"coin\"})")?;
+    ann.run(
+        "player.get_node(\"Portals/Mint\").spawn(\"res://things/thing.tscn\", {label = \"coin\"})",
+    )?;
     assert_rejected(
         &mut ann,
         &transfer("coin"),
         "server_only",
         &format!("room {code:?}, transfer of"),
     )?;
-    assert!(ann.get::<bool>("is_below(\"coin\", world)")?);
+    assert!(ann.get::<bool>("one(\"coin\") != null")?);
     session.end([ann, ben])
 }
 
 #[test]
 fn a_player_changes_rooms_and_back_with_a_cup_in_the_hand_or_stays_if_refused() -> Outcome {
     let session = GameSession::begin_dedicated("between-rooms-portal")?;
-    let [mut ann, mut ben] = players(&session, ["ann", "ben"])?;
+    let [mut ann, mut ben] = players(&session, ["ann", "ben"], "portals")?;
     // As a game does, spawn what is missing after each join.
     let equip = format!(
         "Circle.write_trace(\"user://circle.trace\")
 var equip := func(_id: int) -> void:
+	world = player.get_node(\"World\")
 	player.set_meta(\"owned\", labelled(\"bag\").map(func(it): return it.synced.is_owner()))
 	{}
 SyncedSession.session_joined.connect(equip)
@@ -347,12 +353,18 @@ equip.call(0)",
     ben.until("one(\"cup\") != null and hands().size() == 1 and hand().position != Vector3.ZERO and absf(one(\"cup\").global_position.distance_to(hand().global_position) - 0.25) < 0.05")?;
 
     // The game may replace its scene between the rooms.
-    ann.run(&format!("var reopen := func() -> void:\n\tassert(SyncedSession.is_changing_room())\n\t{}\nSyncedSession.session_left.connect(reopen, CONNECT_ONE_SHOT)", OPEN.replace('\n', "\n\t")))?;
+    ann.run(
+        "var reopen := func() -> void:
+	player.set_meta(\"was_changing\", SyncedSession.is_changing_room())
+	player.get_node(\"World\").free()
+	open(\"portals\")
+SyncedSession.session_left.connect(reopen, CONNECT_ONE_SHOT)",
+    )?;
     assert_eq!(
         change(&mut ann, "\"default\", nodes")?,
         json!(["", "", carried])
     );
-    assert!(ann.get::<bool>(&is_held)?);
+    assert!(ann.get::<bool>(&format!("{is_held} and player.get_meta(\"was_changing\")"))?);
     ben.until(
         "one(\"cup\") == null and one(\"bag\") == null and SyncedSession.get_players().size() == 1",
     )?;

@@ -9,10 +9,10 @@ use godot::{
     prelude::*,
 };
 
-/// An `Array` that is empty by default.
+/// An `Array` of any element type that is empty by default.
 #[derive(Debug, Clone, GodotConvert)]
 #[godot(transparent)]
-pub(crate) struct OptionalArray(VarArray);
+pub(crate) struct OptionalArray(AnyArray);
 
 /// A `Dictionary` that is empty by default.
 #[derive(Debug, Clone, GodotConvert)]
@@ -21,7 +21,7 @@ pub(crate) struct OptionalDictionary(VarDictionary);
 
 impl Default for OptionalArray {
     fn default() -> Self {
-        Self(VarArray::new().into_read_only())
+        Self(VarArray::new().into_read_only().upcast_any_array())
     }
 }
 
@@ -39,9 +39,9 @@ unsafe impl GodotImmutable for OptionalArray {}
 unsafe impl GodotImmutable for OptionalDictionary {}
 
 impl Deref for OptionalArray {
-    type Target = VarArray;
+    type Target = AnyArray;
 
-    fn deref(&self) -> &VarArray {
+    fn deref(&self) -> &AnyArray {
         &self.0
     }
 }

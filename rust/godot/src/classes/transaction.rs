@@ -151,7 +151,7 @@ impl SyncedTransaction {
         &mut self,
         node: Gd<SyncedNode>,
         method: StringName,
-        #[opt(default = &OptionalArray::default())] args: OptionalArray,
+        #[opt(default = OptionalArray::default())] args: OptionalArray,
     ) -> Gd<Self> {
         if node.is_instance_valid()
             && let Err(refusal) = call::check_marked(&handles::node(&node), &method)
@@ -416,7 +416,7 @@ impl SyncedRoomTransaction {
         &mut self,
         path: GString,
         method: StringName,
-        #[opt(default = &OptionalArray::default())] args: OptionalArray,
+        #[opt(default = OptionalArray::default())] args: OptionalArray,
     ) -> Gd<Self> {
         let (method, arguments) = (
             method.to_string(),

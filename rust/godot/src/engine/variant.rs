@@ -99,7 +99,7 @@ pub(crate) fn to_value(variant: &Variant, directory: &NodeDirectory) -> Result<V
 
 /// Converts a call's arguments to network values.
 pub(crate) fn to_values(
-    arguments: &VarArray,
+    arguments: &AnyArray,
     directory: &NodeDirectory,
 ) -> Result<Vec<Value>, Unsupported> {
     let arguments = arguments.iter_shared();

@@ -21,7 +21,7 @@ pub(crate) fn everyone(
     session: &SessionHandle,
     node: &NodeHandle,
     method: &StringName,
-    args: &VarArray,
+    args: &AnyArray,
     immediate: bool,
 ) -> i64 {
     let receivers = if immediate {
@@ -50,7 +50,7 @@ pub(crate) fn one_player(
     node: &NodeHandle,
     player_id: i64,
     method: &StringName,
-    args: &VarArray,
+    args: &AnyArray,
 ) -> i64 {
     let player = u32::try_from(player_id).map(PlayerId).ok();
     let player = player.filter(|player| {
@@ -92,7 +92,7 @@ impl OutgoingCall {
         node: &NodeHandle,
         api: &str,
         method: &StringName,
-        args: &VarArray,
+        args: &AnyArray,
         receivers: Receivers,
     ) -> Option<Self> {
         let rpc = check(session, node, method, receivers).inspect_err(|refusal| {

@@ -34,7 +34,7 @@ pub(crate) fn begin(
     session: &SessionHandle,
     features: &Features,
     room: &str,
-    nodes: &VarArray,
+    nodes: &AnyArray,
     options: &VarDictionary,
 ) -> Result<RoomAnswer, String> {
     let options = Options::new(options, &["password", "parent_path"])?;

@@ -100,7 +100,7 @@ impl SyncedNode {
     fn call_synced(
         this: Gd<Self>,
         method: StringName,
-        #[opt(default = &OptionalArray::default())] args: OptionalArray,
+        #[opt(default = OptionalArray::default())] args: OptionalArray,
         #[opt(default = false)] immediate: bool,
     ) -> i64 {
         call::everyone(
@@ -122,7 +122,7 @@ impl SyncedNode {
         this: Gd<Self>,
         player_id: i64,
         method: StringName,
-        #[opt(default = &OptionalArray::default())] args: OptionalArray,
+        #[opt(default = OptionalArray::default())] args: OptionalArray,
     ) -> i64 {
         call::one_player(
             &context::session(),

@@ -226,7 +226,7 @@ impl SyncedSession {
     fn change_room(
         this: Gd<Self>,
         room: GString,
-        #[opt(default = &OptionalArray::default())] carried_nodes: OptionalArray,
+        #[opt(default = OptionalArray::default())] carried_nodes: OptionalArray,
         #[opt(default = &OptionalDictionary::default())] options: OptionalDictionary,
     ) -> Signal {
         let session = context::session();
